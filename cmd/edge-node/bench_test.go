@@ -19,6 +19,12 @@ func TestBenchRefuses(t *testing.T) {
 		"bench --rate -1":                    "invalid --rate -1",
 		"bench --name=":                      "invalid --name \"\"",
 		"bench extra":                        "unexpected argument",
+		"bench messenger --users 10":         "invalid --connected 2000",
+		"bench messenger --mix 20:1":         "must have the form",
+		"bench messenger --mix 1:1:1":        "between 2 and 20000 members",
+		"bench messenger --mix 2:NaN:1":      "must have a share",
+		"bench messenger --populated":        "need --name",
+		"bench broadcast --devices 0":        "invalid --devices 0",
 		"bench --messages 1 --window x":      "invalid argument",
 		"bench --size 128 --log-level quiet": "--log-level",
 	} {

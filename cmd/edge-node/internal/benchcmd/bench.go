@@ -20,7 +20,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-const benchLong = `Measure the cluster's message throughput and latency.
+const benchLong = `Measure the cluster's message throughput and latency in rooms without members. For the
+load of a chat app, use "edge-node bench messenger".
 
 The benchmark keeps --window messages in flight, divided evenly among --sessions. The
 sessions are spread over the nodes of one region, and each room belongs to one session.
@@ -76,6 +77,7 @@ func (a *app) benchCommand() *cobra.Command {
 			return a.bench(cmd.Context(), &o)
 		},
 	}
+	cmd.AddCommand(a.messengerCommand(), a.broadcastCommand())
 	o.AddFlags(a.App, cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.run, "name", "", "run name, used in the room names (default: random)")

@@ -1,0 +1,201 @@
+package benchcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/benchcmd/messenger"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/edge"
+)
+
+const messengerLong = `Find the highest message rate that the cluster sustains for a chat app.
+
+The benchmark creates users and rooms. Each entry of --mix gives the members of a room,
+the share of the messages that go to such rooms, and how many of them a user is in. Rooms
+of 2 are direct. The defaults give 30,000 direct rooms, 2,000 groups of 20, 200 of 100 and
+10 of 1,000.
+
+Connected users watch their conversation list, have one room open, and mark it as read at
+most twice a second. Each message has 128 bytes and comes from a random member of a random
+room. Three backend sessions send for the members who are not connected.
+
+A rate holds if the p99 is under 0.5 s for acknowledgements and deliveries, 1.5 s for list
+updates and 5 s for pushes. Short probes find the rate to within a tenth, and it must then
+hold for --duration. A failed send, a missing update or a wrong unread count ends the run
+with status 1.
+
+The users and rooms stay in the cluster, so use a test cluster with the "bench" limits.
+` + mockDevicesHelp
+
+const mockDevicesHelp = `Mock devices listen on loopback, so they need nodes on this machine, such as those of
+"edge-node dev", and "edge-node push setup webpush".`
+
+const (
+	maxMessengerUsers = 1_000_000
+	// messengerWindow limits the unacknowledged sends of each session.
+	messengerWindow      = 1024
+	messengerDialTimeout = time.Minute
+)
+
+// messengerOptions are the flags of bench messenger and bench broadcast.
+type messengerOptions struct {
+	messenger.Config
+	user cli.UserFlags
+	mix  string
+}
+
+func (a *app) messengerCommand() *cobra.Command {
+	var o messengerOptions
+	cmd := &cobra.Command{
+		Use: "messenger", Short: "Find the highest message rate for a chat app with groups and lists", Long: messengerLong,
+		Example: `  edge-node bench messenger
+  edge-node bench messenger --rate 500 --duration 20s --json
+  edge-node bench messenger --users 10000 --mix 20:100:1`,
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.check(); err != nil {
+				return err
+			}
+			return runMessenger(cmd.Context(), a, &o, messenger.Run, a.printMessenger)
+		},
+	}
+	o.addUserFlags(a, cmd)
+	f := cmd.Flags()
+	f.StringVar(&o.Name, "name", "", "run name, from which all IDs and messages derive (default: random)")
+	f.IntVar(&o.Users, "users", 20_000, "number of users")
+	f.IntVar(&o.Connected, "connected", 2000, "number of connected users")
+	f.IntVar(&o.Devices, "devices", 0, "number of users with a mock push device")
+	f.StringVar(&o.mix, "mix", messenger.DefaultMix, "rooms, as a list of MEMBERS:SHARE:ROOMS_PER_USER")
+	f.Float64Var(&o.Rate, "rate", 0, "messages per second (0 searches for the highest rate)")
+	f.Float64Var(&o.StartRate, "start-rate", 200, "first rate of the search")
+	f.DurationVar(&o.Hold, "duration", time.Minute, "time for which the rate must hold")
+	f.DurationVar(&o.Probe, "probe", 5*time.Second, "duration of each probe of the search")
+	f.DurationVar(&o.WarmUp, "warm-up", 2*time.Second, "time to send before the measurement starts")
+	f.StringVar(&o.Check, "check", messenger.CheckAll, "users whose unread counts are checked: all, connected or none")
+	f.BoolVar(&o.Reconnect, "reconnect", false, "also time a simultaneous reconnect of all connected users")
+	f.BoolVar(&o.PopulateOnly, "populate-only", false, "create the users and rooms, and stop")
+	f.BoolVar(&o.Populated, "populated", false, "use the unchanged data of --populate-only with the same name, users and mix")
+	f.BoolVar(&o.ConnectedSenders, "connected-senders", false, "send as a member who has the room open, if there is one")
+	f.BoolVar(&o.NoLists, "no-lists", false, "do not watch conversation lists")
+	f.BoolVar(&o.NoMarks, "no-marks", false, "do not mark rooms as read")
+	f.BoolVar(&o.NoMembers, "no-members", false, "use open rooms without members, lists or read marks")
+	f.IntVar(&o.MaxLiveMembers, "max-live-members", 0, "do not time list updates and pushes of larger rooms; use 30 below feature level 4")
+	return cmd
+}
+
+// addUserFlags hides --token, because one token cannot sign in many users.
+func (o *messengerOptions) addUserFlags(a *app, cmd *cobra.Command) {
+	o.user.AddFlags(a.App, cmd)
+	cli.Must(cmd.Flags().MarkHidden("token"))
+}
+
+func (o *messengerOptions) check() (err error) {
+	const longest = maxBenchSeconds * time.Second
+	switch {
+	case o.Users < 2 || o.Users > maxMessengerUsers:
+		return cli.Usagef("invalid --users %d: must be between 2 and %d", o.Users, maxMessengerUsers)
+	case o.Connected < 1 || o.Connected > o.Users:
+		return cli.Usagef("invalid --connected %d: must be between 1 and --users (%d)", o.Connected, o.Users)
+	case o.Devices < 0 || o.Devices > o.Users:
+		return cli.Usagef("invalid --devices %d: must be between 0 and --users (%d)", o.Devices, o.Users)
+	case o.Rate != 0 && !(o.Rate >= minBenchRate && o.Rate <= maxBenchRate):
+		return cli.Usagef("invalid --rate %v: must be 0, or between %v and %d", o.Rate, minBenchRate, maxBenchRate)
+	case !(o.StartRate >= 1 && o.StartRate <= maxBenchRate):
+		return cli.Usagef("invalid --start-rate %v: must be between 1 and %d", o.StartRate, maxBenchRate)
+	case o.Hold <= 0 || o.Hold > longest:
+		return cli.Usagef("invalid --duration %v: must be greater than 0 and at most %v", o.Hold, longest)
+	case o.Probe < time.Second || o.Probe > longest:
+		return cli.Usagef("invalid --probe %v: must be between 1s and %v", o.Probe, longest)
+	case o.WarmUp < 0:
+		return cli.Usagef("invalid --warm-up %v: must not be negative", o.WarmUp)
+	case o.MaxLiveMembers < 0:
+		return cli.Usagef("invalid --max-live-members %d: must not be negative", o.MaxLiveMembers)
+	case !slices.Contains([]string{messenger.CheckAll, messenger.CheckConnected, messenger.CheckNone}, o.Check):
+		return cli.Usagef("invalid --check %q: must be all, connected or none", o.Check)
+	case o.Populated && o.PopulateOnly:
+		return cli.Usagef("cannot use --populated with --populate-only")
+	case (o.Populated || o.PopulateOnly) && o.Name == "":
+		return cli.Usagef("--populate-only and --populated need --name")
+	case o.NoMembers && o.Devices > 0:
+		return cli.Usagef("cannot use --devices with --no-members")
+	}
+	if o.Mix, err = messenger.ParseMix(o.mix, o.Users); err != nil {
+		return cli.Usagef("invalid --mix: %v", err)
+	}
+	return nil
+}
+
+// runMessenger runs a benchmark of package messenger against the context's cluster, and prints its result.
+func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run func(context.Context, messenger.Config) (R, error), print func(R) error) error {
+	if o.user.Token != "" {
+		return cli.Usagef("cannot use --token: the benchmark needs the app's key to sign in its users")
+	}
+	mesh, err := a.LoadContextFor(ctx, &o.user)
+	if err != nil {
+		return err
+	}
+	o.Name = cmp.Or(o.Name, rand.Text())
+	o.Progress = func(format string, args ...any) { fmt.Fprintf(a.Stderr, "bench: "+format+"\n", args...) }
+	o.Dial = func(ctx context.Context, user string, n int) (*client.Client, error) {
+		claims := edge.Claims{User: user}
+		if user == "" {
+			claims = edge.Claims{User: "bench", ActAs: "*"}
+		}
+		token, err := cli.TokenSource(mesh, o.user.AppOf(mesh), claims)
+		if err != nil {
+			return nil, err
+		}
+		addrs, err := mesh.AllAddrs(o.user.Region, n)
+		if err != nil {
+			return nil, err
+		}
+		return a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: token, InFlight: messengerWindow, Timeout: messengerDialTimeout, FailFast: user == ""})
+	}
+	result, err := run(ctx, o.Config)
+	switch {
+	case ctx.Err() != nil:
+		return errors.New("benchmark interrupted")
+	case err != nil:
+		return fmt.Errorf("benchmark failed: %w", err)
+	case a.JSON:
+		return a.PrintJSON(result)
+	}
+	return print(result)
+}
+
+func (a *app) printMessenger(r messenger.Result) error {
+	fmt.Fprintf(a.Stdout, "%d users, %s checked\n", r.Users, cli.Plural(r.Checked, "unread count"))
+	if r.Messages == 0 {
+		return nil
+	}
+	if r.ReconnectSeconds > 0 {
+		fmt.Fprintf(a.Stdout, "%s reconnected in %.1f s\n", cli.Plural(r.Connected, "user"), r.ReconnectSeconds)
+	}
+	verdict := "held"
+	if !r.Held {
+		verdict = "did not hold"
+	}
+	fmt.Fprintf(a.Stdout, "%.0f messages per second %s, with %s\n\n", r.Rate, verdict, cli.Plural(r.Connected, "connected user"))
+	return a.printLatencies([]string{"ack", "delivery", "list update", "push", "first page"}, r.Ack, r.Delivery, r.List, r.Push, r.FirstPage)
+}
+
+func (a *app) printLatencies(names []string, rows ...messenger.Latency) error {
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(w, "LATENCY\tSAMPLES\tP50 MS\tP99 MS\tLONGEST MS")
+	for i, l := range rows {
+		if l.Samples > 0 {
+			fmt.Fprintf(w, "%s\t%d\t%.1f\t%.1f\t%.1f\n", names[i], l.Samples, l.P50, l.P99, l.Longest)
+		}
+	}
+	return w.Flush()
+}

@@ -1,0 +1,111 @@
+package messenger
+
+import (
+	"math"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A path is one way in which a message reaches a user.
+type path int
+
+const (
+	pathAck path = iota
+	pathDelivery
+	pathList
+	pathPush
+	paths
+)
+
+var (
+	pathNames = [paths]string{"acknowledgement", "delivery", "list update", "push"}
+	p99Limits = [paths]time.Duration{500 * time.Millisecond, 500 * time.Millisecond, 1500 * time.Millisecond, 5 * time.Second}
+)
+
+// pending is the delay of something that has not arrived.
+const pending = time.Duration(math.MaxInt64)
+
+type message struct {
+	room       *room
+	sender     *user
+	due, acked time.Duration
+	seq        atomic.Uint64 // 0 until acked is set
+}
+
+// delays appends the message's delay for each receiver on a path, other than its sender.
+func (m *message) delays(p path, to []time.Duration) []time.Duration {
+	seq := m.seq.Load()
+	if p == pathAck {
+		if seq == 0 {
+			return append(to, pending)
+		}
+		return append(to, m.acked-m.due)
+	}
+	for _, rc := range m.room.receivers[p] {
+		if rc.user != m.sender {
+			to = append(to, rc.delay(seq, m.due))
+		}
+	}
+	return to
+}
+
+// receiver records when one user learned of a room's seqs on one path. Updates may be merged, so
+// an arrival covers all earlier seqs.
+type receiver struct {
+	user     *user
+	mu       sync.Mutex
+	arrivals []arrival
+}
+
+type arrival struct {
+	seq uint64
+	at  time.Duration
+}
+
+func (rm *room) addReceiver(p path, u *user) *receiver {
+	rc := &receiver{user: u}
+	rm.receivers[p] = append(rm.receivers[p], rc)
+	return rc
+}
+
+// record does nothing on a nil receiver, which stands for an update that is not timed.
+func (rc *receiver) record(seq uint64, at time.Duration) {
+	if rc == nil {
+		return
+	}
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	if n := len(rc.arrivals); n == 0 || seq > rc.arrivals[n-1].seq {
+		rc.arrivals = append(rc.arrivals, arrival{seq, at})
+	}
+}
+
+func (rc *receiver) delay(seq uint64, due time.Duration) time.Duration {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	i := sort.Search(len(rc.arrivals), func(i int) bool { return rc.arrivals[i].seq >= seq })
+	if seq == 0 || i == len(rc.arrivals) {
+		return pending
+	}
+	return rc.arrivals[i].at - due
+}
+
+// Latency summarizes delays, in milliseconds.
+type Latency struct {
+	Samples int     `json:"samples"`
+	P50     float64 `json:"p50_ms"`
+	P99     float64 `json:"p99_ms"`
+	Longest float64 `json:"longest_ms"`
+}
+
+func summarize(delays []time.Duration) Latency {
+	if len(delays) == 0 {
+		return Latency{}
+	}
+	slices.Sort(delays)
+	at := func(percent int) float64 { return float64(delays[(len(delays)*percent-1)/100].Microseconds()) / 1000 }
+	return Latency{len(delays), at(50), at(99), at(100)}
+}
