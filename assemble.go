@@ -31,6 +31,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
@@ -119,6 +120,8 @@ type assembly struct {
 	webhooks    *webhook.Service
 	bots        *catalog.Service
 	functions   *function.Service
+	lists       *conversations.Service
+	fanout      *inbox.Fanout
 	inbox       *inbox.Service
 	attachments *attachment.Service
 	retention   *retention.Service

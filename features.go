@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
@@ -69,11 +70,16 @@ func (a *assembly) buildFeatures() error {
 	if err := a.buildAttachments(); err != nil {
 		return err
 	}
+	a.lists = add(a, conversations.New(conversations.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Nearest: a.upstream.Nearest,
+		Alerting: func(app string) bool { return a.fanout.Alerting(app) },
+		Annotate: func(app string, group uint32, updates []room.Command) { a.fanout.Annotate(app, group, updates) },
+	}))
 	a.buildFunctions()
 	a.buildBots()
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage,
+		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage, Lists: a.lists,
 		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport,
 		// An import would be a cycle: push uses profiles, which use the filters.
 		Devices:   func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
@@ -161,7 +167,7 @@ func (a *assembly) buildPush() {
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
-		Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
+		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 	})
 	a.collectors = append(a.collectors, a.push.Collect)
 }
@@ -171,12 +177,12 @@ func (a *assembly) buildConversations() {
 	details := rooms.New(rooms.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage})
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
-		Local: a.local, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
+		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
 	}))
-	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push}))
+	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
 	a.retention = add(a, retention.New(retention.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Tasks: &a.tasks, Log: a.log, Fanout: fanout, Rooms: details, Functions: a.functions, RevokeUser: a.tenants.RevokeErased, ScanSpeedup: a.hooks.ScanSpeedup,
+		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, RevokeUser: a.tenants.RevokeErased, ScanSpeedup: a.hooks.ScanSpeedup,
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
 	a.blocks = block.New(block.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage})

@@ -40,7 +40,7 @@ const inboxWithin = Within / 4
 // takes, or for inboxWithin. It returns the token of the next page, and how much there is to be read, if it
 // is the first.
 func inInbox(ctx context.Context, h *wire.History, user, token string, take func(*wire.Event) bool) (next string, unread badge, err error) {
-	h.Limit, h.Linearizable, h.Folded = wire.PageEvents, true, true
+	h.Limit, h.Linearizable, h.Folded, h.Derived = wire.PageEvents, true, true, true
 	if err := goOn(h, token); err != nil || !h.Newest {
 		return "", unread, errPage(token)
 	}
@@ -53,6 +53,7 @@ func inInbox(ctx context.Context, h *wire.History, user, token string, take func
 		unread = badge{unread.messages + page.UnreadMessages, unread.replies + page.UnreadReplies, unread.stale || page.Stale}
 		slices.SortStableFunc(page.Events, func(a, b *wire.Event) int { return cmp.Compare(lastAt(a), lastAt(b)) })
 		for i := len(page.Events) - 1; i >= 0; i-- {
+			unread.stale = unread.stale || page.Events[i].Detail.GetConversation().GetStale()
 			found = take(page.Events[i]) || found
 		}
 		if page.FirstSeq <= 1 {

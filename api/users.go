@@ -30,7 +30,7 @@ func (service) GetPresence(ctx context.Context, r *apiv1.GetPresenceRequest) (*a
 		return nil, err
 	}
 	is := &apiv1.Presence{Connections: uint32(connections)}
-	inbox, err := history(ctx, &wire.History{Room: room.InboxID(r.User), Limit: 1})
+	inbox, err := history(ctx, &wire.History{Room: room.InboxID(r.User), Limit: 1, Derived: true})
 	if wire.Code(err) == wire.CodeNotFound { // the user was never there
 		return is, nil
 	}

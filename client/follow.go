@@ -26,6 +26,7 @@ type Follow struct {
 	room      string
 	signals   signals
 	pending   pending
+	list      *liveList     // nil without WithConversations
 	woken     chan struct{} // holds a token when queue or err has changed
 	confirmed chan struct{} // closed when the first Follow was answered
 

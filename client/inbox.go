@@ -11,10 +11,9 @@ import (
 
 // Conversation is one entry of a user's conversation list: that user's view of a room.
 //
-// The list is stored in the user's inbox ([InboxRoom]), which can be subscribed to like any room.
-// The Detail of an update there has a complete Conversation, which replaces the previous one for
-// that room. [Client.Conversations] reads the list. Large rooms do not push their updates to
-// inboxes, so their entries are refreshed only when the list is read.
+// [Client.Conversations] reads the list, and [WithConversations] keeps it current. The user's inbox
+// ([InboxRoom]) can also be subscribed to like any room. The Detail of an update there has a complete
+// Conversation, but that costs the cluster a write per message, and covers rooms of up to 100 members.
 type Conversation struct {
 	Room string
 	Role Role   // the user's role; 0 if the room needs no membership, RoleOutsider after leaving
@@ -45,8 +44,9 @@ type Conversation struct {
 	// UnreadReplies counts the unread replies in the room's followed threads, without those that
 	// Unread counts. UnreadThreads counts the threads with any unread reply.
 	UnreadReplies, UnreadThreads int
-	// Stale is set by Client.Conversations if the inbox is unreachable, so that the list is not current.
-	Stale bool
+	// Stale is set if the room or the inbox is unreachable, so that the entry is not current.
+	Stale   bool
+	version uint64
 }
 
 // Glimpse is the preview of a room's last message in a conversation list. Text is the beginning of
@@ -110,7 +110,7 @@ type Reader struct {
 	Delivered uint64 `json:"delivered_seq"`
 }
 
-// Readers returns the read receipts of a room's members. The room must have at most 100 members,
+// Readers returns the read receipts of a room's members. The room must have at most 1,000 members,
 // and its setting "receipts" must not be "off".
 func (c *Client) Readers(ctx context.Context, room string) (readers []Reader, err error) {
 	answer, err := c.Query(ctx, "rooms.readers", room)
@@ -192,6 +192,7 @@ func conversationOf(c *wire.Conversation) *Conversation {
 		MarkedUnread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, Hidden: c.Hidden, readMessages: c.ReadMessages, Deleted: c.Deleted,
 		Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
 		Last: glimpseOf(c.Last), UnreadReplies: int(c.UnreadReplies), UnreadThreads: int(c.UnreadThreads), Notify: c.Notify,
+		Stale: c.Stale, version: c.Version,
 	}
 	if c.MutedUntilMs != 0 {
 		out.MutedUntil = time.UnixMilli(c.MutedUntilMs)

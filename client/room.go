@@ -136,13 +136,13 @@ func (r Room) Upload(ctx context.Context, name, mimeType string, content io.Read
 // Conversations returns a page of the user's inbox, the most recently changed first. before is 0 for
 // the first page. next is the value for the following page, or 0 after the last.
 func (c *Client) Conversations(ctx context.Context, before uint64) (list []Conversation, next uint64, err error) {
-	page, err := c.Messages(ctx, InboxRoom(c.User()), Range{Newest: true, Before: before})
+	page, err := c.Messages(ctx, InboxRoom(c.User()), Range{Newest: true, Before: before}, Derived())
 	if err != nil {
 		return nil, 0, err
 	}
 	for _, e := range slices.Backward(page.Events) {
 		if e.Detail != nil && e.Detail.Conversation != nil && e.Kind != KindLater {
-			e.Detail.Conversation.Stale = page.Stale
+			e.Detail.Conversation.Stale = page.Stale || e.Detail.Conversation.Stale
 			list = append(list, *e.Detail.Conversation)
 		}
 	}

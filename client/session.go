@@ -50,7 +50,7 @@ type SessionConfig struct {
 	// OnError receives an error for a call that was already answered, which means that the
 	// subscription with that ID has ended.
 	OnError func(id uint64, err *wire.Error)
-	// OnSignals receives Signals and Pending frames, and Aggregate frames between nodes.
+	// OnSignals receives Signals, Pending and ListUpdate frames, and Aggregate frames between nodes.
 	OnSignals func(*wire.Frame)
 	// OnGoaway is called when the peer asks this side to reconnect to another node.
 	OnGoaway func(*wire.Goaway)
@@ -325,7 +325,7 @@ func (s *Session) handle(f *wire.Frame) error {
 	switch {
 	case f.Id == 0 && e != nil:
 		return &peerError{e}
-	case f.Id == 0 && (f.GetSignals() != nil || f.GetAggregate() != nil || f.GetPending() != nil):
+	case f.Id == 0 && (f.GetSignals() != nil || f.GetAggregate() != nil || f.GetPending() != nil || f.GetListUpdate() != nil):
 		if s.cfg.OnSignals != nil {
 			s.cfg.OnSignals(f)
 		}

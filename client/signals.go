@@ -101,11 +101,17 @@ func (s *signals) notify(now Signals) {
 	}
 }
 
-// signals dispatches a Signals or Pending frame to its subscription and to the presence watchers.
+// signals dispatches a Signals, Pending or ListUpdate frame to its subscription and to the presence watchers.
 func (l *link) signals(f *wire.Frame) {
 	if p := f.GetPending(); p != nil {
 		if s := l.sub(p.Follow); s != nil {
 			s.f.pending.receive(s, p)
+		}
+		return
+	}
+	if update := f.GetListUpdate(); update != nil {
+		if s := l.sub(update.Follow); s != nil {
+			s.listUpdate(update)
 		}
 		return
 	}

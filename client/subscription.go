@@ -31,7 +31,7 @@ func (f *Follow) attach(l *link) {
 		return
 	}
 	f.sub = &subscription{f: f, link: l}
-	l.follow(f.sub, &wire.Follow{Room: f.room, AfterSeq: f.last, Epoch: f.cursorEpoch(), FromHead: f.fromHead, Signals: f.signals.wanted(), Pending: f.pending.each != nil})
+	l.follow(f.sub, &wire.Follow{Room: f.room, AfterSeq: f.last, Epoch: f.cursorEpoch(), FromHead: f.fromHead, Signals: f.signals.wanted(), Pending: f.pending.each != nil, List: f.list.options()})
 }
 
 // cursorEpoch returns the epoch of the Follow's position, or 0 at the room's beginning.
@@ -103,6 +103,9 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 	}
 	f.head = max(f.head, d.HeadSeq)
 	f.tries = 0
+	if f.list != nil {
+		f.list.live = d.List
+	}
 	early := s.early
 	s.early = nil
 	s.accept(early)
@@ -199,6 +202,7 @@ func (s *subscription) append(seq uint64, event []byte) {
 	f.bytes += len(event) + eventOverhead
 	f.wake()
 	f.showStreams(event)
+	f.list.applyEvent(event)
 	if wire.EventKind(event) == wire.Kind_KIND_DELETE {
 		f.failLocked(wire.Errorf(wire.CodeDeleted, "room %q was deleted", f.room))
 		return

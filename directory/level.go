@@ -17,9 +17,11 @@ const (
 	// LevelLifecycle adds app IDs, and the records and rules that make revocation, deletion and
 	// restore complete.
 	LevelLifecycle
+	// LevelDerivedLists derives conversation lists from rooms, so that a message updates no inbox.
+	LevelDerivedLists
 
 	// MaxLevel is the highest level that this release supports.
-	MaxLevel = LevelLifecycle
+	MaxLevel = LevelDerivedLists
 )
 
 // LevelRaise is the change that raises the cluster's feature level to To.

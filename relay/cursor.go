@@ -29,7 +29,7 @@ type cursor struct {
 	guarded  bool   // the room is access-controlled
 	early    bool   // the room did not exist when the subscription began
 	denied   bool   // the user may not read the room, so no event is sent
-	unwatch  func() // stops the Pending frames, or nil; guarded by the session's lock
+	unwatch  func() // stops the Pending and ListUpdate frames, or nil; guarded by the session's lock
 	gone     bool   // must not wait in the topic again; guarded by the topic's lock
 
 	// final is set in a cursor that only carries the error of an ended subscription: see

@@ -7,10 +7,16 @@ func (s *Session) watch(c *cursor, wanted bool) {
 	if !wanted || s.cfg.Peer.Node != "" {
 		return
 	}
-	stop := s.cfg.Backend.Watch(c.topic.id, func(p *wire.Pending) { s.pending(c.follow, pendingFor(p, c.first)) })
+	s.onEnd(c, s.cfg.Backend.Watch(c.topic.id, func(p *wire.Pending) { s.pending(c.follow, pendingFor(p, c.first)) }))
+}
+
+// onEnd calls stop when a subscription ends, or now if it has ended.
+func (s *Session) onEnd(c *cursor, stop func()) {
 	s.mu.Lock()
 	ended := c.ended
-	if !ended {
+	if earlier := c.unwatch; !ended && earlier != nil {
+		c.unwatch = func() { earlier(); stop() }
+	} else if !ended {
 		c.unwatch = stop
 	}
 	s.mu.Unlock()

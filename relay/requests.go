@@ -161,7 +161,7 @@ func (s *Session) history(ctx context.Context, h *wire.History) (*wire.Frame, er
 		return nil, err
 	}
 	if p := s.cfg.Peer; p.Node == "" {
-		h.Group, h.Conversation, h.Hidden = nil, nil, nil
+		h.Group, h.Conversation, h.Hidden, h.Entries = nil, nil, nil, false
 		if !p.ActAs {
 			h.User = p.Reader()
 		}

@@ -118,6 +118,10 @@ type SessionConfig struct {
 	// Defers reports whether a send gets the ack level "accepted" although it asked for a commit. It
 	// must not block, and may be nil.
 	Defers func(room.ID, room.Kind) bool
+	// WatchList, if not nil, is called before a client subscribes to an inbox. It reports whether
+	// Follow.List applies. If start is not nil, the session calls it after its response, and stop when
+	// the subscription ends. send does not block, and returns false if the client is too far behind.
+	WatchList func(context.Context, room.ID, *wire.Follow) (live bool, start func(send func(*wire.ListUpdate) bool) (stop func(), err error))
 }
 
 // A Session serves the requests and subscriptions of one connected client or node, until that peer

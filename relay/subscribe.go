@@ -30,6 +30,7 @@ func (s *Session) subscribe(id uint64, f *wire.Follow) {
 // start responds to a Follow frame and starts delivery. If replies and events share a stream, the
 // response precedes the first event. Signals may precede the response.
 func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
+	live, startList := s.prepareList(ctx, f)
 	head, err := s.attach(ctx, c, f)
 	var entry Entry
 	if err == nil && head.Guarded && s.cfg.Peer.Reader() != "" {
@@ -79,9 +80,10 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	s.mu.Unlock()
 	noSignals := s.listen(c, f.Signals && !c.denied && !entry.Silenced)
 	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
-		Recovered: f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals,
+		Recovered: f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals, List: live,
 	}}})
 	s.watch(c, f.Pending && !c.denied)
+	s.watchList(c, startList)
 	if s.cfg.Events == nil && s.replies.Flush(s.ctx) != nil {
 		return nil // the session ends
 	}

@@ -226,7 +226,7 @@ func (c *Command) checkSupported() *Refusal {
 	switch {
 	case c.Kind >= kinds && c.Kind < Claim || c.Kind > Reseal:
 		return refuse(CodeNewerFormat, "command has the kind %v, which this release does not support", c.Kind)
-	case c.Options&^allOptions != 0:
+	case c.Options&(Derived|Alerting) == Alerting: // the only value that is left for later releases
 		return refuse(CodeNewerFormat, "command has the options %#x, which this release does not support", c.Options)
 	case c.Access > Inbox:
 		return refuse(CodeNewerFormat, "command has the access %v, which this release does not support", c.Access)

@@ -15,8 +15,8 @@ type Conversation struct {
 	Epoch   uint64 // the room's epoch
 	Head    uint64 // the seq of the room's last event known to the inbox
 	Count   uint64 // the number of messages up to Head
-	// Kept is true if the room updates the inbox after every message. Otherwise the entry may be
-	// stale, and must be refreshed with [Look].
+	// Kept is true if the inbox gets every message of the room: always below feature level 4, and
+	// from then on while a subscriber needs that. [Look] brings any entry up to date.
 	Kept bool
 	Last Glimpse // the last message
 	// Access is the room's type.
@@ -50,7 +50,8 @@ type Conversation struct {
 	Pinned, Archived bool
 	Muted            uint64 // alerts are suppressed until this time, in Unix milliseconds
 	Hidden           Hidden // events hidden on all of this user's devices; other users still see them
-	// Notify is the notification level, such as NotifyMentions; "" = the user's default.
+	// Notify is the notification level, such as NotifyMentions; "" = the user's default. In an
+	// update, it is the room's default if that is not NotifyAll.
 	Notify string
 }
 

@@ -4,8 +4,8 @@ package room
 // updates by their backlog records; see Owed.
 
 const (
-	// KeptMembers is the largest member count at which every message updates all members' inboxes.
-	// Larger rooms must be polled; see [Look].
+	// KeptMembers is the largest member count at which inboxes store previews, and get every message
+	// while Conversation.Kept says so.
 	KeptMembers = 100
 	// CalledMembers is the largest member count at which mentioning everyone updates all inboxes,
 	// and so triggers push notifications. Each member costs one command.
@@ -13,7 +13,7 @@ const (
 	// fanoutEvents limits the events that one update covers, and fanoutPageSize the members in one
 	// page of recipients.
 	fanoutEvents, fanoutPageSize = 1000, 500
-	// ownMessagesInterval is how often, in events, a large room updates the inboxes of recent
+	// ownMessagesInterval is how often, in events, a room updates the inboxes of recent
 	// authors with their own messages. It is less than fanoutEvents, so that Look misses none.
 	ownMessagesInterval = 500
 )

@@ -12,8 +12,15 @@ const maxPreviewScan = 200 + RangeEvents
 // previewPageSize limits the events that the search reads at once.
 const previewPageSize = 64
 
-// lastMessage returns the preview of the last undeleted message up to t.head.
-func (t *fanout) lastMessage() Glimpse {
+// lastMessage returns the preview of the last undeleted message up to t.head, and whether that
+// message can alert users.
+func (t *fanout) lastMessage() (last Glimpse, alerts bool) {
+	if t.head == t.state.Head { // no later event has changed the newest
+		e, _ := loadEvent(t, t.decode, t.id, t.head)
+		if e.Kind.isMessage() && !e.Detail.onlyInThread() && !t.hidden.Covers(e.Seq) {
+			return t.previewOf(&e), e.alerts()
+		}
+	}
 	// The newest event usually matches, so pages start small and double.
 	for before, limit, seen := t.head+1, 1, 0; seen < maxPreviewScan; limit = min(2*limit, previewPageSize) {
 		events, _, _ := History(t, t.decode, t.id, Range{Before: before, Newest: true, Limit: limit, Bytes: math.MaxInt, Now: t.state.TS, Hidden: t.hidden})
@@ -22,12 +29,12 @@ func (t *fanout) lastMessage() Glimpse {
 		}
 		for i := len(events) - 1; i >= 0; i-- {
 			if e := &events[i]; e.Kind.isMessage() && !e.Gone {
-				return t.previewOf(&e.Event)
+				return t.previewOf(&e.Event), e.alerts()
 			}
 		}
 		before, seen = events[0].Seq, seen+len(events)
 	}
-	return Glimpse{}
+	return Glimpse{}, false
 }
 
 // previewContent returns the start of e's content. It returns "" for a message with a Subject,

@@ -31,6 +31,9 @@ type Published struct {
 	Owed bool   // the room is known to have a webhook backlog, from this event or an earlier one
 	// Consumers is Command.Consumers of the event.
 	Consumers string
+	// PreviousTS is the time of the room's previous event, if the room is in conversation lists and
+	// has at most KeptMembers members.
+	PreviousTS int64
 }
 
 // Machine applies the log of one group to the rooms in the group's store. One
@@ -148,6 +151,9 @@ func (m *Machine) apply(s Store, b []byte) Result {
 	if c.Options&InDeleted != 0 && c.Kind == Recall && room.state.Deleted {
 		return m.recallInDeleted(s, room, &c)
 	}
+	if c.Options&Derived != 0 && c.Kind.isThreadState() {
+		return m.commitThread(s, room, &c)
+	}
 	return m.commit(s, room, &c)
 }
 
@@ -162,6 +168,7 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	if out.Event.Seq == 0 { // refused, or a duplicate
 		return Result{Ack: out.Ack, Refusal: out.Refusal}
 	}
+	previousTS := room.state.TS * int64(oneIf(state.notifiesAll()))
 	room.state = state
 	m.touch(room)
 	if created {
@@ -171,10 +178,13 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	who := out.Person
 	demoted := c.Options&AppointSuccessor != 0 && who.User != "" && who.Role < Owner && m.facts.Standing(who.User).Role == Owner
 	m.store(s, room, &out)
-	updatesInboxes := room.state.updatesInboxes(&out.Event) || room.state.updatesThreads(s, room.id, &out.Event)
+	updatesInboxes := room.state.needsFanout(c, &out.Event) || room.state.updatesThreads(s, room.id, &out.Event)
 	m.markBacklog(s, room, Inboxes, updatesInboxes)
 	m.markConsumers(s, room, c.Consumers)
-	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: updatesInboxes, Owed: m.markBacklog(s, room, Webhooks, c.Owed), Consumers: c.Consumers})
+	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: updatesInboxes, Owed: m.markBacklog(s, room, Webhooks, c.Owed), Consumers: c.Consumers, PreviousTS: previousTS})
+	if c.Kind == Join && c.Options&Derived != 0 {
+		m.keepDefaultLevel(s, room, c)
+	}
 	if c.Kind == Mark && c.Detail.Key == MarkHidden {
 		m.readHiddenReplies(s, room, c)
 	}

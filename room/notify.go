@@ -27,6 +27,35 @@ const notifyShift = 8
 // level is the event's Type, because replicas cannot read encrypted content.
 const DefaultNotifyRecord = "level"
 
+// SettingNotify is the room setting with the level of the members who have chosen none: NotifyAll or
+// NotifyMentions. It needs feature level 4.
+const SettingNotify = "default_notify"
+
+// DefaultLevel returns the notification level of a room's members who have chosen none.
+func DefaultLevel(r Reader, decode func([]byte) (Event, error), room Info) string {
+	t := fanout{Reader: r, decode: decode, id: room.ID, state: room.State}
+	return t.state.defaultLevel(t.setting(SettingNotify))
+}
+
+// defaultLevel is DefaultLevel, given the value of SettingNotify. A large room without the setting
+// was imported or grew below feature level 4, and has never alerted for every message.
+func (s *State) defaultLevel(setting string) string {
+	if s.Access != Direct && (setting == NotifyMentions || setting != NotifyAll && !s.notifiesAll()) {
+		return NotifyMentions
+	}
+	return NotifyAll
+}
+
+// keepDefaultLevel sets SettingNotify when a join would otherwise change the room's default level.
+func (m *Machine) keepDefaultLevel(s Store, room *cached, join *Command) {
+	if room.state.Members == KeptMembers+1 && room.state.listedInInboxes() && !join.Detail.Imported() && !Has(s, room.id, SettingNotify) {
+		m.commit(s, room, &Command{
+			ID: room.id, User: systemUser, ClientMsgID: "notify-" + room.state.MsgID(), Kind: Set, Rank: Owner, Content: NotifyAll,
+			Detail: &Detail{Key: SettingNotify}, Options: Derived,
+		})
+	}
+}
+
 // Notifies reports whether the user's notification level lets the event seq alert. userDefault
 // applies if the conversation has no level; "" means NotifyAll.
 func (c *Conversation) Notifies(seq uint64, userDefault string) bool {
@@ -45,7 +74,7 @@ func withoutUnwanted(update, was *Conversation, f Facts) *Conversation {
 	if len(update.Alerts) == 0 {
 		return update
 	}
-	userDefault := defaultNotify(f)
+	userDefault := cmp.Or(defaultNotify(f), update.Notify)
 	if was.Notify == "" && userDefault == "" {
 		return update
 	}

@@ -26,8 +26,12 @@ const (
 	// InDeleted applies a node's Recall also to a deleted room that still has its events. There it
 	// creates no event, because the Delete must stay the last. It needs feature level 3.
 	InDeleted
-
-	allOptions = InDeleted<<1 - 1
+	// Derived selects the rules of feature level 4: an ordinary message updates no inbox, a room that
+	// outgrows KeptMembers keeps its notification level, and reading a thread ends its mentions.
+	Derived
+	// Alerting, with Derived, says that the app sends notifications. A message then starts a backlog
+	// for inboxes, so that the leader finds the members to alert.
+	Alerting
 )
 
 // systemUser is the author of events that a room adds by itself.
@@ -125,7 +129,7 @@ func (m *Machine) appointSuccessor(s Store, room *cached, cause *Command, former
 	if successor := t.successor(former); successor != "" {
 		m.commit(s, room, &Command{
 			ID: room.id, User: systemUser, ClientMsgID: "successor-" + room.state.MsgID(), Kind: Appoint, Rank: Owner,
-			Detail: &Detail{Subject: successor, Role: Owner}, Owed: cause.Owed, Consumers: cause.Consumers,
+			Detail: &Detail{Subject: successor, Role: Owner}, Owed: cause.Owed, Consumers: cause.Consumers, Options: cause.Options & Derived,
 		})
 	}
 }

@@ -2,7 +2,7 @@ package room
 
 import "cmp"
 
-// This file selects the recipients of inbox updates in rooms that do not notify all members.
+// This file selects the recipients of inbox updates where not all members get one.
 
 // addAffected adds the users whom e affects to the recipients.
 func (t *fanout) addAffected(e *Event) {
@@ -18,7 +18,7 @@ func (t *fanout) addAffected(e *Event) {
 		return
 	case e.Kind == Recall && !d.erases(), e.Kind == Expire:
 		t.withdrawMentions(e)
-	case e.Kind == Join || e.Kind == Leave:
+	case e.Kind == Join || e.Kind == Leave || e.Kind == Create:
 		t.names[e.User] = true
 	}
 	if d.Subject != "" {
@@ -29,7 +29,7 @@ func (t *fanout) addAffected(e *Event) {
 // addMentioned adds the members whom d mentions to the recipients.
 func (t *fanout) addMentioned(d *Detail) {
 	for _, user := range d.Mentions {
-		if is := loadStanding(t, appendMemberKey(nil, t.id, user)); is.Role >= Member {
+		if t.standing(user).Role >= Member {
 			t.names[user] = true
 		}
 	}
@@ -60,6 +60,9 @@ func (t *fanout) withdrawMentions(by *Event) {
 		}
 		if t.addEverMentioned(seq) && by.Kind == Recall {
 			t.withdrawn = append(t.withdrawn, seq)
+		}
+		if t.derived && t.threads != nil {
+			t.withdrawReplies(seq)
 		}
 	}
 }

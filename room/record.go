@@ -115,10 +115,11 @@ func RecordsVersion(r Reader, inbox ID, collection string) uint64 {
 // RecordOf returns the event that holds a record, a named value in a user's inbox (see
 // [PutRecord]), or false if there is none.
 func RecordOf(r Reader, decode func([]byte) (Event, error), inbox ID, collection, name string) (Event, bool) {
-	if name == "" {
+	seq := indexedSeq(r, appendRecordKey(inbox, collection, name))
+	if name == "" || seq == 0 {
 		return Event{}, false
 	}
-	return loadEvent(r, decode, inbox, indexedSeq(r, appendRecordKey(inbox, collection, name)))
+	return loadEvent(r, decode, inbox, seq)
 }
 
 // Records returns the events that hold up to limit records of an inbox's collection (see

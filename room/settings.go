@@ -53,6 +53,10 @@ func (s *State) checkRuleChange(me *actor) *Refusal {
 	switch {
 	case two && (key == settingSlow || strings.HasPrefix(key, settingNeeds)):
 		return refuse(CodeForbidden, "the setting %s is not allowed in %v rooms", key, s.Access)
+	case key == SettingNotify && me.Options&Derived != 0 && !s.listedInInboxes():
+		return refuse(CodeForbidden, "the setting %s is not allowed in %v rooms", key, s.Access)
+	case key == SettingNotify && me.Options&Derived != 0 && me.effectiveRole < Admin:
+		return refuse(CodeForbidden, "changing %s requires the role %v in %s, but %s has the role %v", key, Admin, me.ID.Room, me.User, me.effectiveRole)
 	case me.effectiveRole < Owner && (key == SettingHold || two && strings.HasPrefix(key, "keep_")):
 		return refuse(CodeForbidden, "%s has the role %v and cannot change the retention settings of %s", me.User, me.effectiveRole, me.ID.Room)
 	}

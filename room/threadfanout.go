@@ -190,7 +190,7 @@ func (t *fanout) threadCommand(user string, state ThreadState) Command {
 // threadUpdates returns a user's updates for the given roots. An update has the thread's present
 // state, not a difference, so it can be lost or repeated.
 func (t *fanout) threadUpdates(user string, roots []uint64) (updates []Command) {
-	role := t.state.standing(t.id, user, func(user string) Standing { return loadStanding(t, appendMemberKey(nil, t.id, user)) }).Role
+	role := t.standing(user).Role
 	for _, root := range newest(roots, len(roots)) {
 		if root == 0 {
 			if c := t.departure(user); c.Detail.ThreadState.Began > t.after {

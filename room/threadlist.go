@@ -197,17 +197,23 @@ func ThreadCountsOf(r Reader, inbox ID, room string) ThreadCounts {
 	return ThreadCounts{s.number(), s.number()}
 }
 
+// ThreadCountsByRoom returns an inbox's counts for each room with unread replies.
+func ThreadCountsByRoom(r Reader, inbox ID) map[string]ThreadCounts {
+	prefix, counts := threadCountsKey(inbox, ""), map[string]ThreadCounts{}
+	r.Scan(threadCountsKey(inbox, "\x00"), prefixEnd(prefix), func(key, value []byte) bool {
+		s := scanThreadValue(value, true)
+		counts[string(key[len(prefix):])] = ThreadCounts{s.number(), s.number()}
+		return true
+	})
+	return counts
+}
+
 // ThreadBadge returns the unread replies to add to [Badge]: those in followed threads, except in
 // conversations that are archived, or muted at now (Unix milliseconds).
 func ThreadBadge(r Reader, decode func([]byte) (Event, error), inbox ID, now int64) (unread uint64) {
-	prefix, replies := threadCountsKey(inbox, ""), map[string]uint64{}
-	r.Scan(threadCountsKey(inbox, "\x00"), prefixEnd(prefix), func(key, value []byte) bool {
-		replies[string(key[len(prefix):])] = scanThreadValue(value, true).number()
-		return true
-	})
-	for room, n := range replies {
+	for room, n := range ThreadCountsByRoom(r, inbox) {
 		if c, _ := ConversationOf(r, decode, inbox, room); !c.Quiet(now) {
-			unread += n
+			unread += n.Replies
 		}
 	}
 	return unread

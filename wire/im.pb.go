@@ -597,6 +597,7 @@ type Frame struct {
 	//	*Frame_ReadStream
 	//	*Frame_Delta
 	//	*Frame_CancelStream
+	//	*Frame_ListUpdate
 	Body isFrame_Body `protobuf_oneof:"body"`
 	// Node links only, from feature level 3: the number of the last deletion of
 	// an app that the sender knows, and of the last whose name is in use again.
@@ -956,6 +957,15 @@ func (x *Frame) GetCancelStream() *CancelStream {
 	return nil
 }
 
+func (x *Frame) GetListUpdate() *ListUpdate {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_ListUpdate); ok {
+			return x.ListUpdate
+		}
+	}
+	return nil
+}
+
 func (x *Frame) GetLastDeletion() uint64 {
 	if x != nil {
 		return x.LastDeletion
@@ -1114,6 +1124,10 @@ type Frame_CancelStream struct {
 	CancelStream *CancelStream `protobuf:"bytes,37,opt,name=cancel_stream,json=cancelStream,proto3,oneof"`
 }
 
+type Frame_ListUpdate struct {
+	ListUpdate *ListUpdate `protobuf:"bytes,38,opt,name=list_update,json=listUpdate,proto3,oneof"`
+}
+
 func (*Frame_Hello) isFrame_Body() {}
 
 func (*Frame_Welcome) isFrame_Body() {}
@@ -1181,6 +1195,8 @@ func (*Frame_ReadStream) isFrame_Body() {}
 func (*Frame_Delta) isFrame_Body() {}
 
 func (*Frame_CancelStream) isFrame_Body() {}
+
+func (*Frame_ListUpdate) isFrame_Body() {}
 
 // Hello opens a session. It is the client's first frame.
 type Hello struct {
@@ -2039,6 +2055,12 @@ type Conversation struct {
 	// in unread_messages. unread_threads counts the threads with any unread reply.
 	UnreadReplies uint64 `protobuf:"varint,41,opt,name=unread_replies,json=unreadReplies,proto3" json:"unread_replies,omitempty"`
 	UnreadThreads uint64 `protobuf:"varint,42,opt,name=unread_threads,json=unreadThreads,proto3" json:"unread_threads,omitempty"`
+	// Derived lists only: identifies the room and this state, for
+	// ListOptions.known. It is below 2^53.
+	Version uint64 `protobuf:"varint,43,opt,name=version,proto3" json:"version,omitempty"`
+	// Derived lists only: the room is unreachable, so this is its last known
+	// state, and the preview may have no text.
+	Stale         bool `protobuf:"varint,44,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2274,6 +2296,20 @@ func (x *Conversation) GetUnreadThreads() uint64 {
 		return x.UnreadThreads
 	}
 	return 0
+}
+
+func (x *Conversation) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Conversation) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 // Glimpse is a message preview for conversation lists, with at most 200 bytes
@@ -3118,7 +3154,10 @@ type Follow struct {
 	// Also delivers the room's Signals.
 	Signals bool `protobuf:"varint,8,opt,name=signals,proto3" json:"signals,omitempty"`
 	// Also delivers the room's Pending frames.
-	Pending       bool `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
+	Pending bool `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
+	// For an inbox. Without it, the node writes new messages to the inbox while
+	// the subscription lasts, so that its events keep a list current.
+	List          *ListOptions `protobuf:"bytes,10,opt,name=list,proto3" json:"list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3216,6 +3255,138 @@ func (x *Follow) GetPending() bool {
 	return false
 }
 
+func (x *Follow) GetList() *ListOptions {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+// ListOptions asks for a live conversation list. If Followed.list is set, the
+// list comes in ListUpdate frames. The inbox's events are still delivered, but
+// the conversations in them are not current.
+type ListOptions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The versions of the entries that the client has, at most 5,000. The first
+	// updates have those that differ, and any missing ones of the newest 200.
+	Known []uint64 `protobuf:"varint,1,rep,packed,name=known,proto3" json:"known,omitempty"`
+	// The client needs only the inbox's other events, and no ListUpdate.
+	NoUpdates     bool `protobuf:"varint,2,opt,name=no_updates,json=noUpdates,proto3" json:"no_updates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListOptions) Reset() {
+	*x = ListOptions{}
+	mi := &file_im_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListOptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListOptions) ProtoMessage() {}
+
+func (x *ListOptions) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListOptions.ProtoReflect.Descriptor instead.
+func (*ListOptions) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ListOptions) GetKnown() []uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
+func (x *ListOptions) GetNoUpdates() bool {
+	if x != nil {
+		return x.NoUpdates
+	}
+	return false
+}
+
+// ListUpdate delivers the changed entries of a live conversation list. It never
+// precedes Followed.
+type ListUpdate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The frame id of the Follow.
+	Follow uint64 `protobuf:"varint,1,opt,name=follow,proto3" json:"follow,omitempty"`
+	// Events of the kind news, the latest change last. Each replaces the entry of
+	// its room, whatever its seq. silent is false if a new message alerts the
+	// user.
+	Events []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
+	// The versions in ListOptions.known whose rooms are no longer in the list.
+	Removed       []uint64 `protobuf:"varint,3,rep,packed,name=removed,proto3" json:"removed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListUpdate) Reset() {
+	*x = ListUpdate{}
+	mi := &file_im_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListUpdate) ProtoMessage() {}
+
+func (x *ListUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListUpdate.ProtoReflect.Descriptor instead.
+func (*ListUpdate) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ListUpdate) GetFollow() uint64 {
+	if x != nil {
+		return x.Follow
+	}
+	return 0
+}
+
+func (x *ListUpdate) GetEvents() []*Event {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *ListUpdate) GetRemoved() []uint64 {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
 // Followed is the response to Follow.
 type Followed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3224,14 +3395,17 @@ type Followed struct {
 	HeadSeq   uint64 `protobuf:"varint,2,opt,name=head_seq,json=headSeq,proto3" json:"head_seq,omitempty"`
 	Epoch     uint64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// Signals were requested, but the node has no capacity and will send none.
-	NoSignals     bool `protobuf:"varint,4,opt,name=no_signals,json=noSignals,proto3" json:"no_signals,omitempty"`
+	NoSignals bool `protobuf:"varint,4,opt,name=no_signals,json=noSignals,proto3" json:"no_signals,omitempty"`
+	// Follow.list applies. Otherwise, as below feature level 4, the inbox's events
+	// keep the list current.
+	List          bool `protobuf:"varint,5,opt,name=list,proto3" json:"list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_im_proto_msgTypes[18]
+	mi := &file_im_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3243,7 +3417,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[18]
+	mi := &file_im_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3256,7 +3430,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{18}
+	return file_im_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Followed) GetRecovered() bool {
@@ -3287,6 +3461,13 @@ func (x *Followed) GetNoSignals() bool {
 	return false
 }
 
+func (x *Followed) GetList() bool {
+	if x != nil {
+		return x.List
+	}
+	return false
+}
+
 // Unfollow ends the subscription or the ReadStream with this frame id.
 type Unfollow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3297,7 +3478,7 @@ type Unfollow struct {
 
 func (x *Unfollow) Reset() {
 	*x = Unfollow{}
-	mi := &file_im_proto_msgTypes[19]
+	mi := &file_im_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3309,7 +3490,7 @@ func (x *Unfollow) String() string {
 func (*Unfollow) ProtoMessage() {}
 
 func (x *Unfollow) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[19]
+	mi := &file_im_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3322,7 +3503,7 @@ func (x *Unfollow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unfollow.ProtoReflect.Descriptor instead.
 func (*Unfollow) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{19}
+	return file_im_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Unfollow) GetFollow() uint64 {
@@ -3343,7 +3524,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_im_proto_msgTypes[20]
+	mi := &file_im_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +3536,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[20]
+	mi := &file_im_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +3549,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{20}
+	return file_im_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Events) GetFollow() uint64 {
@@ -3403,7 +3584,7 @@ type Pending struct {
 
 func (x *Pending) Reset() {
 	*x = Pending{}
-	mi := &file_im_proto_msgTypes[21]
+	mi := &file_im_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3596,7 @@ func (x *Pending) String() string {
 func (*Pending) ProtoMessage() {}
 
 func (x *Pending) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[21]
+	mi := &file_im_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3609,7 @@ func (x *Pending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pending.ProtoReflect.Descriptor instead.
 func (*Pending) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{21}
+	return file_im_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Pending) GetFollow() uint64 {
@@ -3497,14 +3678,22 @@ type History struct {
 	Threads *ThreadSelection `protobuf:"bytes,41,opt,name=threads,proto3" json:"threads,omitempty"`
 	// Also hides what is hidden from this user because they joined later. A bot
 	// sets it to the user whom it answers.
-	Asker         string `protobuf:"bytes,30,opt,name=asker,proto3" json:"asker,omitempty"`
+	Asker string `protobuf:"bytes,30,opt,name=asker,proto3" json:"asker,omitempty"`
+	// For an inbox: reads without writing new messages to it first. With folded
+	// and newest, the list is derived from the rooms. Its events are then ordered
+	// by ts_ms instead of seq, and first_seq is only a cursor for before_seq.
+	// Ignored below feature level 4.
+	Derived bool `protobuf:"varint,42,opt,name=derived,proto3" json:"derived,omitempty"`
+	// Node links only: returns the inbox events after after_seq from which a list
+	// is derived.
+	Entries       bool `protobuf:"varint,43,opt,name=entries,proto3" json:"entries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_im_proto_msgTypes[22]
+	mi := &file_im_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3516,7 +3705,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[22]
+	mi := &file_im_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3529,7 +3718,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{22}
+	return file_im_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *History) GetRoom() string {
@@ -3665,6 +3854,20 @@ func (x *History) GetAsker() string {
 	return ""
 }
 
+func (x *History) GetDerived() bool {
+	if x != nil {
+		return x.Derived
+	}
+	return false
+}
+
+func (x *History) GetEntries() bool {
+	if x != nil {
+		return x.Entries
+	}
+	return false
+}
+
 // Records selects records of an inbox.
 type Records struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -3678,7 +3881,7 @@ type Records struct {
 
 func (x *Records) Reset() {
 	*x = Records{}
-	mi := &file_im_proto_msgTypes[23]
+	mi := &file_im_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3690,7 +3893,7 @@ func (x *Records) String() string {
 func (*Records) ProtoMessage() {}
 
 func (x *Records) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[23]
+	mi := &file_im_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3703,7 +3906,7 @@ func (x *Records) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Records.ProtoReflect.Descriptor instead.
 func (*Records) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{23}
+	return file_im_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Records) GetCollection() string {
@@ -3787,7 +3990,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_im_proto_msgTypes[24]
+	mi := &file_im_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3799,7 +4002,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[24]
+	mi := &file_im_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3812,7 +4015,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{24}
+	return file_im_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Page) GetEvents() []*Event {
@@ -3994,7 +4197,7 @@ type Seen struct {
 
 func (x *Seen) Reset() {
 	*x = Seen{}
-	mi := &file_im_proto_msgTypes[25]
+	mi := &file_im_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4006,7 +4209,7 @@ func (x *Seen) String() string {
 func (*Seen) ProtoMessage() {}
 
 func (x *Seen) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[25]
+	mi := &file_im_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4019,7 +4222,7 @@ func (x *Seen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seen.ProtoReflect.Descriptor instead.
 func (*Seen) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{25}
+	return file_im_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Seen) GetHidden() bool {
@@ -4073,7 +4276,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_im_proto_msgTypes[26]
+	mi := &file_im_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4288,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[26]
+	mi := &file_im_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4301,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{26}
+	return file_im_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Query) GetWhat() string {
@@ -4132,7 +4335,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_im_proto_msgTypes[27]
+	mi := &file_im_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4347,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[27]
+	mi := &file_im_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4360,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{27}
+	return file_im_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Answer) GetJson() []byte {
@@ -4190,7 +4393,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_im_proto_msgTypes[28]
+	mi := &file_im_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4405,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[28]
+	mi := &file_im_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4418,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{28}
+	return file_im_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Copy) GetGroup() uint32 {
@@ -4294,7 +4497,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_im_proto_msgTypes[29]
+	mi := &file_im_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4306,7 +4509,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[29]
+	mi := &file_im_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4319,7 +4522,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{29}
+	return file_im_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Part) GetApp() string {
@@ -4398,7 +4601,7 @@ type Parts struct {
 
 func (x *Parts) Reset() {
 	*x = Parts{}
-	mi := &file_im_proto_msgTypes[30]
+	mi := &file_im_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4410,7 +4613,7 @@ func (x *Parts) String() string {
 func (*Parts) ProtoMessage() {}
 
 func (x *Parts) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[30]
+	mi := &file_im_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4423,7 +4626,7 @@ func (x *Parts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parts.ProtoReflect.Descriptor instead.
 func (*Parts) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{30}
+	return file_im_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Parts) GetCopy() string {
@@ -4451,7 +4654,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_im_proto_msgTypes[31]
+	mi := &file_im_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4666,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[31]
+	mi := &file_im_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4679,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{31}
+	return file_im_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Ping) GetPadding() []byte {
@@ -4495,7 +4698,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_im_proto_msgTypes[32]
+	mi := &file_im_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4507,7 +4710,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[32]
+	mi := &file_im_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4520,7 +4723,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{32}
+	return file_im_proto_rawDescGZIP(), []int{34}
 }
 
 // Goaway tells a client to reconnect to another node within a time window.
@@ -4535,7 +4738,7 @@ type Goaway struct {
 
 func (x *Goaway) Reset() {
 	*x = Goaway{}
-	mi := &file_im_proto_msgTypes[33]
+	mi := &file_im_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4547,7 +4750,7 @@ func (x *Goaway) String() string {
 func (*Goaway) ProtoMessage() {}
 
 func (x *Goaway) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[33]
+	mi := &file_im_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4560,7 +4763,7 @@ func (x *Goaway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goaway.ProtoReflect.Descriptor instead.
 func (*Goaway) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{33}
+	return file_im_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Goaway) GetAlternates() []string {
@@ -4594,7 +4797,7 @@ type Refresh struct {
 
 func (x *Refresh) Reset() {
 	*x = Refresh{}
-	mi := &file_im_proto_msgTypes[34]
+	mi := &file_im_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4606,7 +4809,7 @@ func (x *Refresh) String() string {
 func (*Refresh) ProtoMessage() {}
 
 func (x *Refresh) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[34]
+	mi := &file_im_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4619,7 +4822,7 @@ func (x *Refresh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refresh.ProtoReflect.Descriptor instead.
 func (*Refresh) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{34}
+	return file_im_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Refresh) GetToken() string {
@@ -4640,7 +4843,7 @@ type Refreshed struct {
 
 func (x *Refreshed) Reset() {
 	*x = Refreshed{}
-	mi := &file_im_proto_msgTypes[35]
+	mi := &file_im_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4652,7 +4855,7 @@ func (x *Refreshed) String() string {
 func (*Refreshed) ProtoMessage() {}
 
 func (x *Refreshed) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[35]
+	mi := &file_im_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4665,7 +4868,7 @@ func (x *Refreshed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refreshed.ProtoReflect.Descriptor instead.
 func (*Refreshed) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{35}
+	return file_im_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Refreshed) GetResumeToken() string {
@@ -4685,7 +4888,7 @@ type Expiring struct {
 
 func (x *Expiring) Reset() {
 	*x = Expiring{}
-	mi := &file_im_proto_msgTypes[36]
+	mi := &file_im_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4697,7 +4900,7 @@ func (x *Expiring) String() string {
 func (*Expiring) ProtoMessage() {}
 
 func (x *Expiring) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[36]
+	mi := &file_im_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4710,7 +4913,7 @@ func (x *Expiring) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiring.ProtoReflect.Descriptor instead.
 func (*Expiring) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{36}
+	return file_im_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Expiring) GetInMs() uint32 {
@@ -4737,7 +4940,7 @@ type Propose struct {
 
 func (x *Propose) Reset() {
 	*x = Propose{}
-	mi := &file_im_proto_msgTypes[37]
+	mi := &file_im_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4749,7 +4952,7 @@ func (x *Propose) String() string {
 func (*Propose) ProtoMessage() {}
 
 func (x *Propose) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[37]
+	mi := &file_im_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4762,7 +4965,7 @@ func (x *Propose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Propose.ProtoReflect.Descriptor instead.
 func (*Propose) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{37}
+	return file_im_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Propose) GetGroup() uint32 {
@@ -4799,7 +5002,7 @@ type Compression struct {
 
 func (x *Compression) Reset() {
 	*x = Compression{}
-	mi := &file_im_proto_msgTypes[38]
+	mi := &file_im_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +5014,7 @@ func (x *Compression) String() string {
 func (*Compression) ProtoMessage() {}
 
 func (x *Compression) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[38]
+	mi := &file_im_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +5027,7 @@ func (x *Compression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compression.ProtoReflect.Descriptor instead.
 func (*Compression) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{38}
+	return file_im_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Compression) GetDictionaries() []uint32 {
@@ -4855,7 +5058,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_im_proto_msgTypes[39]
+	mi := &file_im_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +5070,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[39]
+	mi := &file_im_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +5083,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{39}
+	return file_im_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Signal) GetRoom() string {
@@ -4949,7 +5152,7 @@ type Signals struct {
 
 func (x *Signals) Reset() {
 	*x = Signals{}
-	mi := &file_im_proto_msgTypes[40]
+	mi := &file_im_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4961,7 +5164,7 @@ func (x *Signals) String() string {
 func (*Signals) ProtoMessage() {}
 
 func (x *Signals) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[40]
+	mi := &file_im_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4974,7 +5177,7 @@ func (x *Signals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signals.ProtoReflect.Descriptor instead.
 func (*Signals) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{40}
+	return file_im_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Signals) GetFollow() uint64 {
@@ -5055,7 +5258,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_im_proto_msgTypes[41]
+	mi := &file_im_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5067,7 +5270,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[41]
+	mi := &file_im_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5080,7 +5283,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{41}
+	return file_im_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Line) GetUser() string {
@@ -5127,7 +5330,7 @@ type UserState struct {
 
 func (x *UserState) Reset() {
 	*x = UserState{}
-	mi := &file_im_proto_msgTypes[42]
+	mi := &file_im_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5139,7 +5342,7 @@ func (x *UserState) String() string {
 func (*UserState) ProtoMessage() {}
 
 func (x *UserState) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[42]
+	mi := &file_im_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5152,7 +5355,7 @@ func (x *UserState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserState.ProtoReflect.Descriptor instead.
 func (*UserState) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{42}
+	return file_im_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UserState) GetUser() string {
@@ -5197,7 +5400,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_im_proto_msgTypes[43]
+	mi := &file_im_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5209,7 +5412,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[43]
+	mi := &file_im_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5222,7 +5425,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{43}
+	return file_im_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Presence) GetOwn() State {
@@ -5263,7 +5466,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_im_proto_msgTypes[44]
+	mi := &file_im_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5275,7 +5478,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[44]
+	mi := &file_im_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5288,7 +5491,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{44}
+	return file_im_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Aggregate) GetApp() string {
@@ -5360,7 +5563,7 @@ type Talk struct {
 
 func (x *Talk) Reset() {
 	*x = Talk{}
-	mi := &file_im_proto_msgTypes[45]
+	mi := &file_im_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5372,7 +5575,7 @@ func (x *Talk) String() string {
 func (*Talk) ProtoMessage() {}
 
 func (x *Talk) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[45]
+	mi := &file_im_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5385,7 +5588,7 @@ func (x *Talk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Talk.ProtoReflect.Descriptor instead.
 func (*Talk) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{45}
+	return file_im_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Talk) GetNode() string {
@@ -5454,7 +5657,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_im_proto_msgTypes[46]
+	mi := &file_im_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5466,7 +5669,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[46]
+	mi := &file_im_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5479,7 +5682,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{46}
+	return file_im_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Share) GetNode() string {
@@ -5565,7 +5768,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_im_proto_msgTypes[47]
+	mi := &file_im_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5577,7 +5780,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[47]
+	mi := &file_im_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5590,7 +5793,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{47}
+	return file_im_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Append) GetRoom() string {
@@ -5678,7 +5881,7 @@ type Appended struct {
 
 func (x *Appended) Reset() {
 	*x = Appended{}
-	mi := &file_im_proto_msgTypes[48]
+	mi := &file_im_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5690,7 +5893,7 @@ func (x *Appended) String() string {
 func (*Appended) ProtoMessage() {}
 
 func (x *Appended) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[48]
+	mi := &file_im_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5703,7 +5906,7 @@ func (x *Appended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Appended.ProtoReflect.Descriptor instead.
 func (*Appended) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{48}
+	return file_im_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Appended) GetOffset() uint32 {
@@ -5748,7 +5951,7 @@ type ReadStream struct {
 
 func (x *ReadStream) Reset() {
 	*x = ReadStream{}
-	mi := &file_im_proto_msgTypes[49]
+	mi := &file_im_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5760,7 +5963,7 @@ func (x *ReadStream) String() string {
 func (*ReadStream) ProtoMessage() {}
 
 func (x *ReadStream) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[49]
+	mi := &file_im_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5773,7 +5976,7 @@ func (x *ReadStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStream.ProtoReflect.Descriptor instead.
 func (*ReadStream) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{49}
+	return file_im_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReadStream) GetFollow() uint64 {
@@ -5844,7 +6047,7 @@ type Delta struct {
 
 func (x *Delta) Reset() {
 	*x = Delta{}
-	mi := &file_im_proto_msgTypes[50]
+	mi := &file_im_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5856,7 +6059,7 @@ func (x *Delta) String() string {
 func (*Delta) ProtoMessage() {}
 
 func (x *Delta) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[50]
+	mi := &file_im_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5869,7 +6072,7 @@ func (x *Delta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delta.ProtoReflect.Descriptor instead.
 func (*Delta) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{50}
+	return file_im_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Delta) GetAttempt() uint32 {
@@ -5933,7 +6136,7 @@ type CancelStream struct {
 
 func (x *CancelStream) Reset() {
 	*x = CancelStream{}
-	mi := &file_im_proto_msgTypes[51]
+	mi := &file_im_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5945,7 +6148,7 @@ func (x *CancelStream) String() string {
 func (*CancelStream) ProtoMessage() {}
 
 func (x *CancelStream) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[51]
+	mi := &file_im_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5958,7 +6161,7 @@ func (x *CancelStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelStream.ProtoReflect.Descriptor instead.
 func (*CancelStream) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{51}
+	return file_im_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CancelStream) GetRoom() string {
@@ -6040,7 +6243,7 @@ type ThreadState struct {
 
 func (x *ThreadState) Reset() {
 	*x = ThreadState{}
-	mi := &file_im_proto_msgTypes[52]
+	mi := &file_im_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6052,7 +6255,7 @@ func (x *ThreadState) String() string {
 func (*ThreadState) ProtoMessage() {}
 
 func (x *ThreadState) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[52]
+	mi := &file_im_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6065,7 +6268,7 @@ func (x *ThreadState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThreadState.ProtoReflect.Descriptor instead.
 func (*ThreadState) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{52}
+	return file_im_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ThreadState) GetRoom() string {
@@ -6237,7 +6440,7 @@ type ThreadSelection struct {
 
 func (x *ThreadSelection) Reset() {
 	*x = ThreadSelection{}
-	mi := &file_im_proto_msgTypes[53]
+	mi := &file_im_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6249,7 +6452,7 @@ func (x *ThreadSelection) String() string {
 func (*ThreadSelection) ProtoMessage() {}
 
 func (x *ThreadSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[53]
+	mi := &file_im_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6262,7 +6465,7 @@ func (x *ThreadSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThreadSelection.ProtoReflect.Descriptor instead.
 func (*ThreadSelection) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{53}
+	return file_im_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ThreadSelection) GetRoom() string {
@@ -6308,7 +6511,7 @@ type ThreadPage struct {
 
 func (x *ThreadPage) Reset() {
 	*x = ThreadPage{}
-	mi := &file_im_proto_msgTypes[54]
+	mi := &file_im_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6320,7 +6523,7 @@ func (x *ThreadPage) String() string {
 func (*ThreadPage) ProtoMessage() {}
 
 func (x *ThreadPage) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[54]
+	mi := &file_im_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6333,7 +6536,7 @@ func (x *ThreadPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThreadPage.ProtoReflect.Descriptor instead.
 func (*ThreadPage) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{54}
+	return file_im_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ThreadPage) GetThreads() []*ThreadState {
@@ -6368,7 +6571,7 @@ var File_im_proto protoreflect.FileDescriptor
 
 const file_im_proto_rawDesc = "" +
 	"\n" +
-	"\bim.proto\x12\vstarling.v1\"\xe7\r\n" +
+	"\bim.proto\x12\vstarling.v1\"\xa3\x0e\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
 	"\x05hello\x18\x02 \x01(\v2\x12.starling.v1.HelloH\x00R\x05hello\x120\n" +
@@ -6406,7 +6609,9 @@ const file_im_proto_rawDesc = "" +
 	"\vread_stream\x18# \x01(\v2\x17.starling.v1.ReadStreamH\x00R\n" +
 	"readStream\x12*\n" +
 	"\x05delta\x18$ \x01(\v2\x12.starling.v1.DeltaH\x00R\x05delta\x12@\n" +
-	"\rcancel_stream\x18% \x01(\v2\x19.starling.v1.CancelStreamH\x00R\fcancelStream\x12#\n" +
+	"\rcancel_stream\x18% \x01(\v2\x19.starling.v1.CancelStreamH\x00R\fcancelStream\x12:\n" +
+	"\vlist_update\x18& \x01(\v2\x17.starling.v1.ListUpdateH\x00R\n" +
+	"listUpdate\x12#\n" +
 	"\rlast_deletion\x18( \x01(\x04R\flastDeletion\x12\x1f\n" +
 	"\vlast_reused\x18) \x01(\x04R\n" +
 	"lastReusedB\x06\n" +
@@ -6487,7 +6692,7 @@ const file_im_proto_rawDesc = "" +
 	"\treasoning\x18\x04 \x01(\tR\treasoning\x12\x12\n" +
 	"\x04data\x18\x05 \x01(\tR\x04data\x12!\n" +
 	"\finput_tokens\x18\x06 \x01(\rR\vinputTokens\x12#\n" +
-	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\xec\x06\n" +
+	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\x9c\a\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12%\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x11.starling.v1.RoleR\x04role\x12\x14\n" +
@@ -6518,7 +6723,9 @@ const file_im_proto_rawDesc = "" +
 	"\x0ealerts_changed\x18\x1a \x01(\x04R\ralertsChanged\x12\x16\n" +
 	"\x06notify\x18( \x01(\tR\x06notify\x12%\n" +
 	"\x0eunread_replies\x18) \x01(\x04R\runreadReplies\x12%\n" +
-	"\x0eunread_threads\x18* \x01(\x04R\runreadThreads\"\x9e\x01\n" +
+	"\x0eunread_threads\x18* \x01(\x04R\runreadThreads\x12\x18\n" +
+	"\aversion\x18+ \x01(\x04R\aversion\x12\x14\n" +
+	"\x05stale\x18, \x01(\bR\x05stale\"\x9e\x01\n" +
 	"\aGlimpse\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +
@@ -6592,7 +6799,7 @@ const file_im_proto_rawDesc = "" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
-	"\x04mine\x18\x03 \x01(\bR\x04mine\"\xec\x01\n" +
+	"\x04mine\x18\x03 \x01(\bR\x04mine\"\x9a\x02\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1b\n" +
 	"\tafter_seq\x18\x02 \x01(\x04R\bafterSeq\x12\x14\n" +
@@ -6603,13 +6810,25 @@ const file_im_proto_rawDesc = "" +
 	"\n" +
 	"to_replica\x18\a \x01(\bR\ttoReplica\x12\x18\n" +
 	"\asignals\x18\b \x01(\bR\asignals\x12\x18\n" +
-	"\apending\x18\t \x01(\bR\apending\"x\n" +
+	"\apending\x18\t \x01(\bR\apending\x12,\n" +
+	"\x04list\x18\n" +
+	" \x01(\v2\x18.starling.v1.ListOptionsR\x04list\"B\n" +
+	"\vListOptions\x12\x14\n" +
+	"\x05known\x18\x01 \x03(\x04R\x05known\x12\x1d\n" +
+	"\n" +
+	"no_updates\x18\x02 \x01(\bR\tnoUpdates\"j\n" +
+	"\n" +
+	"ListUpdate\x12\x16\n" +
+	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12*\n" +
+	"\x06events\x18\x02 \x03(\v2\x12.starling.v1.EventR\x06events\x12\x18\n" +
+	"\aremoved\x18\x03 \x03(\x04R\aremoved\"\x8c\x01\n" +
 	"\bFollowed\x12\x1c\n" +
 	"\trecovered\x18\x01 \x01(\bR\trecovered\x12\x19\n" +
 	"\bhead_seq\x18\x02 \x01(\x04R\aheadSeq\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x1d\n" +
 	"\n" +
-	"no_signals\x18\x04 \x01(\bR\tnoSignals\"\"\n" +
+	"no_signals\x18\x04 \x01(\bR\tnoSignals\x12\x12\n" +
+	"\x04list\x18\x05 \x01(\bR\x04list\"\"\n" +
 	"\bUnfollow\x12\x16\n" +
 	"\x06follow\x18\x01 \x01(\x04R\x06follow\"L\n" +
 	"\x06Events\x12\x16\n" +
@@ -6618,7 +6837,7 @@ const file_im_proto_rawDesc = "" +
 	"\aPending\x12\x16\n" +
 	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12*\n" +
 	"\x06events\x18\x02 \x03(\v2\x12.starling.v1.EventR\x06events\x12(\n" +
-	"\x05ended\x18\x03 \x03(\v2\x12.starling.v1.EventR\x05ended\"\xc9\x04\n" +
+	"\x05ended\x18\x03 \x03(\v2\x12.starling.v1.EventR\x05ended\"\xfd\x04\n" +
 	"\aHistory\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1b\n" +
 	"\tafter_seq\x18\x02 \x01(\x04R\bafterSeq\x12\x14\n" +
@@ -6640,7 +6859,9 @@ const file_im_proto_rawDesc = "" +
 	"\x06pinned\x18\x10 \x01(\bR\x06pinned\x12.\n" +
 	"\arecords\x18\x11 \x01(\v2\x14.starling.v1.RecordsR\arecords\x126\n" +
 	"\athreads\x18) \x01(\v2\x1c.starling.v1.ThreadSelectionR\athreads\x12\x14\n" +
-	"\x05asker\x18\x1e \x01(\tR\x05askerB\b\n" +
+	"\x05asker\x18\x1e \x01(\tR\x05asker\x12\x18\n" +
+	"\aderived\x18* \x01(\bR\aderived\x12\x18\n" +
+	"\aentries\x18+ \x01(\bR\aentriesB\b\n" +
 	"\x06_group\"S\n" +
 	"\aRecords\x12\x1e\n" +
 	"\n" +
@@ -6955,7 +7176,7 @@ func file_im_proto_rawDescGZIP() []byte {
 }
 
 var file_im_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_im_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_im_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_im_proto_goTypes = []any{
 	(Kind)(0),               // 0: starling.v1.Kind
 	(Role)(0),               // 1: starling.v1.Role
@@ -6982,44 +7203,46 @@ var file_im_proto_goTypes = []any{
 	(*Fold)(nil),            // 22: starling.v1.Fold
 	(*Reaction)(nil),        // 23: starling.v1.Reaction
 	(*Follow)(nil),          // 24: starling.v1.Follow
-	(*Followed)(nil),        // 25: starling.v1.Followed
-	(*Unfollow)(nil),        // 26: starling.v1.Unfollow
-	(*Events)(nil),          // 27: starling.v1.Events
-	(*Pending)(nil),         // 28: starling.v1.Pending
-	(*History)(nil),         // 29: starling.v1.History
-	(*Records)(nil),         // 30: starling.v1.Records
-	(*Page)(nil),            // 31: starling.v1.Page
-	(*Seen)(nil),            // 32: starling.v1.Seen
-	(*Query)(nil),           // 33: starling.v1.Query
-	(*Answer)(nil),          // 34: starling.v1.Answer
-	(*Copy)(nil),            // 35: starling.v1.Copy
-	(*Part)(nil),            // 36: starling.v1.Part
-	(*Parts)(nil),           // 37: starling.v1.Parts
-	(*Ping)(nil),            // 38: starling.v1.Ping
-	(*Pong)(nil),            // 39: starling.v1.Pong
-	(*Goaway)(nil),          // 40: starling.v1.Goaway
-	(*Refresh)(nil),         // 41: starling.v1.Refresh
-	(*Refreshed)(nil),       // 42: starling.v1.Refreshed
-	(*Expiring)(nil),        // 43: starling.v1.Expiring
-	(*Propose)(nil),         // 44: starling.v1.Propose
-	(*Compression)(nil),     // 45: starling.v1.Compression
-	(*Signal)(nil),          // 46: starling.v1.Signal
-	(*Signals)(nil),         // 47: starling.v1.Signals
-	(*Line)(nil),            // 48: starling.v1.Line
-	(*UserState)(nil),       // 49: starling.v1.UserState
-	(*Presence)(nil),        // 50: starling.v1.Presence
-	(*Aggregate)(nil),       // 51: starling.v1.Aggregate
-	(*Talk)(nil),            // 52: starling.v1.Talk
-	(*Share)(nil),           // 53: starling.v1.Share
-	(*Append)(nil),          // 54: starling.v1.Append
-	(*Appended)(nil),        // 55: starling.v1.Appended
-	(*ReadStream)(nil),      // 56: starling.v1.ReadStream
-	(*Delta)(nil),           // 57: starling.v1.Delta
-	(*CancelStream)(nil),    // 58: starling.v1.CancelStream
-	(*ThreadState)(nil),     // 59: starling.v1.ThreadState
-	(*ThreadSelection)(nil), // 60: starling.v1.ThreadSelection
-	(*ThreadPage)(nil),      // 61: starling.v1.ThreadPage
-	nil,                     // 62: starling.v1.Part.ErasedEntry
+	(*ListOptions)(nil),     // 25: starling.v1.ListOptions
+	(*ListUpdate)(nil),      // 26: starling.v1.ListUpdate
+	(*Followed)(nil),        // 27: starling.v1.Followed
+	(*Unfollow)(nil),        // 28: starling.v1.Unfollow
+	(*Events)(nil),          // 29: starling.v1.Events
+	(*Pending)(nil),         // 30: starling.v1.Pending
+	(*History)(nil),         // 31: starling.v1.History
+	(*Records)(nil),         // 32: starling.v1.Records
+	(*Page)(nil),            // 33: starling.v1.Page
+	(*Seen)(nil),            // 34: starling.v1.Seen
+	(*Query)(nil),           // 35: starling.v1.Query
+	(*Answer)(nil),          // 36: starling.v1.Answer
+	(*Copy)(nil),            // 37: starling.v1.Copy
+	(*Part)(nil),            // 38: starling.v1.Part
+	(*Parts)(nil),           // 39: starling.v1.Parts
+	(*Ping)(nil),            // 40: starling.v1.Ping
+	(*Pong)(nil),            // 41: starling.v1.Pong
+	(*Goaway)(nil),          // 42: starling.v1.Goaway
+	(*Refresh)(nil),         // 43: starling.v1.Refresh
+	(*Refreshed)(nil),       // 44: starling.v1.Refreshed
+	(*Expiring)(nil),        // 45: starling.v1.Expiring
+	(*Propose)(nil),         // 46: starling.v1.Propose
+	(*Compression)(nil),     // 47: starling.v1.Compression
+	(*Signal)(nil),          // 48: starling.v1.Signal
+	(*Signals)(nil),         // 49: starling.v1.Signals
+	(*Line)(nil),            // 50: starling.v1.Line
+	(*UserState)(nil),       // 51: starling.v1.UserState
+	(*Presence)(nil),        // 52: starling.v1.Presence
+	(*Aggregate)(nil),       // 53: starling.v1.Aggregate
+	(*Talk)(nil),            // 54: starling.v1.Talk
+	(*Share)(nil),           // 55: starling.v1.Share
+	(*Append)(nil),          // 56: starling.v1.Append
+	(*Appended)(nil),        // 57: starling.v1.Appended
+	(*ReadStream)(nil),      // 58: starling.v1.ReadStream
+	(*Delta)(nil),           // 59: starling.v1.Delta
+	(*CancelStream)(nil),    // 60: starling.v1.CancelStream
+	(*ThreadState)(nil),     // 61: starling.v1.ThreadState
+	(*ThreadSelection)(nil), // 62: starling.v1.ThreadSelection
+	(*ThreadPage)(nil),      // 63: starling.v1.ThreadPage
+	nil,                     // 64: starling.v1.Part.ErasedEntry
 }
 var file_im_proto_depIdxs = []int32{
 	8,  // 0: starling.v1.Frame.hello:type_name -> starling.v1.Hello
@@ -7029,88 +7252,91 @@ var file_im_proto_depIdxs = []int32{
 	20, // 4: starling.v1.Frame.ack:type_name -> starling.v1.Ack
 	19, // 5: starling.v1.Frame.create:type_name -> starling.v1.Create
 	24, // 6: starling.v1.Frame.follow:type_name -> starling.v1.Follow
-	25, // 7: starling.v1.Frame.followed:type_name -> starling.v1.Followed
-	26, // 8: starling.v1.Frame.unfollow:type_name -> starling.v1.Unfollow
-	27, // 9: starling.v1.Frame.events:type_name -> starling.v1.Events
-	29, // 10: starling.v1.Frame.history:type_name -> starling.v1.History
-	31, // 11: starling.v1.Frame.page:type_name -> starling.v1.Page
-	33, // 12: starling.v1.Frame.query:type_name -> starling.v1.Query
-	34, // 13: starling.v1.Frame.answer:type_name -> starling.v1.Answer
-	40, // 14: starling.v1.Frame.goaway:type_name -> starling.v1.Goaway
-	41, // 15: starling.v1.Frame.refresh:type_name -> starling.v1.Refresh
-	46, // 16: starling.v1.Frame.signal:type_name -> starling.v1.Signal
-	47, // 17: starling.v1.Frame.signals:type_name -> starling.v1.Signals
-	50, // 18: starling.v1.Frame.presence:type_name -> starling.v1.Presence
-	38, // 19: starling.v1.Frame.ping:type_name -> starling.v1.Ping
-	39, // 20: starling.v1.Frame.pong:type_name -> starling.v1.Pong
-	35, // 21: starling.v1.Frame.copy:type_name -> starling.v1.Copy
-	37, // 22: starling.v1.Frame.parts:type_name -> starling.v1.Parts
-	28, // 23: starling.v1.Frame.pending:type_name -> starling.v1.Pending
-	43, // 24: starling.v1.Frame.expiring:type_name -> starling.v1.Expiring
-	42, // 25: starling.v1.Frame.refreshed:type_name -> starling.v1.Refreshed
-	44, // 26: starling.v1.Frame.propose:type_name -> starling.v1.Propose
-	45, // 27: starling.v1.Frame.compression:type_name -> starling.v1.Compression
-	51, // 28: starling.v1.Frame.aggregate:type_name -> starling.v1.Aggregate
-	54, // 29: starling.v1.Frame.append:type_name -> starling.v1.Append
-	55, // 30: starling.v1.Frame.appended:type_name -> starling.v1.Appended
-	56, // 31: starling.v1.Frame.read_stream:type_name -> starling.v1.ReadStream
-	57, // 32: starling.v1.Frame.delta:type_name -> starling.v1.Delta
-	58, // 33: starling.v1.Frame.cancel_stream:type_name -> starling.v1.CancelStream
-	10, // 34: starling.v1.Welcome.limits:type_name -> starling.v1.Limits
-	1,  // 35: starling.v1.Detail.role:type_name -> starling.v1.Role
-	17, // 36: starling.v1.Detail.mentions:type_name -> starling.v1.Mentions
-	15, // 37: starling.v1.Detail.conversation:type_name -> starling.v1.Conversation
-	14, // 38: starling.v1.Detail.stream:type_name -> starling.v1.StreamInfo
-	13, // 39: starling.v1.Detail.forward:type_name -> starling.v1.Forward
-	2,  // 40: starling.v1.Detail.visibility:type_name -> starling.v1.Visibility
-	59, // 41: starling.v1.Detail.thread_state:type_name -> starling.v1.ThreadState
-	3,  // 42: starling.v1.StreamInfo.state:type_name -> starling.v1.StreamState
-	1,  // 43: starling.v1.Conversation.role:type_name -> starling.v1.Role
-	16, // 44: starling.v1.Conversation.last:type_name -> starling.v1.Glimpse
-	5,  // 45: starling.v1.Conversation.access:type_name -> starling.v1.Access
-	1,  // 46: starling.v1.Mentions.everyone:type_name -> starling.v1.Role
-	0,  // 47: starling.v1.Publish.kind:type_name -> starling.v1.Kind
-	4,  // 48: starling.v1.Publish.ack:type_name -> starling.v1.AckLevel
-	12, // 49: starling.v1.Publish.detail:type_name -> starling.v1.Detail
-	5,  // 50: starling.v1.Create.access:type_name -> starling.v1.Access
-	4,  // 51: starling.v1.Ack.level:type_name -> starling.v1.AckLevel
-	0,  // 52: starling.v1.Event.kind:type_name -> starling.v1.Kind
-	12, // 53: starling.v1.Event.detail:type_name -> starling.v1.Detail
-	22, // 54: starling.v1.Event.fold:type_name -> starling.v1.Fold
-	23, // 55: starling.v1.Fold.reactions:type_name -> starling.v1.Reaction
-	21, // 56: starling.v1.Events.events:type_name -> starling.v1.Event
-	21, // 57: starling.v1.Pending.events:type_name -> starling.v1.Event
-	21, // 58: starling.v1.Pending.ended:type_name -> starling.v1.Event
-	15, // 59: starling.v1.History.conversation:type_name -> starling.v1.Conversation
-	30, // 60: starling.v1.History.records:type_name -> starling.v1.Records
-	60, // 61: starling.v1.History.threads:type_name -> starling.v1.ThreadSelection
-	21, // 62: starling.v1.Page.events:type_name -> starling.v1.Event
-	15, // 63: starling.v1.Page.conversation:type_name -> starling.v1.Conversation
-	32, // 64: starling.v1.Page.seen:type_name -> starling.v1.Seen
-	61, // 65: starling.v1.Page.threads:type_name -> starling.v1.ThreadPage
-	36, // 66: starling.v1.Copy.parts:type_name -> starling.v1.Part
-	62, // 67: starling.v1.Part.erased:type_name -> starling.v1.Part.ErasedEntry
-	11, // 68: starling.v1.Part.error:type_name -> starling.v1.Error
-	36, // 69: starling.v1.Parts.parts:type_name -> starling.v1.Part
-	49, // 70: starling.v1.Signals.states:type_name -> starling.v1.UserState
-	48, // 71: starling.v1.Signals.live:type_name -> starling.v1.Line
-	6,  // 72: starling.v1.UserState.state:type_name -> starling.v1.State
-	6,  // 73: starling.v1.Presence.own:type_name -> starling.v1.State
-	53, // 74: starling.v1.Aggregate.shares:type_name -> starling.v1.Share
-	52, // 75: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
-	32, // 76: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
-	48, // 77: starling.v1.Talk.lines:type_name -> starling.v1.Line
-	1,  // 78: starling.v1.Append.rank:type_name -> starling.v1.Role
-	3,  // 79: starling.v1.Appended.state:type_name -> starling.v1.StreamState
-	1,  // 80: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
-	16, // 81: starling.v1.ThreadState.root:type_name -> starling.v1.Glimpse
-	16, // 82: starling.v1.ThreadState.last_reply:type_name -> starling.v1.Glimpse
-	59, // 83: starling.v1.ThreadPage.threads:type_name -> starling.v1.ThreadState
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	27, // 7: starling.v1.Frame.followed:type_name -> starling.v1.Followed
+	28, // 8: starling.v1.Frame.unfollow:type_name -> starling.v1.Unfollow
+	29, // 9: starling.v1.Frame.events:type_name -> starling.v1.Events
+	31, // 10: starling.v1.Frame.history:type_name -> starling.v1.History
+	33, // 11: starling.v1.Frame.page:type_name -> starling.v1.Page
+	35, // 12: starling.v1.Frame.query:type_name -> starling.v1.Query
+	36, // 13: starling.v1.Frame.answer:type_name -> starling.v1.Answer
+	42, // 14: starling.v1.Frame.goaway:type_name -> starling.v1.Goaway
+	43, // 15: starling.v1.Frame.refresh:type_name -> starling.v1.Refresh
+	48, // 16: starling.v1.Frame.signal:type_name -> starling.v1.Signal
+	49, // 17: starling.v1.Frame.signals:type_name -> starling.v1.Signals
+	52, // 18: starling.v1.Frame.presence:type_name -> starling.v1.Presence
+	40, // 19: starling.v1.Frame.ping:type_name -> starling.v1.Ping
+	41, // 20: starling.v1.Frame.pong:type_name -> starling.v1.Pong
+	37, // 21: starling.v1.Frame.copy:type_name -> starling.v1.Copy
+	39, // 22: starling.v1.Frame.parts:type_name -> starling.v1.Parts
+	30, // 23: starling.v1.Frame.pending:type_name -> starling.v1.Pending
+	45, // 24: starling.v1.Frame.expiring:type_name -> starling.v1.Expiring
+	44, // 25: starling.v1.Frame.refreshed:type_name -> starling.v1.Refreshed
+	46, // 26: starling.v1.Frame.propose:type_name -> starling.v1.Propose
+	47, // 27: starling.v1.Frame.compression:type_name -> starling.v1.Compression
+	53, // 28: starling.v1.Frame.aggregate:type_name -> starling.v1.Aggregate
+	56, // 29: starling.v1.Frame.append:type_name -> starling.v1.Append
+	57, // 30: starling.v1.Frame.appended:type_name -> starling.v1.Appended
+	58, // 31: starling.v1.Frame.read_stream:type_name -> starling.v1.ReadStream
+	59, // 32: starling.v1.Frame.delta:type_name -> starling.v1.Delta
+	60, // 33: starling.v1.Frame.cancel_stream:type_name -> starling.v1.CancelStream
+	26, // 34: starling.v1.Frame.list_update:type_name -> starling.v1.ListUpdate
+	10, // 35: starling.v1.Welcome.limits:type_name -> starling.v1.Limits
+	1,  // 36: starling.v1.Detail.role:type_name -> starling.v1.Role
+	17, // 37: starling.v1.Detail.mentions:type_name -> starling.v1.Mentions
+	15, // 38: starling.v1.Detail.conversation:type_name -> starling.v1.Conversation
+	14, // 39: starling.v1.Detail.stream:type_name -> starling.v1.StreamInfo
+	13, // 40: starling.v1.Detail.forward:type_name -> starling.v1.Forward
+	2,  // 41: starling.v1.Detail.visibility:type_name -> starling.v1.Visibility
+	61, // 42: starling.v1.Detail.thread_state:type_name -> starling.v1.ThreadState
+	3,  // 43: starling.v1.StreamInfo.state:type_name -> starling.v1.StreamState
+	1,  // 44: starling.v1.Conversation.role:type_name -> starling.v1.Role
+	16, // 45: starling.v1.Conversation.last:type_name -> starling.v1.Glimpse
+	5,  // 46: starling.v1.Conversation.access:type_name -> starling.v1.Access
+	1,  // 47: starling.v1.Mentions.everyone:type_name -> starling.v1.Role
+	0,  // 48: starling.v1.Publish.kind:type_name -> starling.v1.Kind
+	4,  // 49: starling.v1.Publish.ack:type_name -> starling.v1.AckLevel
+	12, // 50: starling.v1.Publish.detail:type_name -> starling.v1.Detail
+	5,  // 51: starling.v1.Create.access:type_name -> starling.v1.Access
+	4,  // 52: starling.v1.Ack.level:type_name -> starling.v1.AckLevel
+	0,  // 53: starling.v1.Event.kind:type_name -> starling.v1.Kind
+	12, // 54: starling.v1.Event.detail:type_name -> starling.v1.Detail
+	22, // 55: starling.v1.Event.fold:type_name -> starling.v1.Fold
+	23, // 56: starling.v1.Fold.reactions:type_name -> starling.v1.Reaction
+	25, // 57: starling.v1.Follow.list:type_name -> starling.v1.ListOptions
+	21, // 58: starling.v1.ListUpdate.events:type_name -> starling.v1.Event
+	21, // 59: starling.v1.Events.events:type_name -> starling.v1.Event
+	21, // 60: starling.v1.Pending.events:type_name -> starling.v1.Event
+	21, // 61: starling.v1.Pending.ended:type_name -> starling.v1.Event
+	15, // 62: starling.v1.History.conversation:type_name -> starling.v1.Conversation
+	32, // 63: starling.v1.History.records:type_name -> starling.v1.Records
+	62, // 64: starling.v1.History.threads:type_name -> starling.v1.ThreadSelection
+	21, // 65: starling.v1.Page.events:type_name -> starling.v1.Event
+	15, // 66: starling.v1.Page.conversation:type_name -> starling.v1.Conversation
+	34, // 67: starling.v1.Page.seen:type_name -> starling.v1.Seen
+	63, // 68: starling.v1.Page.threads:type_name -> starling.v1.ThreadPage
+	38, // 69: starling.v1.Copy.parts:type_name -> starling.v1.Part
+	64, // 70: starling.v1.Part.erased:type_name -> starling.v1.Part.ErasedEntry
+	11, // 71: starling.v1.Part.error:type_name -> starling.v1.Error
+	38, // 72: starling.v1.Parts.parts:type_name -> starling.v1.Part
+	51, // 73: starling.v1.Signals.states:type_name -> starling.v1.UserState
+	50, // 74: starling.v1.Signals.live:type_name -> starling.v1.Line
+	6,  // 75: starling.v1.UserState.state:type_name -> starling.v1.State
+	6,  // 76: starling.v1.Presence.own:type_name -> starling.v1.State
+	55, // 77: starling.v1.Aggregate.shares:type_name -> starling.v1.Share
+	54, // 78: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
+	34, // 79: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
+	50, // 80: starling.v1.Talk.lines:type_name -> starling.v1.Line
+	1,  // 81: starling.v1.Append.rank:type_name -> starling.v1.Role
+	3,  // 82: starling.v1.Appended.state:type_name -> starling.v1.StreamState
+	1,  // 83: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
+	16, // 84: starling.v1.ThreadState.root:type_name -> starling.v1.Glimpse
+	16, // 85: starling.v1.ThreadState.last_reply:type_name -> starling.v1.Glimpse
+	61, // 86: starling.v1.ThreadPage.threads:type_name -> starling.v1.ThreadState
+	87, // [87:87] is the sub-list for method output_type
+	87, // [87:87] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	87, // [87:87] is the sub-list for extension extendee
+	0,  // [0:87] is the sub-list for field type_name
 }
 
 func init() { file_im_proto_init() }
@@ -7153,16 +7379,17 @@ func file_im_proto_init() {
 		(*Frame_ReadStream)(nil),
 		(*Frame_Delta)(nil),
 		(*Frame_CancelStream)(nil),
+		(*Frame_ListUpdate)(nil),
 	}
-	file_im_proto_msgTypes[22].OneofWrappers = []any{}
 	file_im_proto_msgTypes[24].OneofWrappers = []any{}
+	file_im_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_im_proto_rawDesc), len(file_im_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   56,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

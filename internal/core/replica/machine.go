@@ -22,6 +22,17 @@ type Observer struct {
 	// subscribers on this node and is not in the group. It runs inside a read
 	// of the replica and must use only that reader.
 	Absent func(group uint32, id room.ID, store consensus.Reader)
+	// Reset is called when any room of the group may have changed without an
+	// event: after a snapshot or a new epoch, and when the replica stops.
+	Reset func(group uint32)
+}
+
+func (r *Replicas) notifyReset(group uint32) {
+	for _, o := range r.observers {
+		if o.Reset != nil {
+			o.Reset(group)
+		}
+	}
 }
 
 // Observe registers an observer. Observers run in registration order. Observe
@@ -151,6 +162,7 @@ func (m *machine) Restored() {
 // resync gives the hub the head and epoch of each subscribed room of the group.
 func (m *machine) resync() {
 	r := m.replicas
+	r.notifyReset(m.group)
 	_ = r.Read(m.group, func(store consensus.Reader) { // fails only if the replica has stopped
 		for _, id := range r.cfg.Hub.Rooms() {
 			if s, ok := room.Load(store, id); ok {

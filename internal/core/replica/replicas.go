@@ -128,6 +128,7 @@ func (r *Replicas) Departed(group uint32) <-chan struct{} {
 // Left records that the local replica of a group has stopped. It is the
 // callback for consensus.Config.Left.
 func (r *Replicas) Left(group uint32) {
+	r.notifyReset(group)
 	d := &r.departures
 	d.mu.Lock()
 	defer d.mu.Unlock()

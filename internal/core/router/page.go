@@ -51,6 +51,10 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 		if h.Limit == HeadOnly || page.Barred {
 			return
 		}
+		if h.Entries {
+			encoded = readEntries(page, r, id, h.AfterSeq, maxBytes)
+			return
+		}
 		limit := int(min(cmp.Or(h.Limit, wire.PageEvents), wire.PageEvents))
 		if h.Records != nil || h.Threads != nil {
 			readSelection(page, r, dec.Decode, id, h, limit, maxBytes)
@@ -71,7 +75,9 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 		err = cmp.Or(elsewhere, dec.Err())
 	}
 	if err == nil {
-		encoded, err = dec.All(encoded)
+		if encoded, err = dec.All(encoded); h.Entries { // a list must be complete
+			err = cmp.Or(err, dec.Err())
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -117,6 +117,7 @@ func (rt *Router) ProposeNotify(ctx context.Context, group uint32, c room.Comman
 	for _, mark := range rt.markers {
 		mark(&c)
 	}
+	rt.deriveLists(&c)
 	return rt.ProposeWait(ctx, group, c)
 }
 

@@ -123,17 +123,20 @@ func (rt *Router) ReadGroup(ctx context.Context, id room.ID, group uint32, h *wi
 
 // readRemote requests a page from another node.
 func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+	if h.Entries {
+		maxBytes = min(maxBytes, wire.PageBytes)
+	}
 	request := &wire.History{
 		App: id.App, Room: id.Room, AfterSeq: h.AfterSeq, Limit: h.Limit, Linearizable: h.Linearizable, MaxBytes: uint32(maxBytes),
 		Group: &group, User: h.User, Folded: h.Folded, BeforeSeq: h.BeforeSeq, Newest: h.Newest, Thread: h.Thread,
-		Conversation: h.Conversation, FromMs: h.FromMs, Hidden: h.Hidden, Pinned: h.Pinned, Records: h.Records, Asker: h.Asker, Threads: h.Threads,
+		Conversation: h.Conversation, FromMs: h.FromMs, Hidden: h.Hidden, Pinned: h.Pinned, Records: h.Records, Asker: h.Asker, Threads: h.Threads, Entries: h.Entries,
 	}
 	start := time.Now()
 	timeout, ask := bulkPageTimeout, rt.cfg.Peers.AskBulk
 	if h.Linearizable {
 		timeout = pageTimeout
 	}
-	if h.Limit == HeadOnly {
+	if h.Limit == HeadOnly || h.Entries && h.AfterSeq > 0 { // a live list must not wait for bulk traffic
 		timeout, ask = pageTimeout, rt.cfg.Peers.Ask
 	}
 	attempt, cancel := context.WithTimeout(ctx, timeout)

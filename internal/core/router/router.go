@@ -56,6 +56,7 @@ type Router struct {
 	stages    []stage
 	chain     SendFunc // the pre-send steps, ending in Send
 	recent    Recent
+	alerting  func(app string) bool
 	markers   []func(*room.Command)
 	published []func(id room.ID, user string)
 

@@ -44,6 +44,9 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 	if err == nil {
 		err = rt.resolveVisibility(&c)
 	}
+	if err == nil {
+		err = rt.checkDefaultLevel(&c)
+	}
 	if err == nil && c.SetsNotifications() {
 		err = rt.requireLifecycle("setting notification levels or quiet hours")
 	}
@@ -183,6 +186,7 @@ func (rt *Router) sendTo(found Location, c room.Command, generation uint64, done
 	}
 	rt.cfg.Keys.Encrypt(&c)
 	rt.addSalt(&c)
+	rt.deriveLists(&c)
 	c.Placement = loc.Placement
 	if loc.Exists {
 		c.Placement = room.Staying(loc.Stay)

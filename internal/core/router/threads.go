@@ -24,7 +24,11 @@ func (rt *Router) RequireThreads() error {
 // requireLifecycle returns an error below directory.LevelLifecycle. The error is final: an SDK
 // would otherwise repeat the send until the upgrade, and hold back all later ones.
 func (rt *Router) requireLifecycle(feature string) error {
-	if err := rt.cfg.Cluster.Require(directory.LevelLifecycle, feature); err != nil {
+	return rt.requireFinal(directory.LevelLifecycle, feature)
+}
+
+func (rt *Router) requireFinal(level directory.Level, feature string) error {
+	if err := rt.cfg.Cluster.Require(level, feature); err != nil {
 		e := wire.AsError(err)
 		e.Retryable, e.RetryAfterMs = false, 0
 		return e

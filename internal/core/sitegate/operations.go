@@ -18,6 +18,9 @@ var appRules = []rule{
 	ofApp(peerop.Blocked, bothWays),
 	ofApp(peerop.MemberRooms, bothWays),
 	ofApp(peerop.ListedRooms, bothWays),
+	ofApp(peerop.DeriveEntries, bothWays),
+	ofApp(peerop.MemberStates, bothWays),
+	always(peerop.AwaitChanges, bothWays), // it returns only rooms that the caller has named in DeriveEntries
 	ofApp(peerop.Profiles, bothWays),
 	ofApp(peerop.ScanUsers, bothWays),
 	ofApp(peerop.UserOnline, bothWays),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -14,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -26,6 +28,8 @@ const (
 	// inboxesPerSecond is how many inboxes a busy room updates on average. A room with more members
 	// pauses longer, or its inboxes would cost more than its messages.
 	inboxesPerSecond = 30
+	// From feature level 4, maxDerivedPause limits that pause, and pagePause follows a page of members.
+	maxDerivedPause, pagePause = 3 * time.Second, 100 * time.Millisecond
 	// maxConcurrentFanouts limits the rooms that a node fans out at once, and maxFanoutRooms those
 	// whose progress it holds in memory. Other rooms wait.
 	maxConcurrentFanouts, maxFanoutRooms = 1024, 32 << 10
@@ -45,19 +49,23 @@ type FanoutConfig struct {
 	Log      *slog.Logger
 
 	// Push consumes the inbox updates of the apps that have enabled it.
-	Push *push.Service
+	Push  *push.Service
+	Lists *conversations.Service
 }
 
 // Fanout delivers room updates to the inboxes of members. It runs on the leader of the room's
 // group. Checkpoints are infrequent because an update may be delivered twice.
 type Fanout struct {
-	cfg    FanoutConfig
-	runner *consumer.Runner[fanoutProgress]
+	cfg     FanoutConfig
+	runner  *consumer.Runner[fanoutProgress]
+	repairs repairs
 }
 
 // NewFanout returns a Fanout and registers its commit observer.
 func NewFanout(cfg FanoutConfig) *Fanout {
-	f := &Fanout{cfg: cfg}
+	f := &Fanout{cfg: cfg, repairs: repairs{wake: make(chan struct{}, 1), rooms: map[consumer.Key]repair{}}}
+	f.suspectLoss()
+	cfg.Router.AlertWhen(f.Alerting)
 	f.runner = consumer.NewRunner(consumer.RunnerConfig[fanoutProgress]{
 		Limits: consumer.Limits{
 			PollInterval: 250 * time.Millisecond, RescanInterval: 10 * time.Second, CheckpointInterval: 10 * time.Second,
@@ -72,8 +80,13 @@ func NewFanout(cfg FanoutConfig) *Fanout {
 			if e.Told {
 				f.runner.Notify(group, e.ID, e.Seq)
 			}
+			f.noteForRepair(group, e)
 		},
-		Moved: f.runner.Reset,
+		Moved: func(group uint32, id room.ID) {
+			f.runner.Reset(group, id)
+			f.suspectLoss() // a restored room arrives like a moved one
+		},
+		Reset: func(uint32) { f.suspectLoss() },
 	})
 	cfg.Cluster.OnAppEnded(f.runner.EndApp)
 	return f
@@ -81,6 +94,10 @@ func NewFanout(cfg FanoutConfig) *Fanout {
 
 // Run delivers updates until ctx ends.
 func (f *Fanout) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { f.runRepairs(ctx) })
+	running.Go(func() { f.watchVoters(ctx) })
 	f.runner.Run(ctx, func() map[uint32]uint64 { return f.cfg.Replicas.LedAt(directory.LevelChat) })
 	return nil
 }
@@ -99,9 +116,12 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 	p.skipTo(events.After)
 	var round fanoutRound
 	decode := f.cfg.Keys.Decrypter(events.ID).Decode
-	how := room.Telling{Old: f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli(), Extended: f.cfg.Cluster.Supports(directory.LevelConsumers)}
-	how.KeepEarlier = f.cfg.Cluster.Supports(directory.LevelLifecycle)
-	how.Invitations = f.cfg.Cluster.Supports(directory.LevelLifecycle)
+	how := f.telling()
+	if how.Derived && f.Alerting(events.ID.App) {
+		if err := f.addAudience(ctx, events.Key, p, &how); err != nil {
+			return consumer.Result{}, err
+		}
+	}
 	err := f.cfg.Replicas.Read(events.Group, func(r consensus.Reader) {
 		if state, ok := room.Load(r, events.ID); ok {
 			round = p.nextRound(r, decode, events.ID, state.Head, how)
@@ -111,18 +131,25 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 		return consumer.Result{}, err
 	}
 	updates := slices.Concat(round.updates, round.retries)
-	f.annotate(events.Key, updates)
+	f.Annotate(events.ID.App, events.Group, updates)
 	return p.finishRound(round, f.send(ctx, updates)), nil
 }
 
-// annotate applies what the room itself does not know: whether webhooks and consumers must receive
+// telling returns the rules for updates at the cluster's feature level.
+func (f *Fanout) telling() room.Telling {
+	level := f.cfg.Cluster.State().Level()
+	return room.Telling{
+		Old: f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli(), Extended: level >= directory.LevelConsumers,
+		KeepEarlier: level >= directory.LevelLifecycle, Invitations: level >= directory.LevelLifecycle, Derived: level >= directory.LevelDerivedLists,
+	}
+}
+
+// Annotate applies what the room itself does not know: whether webhooks and consumers must receive
 // the updates, and whether residency rules keep the room's text out of the regions of inboxes.
-func (f *Fanout) annotate(key consumer.Key, updates []room.Command) {
-	state := f.cfg.Cluster.State()
-	app, _ := state.App(key.ID.App)
-	alerts := slices.ContainsFunc(app.Hooks, func(h directory.Hook) bool { return h.Kind == directory.Webhook && hook.Wants(h, room.News) })
-	group, _ := state.Group(key.Group)
-	named := f.cfg.Push.Consumers(key.ID.App) // silent updates too: they may withdraw an alert
+func (f *Fanout) Annotate(app string, roomGroup uint32, updates []room.Command) {
+	alerts := f.hasOfflineHook(app)
+	group, _ := f.cfg.Cluster.State().Group(roomGroup)
+	named := f.cfg.Push.Consumers(app) // silent updates too: they may withdraw an alert
 	for i, c := range updates {
 		updates[i].Owed, updates[i].Consumers = alerts && !c.Detail.Silent, named
 		if conv := c.Detail.Conversation; conv != nil && len(group.Allow)+len(group.Forbid) > 0 {

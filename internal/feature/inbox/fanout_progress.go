@@ -29,6 +29,7 @@ type fanoutRound struct {
 	seq     uint64         // the last event that updates cover
 	page    string         // where the next page of members starts, "" after the last
 	head    uint64
+	derived bool // as in room.Telling
 }
 
 // skipTo starts at seq if the stored record is ahead of the progress in memory.
@@ -38,9 +39,9 @@ func (p *fanoutProgress) skipTo(seq uint64) {
 	}
 }
 
-// nextRound returns the updates that are due. It uses the fields Old and Extended of how.
+// nextRound returns the updates that are due. It sets the fields After, From and Late of how.
 func (p *fanoutProgress) nextRound(r room.Reader, decode replica.Decoder, id room.ID, head uint64, how room.Telling) fanoutRound {
-	round := fanoutRound{head: head}
+	round := fanoutRound{head: head, derived: how.Derived}
 	if p.seq < head {
 		how.After, how.From = p.seq, p.page
 		round.updates, round.seq, round.page = room.Tell(r, decode, id, how)
@@ -53,7 +54,7 @@ func (p *fanoutProgress) nextRound(r room.Reader, decode replica.Decoder, id roo
 	// that one that stays unreachable does not hold the rest at its own position.
 	for left := maps.Clone(p.lagging); len(left) > 0; {
 		after := slices.Min(slices.Collect(maps.Values(left)))
-		how.After, how.From, how.Late = after, "", left
+		how.After, how.From, how.Late, how.Upto = after, "", left, 0
 		updates, upto, _ := room.Tell(r, decode, id, how)
 		round.retries = append(round.retries, updates...)
 		maps.DeleteFunc(left, func(_ string, has uint64) bool { return has == after || has < upto })
@@ -113,6 +114,10 @@ func (p *fanoutProgress) result(round fanoutRound) consumer.Result {
 	switch {
 	case result.More && len(round.updates)+len(round.retries) == 0:
 		result.Pause = 0 // these events concerned nobody
+	case round.derived && p.page != "":
+		result.Pause = pagePause
+	case round.derived: // only those who must be notified get an update, and they must not wait long
+		result.Pause = min(maxDerivedPause, max(fanoutInterval, time.Duration(len(round.updates))*time.Second/inboxesPerSecond))
 	case p.page == "":
 		result.Pause = max(fanoutInterval, time.Duration(len(round.updates))*time.Second/inboxesPerSecond)
 	}

@@ -39,9 +39,34 @@ func (s *Service) History(ctx context.Context, p relay.Peer, id room.ID, h *wire
 	if h.Folded && h.User != "" && !p.Guest && id.Room != room.InboxID(h.User) {
 		return s.readWithoutHidden(ctx, id, h, maxBytes)
 	}
-	page, err := s.cfg.Router.ReadOrCached(ctx, id, h, maxBytes)
-	if private, _ := room.Private(id.Room, ""); err == nil && private && h.Folded {
-		s.refreshConversations(ctx, id, h, page)
+	if _, isInbox := ownerOf(id); isInbox && h.Records == nil && p.Node == "" {
+		return s.readStored(ctx, id, h, maxBytes)
+	}
+	return s.cfg.Router.ReadOrCached(ctx, id, h, maxBytes)
+}
+
+// readList reads a page of a conversation list whose inbox is reachable.
+func (s *Service) readList(ctx context.Context, inbox room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+	if s.cfg.Lists.Derives(h) {
+		return s.cfg.Lists.Page(ctx, inbox, h, maxBytes)
+	}
+	return s.readStored(ctx, inbox, h, maxBytes)
+}
+
+// readStored reads the events of an inbox. A page that reaches the head first brings the inbox up to
+// date, unless its client derives lists. Earlier pages do not, because that would move entries past them.
+func (s *Service) readStored(ctx context.Context, inbox room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+	page, err := s.cfg.Router.ReadOrCached(ctx, inbox, h, maxBytes)
+	outdated := s.cfg.Lists.Enabled()
+	if err == nil && outdated && !h.Derived && h.BeforeSeq == 0 && h.Limit != router.HeadOnly && page.HeadSeq > 0 && !page.HasMore {
+		wrote, failure := s.cfg.Lists.CatchUp(ctx, inbox)
+		if outdated = failure != nil; wrote && !outdated {
+			h.Linearizable = true
+		}
+		page, err = s.cfg.Router.ReadOrCached(ctx, inbox, h, maxBytes)
+	}
+	if err == nil && h.Folded {
+		s.refreshConversations(ctx, inbox, h, page, outdated)
 		router.FitPage(page, h.Newest, maxBytes)
 	}
 	return page, err
@@ -74,8 +99,8 @@ func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.His
 }
 
 // refreshConversations updates the stale entries of an inbox page from their rooms,
-// and drops those of deleted rooms.
-func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wire.History, page *wire.Page) {
+// and drops those of deleted rooms. If outdated is set, any entry may be stale.
+func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wire.History, page *wire.Page, outdated bool) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	user := room.Parties(inbox.Room)[0]
@@ -83,7 +108,7 @@ func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wi
 	slots := make(chan struct{}, maxConcurrentRefreshes)
 	stored := badgeOf(page.Events)
 	for _, e := range page.Events {
-		if !needsRefresh(e) {
+		if !needsRefresh(e, outdated) {
 			continue
 		}
 		slots <- struct{}{}
@@ -118,10 +143,10 @@ func badgeOf(entries []*wire.Event) (unread uint64) {
 
 // needsRefresh reports whether an inbox entry can be stale: its room does not fan
 // out every update, it lists only some of the messages that do not count, or its last message is hidden and an earlier one may be visible.
-func needsRefresh(e *wire.Event) bool {
+func needsRefresh(e *wire.Event, outdated bool) bool {
 	c := e.Detail.GetConversation()
 	if c == nil || c.Role == wire.Role_ROLE_INVITED || e.Kind == wire.Kind_KIND_LATER {
 		return false
 	}
-	return !c.Kept || c.OwnMore > 0 || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
+	return outdated || !c.Kept || c.OwnMore > 0 || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
 }

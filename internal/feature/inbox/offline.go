@@ -48,14 +48,13 @@ func (s *Service) list(ctx context.Context, inbox room.ID, user string, h *wire.
 	if s.cfg.Router.AwaitRoomCutOff(ctx, inbox) {
 		return s.offlineList(ctx, inbox, user, h, maxBytes), nil
 	}
-	page, err := s.cfg.Router.ReadOrCached(ctx, inbox, h, maxBytes)
+	page, err := s.readList(ctx, inbox, h, maxBytes)
 	if (err != nil || page.Stale) && ctx.Err() == nil && s.cfg.Router.RoomCutOff(inbox) {
 		return s.offlineList(ctx, inbox, user, h, maxBytes), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.refreshConversations(ctx, inbox, h, page)
 	s.saveList(inbox, user, page, h.BeforeSeq == 0 && !h.Pinned && page.FirstSeq <= 1)
 	router.FitPage(page, true, maxBytes)
 	return page, nil

@@ -6,16 +6,21 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/conversations"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
-// maxConcurrentReceipts limits the inboxes that one request reads at once.
-const maxConcurrentReceipts = 16
+const (
+	// maxReceiptMembers is the size of the largest room with read receipts.
+	maxReceiptMembers = 1000
+	// maxConcurrentReceipts limits the inboxes that one request reads at once below feature level 4.
+	maxConcurrentReceipts = 16
+)
 
-// readers handles admin.Readers. Read positions are stored in inboxes, so it works
-// only for rooms that are small enough to fan out every update. It omits members
+// readers handles admin.Readers. Read positions are stored in inboxes. It omits members
 // whose inbox is unreachable; a member without an inbox has read nothing.
 func (s *Service) readers(ctx context.Context, p relay.Peer, a admin.ReadersArgs) ([]admin.ReaderInfo, error) {
 	id := room.ID{App: p.App, Room: a.Room}
@@ -23,6 +28,23 @@ func (s *Service) readers(ctx context.Context, p relay.Peer, a admin.ReadersArgs
 	if err != nil {
 		return nil, err
 	}
+	if !s.cfg.Lists.Enabled() {
+		return s.readersOneByOne(ctx, id, users), nil
+	}
+	members, readers := make([]peerop.Membership, len(users)), []admin.ReaderInfo{}
+	for i, user := range users {
+		members[i] = peerop.Membership{User: user, Room: id.Room}
+	}
+	for _, m := range s.cfg.Lists.Members(ctx, conversations.MemberQuery{App: id.App}, members) {
+		if m.Reached() {
+			readers = append(readers, admin.ReaderInfo{User: m.User, Read: m.Read, Delivered: max(m.Delivered, m.Read)})
+		}
+	}
+	return readers, nil
+}
+
+// readersOneByOne serves a cluster whose nodes may not know batches.
+func (s *Service) readersOneByOne(ctx context.Context, id room.ID, users []string) []admin.ReaderInfo {
 	readers := make([]admin.ReaderInfo, len(users))
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentReceipts)
@@ -36,7 +58,7 @@ func (s *Service) readers(ctx context.Context, p relay.Peer, a admin.ReadersArgs
 		})
 	}
 	wg.Wait()
-	return slices.DeleteFunc(readers, func(r admin.ReaderInfo) bool { return r.User == "" }), nil
+	return slices.DeleteFunc(readers, func(r admin.ReaderInfo) bool { return r.User == "" })
 }
 
 // receiptMembers returns the members of a room, or an error if it has no read receipts.
@@ -50,8 +72,8 @@ func (s *Service) receiptMembers(ctx context.Context, id room.ID, reader string)
 		if slices.ContainsFunc(shown.Settings, func(s admin.SettingInfo) bool { return s.Name == room.SettingReceipts }) {
 			return nil, wire.Errorf(wire.CodeForbidden, "read receipts are turned off in room %q", id.Room)
 		}
-		if shown.Members > room.KeptMembers || shown.Members == 0 && users == nil {
-			return nil, wire.Errorf(wire.CodeTooMany, "read receipts are available in rooms with 1 to %d members, but %q has %d", room.KeptMembers, id.Room, shown.Members)
+		if shown.Members > maxReceiptMembers || shown.Members == 0 && users == nil {
+			return nil, wire.Errorf(wire.CodeTooMany, "read receipts are available in rooms with 1 to %d members, but %q has %d", maxReceiptMembers, id.Room, shown.Members)
 		}
 		for _, p := range shown.People {
 			if p.Role != room.Outsider.String() && p.Role != room.Invited.String() && p.Role != room.Banned.String() {

@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -27,6 +28,7 @@ type Config struct {
 	Router   *router.Router
 	Hub      *relay.Hub
 	Local    *localstore.Store
+	Lists    *conversations.Service
 	Tasks    *tasks.Group
 	Log      *slog.Logger
 

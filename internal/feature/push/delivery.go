@@ -77,7 +77,8 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 	case <-ctx.Done():
 		return result, false
 	}
-	n, current := s.finalCheck(job, m)
+	badge := s.cfg.Lists.Badge(ctx, job.inbox.Group, job.inbox.ID)
+	n, current := s.finalCheck(job, m, badge)
 	if !current || s.origins.paused(job.ticket) {
 		return result, false
 	}
@@ -96,7 +97,7 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 // finalCheck returns the notification of a message with the present badge. It returns false if
 // this node has lost the leadership, the device has changed, or the message was read, muted or
 // deleted while it waited.
-func (s *Service) finalCheck(job delivery, m *message) (n provider.Notification, current bool) {
+func (s *Service) finalCheck(job delivery, m *message, badge uint64) (n provider.Notification, current bool) {
 	group, inbox, now := job.inbox.Group, job.inbox.ID, s.cfg.Cluster.Now().UnixMilli()
 	if s.cfg.Replicas.Host().Leader(group) != s.cfg.Cluster.Node || m.expires != 0 && m.expires <= now {
 		return n, false
@@ -115,7 +116,7 @@ func (s *Service) finalCheck(job delivery, m *message) (n provider.Notification,
 			current = current && (m.thread == 0 || slices.Contains(c.Alerts, m.seq) || len(c.Alerts) == room.MaxAlerts && m.seq < c.Alerts[0])
 		}
 		current = current && record.Seq == job.device.version
-		n.Badge = int(room.Badge(r, inbox, now))
+		n.Badge = int(badge)
 		if job.device.ThreadBadge {
 			n.Badge += int(room.ThreadBadge(r, replica.DecodeEvent, inbox, now))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
@@ -32,6 +33,7 @@ type Config struct {
 	Registry  *query.Registry
 	Replicas  *replica.Replicas
 	Keys      *replica.Keys
+	Lists     *conversations.Service
 	Router    *router.Router
 	Directory *dirsync.Directory
 	Store     *appstore.Store

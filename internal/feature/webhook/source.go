@@ -85,7 +85,6 @@ func (s source) Away(ctx context.Context, app string, users []string) map[string
 }
 
 // Badge implements hook.Source.
-func (s source) Badge(group uint32, inbox room.ID) (unread uint64) {
-	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { unread = room.Badge(r, inbox, s.cfg.Cluster.Now().UnixMilli()) })
-	return unread
+func (s source) Badge(group uint32, inbox room.ID) uint64 {
+	return s.cfg.Lists.Badge(s.cfg.Tasks.Context(), group, inbox)
 }

@@ -3479,7 +3479,7 @@ function abortController() {
 
 // src/gen/im_pb.ts
 var file_im = /* @__PURE__ */ fileDesc(/* @__PURE__ */ btoa(`
-\bim.proto\vstarling.v1"\xA8	
+\bim.proto\vstarling.v1"\xD8	
 Frame
 
 id (#
@@ -3512,7 +3512,8 @@ var file_im = /* @__PURE__ */ fileDesc(/* @__PURE__ */ btoa(`
 \bappended" (\v2.starling.v1.AppendedH\0.
 \vread_stream# (\v2.starling.v1.ReadStreamH\0#
 delta$ (\v2.starling.v1.DeltaH\02
-\rcancel_stream% (\v2.starling.v1.CancelStreamH\0B
+\rcancel_stream% (\v2.starling.v1.CancelStreamH\0.
+\vlist_update& (\v2.starling.v1.ListUpdateH\0B
 body"R
 Hello\r
 token (	
@@ -3587,7 +3588,7 @@ StreamInfo'
 	reasoning (	\f
 data (	
 \finput_tokens (\r
-\routput_tokens\x07 (\r"\xD6
+\routput_tokens\x07 (\r"\xF6
 \fConversation\f
 room (	
 role (2.starling.v1.Role\r
@@ -3618,7 +3619,9 @@ StreamInfo'
 alerts_changed (
 notify( (	
 unread_replies) (
-unread_threads* ("p
+unread_threads* (
+\x07version+ (\r
+stale, (\b"p
 \x07Glimpse\v
 seq (\f
 user (	\f
@@ -3691,7 +3694,7 @@ last_reply\x07 (
 \bReaction\v
 key (	\r
 count (\r\f
-mine (\b"z
+mine (\b"\xA2
 Follow\f
 room (	
 	after_seq (\r
@@ -3699,13 +3702,25 @@ last_reply\x07 (
 	from_head (\b\v
 app (	
 \x07signals\b (\b
-\x07pending	 (\b"R
+\x07pending	 (\b&
+list
+ (\v2.starling.v1.ListOptions"0
+\vListOptions\r
+known (
+
+no_updates (\b"Q
+
+ListUpdate
+follow ("
+events (\v2.starling.v1.Event
+\x07removed ("\`
 \bFollowed
 	recovered (\b
 \bhead_seq (\r
 epoch (
 
-no_signals (\b"
+no_signals (\b\f
+list (\b"
 \bUnfollow
 follow ("<
 Events
@@ -3714,7 +3729,7 @@ no_signals (\b"
 \x07Pending
 follow ("
 events (\v2.starling.v1.Event!
-ended (\v2.starling.v1.Event"\xA6
+ended (\v2.starling.v1.Event"\xC8
 \x07History\f
 room (	
 	after_seq (\r
@@ -3736,7 +3751,9 @@ before_seq	 (
 pinned (\b%
 \x07records (\v2.starling.v1.Records-
 \x07threads) (\v2.starling.v1.ThreadSelection\r
-asker (	B\b
+asker (	
+\x07derived* (\b
+\x07entries+ (\bB\b
 _group":
 \x07Records
 

@@ -43,7 +43,7 @@ func (a *app) listInboxCommand() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			page, err := c.Messages(cmd.Context(), client.InboxRoom(u.Name), in, client.Linearizable())
+			page, err := c.Messages(cmd.Context(), client.InboxRoom(u.Name), in, client.Linearizable(), client.Derived())
 			if err != nil {
 				return err
 			}

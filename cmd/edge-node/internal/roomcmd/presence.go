@@ -38,7 +38,7 @@ func (a *app) showSeen(cmd *cobra.Command, u *cli.UserFlags) error {
 		return err
 	}
 	defer c.Close()
-	page, err := c.History(cmd.Context(), client.InboxRoom(u.Name), 0, 1, client.Linearizable())
+	page, err := c.History(cmd.Context(), client.InboxRoom(u.Name), 0, 1, client.Linearizable(), client.Derived())
 	if err != nil {
 		return err
 	}

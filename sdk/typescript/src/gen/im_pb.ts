@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file im.proto.
  */
 export const file_im: GenFile = /*@__PURE__*/
-  fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi1AkKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IABIVCg1sYXN0X2RlbGV0aW9uGCggASgEEhMKC2xhc3RfcmV1c2VkGCkgASgEQgYKBGJvZHkiUgoFSGVsbG8SDQoFdG9rZW4YASABKAkSDgoGZGV2aWNlGAIgASgJEg0KBWFnZW50GAMgASgJEg4KBnJlc3VtZRgEIAEoCRILCgNhcHAYBSABKAkivAEKB1dlbGNvbWUSDwoHc2Vzc2lvbhgBIAEoCRIMCgRub2RlGAIgASgJEg4KBnJlZ2lvbhgDIAEoCRILCgNhcHAYBCABKAkSDAoEdXNlchgFIAEoCRIWCg5zZXJ2ZXJfdGltZV9tcxgGIAEoAxIUCgxoZWFydGJlYXRfbXMYByABKA0SIwoGbGltaXRzGAggASgLMhMuc3RhcmxpbmcudjEuTGltaXRzEhQKDHJlc3VtZV90b2tlbhgJIAEoCSJYCgZMaW1pdHMSEwoLZnJhbWVfYnl0ZXMYASABKA0SFQoNY29udGVudF9ieXRlcxgCIAEoDRIPCgdmb2xsb3dzGAMgASgNEhEKCWluX2ZsaWdodBgEIAEoDSLTAQoFRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEhEKCXJldHJ5YWJsZRgDIAEoCBIWCg5yZXRyeV9hZnRlcl9tcxgEIAEoDRINCgVsaW1pdBgFIAEoBBIQCghoZWFkX3NlcRgGIAEoBBIMCgRub2RlGAcgASgJEg0KBWdyb3VwGAggASgNEgwKBHN0YXkYCSABKA0SDwoHcmVnaW9ucxgKIAMoCRINCgVxdW90YRgLIAEoCRIUCgxvZmZsaW5lX3NpdGUYPCABKAkiowQKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8SEAoIbWV0YWRhdGEYECABKAkSEwoLYXR0YWNobWVudHMYESABKAkSJQoHZm9yd2FyZBgSIAEoCzIULnN0YXJsaW5nLnYxLkZvcndhcmQSKwoKdmlzaWJpbGl0eRgeIAEoDjIXLnN0YXJsaW5nLnYxLlZpc2liaWxpdHkSFAoMYWxzb19pbl9yb29tGCggASgIEi4KDHRocmVhZF9zdGF0ZRgpIAEoCzIYLnN0YXJsaW5nLnYxLlRocmVhZFN0YXRlIkEKB0ZvcndhcmQSDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDAoEdXNlchgDIAEoCRINCgV0c19tcxgEIAEoAyKlAQoKU3RyZWFtSW5mbxInCgVzdGF0ZRgBIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlEg8KB2F0dGVtcHQYAiABKA0SDwoHcmVzdGFydBgDIAEoCBIRCglyZWFzb25pbmcYBCABKAkSDAoEZGF0YRgFIAEoCRIUCgxpbnB1dF90b2tlbnMYBiABKA0SFQoNb3V0cHV0X3Rva2VucxgHIAEoDSLWBAoMQ29udmVyc2F0aW9uEgwKBHJvb20YASABKAkSHwoEcm9sZRgCIAEoDjIRLnN0YXJsaW5nLnYxLlJvbGUSDQoFZXBvY2gYAyABKAQSEAoIaGVhZF9zZXEYBCABKAQSEAoIbWVzc2FnZXMYBSABKAQSIgoEbGFzdBgGIAEoCzIULnN0YXJsaW5nLnYxLkdsaW1wc2USDAoEa2VwdBgHIAEoCBIQCghyZWFkX3NlcRgIIAEoBBIVCg1yZWFkX21lc3NhZ2VzGAkgASgEEhUKDWRlbGl2ZXJlZF9zZXEYCiABKAQSFwoPdW5yZWFkX21lc3NhZ2VzGAsgASgEEhAKCG1lbnRpb25zGAwgAygEEgsKA293bhgNIAMoBBIQCghvd25fbW9yZRgOIAEoBBIQCghvd25fdXB0bxgPIAEoBBIOCgZ1bnJlYWQYECABKAgSDgoGcGlubmVkGBEgASgIEhAKCGFyY2hpdmVkGBIgASgIEhYKDm11dGVkX3VudGlsX21zGBMgASgDEg8KB2RlbGV0ZWQYFCABKAgSDgoGaGlkZGVuGBUgAygEEiMKBmFjY2VzcxgWIAEoDjITLnN0YXJsaW5nLnYxLkFjY2VzcxINCgV0aXRsZRgXIAEoCRIPCgdwaWN0dXJlGBggASgJEg4KBmFsZXJ0cxgZIAMoBBIWCg5hbGVydHNfY2hhbmdlZBgaIAEoBBIOCgZub3RpZnkYKCABKAkSFgoOdW5yZWFkX3JlcGxpZXMYKSABKAQSFgoOdW5yZWFkX3RocmVhZHMYKiABKAQicAoHR2xpbXBzZRILCgNzZXEYASABKAQSDAoEdXNlchgCIAEoCRIMCgR0eXBlGAMgASgJEgwKBHRleHQYBCABKAkSDQoFdHNfbXMYBSABKAMSDwoHcHJldmlldxgGIAEoCRIOCgZvcmlnaW4YByABKAkiTAoITWVudGlvbnMSDQoFdXNlcnMYASADKAkSIwoIZXZlcnlvbmUYAiABKA4yES5zdGFybGluZy52MS5Sb2xlEgwKBGhlcmUYAyABKAgi5wEKB1B1Ymxpc2gSDAoEcm9vbRgBIAEoCRIVCg1jbGllbnRfbXNnX2lkGAIgASgJEh8KBGtpbmQYAyABKA4yES5zdGFybGluZy52MS5LaW5kEgwKBHR5cGUYBCABKAkSDwoHY29udGVudBgFIAEoCRIOCgZhY3RfYXMYBiABKAkSDwoHYXR0ZW1wdBgHIAEoDRINCgV0cmFjZRgIIAEoDBIiCgNhY2sYCSABKA4yFS5zdGFybGluZy52MS5BY2tMZXZlbBIjCgZkZXRhaWwYCiABKAsyEy5zdGFybGluZy52MS5EZXRhaWwihAEKBkNyZWF0ZRIMCgRyb29tGAEgASgJEhUKDWNsaWVudF9tc2dfaWQYAiABKAkSIwoGYWNjZXNzGAMgASgOMhMuc3RhcmxpbmcudjEuQWNjZXNzEg4KBmFjdF9hcxgEIAEoCRIPCgdhdHRlbXB0GAUgASgNEg8KB3NlbnRfbXMYBiABKAMikAEKA0FjaxIVCg1jbGllbnRfbXNnX2lkGAEgASgJEg4KBm1zZ19pZBgCIAEoCRILCgNzZXEYAyABKAQSDQoFZXBvY2gYBCABKAQSDQoFdHNfbXMYBSABKAMSEQoJZHVwbGljYXRlGAYgASgIEiQKBWxldmVsGAcgASgOMhUuc3RhcmxpbmcudjEuQWNrTGV2ZWwinwIKBUV2ZW50EgsKA3NlcRgBIAEoBBIMCgR1c2VyGAIgASgJEh8KBGtpbmQYAyABKA4yES5zdGFybGluZy52MS5LaW5kEgwKBHR5cGUYBCABKAkSDwoHY29udGVudBgFIAEoCRINCgV0c19tcxgGIAEoAxIVCg1jbGllbnRfbXNnX2lkGAcgASgJEg4KBm1zZ19pZBgIIAEoCRINCgV0cmFjZRgJIAEoDBIjCgZkZXRhaWwYCiABKAsyEy5zdGFybGluZy52MS5EZXRhaWwSEQoJdW5jb3VudGVkGAsgASgEEg8KB3JlbW92ZWQYDCABKAwSHwoEZm9sZBgNIAEoCzIRLnN0YXJsaW5nLnYxLkZvbGQSDAoEc2FsdBgOIAEoDCLrAQoERm9sZBIQCgh2ZXJzaW9ucxgBIAEoDRIRCgllZGl0ZWRfbXMYAiABKAMSEwoLcmVjYWxsZWRfYnkYAyABKAQSEQoJcGlubmVkX2J5GAQgASgEEigKCXJlYWN0aW9ucxgFIAMoCzIVLnN0YXJsaW5nLnYxLlJlYWN0aW9uEg8KB3JlcGxpZXMYBiABKA0SEgoKbGFzdF9yZXBseRgHIAEoBBIQCghyZXBsaWVycxgIIAMoCRIMCgRnb25lGAkgASgIEg0KBWVkaXRzGAogAygEEhgKEHJvb3RfdW5hdmFpbGFibGUYHiABKAgiNAoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgNEgwKBG1pbmUYAyABKAgioAEKBkZvbGxvdxIMCgRyb29tGAEgASgJEhEKCWFmdGVyX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBIRCglmcm9tX2hlYWQYBCABKAgSCwoDYXBwGAUgASgJEhAKCGFzX3JlbGF5GAYgASgIEhIKCnRvX3JlcGxpY2EYByABKAgSDwoHc2lnbmFscxgIIAEoCBIPCgdwZW5kaW5nGAkgASgIIlIKCEZvbGxvd2VkEhEKCXJlY292ZXJlZBgBIAEoCBIQCghoZWFkX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBISCgpub19zaWduYWxzGAQgASgIIhoKCFVuZm9sbG93Eg4KBmZvbGxvdxgBIAEoBCI8CgZFdmVudHMSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50ImAKB1BlbmRpbmcSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EiEKBWVuZGVkGAMgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQipgMKB0hpc3RvcnkSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFbGltaXQYAyABKA0SFAoMbGluZWFyaXphYmxlGAQgASgIEgsKA2FwcBgFIAEoCRIRCgltYXhfYnl0ZXMYBiABKA0SEgoFZ3JvdXAYByABKA1IAIgBARIOCgZmb2xkZWQYCCABKAgSEgoKYmVmb3JlX3NlcRgJIAEoBBIOCgZuZXdlc3QYCiABKAgSDgoGdGhyZWFkGAsgASgEEgwKBHVzZXIYDCABKAkSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2Zyb21fbXMYDiABKAMSDgoGaGlkZGVuGA8gAygEEg4KBnBpbm5lZBgQIAEoCBIlCgdyZWNvcmRzGBEgASgLMhQuc3RhcmxpbmcudjEuUmVjb3JkcxItCgd0aHJlYWRzGCkgASgLMhwuc3RhcmxpbmcudjEuVGhyZWFkU2VsZWN0aW9uEg0KBWFza2VyGB4gASgJQggKBl9ncm91cCI6CgdSZWNvcmRzEhIKCmNvbGxlY3Rpb24YASABKAkSDAoEbmFtZRgCIAEoCRINCgVhZnRlchgDIAEoCSKHBAoEUGFnZRIiCgZldmVudHMYASADKAsyEi5zdGFybGluZy52MS5FdmVudBIQCghoZWFkX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBIQCghoYXNfbW9yZRgEIAEoCBINCgVtb3ZlZBgFIAEoDRIRCglwbGFjZW1lbnQYBiABKAQSEwoGYWdlX21zGAcgASgNSACIAQESDAoEc3RheRgIIAEoDRIRCglmaXJzdF9zZXEYCSABKAQSEAoIbGFzdF9zZXEYCiABKAQSDwoHZ3VhcmRlZBgLIAEoCBIOCgZiYXJyZWQYDCABKAgSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2N1dF9zZXEYDiABKAQSEwoLbm9fcmVjZWlwdHMYDyABKAgSDwoHZGVsZXRlZBgQIAEoCBIXCg91bnJlYWRfbWVzc2FnZXMYESABKAQSHwoEc2VlbhgSIAEoCzIRLnN0YXJsaW5nLnYxLlNlZW4SEAoIc2lsZW5jZWQYEyABKAgSDQoFbXV0ZWQYFCABKAgSFgoOdW5yZWFkX3JlcGxpZXMYKSABKAQSKAoHdGhyZWFkcxgqIAEoCzIXLnN0YXJsaW5nLnYxLlRocmVhZFBhZ2USDQoFc3RhbGUYKCABKAhCCQoHX2FnZV9tcyJsCgRTZWVuEg4KBmhpZGRlbhgBIAEoCBIPCgdsYXN0X21zGAIgASgDEhIKCnJvb21zX29ubHkYAyABKAgSFgoOYmxvY2tzX3ZlcnNpb24YBCABKAQSFwoPcHJvZmlsZV92ZXJzaW9uGAUgASgEIjAKBVF1ZXJ5EgwKBHdoYXQYASABKAkSCwoDYXBwGAIgASgJEgwKBGFyZ3MYAyADKAkiFgoGQW5zd2VyEgwKBGpzb24YASABKAwiFwoEUGluZxIPCgdwYWRkaW5nGAEgASgMIgYKBFBvbmciSAoGR29hd2F5EhIKCmFsdGVybmF0ZXMYASADKAkSFAoMYWZ0ZXJfbWluX21zGAIgASgNEhQKDGFmdGVyX21heF9tcxgDIAEoDSIYCgdSZWZyZXNoEg0KBXRva2VuGAEgASgJIiEKCVJlZnJlc2hlZBIUCgxyZXN1bWVfdG9rZW4YASABKAkiGQoIRXhwaXJpbmcSDQoFaW5fbXMYASABKA0iVgoGU2lnbmFsEgwKBHJvb20YASABKAkSDgoGdHlwaW5nGAIgASgIEg4KBmFjdF9hcxgDIAEoCRIMCgRsaXZlGAQgASgJEhAKCHJlYWRfc2VxGAUgASgEIsIBCgdTaWduYWxzEg4KBmZvbGxvdxgBIAEoBBIOCgZ0eXBpbmcYAiADKAkSDgoGb3RoZXJzGAMgASgNEhAKCHNlc3Npb25zGAQgASgNEg0KBXVzZXJzGAUgASgNEiYKBnN0YXRlcxgGIAMoCzIWLnN0YXJsaW5nLnYxLlVzZXJTdGF0ZRIPCgdlZGl0aW9uGAcgASgEEh8KBGxpdmUYCCADKAsyES5zdGFybGluZy52MS5MaW5lEgwKBHNhaWQYCSABKAQiRgoETGluZRIMCgR1c2VyGAEgASgJEg8KB2NvbnRlbnQYAiABKAkSDQoFdHNfbXMYAyABKAMSEAoIcmVhZF9zZXEYBCABKAQiawoJVXNlclN0YXRlEgwKBHVzZXIYASABKAkSIQoFc3RhdGUYAiABKA4yEi5zdGFybGluZy52MS5TdGF0ZRIUCgxsYXN0X3NlZW5fbXMYAyABKAMSFwoPcHJvZmlsZV92ZXJzaW9uGAQgASgEIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIr0BCgZBcHBlbmQSDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDwoHYXR0ZW1wdBgDIAEoDRIOCgZvZmZzZXQYBCABKA0SDAoEdGV4dBgFIAEoCRIYChByZWFzb25pbmdfb2Zmc2V0GAYgASgNEhEKCXJlYXNvbmluZxgHIAEoCRIOCgZhY3RfYXMYCCABKAkSCwoDYXBwGAkgASgJEh8KBHJhbmsYCiABKA4yES5zdGFybGluZy52MS5Sb2xlIl0KCEFwcGVuZGVkEg4KBm9mZnNldBgBIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAIgASgNEicKBXN0YXRlGAMgASgOMhguc3RhcmxpbmcudjEuU3RyZWFtU3RhdGUifwoKUmVhZFN0cmVhbRIOCgZmb2xsb3cYASABKAQSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEhgKEHJlYXNvbmluZ19vZmZzZXQYBSABKA0SCwoDYXBwGAYgASgJEgwKBHJvb20YByABKAkicQoFRGVsdGESDwoHYXR0ZW1wdBgBIAEoDRIOCgZvZmZzZXQYAiABKA0SDAoEdGV4dBgDIAEoCRIYChByZWFzb25pbmdfb2Zmc2V0GAQgASgNEhEKCXJlYXNvbmluZxgFIAEoCRIMCgRsYXN0GAYgASgIImcKDENhbmNlbFN0cmVhbRIMCgRyb29tGAEgASgJEgsKA3NlcRgCIAEoBBIOCgZhY3RfYXMYAyABKAkSCwoDYXBwGAQgASgJEh8KBHJhbmsYBSABKA4yES5zdGFybGluZy52MS5Sb2xlItoDCgtUaHJlYWRTdGF0ZRIMCgRyb29tGAEgASgJEg4KBnRocmVhZBgCIAEoBBIRCglmb2xsb3dpbmcYAyABKAgSEAoIcmVhZF9zZXEYBCABKAQSFgoOdW5yZWFkX3JlcGxpZXMYBSABKAQSEAoIbGFzdF9zZXEYBiABKAQSDwoHbGFzdF9tcxgHIAEoAxIbChNyb29tX3VucmVhZF9yZXBsaWVzGAggASgEEhsKE3Jvb21fdW5yZWFkX3RocmVhZHMYCSABKAQSIgoEcm9vdBgKIAEoCzIULnN0YXJsaW5nLnYxLkdsaW1wc2USKAoKbGFzdF9yZXBseRgLIAEoCzIULnN0YXJsaW5nLnYxLkdsaW1wc2USDwoHcmVwbGllcxgMIAEoDRIOCgZoaWRkZW4YDSADKAQSEQoJYmVnYW5fc2VxGA4gASgEEg4KBnVucmVhZBgPIAMoBBIPCgdpbl9yb29tGBAgAygEEg0KBWVwb2NoGBEgASgEEhAKCGhlYWRfc2VxGBIgASgEEg4KBmFsZXJ0cxgTIAMoBBIWCg5hbGVydHNfY2hhbmdlZBgUIAEoBBIPCgdhbGVydGVkGBUgASgEEhYKDmFsZXJ0X21lbnRpb25zGBYgAygEIlMKD1RocmVhZFNlbGVjdGlvbhIMCgRyb29tGAEgASgJEg4KBnRocmVhZBgCIAEoBBIOCgZ1bnJlYWQYAyABKAgSEgoKcGFnZV90b2tlbhgEIAEoCSKAAQoKVGhyZWFkUGFnZRIpCgd0aHJlYWRzGAEgAygLMhguc3RhcmxpbmcudjEuVGhyZWFkU3RhdGUSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEhYKDnVucmVhZF9yZXBsaWVzGAMgASgEEhYKDnVucmVhZF90aHJlYWRzGAQgASgEKuMDCgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABIQCgxLSU5EX01FU1NBR0UQARIPCgtLSU5EX0FDVElPThACEg0KCUtJTkRfSk9JThADEg4KCktJTkRfTEVBVkUQBBIPCgtLSU5EX0NSRUFURRAFEg0KCUtJTkRfRURJVBAGEg8KC0tJTkRfUkVDQUxMEAcSDgoKS0lORF9SRUFDVBAIEgwKCEtJTkRfUElOEAkSDwoLS0lORF9JTlZJVEUQChINCglLSU5EX0tJQ0sQCxIMCghLSU5EX0JBThAMEg0KCUtJTkRfTVVURRANEhAKDEtJTkRfQVBQT0lOVBAOEgwKCEtJTkRfU0VUEA8SDQoJS0lORF9ORVdTEBASDQoJS0lORF9NQVJLEBESDgoKS0lORF9MQVRFUhASEg4KCktJTkRfRU5URVIQExIPCgtLSU5EX0VYUElSRRAUEg8KC0tJTkRfREVMRVRFEBUSDQoJS0lORF9TRUVOEBYSDwoLS0lORF9SRUNPUkQQFxIRCg1LSU5EX0RFU0NSSUJFEBgSFgoSS0lORF9GT0xMT1dfVEhSRUFEEBkSFgoSS0lORF9USFJFQURfVVBEQVRFEBoSFAoQS0lORF9SRUFEX1RIUkVBRBAbKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQBypTCgpWaXNpYmlsaXR5EhoKFlZJU0lCSUxJVFlfVU5TUEVDSUZJRUQQABISCg5WSVNJQklMSVRZX0FMTBABEhUKEVZJU0lCSUxJVFlfSk9JTkVEEAIqqQEKC1N0cmVhbVN0YXRlEhwKGFNUUkVBTV9TVEFURV9VTlNQRUNJRklFRBAAEhUKEVNUUkVBTV9TVEFURV9PUEVOEAESFQoRU1RSRUFNX1NUQVRFX0RPTkUQAhIaChZTVFJFQU1fU1RBVEVfQ0FOQ0VMTEVEEAMSFwoTU1RSRUFNX1NUQVRFX0ZBSUxFRBAEEhkKFVNUUkVBTV9TVEFURV9UT09fTE9ORxAFKmkKCEFja0xldmVsEhkKFUFDS19MRVZFTF9VTlNQRUNJRklFRBAAEhYKEkFDS19MRVZFTF9BQ0NFUFRFRBABEhcKE0FDS19MRVZFTF9DT01NSVRURUQQAhIRCg1BQ0tfTEVWRUxfR0VPEAMqoQEKBkFjY2VzcxIWChJBQ0NFU1NfVU5TUEVDSUZJRUQQABIPCgtBQ0NFU1NfT1BFThABEhIKDkFDQ0VTU19NRU1CRVJTEAISEAoMQUNDRVNTX0dST1VQEAMSEQoNQUNDRVNTX0RJUkVDVBAEEhIKDkFDQ0VTU19DSEFOTkVMEAUSDwoLQUNDRVNTX0xJVkUQBhIQCgxBQ0NFU1NfSU5CT1gQBypTCgVTdGF0ZRIVChFTVEFURV9VTlNQRUNJRklFRBAAEhEKDVNUQVRFX09GRkxJTkUQARIOCgpTVEFURV9BV0FZEAISEAoMU1RBVEVfT05MSU5FEANCK1opZ2l0aHViLmNvbS9zdGFybGluZy1pbS9zdGFybGluZy93aXJlO3dpcmViBnByb3RvMw");
+  fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEihAoKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IABIuCgtsaXN0X3VwZGF0ZRgmIAEoCzIXLnN0YXJsaW5nLnYxLkxpc3RVcGRhdGVIABIVCg1sYXN0X2RlbGV0aW9uGCggASgEEhMKC2xhc3RfcmV1c2VkGCkgASgEQgYKBGJvZHkiUgoFSGVsbG8SDQoFdG9rZW4YASABKAkSDgoGZGV2aWNlGAIgASgJEg0KBWFnZW50GAMgASgJEg4KBnJlc3VtZRgEIAEoCRILCgNhcHAYBSABKAkivAEKB1dlbGNvbWUSDwoHc2Vzc2lvbhgBIAEoCRIMCgRub2RlGAIgASgJEg4KBnJlZ2lvbhgDIAEoCRILCgNhcHAYBCABKAkSDAoEdXNlchgFIAEoCRIWCg5zZXJ2ZXJfdGltZV9tcxgGIAEoAxIUCgxoZWFydGJlYXRfbXMYByABKA0SIwoGbGltaXRzGAggASgLMhMuc3RhcmxpbmcudjEuTGltaXRzEhQKDHJlc3VtZV90b2tlbhgJIAEoCSJYCgZMaW1pdHMSEwoLZnJhbWVfYnl0ZXMYASABKA0SFQoNY29udGVudF9ieXRlcxgCIAEoDRIPCgdmb2xsb3dzGAMgASgNEhEKCWluX2ZsaWdodBgEIAEoDSLTAQoFRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEhEKCXJldHJ5YWJsZRgDIAEoCBIWCg5yZXRyeV9hZnRlcl9tcxgEIAEoDRINCgVsaW1pdBgFIAEoBBIQCghoZWFkX3NlcRgGIAEoBBIMCgRub2RlGAcgASgJEg0KBWdyb3VwGAggASgNEgwKBHN0YXkYCSABKA0SDwoHcmVnaW9ucxgKIAMoCRINCgVxdW90YRgLIAEoCRIUCgxvZmZsaW5lX3NpdGUYPCABKAkiowQKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8SEAoIbWV0YWRhdGEYECABKAkSEwoLYXR0YWNobWVudHMYESABKAkSJQoHZm9yd2FyZBgSIAEoCzIULnN0YXJsaW5nLnYxLkZvcndhcmQSKwoKdmlzaWJpbGl0eRgeIAEoDjIXLnN0YXJsaW5nLnYxLlZpc2liaWxpdHkSFAoMYWxzb19pbl9yb29tGCggASgIEi4KDHRocmVhZF9zdGF0ZRgpIAEoCzIYLnN0YXJsaW5nLnYxLlRocmVhZFN0YXRlIkEKB0ZvcndhcmQSDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDAoEdXNlchgDIAEoCRINCgV0c19tcxgEIAEoAyKlAQoKU3RyZWFtSW5mbxInCgVzdGF0ZRgBIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlEg8KB2F0dGVtcHQYAiABKA0SDwoHcmVzdGFydBgDIAEoCBIRCglyZWFzb25pbmcYBCABKAkSDAoEZGF0YRgFIAEoCRIUCgxpbnB1dF90b2tlbnMYBiABKA0SFQoNb3V0cHV0X3Rva2VucxgHIAEoDSL2BAoMQ29udmVyc2F0aW9uEgwKBHJvb20YASABKAkSHwoEcm9sZRgCIAEoDjIRLnN0YXJsaW5nLnYxLlJvbGUSDQoFZXBvY2gYAyABKAQSEAoIaGVhZF9zZXEYBCABKAQSEAoIbWVzc2FnZXMYBSABKAQSIgoEbGFzdBgGIAEoCzIULnN0YXJsaW5nLnYxLkdsaW1wc2USDAoEa2VwdBgHIAEoCBIQCghyZWFkX3NlcRgIIAEoBBIVCg1yZWFkX21lc3NhZ2VzGAkgASgEEhUKDWRlbGl2ZXJlZF9zZXEYCiABKAQSFwoPdW5yZWFkX21lc3NhZ2VzGAsgASgEEhAKCG1lbnRpb25zGAwgAygEEgsKA293bhgNIAMoBBIQCghvd25fbW9yZRgOIAEoBBIQCghvd25fdXB0bxgPIAEoBBIOCgZ1bnJlYWQYECABKAgSDgoGcGlubmVkGBEgASgIEhAKCGFyY2hpdmVkGBIgASgIEhYKDm11dGVkX3VudGlsX21zGBMgASgDEg8KB2RlbGV0ZWQYFCABKAgSDgoGaGlkZGVuGBUgAygEEiMKBmFjY2VzcxgWIAEoDjITLnN0YXJsaW5nLnYxLkFjY2VzcxINCgV0aXRsZRgXIAEoCRIPCgdwaWN0dXJlGBggASgJEg4KBmFsZXJ0cxgZIAMoBBIWCg5hbGVydHNfY2hhbmdlZBgaIAEoBBIOCgZub3RpZnkYKCABKAkSFgoOdW5yZWFkX3JlcGxpZXMYKSABKAQSFgoOdW5yZWFkX3RocmVhZHMYKiABKAQSDwoHdmVyc2lvbhgrIAEoBBINCgVzdGFsZRgsIAEoCCJwCgdHbGltcHNlEgsKA3NlcRgBIAEoBBIMCgR1c2VyGAIgASgJEgwKBHR5cGUYAyABKAkSDAoEdGV4dBgEIAEoCRINCgV0c19tcxgFIAEoAxIPCgdwcmV2aWV3GAYgASgJEg4KBm9yaWdpbhgHIAEoCSJMCghNZW50aW9ucxINCgV1c2VycxgBIAMoCRIjCghldmVyeW9uZRgCIAEoDjIRLnN0YXJsaW5nLnYxLlJvbGUSDAoEaGVyZRgDIAEoCCLnAQoHUHVibGlzaBIMCgRyb29tGAEgASgJEhUKDWNsaWVudF9tc2dfaWQYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg4KBmFjdF9hcxgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEg0KBXRyYWNlGAggASgMEiIKA2FjaxgJIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbCKEAQoGQ3JlYXRlEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIjCgZhY2Nlc3MYAyABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDgoGYWN0X2FzGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDwoHc2VudF9tcxgGIAEoAyKQAQoDQWNrEhUKDWNsaWVudF9tc2dfaWQYASABKAkSDgoGbXNnX2lkGAIgASgJEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBINCgV0c19tcxgFIAEoAxIRCglkdXBsaWNhdGUYBiABKAgSJAoFbGV2ZWwYByABKA4yFS5zdGFybGluZy52MS5BY2tMZXZlbCKfAgoFRXZlbnQSCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg0KBXRzX21zGAYgASgDEhUKDWNsaWVudF9tc2dfaWQYByABKAkSDgoGbXNnX2lkGAggASgJEg0KBXRyYWNlGAkgASgMEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbBIRCgl1bmNvdW50ZWQYCyABKAQSDwoHcmVtb3ZlZBgMIAEoDBIfCgRmb2xkGA0gASgLMhEuc3RhcmxpbmcudjEuRm9sZBIMCgRzYWx0GA4gASgMIusBCgRGb2xkEhAKCHZlcnNpb25zGAEgASgNEhEKCWVkaXRlZF9tcxgCIAEoAxITCgtyZWNhbGxlZF9ieRgDIAEoBBIRCglwaW5uZWRfYnkYBCABKAQSKAoJcmVhY3Rpb25zGAUgAygLMhUuc3RhcmxpbmcudjEuUmVhY3Rpb24SDwoHcmVwbGllcxgGIAEoDRISCgpsYXN0X3JlcGx5GAcgASgEEhAKCHJlcGxpZXJzGAggAygJEgwKBGdvbmUYCSABKAgSDQoFZWRpdHMYCiADKAQSGAoQcm9vdF91bmF2YWlsYWJsZRgeIAEoCCI0CghSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFY291bnQYAiABKA0SDAoEbWluZRgDIAEoCCLIAQoGRm9sbG93EgwKBHJvb20YASABKAkSEQoJYWZ0ZXJfc2VxGAIgASgEEg0KBWVwb2NoGAMgASgEEhEKCWZyb21faGVhZBgEIAEoCBILCgNhcHAYBSABKAkSEAoIYXNfcmVsYXkYBiABKAgSEgoKdG9fcmVwbGljYRgHIAEoCBIPCgdzaWduYWxzGAggASgIEg8KB3BlbmRpbmcYCSABKAgSJgoEbGlzdBgKIAEoCzIYLnN0YXJsaW5nLnYxLkxpc3RPcHRpb25zIjAKC0xpc3RPcHRpb25zEg0KBWtub3duGAEgAygEEhIKCm5vX3VwZGF0ZXMYAiABKAgiUQoKTGlzdFVwZGF0ZRIOCgZmb2xsb3cYASABKAQSIgoGZXZlbnRzGAIgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQSDwoHcmVtb3ZlZBgDIAMoBCJgCghGb2xsb3dlZBIRCglyZWNvdmVyZWQYASABKAgSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEgoKbm9fc2lnbmFscxgEIAEoCBIMCgRsaXN0GAUgASgIIhoKCFVuZm9sbG93Eg4KBmZvbGxvdxgBIAEoBCI8CgZFdmVudHMSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50ImAKB1BlbmRpbmcSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EiEKBWVuZGVkGAMgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQiyAMKB0hpc3RvcnkSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFbGltaXQYAyABKA0SFAoMbGluZWFyaXphYmxlGAQgASgIEgsKA2FwcBgFIAEoCRIRCgltYXhfYnl0ZXMYBiABKA0SEgoFZ3JvdXAYByABKA1IAIgBARIOCgZmb2xkZWQYCCABKAgSEgoKYmVmb3JlX3NlcRgJIAEoBBIOCgZuZXdlc3QYCiABKAgSDgoGdGhyZWFkGAsgASgEEgwKBHVzZXIYDCABKAkSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2Zyb21fbXMYDiABKAMSDgoGaGlkZGVuGA8gAygEEg4KBnBpbm5lZBgQIAEoCBIlCgdyZWNvcmRzGBEgASgLMhQuc3RhcmxpbmcudjEuUmVjb3JkcxItCgd0aHJlYWRzGCkgASgLMhwuc3RhcmxpbmcudjEuVGhyZWFkU2VsZWN0aW9uEg0KBWFza2VyGB4gASgJEg8KB2Rlcml2ZWQYKiABKAgSDwoHZW50cmllcxgrIAEoCEIICgZfZ3JvdXAiOgoHUmVjb3JkcxISCgpjb2xsZWN0aW9uGAEgASgJEgwKBG5hbWUYAiABKAkSDQoFYWZ0ZXIYAyABKAkihwQKBFBhZ2USIgoGZXZlbnRzGAEgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEAoIaGFzX21vcmUYBCABKAgSDQoFbW92ZWQYBSABKA0SEQoJcGxhY2VtZW50GAYgASgEEhMKBmFnZV9tcxgHIAEoDUgAiAEBEgwKBHN0YXkYCCABKA0SEQoJZmlyc3Rfc2VxGAkgASgEEhAKCGxhc3Rfc2VxGAogASgEEg8KB2d1YXJkZWQYCyABKAgSDgoGYmFycmVkGAwgASgIEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdjdXRfc2VxGA4gASgEEhMKC25vX3JlY2VpcHRzGA8gASgIEg8KB2RlbGV0ZWQYECABKAgSFwoPdW5yZWFkX21lc3NhZ2VzGBEgASgEEh8KBHNlZW4YEiABKAsyES5zdGFybGluZy52MS5TZWVuEhAKCHNpbGVuY2VkGBMgASgIEg0KBW11dGVkGBQgASgIEhYKDnVucmVhZF9yZXBsaWVzGCkgASgEEigKB3RocmVhZHMYKiABKAsyFy5zdGFybGluZy52MS5UaHJlYWRQYWdlEg0KBXN0YWxlGCggASgIQgkKB19hZ2VfbXMibAoEU2VlbhIOCgZoaWRkZW4YASABKAgSDwoHbGFzdF9tcxgCIAEoAxISCgpyb29tc19vbmx5GAMgASgIEhYKDmJsb2Nrc192ZXJzaW9uGAQgASgEEhcKD3Byb2ZpbGVfdmVyc2lvbhgFIAEoBCIwCgVRdWVyeRIMCgR3aGF0GAEgASgJEgsKA2FwcBgCIAEoCRIMCgRhcmdzGAMgAygJIhYKBkFuc3dlchIMCgRqc29uGAEgASgMIhcKBFBpbmcSDwoHcGFkZGluZxgBIAEoDCIGCgRQb25nIkgKBkdvYXdheRISCgphbHRlcm5hdGVzGAEgAygJEhQKDGFmdGVyX21pbl9tcxgCIAEoDRIUCgxhZnRlcl9tYXhfbXMYAyABKA0iGAoHUmVmcmVzaBINCgV0b2tlbhgBIAEoCSIhCglSZWZyZXNoZWQSFAoMcmVzdW1lX3Rva2VuGAEgASgJIhkKCEV4cGlyaW5nEg0KBWluX21zGAEgASgNIlYKBlNpZ25hbBIMCgRyb29tGAEgASgJEg4KBnR5cGluZxgCIAEoCBIOCgZhY3RfYXMYAyABKAkSDAoEbGl2ZRgEIAEoCRIQCghyZWFkX3NlcRgFIAEoBCLCAQoHU2lnbmFscxIOCgZmb2xsb3cYASABKAQSDgoGdHlwaW5nGAIgAygJEg4KBm90aGVycxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRINCgV1c2VycxgFIAEoDRImCgZzdGF0ZXMYBiADKAsyFi5zdGFybGluZy52MS5Vc2VyU3RhdGUSDwoHZWRpdGlvbhgHIAEoBBIfCgRsaXZlGAggAygLMhEuc3RhcmxpbmcudjEuTGluZRIMCgRzYWlkGAkgASgEIkYKBExpbmUSDAoEdXNlchgBIAEoCRIPCgdjb250ZW50GAIgASgJEg0KBXRzX21zGAMgASgDEhAKCHJlYWRfc2VxGAQgASgEImsKCVVzZXJTdGF0ZRIMCgR1c2VyGAEgASgJEiEKBXN0YXRlGAIgASgOMhIuc3RhcmxpbmcudjEuU3RhdGUSFAoMbGFzdF9zZWVuX21zGAMgASgDEhcKD3Byb2ZpbGVfdmVyc2lvbhgEIAEoBCI6CghQcmVzZW5jZRIfCgNvd24YASABKA4yEi5zdGFybGluZy52MS5TdGF0ZRINCgV3YXRjaBgCIAMoCSK9AQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCRIfCgRyYW5rGAogASgOMhEuc3RhcmxpbmcudjEuUm9sZSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSLaAwoLVGhyZWFkU3RhdGUSDAoEcm9vbRgBIAEoCRIOCgZ0aHJlYWQYAiABKAQSEQoJZm9sbG93aW5nGAMgASgIEhAKCHJlYWRfc2VxGAQgASgEEhYKDnVucmVhZF9yZXBsaWVzGAUgASgEEhAKCGxhc3Rfc2VxGAYgASgEEg8KB2xhc3RfbXMYByABKAMSGwoTcm9vbV91bnJlYWRfcmVwbGllcxgIIAEoBBIbChNyb29tX3VucmVhZF90aHJlYWRzGAkgASgEEiIKBHJvb3QYCiABKAsyFC5zdGFybGluZy52MS5HbGltcHNlEigKCmxhc3RfcmVwbHkYCyABKAsyFC5zdGFybGluZy52MS5HbGltcHNlEg8KB3JlcGxpZXMYDCABKA0SDgoGaGlkZGVuGA0gAygEEhEKCWJlZ2FuX3NlcRgOIAEoBBIOCgZ1bnJlYWQYDyADKAQSDwoHaW5fcm9vbRgQIAMoBBINCgVlcG9jaBgRIAEoBBIQCghoZWFkX3NlcRgSIAEoBBIOCgZhbGVydHMYEyADKAQSFgoOYWxlcnRzX2NoYW5nZWQYFCABKAQSDwoHYWxlcnRlZBgVIAEoBBIWCg5hbGVydF9tZW50aW9ucxgWIAMoBCJTCg9UaHJlYWRTZWxlY3Rpb24SDAoEcm9vbRgBIAEoCRIOCgZ0aHJlYWQYAiABKAQSDgoGdW5yZWFkGAMgASgIEhIKCnBhZ2VfdG9rZW4YBCABKAkigAEKClRocmVhZFBhZ2USKQoHdGhyZWFkcxgBIAMoCzIYLnN0YXJsaW5nLnYxLlRocmVhZFN0YXRlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg51bnJlYWRfcmVwbGllcxgDIAEoBBIWCg51bnJlYWRfdGhyZWFkcxgEIAEoBCrjAwoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWEg8KC0tJTkRfUkVDT1JEEBcSEQoNS0lORF9ERVNDUklCRRAYEhYKEktJTkRfRk9MTE9XX1RIUkVBRBAZEhYKEktJTkRfVEhSRUFEX1VQREFURRAaEhQKEEtJTkRfUkVBRF9USFJFQUQQGyqXAQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDwoLUk9MRV9CQU5ORUQQARIRCg1ST0xFX09VVFNJREVSEAISEAoMUk9MRV9JTlZJVEVEEAMSDwoLUk9MRV9NRU1CRVIQBBISCg5ST0xFX01PREVSQVRPUhAFEg4KClJPTEVfQURNSU4QBhIOCgpST0xFX09XTkVSEAcqUwoKVmlzaWJpbGl0eRIaChZWSVNJQklMSVRZX1VOU1BFQ0lGSUVEEAASEgoOVklTSUJJTElUWV9BTEwQARIVChFWSVNJQklMSVRZX0pPSU5FRBACKqkBCgtTdHJlYW1TdGF0ZRIcChhTVFJFQU1fU1RBVEVfVU5TUEVDSUZJRUQQABIVChFTVFJFQU1fU1RBVEVfT1BFThABEhUKEVNUUkVBTV9TVEFURV9ET05FEAISGgoWU1RSRUFNX1NUQVRFX0NBTkNFTExFRBADEhcKE1NUUkVBTV9TVEFURV9GQUlMRUQQBBIZChVTVFJFQU1fU1RBVEVfVE9PX0xPTkcQBSppCghBY2tMZXZlbBIZChVBQ0tfTEVWRUxfVU5TUEVDSUZJRUQQABIWChJBQ0tfTEVWRUxfQUNDRVBURUQQARIXChNBQ0tfTEVWRUxfQ09NTUlUVEVEEAISEQoNQUNLX0xFVkVMX0dFTxADKqEBCgZBY2Nlc3MSFgoSQUNDRVNTX1VOU1BFQ0lGSUVEEAASDwoLQUNDRVNTX09QRU4QARISCg5BQ0NFU1NfTUVNQkVSUxACEhAKDEFDQ0VTU19HUk9VUBADEhEKDUFDQ0VTU19ESVJFQ1QQBBISCg5BQ0NFU1NfQ0hBTk5FTBAFEg8KC0FDQ0VTU19MSVZFEAYSEAoMQUNDRVNTX0lOQk9YEAcqUwoFU3RhdGUSFQoRU1RBVEVfVU5TUEVDSUZJRUQQABIRCg1TVEFURV9PRkZMSU5FEAESDgoKU1RBVEVfQVdBWRACEhAKDFNUQVRFX09OTElORRADQitaKWdpdGh1Yi5jb20vc3RhcmxpbmctaW0vc3Rhcmxpbmcvd2lyZTt3aXJlYgZwcm90bzM");
 
 /**
  * Frame is the unit of every command and event stream.
@@ -207,6 +207,12 @@ export type Frame = Message<"starling.v1.Frame"> & {
      */
     value: CancelStream;
     case: "cancelStream";
+  } | {
+    /**
+     * @generated from field: starling.v1.ListUpdate list_update = 38;
+     */
+    value: ListUpdate;
+    case: "listUpdate";
   } | { case: undefined; value?: undefined };
 
   /**
@@ -905,6 +911,22 @@ export type Conversation = Message<"starling.v1.Conversation"> & {
    * @generated from field: uint64 unread_threads = 42;
    */
   unreadThreads: bigint;
+
+  /**
+   * Derived lists only: identifies the room and this state, for
+   * ListOptions.known. It is below 2^53.
+   *
+   * @generated from field: uint64 version = 43;
+   */
+  version: bigint;
+
+  /**
+   * Derived lists only: the room is unreachable, so this is its last known
+   * state, and the preview may have no text.
+   *
+   * @generated from field: bool stale = 44;
+   */
+  stale: boolean;
 };
 
 /**
@@ -1455,6 +1477,14 @@ export type Follow = Message<"starling.v1.Follow"> & {
    * @generated from field: bool pending = 9;
    */
   pending: boolean;
+
+  /**
+   * For an inbox. Without it, the node writes new messages to the inbox while
+   * the subscription lasts, so that its events keep a list current.
+   *
+   * @generated from field: starling.v1.ListOptions list = 10;
+   */
+  list?: ListOptions | undefined;
 };
 
 /**
@@ -1463,6 +1493,75 @@ export type Follow = Message<"starling.v1.Follow"> & {
  */
 export const FollowSchema: GenMessage<Follow> = /*@__PURE__*/
   messageDesc(file_im, 17);
+
+/**
+ * ListOptions asks for a live conversation list. If Followed.list is set, the
+ * list comes in ListUpdate frames. The inbox's events are still delivered, but
+ * the conversations in them are not current.
+ *
+ * @generated from message starling.v1.ListOptions
+ */
+export type ListOptions = Message<"starling.v1.ListOptions"> & {
+  /**
+   * The versions of the entries that the client has, at most 5,000. The first
+   * updates have those that differ, and any missing ones of the newest 200.
+   *
+   * @generated from field: repeated uint64 known = 1;
+   */
+  known: bigint[];
+
+  /**
+   * The client needs only the inbox's other events, and no ListUpdate.
+   *
+   * @generated from field: bool no_updates = 2;
+   */
+  noUpdates: boolean;
+};
+
+/**
+ * Describes the message starling.v1.ListOptions.
+ * Use `create(ListOptionsSchema)` to create a new message.
+ */
+export const ListOptionsSchema: GenMessage<ListOptions> = /*@__PURE__*/
+  messageDesc(file_im, 18);
+
+/**
+ * ListUpdate delivers the changed entries of a live conversation list. It never
+ * precedes Followed.
+ *
+ * @generated from message starling.v1.ListUpdate
+ */
+export type ListUpdate = Message<"starling.v1.ListUpdate"> & {
+  /**
+   * The frame id of the Follow.
+   *
+   * @generated from field: uint64 follow = 1;
+   */
+  follow: bigint;
+
+  /**
+   * Events of the kind news, the latest change last. Each replaces the entry of
+   * its room, whatever its seq. silent is false if a new message alerts the
+   * user.
+   *
+   * @generated from field: repeated starling.v1.Event events = 2;
+   */
+  events: Event[];
+
+  /**
+   * The versions in ListOptions.known whose rooms are no longer in the list.
+   *
+   * @generated from field: repeated uint64 removed = 3;
+   */
+  removed: bigint[];
+};
+
+/**
+ * Describes the message starling.v1.ListUpdate.
+ * Use `create(ListUpdateSchema)` to create a new message.
+ */
+export const ListUpdateSchema: GenMessage<ListUpdate> = /*@__PURE__*/
+  messageDesc(file_im, 19);
 
 /**
  * Followed is the response to Follow.
@@ -1493,6 +1592,14 @@ export type Followed = Message<"starling.v1.Followed"> & {
    * @generated from field: bool no_signals = 4;
    */
   noSignals: boolean;
+
+  /**
+   * Follow.list applies. Otherwise, as below feature level 4, the inbox's events
+   * keep the list current.
+   *
+   * @generated from field: bool list = 5;
+   */
+  list: boolean;
 };
 
 /**
@@ -1500,7 +1607,7 @@ export type Followed = Message<"starling.v1.Followed"> & {
  * Use `create(FollowedSchema)` to create a new message.
  */
 export const FollowedSchema: GenMessage<Followed> = /*@__PURE__*/
-  messageDesc(file_im, 18);
+  messageDesc(file_im, 20);
 
 /**
  * Unfollow ends the subscription or the ReadStream with this frame id.
@@ -1519,7 +1626,7 @@ export type Unfollow = Message<"starling.v1.Unfollow"> & {
  * Use `create(UnfollowSchema)` to create a new message.
  */
 export const UnfollowSchema: GenMessage<Unfollow> = /*@__PURE__*/
-  messageDesc(file_im, 19);
+  messageDesc(file_im, 21);
 
 /**
  * Events delivers consecutive events to the subscription with this frame id.
@@ -1543,7 +1650,7 @@ export type Events = Message<"starling.v1.Events"> & {
  * Use `create(EventsSchema)` to create a new message.
  */
 export const EventsSchema: GenMessage<Events> = /*@__PURE__*/
-  messageDesc(file_im, 20);
+  messageDesc(file_im, 22);
 
 /**
  * Pending lists the sends to a room that the node has accepted but not yet
@@ -1581,7 +1688,7 @@ export type Pending = Message<"starling.v1.Pending"> & {
  * Use `create(PendingSchema)` to create a new message.
  */
 export const PendingSchema: GenMessage<Pending> = /*@__PURE__*/
-  messageDesc(file_im, 21);
+  messageDesc(file_im, 23);
 
 /**
  * History requests a page of a room's events in seq order.
@@ -1722,6 +1829,24 @@ export type History = Message<"starling.v1.History"> & {
    * @generated from field: string asker = 30;
    */
   asker: string;
+
+  /**
+   * For an inbox: reads without writing new messages to it first. With folded
+   * and newest, the list is derived from the rooms. Its events are then ordered
+   * by ts_ms instead of seq, and first_seq is only a cursor for before_seq.
+   * Ignored below feature level 4.
+   *
+   * @generated from field: bool derived = 42;
+   */
+  derived: boolean;
+
+  /**
+   * Node links only: returns the inbox events after after_seq from which a list
+   * is derived.
+   *
+   * @generated from field: bool entries = 43;
+   */
+  entries: boolean;
 };
 
 /**
@@ -1729,7 +1854,7 @@ export type History = Message<"starling.v1.History"> & {
  * Use `create(HistorySchema)` to create a new message.
  */
 export const HistorySchema: GenMessage<History> = /*@__PURE__*/
-  messageDesc(file_im, 22);
+  messageDesc(file_im, 24);
 
 /**
  * Records selects records of an inbox.
@@ -1760,7 +1885,7 @@ export type Records = Message<"starling.v1.Records"> & {
  * Use `create(RecordsSchema)` to create a new message.
  */
 export const RecordsSchema: GenMessage<Records> = /*@__PURE__*/
-  messageDesc(file_im, 23);
+  messageDesc(file_im, 25);
 
 /**
  * Page is the response to History.
@@ -1934,7 +2059,7 @@ export type Page = Message<"starling.v1.Page"> & {
  * Use `create(PageSchema)` to create a new message.
  */
 export const PageSchema: GenMessage<Page> = /*@__PURE__*/
-  messageDesc(file_im, 24);
+  messageDesc(file_im, 26);
 
 /**
  * Seen is the presence data stored in a user's inbox.
@@ -1981,7 +2106,7 @@ export type Seen = Message<"starling.v1.Seen"> & {
  * Use `create(SeenSchema)` to create a new message.
  */
 export const SeenSchema: GenMessage<Seen> = /*@__PURE__*/
-  messageDesc(file_im, 25);
+  messageDesc(file_im, 27);
 
 /**
  * Query requests information about a node or the cluster, or an idempotent
@@ -2016,7 +2141,7 @@ export type Query = Message<"starling.v1.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_im, 26);
+  messageDesc(file_im, 28);
 
 /**
  * Answer is the JSON response to a Query.
@@ -2035,7 +2160,7 @@ export type Answer = Message<"starling.v1.Answer"> & {
  * Use `create(AnswerSchema)` to create a new message.
  */
 export const AnswerSchema: GenMessage<Answer> = /*@__PURE__*/
-  messageDesc(file_im, 27);
+  messageDesc(file_im, 29);
 
 /**
  * Ping checks that a node is reachable. The node responds immediately.
@@ -2056,7 +2181,7 @@ export type Ping = Message<"starling.v1.Ping"> & {
  * Use `create(PingSchema)` to create a new message.
  */
 export const PingSchema: GenMessage<Ping> = /*@__PURE__*/
-  messageDesc(file_im, 28);
+  messageDesc(file_im, 30);
 
 /**
  * Pong is the response to Ping.
@@ -2071,7 +2196,7 @@ export type Pong = Message<"starling.v1.Pong"> & {
  * Use `create(PongSchema)` to create a new message.
  */
 export const PongSchema: GenMessage<Pong> = /*@__PURE__*/
-  messageDesc(file_im, 29);
+  messageDesc(file_im, 31);
 
 /**
  * Goaway tells a client to reconnect to another node within a time window.
@@ -2100,7 +2225,7 @@ export type Goaway = Message<"starling.v1.Goaway"> & {
  * Use `create(GoawaySchema)` to create a new message.
  */
 export const GoawaySchema: GenMessage<Goaway> = /*@__PURE__*/
-  messageDesc(file_im, 30);
+  messageDesc(file_im, 32);
 
 /**
  * Refresh replaces a session's token with a new token for the same user.
@@ -2119,7 +2244,7 @@ export type Refresh = Message<"starling.v1.Refresh"> & {
  * Use `create(RefreshSchema)` to create a new message.
  */
 export const RefreshSchema: GenMessage<Refresh> = /*@__PURE__*/
-  messageDesc(file_im, 31);
+  messageDesc(file_im, 33);
 
 /**
  * Refreshed is the response to Refresh.
@@ -2140,7 +2265,7 @@ export type Refreshed = Message<"starling.v1.Refreshed"> & {
  * Use `create(RefreshedSchema)` to create a new message.
  */
 export const RefreshedSchema: GenMessage<Refreshed> = /*@__PURE__*/
-  messageDesc(file_im, 32);
+  messageDesc(file_im, 34);
 
 /**
  * Expiring warns that the session will end unless the client sends Refresh.
@@ -2159,7 +2284,7 @@ export type Expiring = Message<"starling.v1.Expiring"> & {
  * Use `create(ExpiringSchema)` to create a new message.
  */
 export const ExpiringSchema: GenMessage<Expiring> = /*@__PURE__*/
-  messageDesc(file_im, 33);
+  messageDesc(file_im, 35);
 
 /**
  * Signal reports a user's current activity in a room. It has no response, is
@@ -2209,7 +2334,7 @@ export type Signal = Message<"starling.v1.Signal"> & {
  * Use `create(SignalSchema)` to create a new message.
  */
 export const SignalSchema: GenMessage<Signal> = /*@__PURE__*/
-  messageDesc(file_im, 34);
+  messageDesc(file_im, 36);
 
 /**
  * Signals delivers a room's typing state, presence counts and ephemeral
@@ -2288,7 +2413,7 @@ export type Signals = Message<"starling.v1.Signals"> & {
  * Use `create(SignalsSchema)` to create a new message.
  */
 export const SignalsSchema: GenMessage<Signals> = /*@__PURE__*/
-  messageDesc(file_im, 35);
+  messageDesc(file_im, 37);
 
 /**
  * Line is an ephemeral message.
@@ -2326,7 +2451,7 @@ export type Line = Message<"starling.v1.Line"> & {
  * Use `create(LineSchema)` to create a new message.
  */
 export const LineSchema: GenMessage<Line> = /*@__PURE__*/
-  messageDesc(file_im, 36);
+  messageDesc(file_im, 38);
 
 /**
  * UserState is a user's presence as visible to other users.
@@ -2365,7 +2490,7 @@ export type UserState = Message<"starling.v1.UserState"> & {
  * Use `create(UserStateSchema)` to create a new message.
  */
 export const UserStateSchema: GenMessage<UserState> = /*@__PURE__*/
-  messageDesc(file_im, 37);
+  messageDesc(file_im, 39);
 
 /**
  * Presence sets the user's state for this session, and the users to watch. It
@@ -2393,7 +2518,7 @@ export type Presence = Message<"starling.v1.Presence"> & {
  * Use `create(PresenceSchema)` to create a new message.
  */
 export const PresenceSchema: GenMessage<Presence> = /*@__PURE__*/
-  messageDesc(file_im, 38);
+  messageDesc(file_im, 40);
 
 /**
  * Append adds text to an open streamed message of the sender. The text is held
@@ -2469,7 +2594,7 @@ export type Append = Message<"starling.v1.Append"> & {
  * Use `create(AppendSchema)` to create a new message.
  */
 export const AppendSchema: GenMessage<Append> = /*@__PURE__*/
-  messageDesc(file_im, 39);
+  messageDesc(file_im, 41);
 
 /**
  * Appended is the response to Append.
@@ -2503,7 +2628,7 @@ export type Appended = Message<"starling.v1.Appended"> & {
  * Use `create(AppendedSchema)` to create a new message.
  */
 export const AppendedSchema: GenMessage<Appended> = /*@__PURE__*/
-  messageDesc(file_im, 40);
+  messageDesc(file_im, 42);
 
 /**
  * ReadStream subscribes to the text of an open streamed message. Delta frames
@@ -2560,7 +2685,7 @@ export type ReadStream = Message<"starling.v1.ReadStream"> & {
  * Use `create(ReadStreamSchema)` to create a new message.
  */
 export const ReadStreamSchema: GenMessage<ReadStream> = /*@__PURE__*/
-  messageDesc(file_im, 41);
+  messageDesc(file_im, 43);
 
 /**
  * Delta continues the text of a streamed message without a gap. If attempt is
@@ -2611,7 +2736,7 @@ export type Delta = Message<"starling.v1.Delta"> & {
  * Use `create(DeltaSchema)` to create a new message.
  */
 export const DeltaSchema: GenMessage<Delta> = /*@__PURE__*/
-  messageDesc(file_im, 42);
+  messageDesc(file_im, 44);
 
 /**
  * CancelStream ends an open streamed message with the text so far. Its author,
@@ -2657,7 +2782,7 @@ export type CancelStream = Message<"starling.v1.CancelStream"> & {
  * Use `create(CancelStreamSchema)` to create a new message.
  */
 export const CancelStreamSchema: GenMessage<CancelStream> = /*@__PURE__*/
-  messageDesc(file_im, 43);
+  messageDesc(file_im, 45);
 
 /**
  * ThreadState is a user's view of a thread. The latest inbox event about a
@@ -2804,7 +2929,7 @@ export type ThreadState = Message<"starling.v1.ThreadState"> & {
  * Use `create(ThreadStateSchema)` to create a new message.
  */
 export const ThreadStateSchema: GenMessage<ThreadState> = /*@__PURE__*/
-  messageDesc(file_im, 44);
+  messageDesc(file_im, 46);
 
 /**
  * ThreadSelection selects followed threads.
@@ -2842,7 +2967,7 @@ export type ThreadSelection = Message<"starling.v1.ThreadSelection"> & {
  * Use `create(ThreadSelectionSchema)` to create a new message.
  */
 export const ThreadSelectionSchema: GenMessage<ThreadSelection> = /*@__PURE__*/
-  messageDesc(file_im, 45);
+  messageDesc(file_im, 47);
 
 /**
  * ThreadPage is a page of followed threads, newest reply first.
@@ -2880,7 +3005,7 @@ export type ThreadPage = Message<"starling.v1.ThreadPage"> & {
  * Use `create(ThreadPageSchema)` to create a new message.
  */
 export const ThreadPageSchema: GenMessage<ThreadPage> = /*@__PURE__*/
-  messageDesc(file_im, 46);
+  messageDesc(file_im, 48);
 
 /**
  * Kind is the type of a room event.

@@ -55,6 +55,7 @@ final class Frame extends WireMessage {
       case 35: body = r.message(body is ReadStream ? body! : ReadStream());
       case 36: body = r.message(body is Delta ? body! : Delta());
       case 37: body = r.message(body is CancelStream ? body! : CancelStream());
+      case 38: body = r.message(body is ListUpdate ? body! : ListUpdate());
       case 40: lastDeletion = r.int64();
       case 41: lastReused = r.int64();
       default: r.skip();
@@ -93,6 +94,7 @@ final class Frame extends WireMessage {
     if (body case final ReadStream v) w.message(35, v);
     if (body case final Delta v) w.message(36, v);
     if (body case final CancelStream v) w.message(37, v);
+    if (body case final ListUpdate v) w.message(38, v);
     if (lastDeletion != 0) w.int64(40, lastDeletion);
     if (lastReused != 0) w.int64(41, lastReused);
   }
@@ -397,7 +399,7 @@ final class StreamInfo extends WireMessage {
 }
 
 final class Conversation extends WireMessage {
-  Conversation({this.room = '', this.role = 0, this.epoch = 0, this.headSeq = 0, this.messages = 0, this.last, this.kept = false, this.readSeq = 0, this.readMessages = 0, this.deliveredSeq = 0, this.unreadMessages = 0, this.mentions = const [], this.own = const [], this.ownMore = 0, this.ownUpto = 0, this.unread = false, this.pinned = false, this.archived = false, this.mutedUntilMs = 0, this.deleted = false, this.hidden = const [], this.access = 0, this.title = '', this.picture = '', this.alerts = const [], this.alertsChanged = 0, this.notify = '', this.unreadReplies = 0, this.unreadThreads = 0});
+  Conversation({this.room = '', this.role = 0, this.epoch = 0, this.headSeq = 0, this.messages = 0, this.last, this.kept = false, this.readSeq = 0, this.readMessages = 0, this.deliveredSeq = 0, this.unreadMessages = 0, this.mentions = const [], this.own = const [], this.ownMore = 0, this.ownUpto = 0, this.unread = false, this.pinned = false, this.archived = false, this.mutedUntilMs = 0, this.deleted = false, this.hidden = const [], this.access = 0, this.title = '', this.picture = '', this.alerts = const [], this.alertsChanged = 0, this.notify = '', this.unreadReplies = 0, this.unreadThreads = 0, this.version = 0, this.stale = false});
 
   String room;
   int role;
@@ -428,6 +430,8 @@ final class Conversation extends WireMessage {
   String notify;
   int unreadReplies;
   int unreadThreads;
+  int version;
+  bool stale;
 
   @override
   void readField(Reader r, int number) {
@@ -461,6 +465,8 @@ final class Conversation extends WireMessage {
       case 40: notify = r.string();
       case 41: unreadReplies = r.int64();
       case 42: unreadThreads = r.int64();
+      case 43: version = r.int64();
+      case 44: stale = r.boolean();
       default: r.skip();
     }
   }
@@ -496,6 +502,8 @@ final class Conversation extends WireMessage {
     if (notify.isNotEmpty) w.string(40, notify);
     if (unreadReplies != 0) w.int64(41, unreadReplies);
     if (unreadThreads != 0) w.int64(42, unreadThreads);
+    if (version != 0) w.int64(43, version);
+    if (stale) w.boolean(44, stale);
   }
 }
 
@@ -811,7 +819,7 @@ final class Reaction extends WireMessage {
 }
 
 final class Follow extends WireMessage {
-  Follow({this.room = '', this.afterSeq = 0, this.epoch = 0, this.fromHead = false, this.app = '', this.asRelay = false, this.toReplica = false, this.signals = false, this.pending = false});
+  Follow({this.room = '', this.afterSeq = 0, this.epoch = 0, this.fromHead = false, this.app = '', this.asRelay = false, this.toReplica = false, this.signals = false, this.pending = false, this.list});
 
   String room;
   int afterSeq;
@@ -822,6 +830,7 @@ final class Follow extends WireMessage {
   bool toReplica;
   bool signals;
   bool pending;
+  ListOptions? list;
 
   @override
   void readField(Reader r, int number) {
@@ -835,6 +844,7 @@ final class Follow extends WireMessage {
       case 7: toReplica = r.boolean();
       case 8: signals = r.boolean();
       case 9: pending = r.boolean();
+      case 10: list = r.message(list ?? ListOptions());
       default: r.skip();
     }
   }
@@ -850,16 +860,65 @@ final class Follow extends WireMessage {
     if (toReplica) w.boolean(7, toReplica);
     if (signals) w.boolean(8, signals);
     if (pending) w.boolean(9, pending);
+    if (list case final v?) w.message(10, v);
+  }
+}
+
+final class ListOptions extends WireMessage {
+  ListOptions({this.known = const [], this.noUpdates = false});
+
+  List<int> known;
+  bool noUpdates;
+
+  @override
+  void readField(Reader r, int number) {
+    switch (number) {
+      case 1: known = r.packed(known);
+      case 2: noUpdates = r.boolean();
+      default: r.skip();
+    }
+  }
+
+  @override
+  void writeFields(Writer w) {
+    if (known.isNotEmpty) w.packed(1, known);
+    if (noUpdates) w.boolean(2, noUpdates);
+  }
+}
+
+final class ListUpdate extends WireMessage {
+  ListUpdate({this.follow = 0, this.events = const [], this.removed = const []});
+
+  int follow;
+  List<Event> events;
+  List<int> removed;
+
+  @override
+  void readField(Reader r, int number) {
+    switch (number) {
+      case 1: follow = r.int64();
+      case 2: events = append(events, r.message(Event()));
+      case 3: removed = r.packed(removed);
+      default: r.skip();
+    }
+  }
+
+  @override
+  void writeFields(Writer w) {
+    if (follow != 0) w.int64(1, follow);
+    for (final v in events) { w.message(2, v); }
+    if (removed.isNotEmpty) w.packed(3, removed);
   }
 }
 
 final class Followed extends WireMessage {
-  Followed({this.recovered = false, this.headSeq = 0, this.epoch = 0, this.noSignals = false});
+  Followed({this.recovered = false, this.headSeq = 0, this.epoch = 0, this.noSignals = false, this.list = false});
 
   bool recovered;
   int headSeq;
   int epoch;
   bool noSignals;
+  bool list;
 
   @override
   void readField(Reader r, int number) {
@@ -868,6 +927,7 @@ final class Followed extends WireMessage {
       case 2: headSeq = r.int64();
       case 3: epoch = r.int64();
       case 4: noSignals = r.boolean();
+      case 5: list = r.boolean();
       default: r.skip();
     }
   }
@@ -878,6 +938,7 @@ final class Followed extends WireMessage {
     if (headSeq != 0) w.int64(2, headSeq);
     if (epoch != 0) w.int64(3, epoch);
     if (noSignals) w.boolean(4, noSignals);
+    if (list) w.boolean(5, list);
   }
 }
 
@@ -948,7 +1009,7 @@ final class Pending extends WireMessage {
 }
 
 final class History extends WireMessage {
-  History({this.room = '', this.afterSeq = 0, this.limit = 0, this.linearizable = false, this.app = '', this.maxBytes = 0, this.group, this.folded = false, this.beforeSeq = 0, this.newest = false, this.thread = 0, this.user = '', this.conversation, this.fromMs = 0, this.hidden = const [], this.pinned = false, this.records, this.asker = '', this.threads});
+  History({this.room = '', this.afterSeq = 0, this.limit = 0, this.linearizable = false, this.app = '', this.maxBytes = 0, this.group, this.folded = false, this.beforeSeq = 0, this.newest = false, this.thread = 0, this.user = '', this.conversation, this.fromMs = 0, this.hidden = const [], this.pinned = false, this.records, this.asker = '', this.threads, this.derived = false, this.entries = false});
 
   String room;
   int afterSeq;
@@ -969,6 +1030,8 @@ final class History extends WireMessage {
   Records? records;
   String asker;
   ThreadSelection? threads;
+  bool derived;
+  bool entries;
 
   @override
   void readField(Reader r, int number) {
@@ -992,6 +1055,8 @@ final class History extends WireMessage {
       case 17: records = r.message(records ?? Records());
       case 30: asker = r.string();
       case 41: threads = r.message(threads ?? ThreadSelection());
+      case 42: derived = r.boolean();
+      case 43: entries = r.boolean();
       default: r.skip();
     }
   }
@@ -1017,6 +1082,8 @@ final class History extends WireMessage {
     if (records case final v?) w.message(17, v);
     if (asker.isNotEmpty) w.string(30, asker);
     if (threads case final v?) w.message(41, v);
+    if (derived) w.boolean(42, derived);
+    if (entries) w.boolean(43, entries);
   }
 }
 

@@ -142,6 +142,7 @@ extension Wire {
         ReadStream.self,
         Delta.self,
         CancelStream.self,
+        ListUpdate.self,
     ]
 
     struct Hello: FrameBody {
@@ -433,6 +434,8 @@ extension Wire {
         var notify: String = ""
         var unreadReplies: Int = 0
         var unreadThreads: Int = 0
+        var version: Int = 0
+        var stale: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&room)
@@ -464,6 +467,8 @@ extension Wire {
             case 40: try r.string(&notify)
             case 41: try r.int64(&unreadReplies)
             case 42: try r.int64(&unreadThreads)
+            case 43: try r.int64(&version)
+            case 44: try r.bool(&stale)
             default: try r.skip()
             }
         }
@@ -497,6 +502,8 @@ extension Wire {
             w.string(40, notify)
             w.int64(41, unreadReplies)
             w.int64(42, unreadThreads)
+            w.int64(43, version)
+            w.bool(44, stale)
         }
     }
 
@@ -777,6 +784,7 @@ extension Wire {
         var toReplica: Bool = false
         var signals: Bool = false
         var pending: Bool = false
+        @Indirect var list: Wire.ListOptions? = nil
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&room)
@@ -788,6 +796,7 @@ extension Wire {
             case 7: try r.bool(&toReplica)
             case 8: try r.bool(&signals)
             case 9: try r.bool(&pending)
+            case 10: try r.message(&list)
             default: try r.skip()
             }
         }
@@ -801,6 +810,43 @@ extension Wire {
             w.bool(7, toReplica)
             w.bool(8, signals)
             w.bool(9, pending)
+            w.message(10, list)
+        }
+    }
+
+    struct ListOptions: WireMessage {
+        var known: [Int] = []
+        var noUpdates: Bool = false
+        mutating func read(_ field: Int, _ r: inout WireReader) throws {
+            switch field {
+            case 1: try r.int64List(&known)
+            case 2: try r.bool(&noUpdates)
+            default: try r.skip()
+            }
+        }
+        func write(_ w: inout WireWriter) {
+            w.int64List(1, known)
+            w.bool(2, noUpdates)
+        }
+    }
+
+    struct ListUpdate: FrameBody {
+        static let frameField = 38
+        var follow: Int = 0
+        var events: [Wire.Event] = []
+        var removed: [Int] = []
+        mutating func read(_ field: Int, _ r: inout WireReader) throws {
+            switch field {
+            case 1: try r.int64(&follow)
+            case 2: try r.messageList(&events)
+            case 3: try r.int64List(&removed)
+            default: try r.skip()
+            }
+        }
+        func write(_ w: inout WireWriter) {
+            w.int64(1, follow)
+            w.messageList(2, events)
+            w.int64List(3, removed)
         }
     }
 
@@ -810,12 +856,14 @@ extension Wire {
         var headSeq: Int = 0
         var epoch: Int = 0
         var noSignals: Bool = false
+        var list: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.bool(&recovered)
             case 2: try r.int64(&headSeq)
             case 3: try r.int64(&epoch)
             case 4: try r.bool(&noSignals)
+            case 5: try r.bool(&list)
             default: try r.skip()
             }
         }
@@ -824,6 +872,7 @@ extension Wire {
             w.int64(2, headSeq)
             w.int64(3, epoch)
             w.bool(4, noSignals)
+            w.bool(5, list)
         }
     }
 
@@ -899,6 +948,8 @@ extension Wire {
         @Indirect var records: Wire.Records? = nil
         var asker: String = ""
         @Indirect var threads: Wire.ThreadSelection? = nil
+        var derived: Bool = false
+        var entries: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&room)
@@ -920,6 +971,8 @@ extension Wire {
             case 17: try r.message(&records)
             case 30: try r.string(&asker)
             case 41: try r.message(&threads)
+            case 42: try r.bool(&derived)
+            case 43: try r.bool(&entries)
             default: try r.skip()
             }
         }
@@ -943,6 +996,8 @@ extension Wire {
             w.message(17, records)
             w.string(30, asker)
             w.message(41, threads)
+            w.bool(42, derived)
+            w.bool(43, entries)
         }
     }
 

@@ -1,0 +1,159 @@
+package conversations
+
+import (
+	"context"
+	"hash/crc32"
+	"slices"
+	"strings"
+
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// item is a conversation that is being derived.
+type item struct {
+	target
+	inbox  *inboxView
+	stored *wire.Event
+	peerop.StoredEntry
+	result peerop.DerivedEntry
+
+	watched *entry  // nil unless it belongs to a live list
+	source  *source // where the room is watched; nil = in a local replica
+	remote  bool
+}
+
+func newItem(inbox *inboxView, stored *wire.Event) *item {
+	it := &item{inbox: inbox, stored: stored}
+	it.User, it.Entry.Conversation = ownerOf(inbox.id), *stored.Detail.Conversation.Known()
+	it.id = room.ID{App: inbox.id.App, Room: it.Entry.Room}
+	removeTexts(&it.Entry.Conversation) // the room has them
+	return it
+}
+
+// readItems returns all conversations of an inbox, and a page with its scheduled messages.
+func (s *Service) readItems(ctx context.Context, inbox room.ID, linearizable bool) (items []*item, _ *wire.Page, _ error) {
+	view := &inboxView{id: inbox}
+	page, _, err := s.readInbox(ctx, view, linearizable)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, e := range page.Events {
+		if !isScheduled(e) {
+			items = append(items, newItem(view, e))
+		}
+	}
+	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return !isScheduled(e) })
+	return items, page, nil
+}
+
+// derive sets the results of items, which must belong to one app.
+func (s *Service) derive(ctx context.Context, items []*item) {
+	slices.SortFunc(items, func(a, b *item) int { return strings.Compare(a.id.Room, b.id.Room) }) // a replica loads each room once
+	scatter(ctx, s.cfg.Router, items, s.deriveBatch)
+}
+
+// maxRequestSeqs limits the seqs in the entries of one request, which must fit into a frame.
+const maxRequestSeqs = 20_000
+
+func (s *Service) deriveBatch(ctx context.Context, group uint32, batch []*item) error {
+	node, err := s.nearReplica(&batch[0].target)
+	if err != nil {
+		return err
+	}
+	remote, seqs := node != s.cfg.Cluster.Node, 0
+	args := peerop.DeriveEntriesArgs{App: batch[0].id.App, Group: group, Entries: make([]*peerop.StoredEntry, len(batch))}
+	for i, it := range batch {
+		it.NoText = remote && !s.cfg.Cluster.AllowsTransit(it.id, group, s.cfg.Cluster.Region)
+		args.Entries[i], seqs = &it.StoredEntry, seqs+len(it.Entry.Own)+len(it.Entry.Mentions)+len(it.Entry.Hidden)
+	}
+	if remote && seqs > maxRequestSeqs {
+		return wire.TooLarge("a batch of conversations", uint64(seqs), maxRequestSeqs)
+	}
+	var from *source
+	if remote && batch[0].watched != nil {
+		from = s.sourceAt(node)
+		args.Session = from.session
+	}
+	results, err := call(ctx, s, node, peerop.DeriveEntries, args, len(batch))
+	if err != nil {
+		return err
+	}
+	for i, it := range batch {
+		it.result, it.found, it.source, it.remote = results[i], results[i].Found, from, remote
+	}
+	return nil
+}
+
+func (it *item) stale() bool { return !it.reached || it.result.Unreadable }
+
+// membership identifies a user's entry for a room.
+type membership struct {
+	id   room.ID
+	user string
+}
+
+// conversation returns the best known state of a derived item.
+func (s *Service) conversation(ctx context.Context, it *item) *room.Conversation {
+	if it.stale() {
+		return s.lastKnownState(it)
+	}
+	if it.result.Entry == nil {
+		return it.stored.Detail.Conversation.Known()
+	}
+	c := &it.result.Entry.Conversation
+	c.Room = it.id.Room // a site has no say in other rooms
+	if len(it.result.Mentions) > 0 {
+		s.dropMentions(ctx, it.inbox, c, it.result.Mentions)
+	}
+	if it.remote && c.Head > it.Entry.Head {
+		known := *c
+		known.Last.Text, known.Last.Preview = "", "" // no deletion would reach them
+		b, _ := wire.ConversationOf(&known).MarshalVT()
+		s.lastKnown.put(membership{it.id, it.User}, b, len(b))
+	}
+	return c
+}
+
+// lastKnownState returns the stored entry, with any later state of its room that this node has seen.
+func (s *Service) lastKnownState(it *item) *room.Conversation {
+	c := it.stored.Detail.Conversation.Known()
+	var cached wire.Conversation
+	b, ok := s.lastKnown.get(membership{it.id, it.User})
+	if !ok || cached.UnmarshalVT(b) != nil || cached.HeadSeq <= c.Head || cached.Epoch < c.Epoch {
+		return c
+	}
+	known := cached.Known().Marked(&room.Detail{Key: room.MarkRead, Conversation: c})
+	known.Delivered, known.Unread, known.Pinned, known.Archived = c.Delivered, c.Unread, c.Pinned, c.Archived
+	known.Muted, known.Hidden, known.Notify = c.Muted, c.Hidden, c.Notify
+	return &known
+}
+
+// changedAt returns when a conversation last changed for its user, in Unix milliseconds.
+func (it *item) changedAt(c *room.Conversation) int64 {
+	if it.stored.Kind == wire.Kind_KIND_NEWS && c.Last.Seq > c.Read { // the inbox may have got that message much later
+		return int64(c.Last.TS)
+	}
+	return max(it.stored.TsMs, int64(c.Last.TS))
+}
+
+// event returns a conversation as clients get it.
+func (it *item) event(c *room.Conversation) *wire.Event {
+	entry, threads := wire.ConversationOf(c), it.inbox.threads[c.Room]
+	entry.Own, entry.OwnMore, entry.OwnUpto, entry.Alerts, entry.AlertsChanged = nil, 0, 0, nil, 0 // only the inbox needs them
+	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale()
+	if entry.Last != nil {
+		entry.Last.Preview = c.Last.PreviewText()
+	}
+	b, _ := entry.MarshalVT() // it cannot fail
+	entry.Version = roomBits(c.Room)<<stateBits | uint64(crc32.ChecksumIEEE(b))%(1<<stateBits) | 1
+	return &wire.Event{Seq: it.stored.Seq, TsMs: it.changedAt(c), User: it.User, Kind: wire.Kind_KIND_NEWS, Detail: &wire.Detail{Conversation: entry, Silent: true}}
+}
+
+// A version is a hash of the room's name, followed by stateBits of a hash of the entry.
+const stateBits = 29
+
+func roomBits(name string) uint64 {
+	return uint64(crc32.ChecksumIEEE([]byte(name))) % (1 << (53 - stateBits))
+}

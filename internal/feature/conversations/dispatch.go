@@ -1,0 +1,137 @@
+package conversations
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/starling-im/starling/internal/backoff"
+)
+
+const (
+	// batchInterval is the shortest time between two batches of lists.
+	batchInterval = 50 * time.Millisecond
+	// updateInterval is how often a client gets the changes of its rooms. The first after a pause, and
+	// changes of the inbox itself, do not wait.
+	updateInterval = 750 * time.Millisecond
+	// retryDelay follows an entry that could not be derived or delivered.
+	retryDelay = 2 * time.Second
+	// maxBatchLists limits the lists of one batch, and maxConcurrentRefreshes the batches.
+	maxBatchLists, maxConcurrentRefreshes = 128, 256
+)
+
+// dispatch refreshes the lists that are due, in batches, until ctx ends.
+func (s *Service) dispatch(ctx context.Context) {
+	var batches errgroup.Group
+	batches.SetLimit(maxConcurrentRefreshes)
+	for ctx.Err() == nil {
+		byApp, waiting := s.live.takeDue()
+		for _, lists := range byApp {
+			for batch := range slices.Chunk(lists, maxBatchLists) {
+				batches.Go(func() error {
+					s.refresh(ctx, batch)
+					return nil
+				})
+			}
+		}
+		if backoff.Sleep(ctx, batchInterval); !waiting {
+			select {
+			case <-s.live.wake:
+			case <-ctx.Done():
+			}
+		}
+	}
+	_ = batches.Wait() // they return no error
+}
+
+// schedule makes the list of a dirty entry wait for it. l.mu is held.
+func (l *liveLists) schedule(e *entry) {
+	w, due := e.list, l.epoch.Add(e.notBefore)
+	if w.running {
+		return
+	}
+	if paced := w.refreshed.Add(updateInterval); w.send != nil && e != &w.self && paced.After(due) {
+		due = paced
+	}
+	if _, waits := l.waiting[w]; !waits || due.Before(w.due) {
+		l.waiting[w], w.due = struct{}{}, due
+		signal(l.wake)
+	}
+}
+
+// takeDue returns the lists to refresh now, and whether others are waiting.
+func (l *liveLists) takeDue() (byApp map[string][]*list, waiting bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key := range l.changes {
+		for e := l.byRoom[key]; e != nil; e = e.next {
+			l.mark(e)
+		}
+	}
+	clear(l.changes)
+	byApp, now := map[string][]*list{}, time.Now()
+	for w := range l.waiting {
+		if !w.due.After(now) {
+			delete(l.waiting, w)
+			w.running, w.refreshed = true, now
+			byApp[w.inbox.id.App] = append(byApp[w.inbox.id.App], w)
+		}
+	}
+	return byApp, len(l.waiting) > 0
+}
+
+// takeDirty returns the dirty entries that are due: either the inbox, or the conversations.
+func (l *liveLists) takeDirty(w *list, inbox bool) (taken []*entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Since(l.epoch)
+	w.dirty = slices.DeleteFunc(w.dirty, func(e *entry) bool {
+		if e.list != nil && (e == &w.self) == inbox && e.notBefore <= now {
+			e.dirty, taken = false, append(taken, e)
+		}
+		return e.list == nil || !e.dirty
+	})
+	if len(w.dirty) == 0 {
+		w.dirty = nil
+	}
+	return taken
+}
+
+// settle records where the room of a derived item is watched. The entry is not derived again during
+// pause, and in any case after it if retry is set.
+func (l *liveLists) settle(it *item, retry bool, pause time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := it.watched
+	if e.list == nil {
+		return
+	}
+	e.setSource(it.source)
+	e.group, e.absent, e.notBefore = it.group, !it.found, time.Since(l.epoch)+pause
+	if retry || it.source != nil && it.source.ended {
+		l.mark(e)
+	}
+}
+
+// drop removes the entry of a room that the user is no longer in.
+func (l *liveLists) drop(it *item) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if it.watched.list != nil {
+		l.unlink(l.key(it.id), it.watched)
+	}
+}
+
+// finish ends the refresh of a list.
+func (l *liveLists) finish(w *list) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	w.running = false
+	for _, e := range w.dirty {
+		if e.list != nil {
+			l.schedule(e)
+		}
+	}
+}

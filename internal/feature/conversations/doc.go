@@ -1,0 +1,15 @@
+// Package conversations derives users' conversation lists from their inboxes and their rooms.
+//
+// An inbox stores what belongs to its user: memberships, read positions, settings and mentions. A
+// replica of the room adds the rest with room.Summary. [Service.Page] and [Service.Badge] ask for all
+// of a user's rooms, in one batch per group.
+//
+// A live list ([Service.Watch]) is soft state on the user's node. The node watches each room once for
+// all its users: in a local replica through its commits, and otherwise through a one-time watch that
+// the read leaves at the other node. It derives the changed entries and sends them together.
+//
+// Clients that read an inbox by seq need its events. For them, the same watch writes the changes to
+// the inbox while they subscribe, and [Service.CatchUp] before they read.
+//
+// docs/adr/0018-derived-conversation-lists.md explains the design.
+package conversations

@@ -1,0 +1,105 @@
+package conversations
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+)
+
+// Member is a membership with what the user's inbox stores about it.
+type Member struct {
+	peerop.Membership
+	peerop.MemberState
+	target
+}
+
+// Reached reports whether the inbox's group has answered.
+func (m *Member) Reached() bool { return m.reached }
+
+// MemberQuery says how [Service.Members] reads inboxes.
+type MemberQuery struct {
+	App string
+	// AtLeader prefers the leader of each group, which has the user's latest choices.
+	AtLeader bool
+	// WithDevice is as in peerop.MemberStatesArgs.
+	WithDevice bool
+}
+
+// Members reads the inboxes of members, in one batch per group. The results are in the same order.
+func (s *Service) Members(ctx context.Context, q MemberQuery, memberships []peerop.Membership) []*Member {
+	all, members := make([]Member, len(memberships)), make([]*Member, len(memberships))
+	for i, m := range memberships {
+		all[i].Membership, all[i].id, members[i] = m, room.ID{App: q.App, Room: room.InboxID(m.User)}, &all[i]
+	}
+	scatter(ctx, s.cfg.Router, members, func(ctx context.Context, group uint32, batch []*Member) error {
+		if q.AtLeader {
+			if leader, err := s.cfg.Router.Leader(group); err == nil {
+				return s.askMembers(ctx, leader, q, batch)
+			}
+		}
+		node, err := s.nearReplica(&batch[0].target)
+		if err != nil {
+			return err
+		}
+		return s.askMembers(ctx, node, q, batch)
+	})
+	return members
+}
+
+func (s *Service) askMembers(ctx context.Context, node string, q MemberQuery, batch []*Member) error {
+	args := peerop.MemberStatesArgs{App: q.App, Group: batch[0].group, WithDevice: q.WithDevice, Members: make([]peerop.Membership, len(batch))}
+	for i, m := range batch {
+		if args.Members[i] = m.Membership; i > 0 && m.Room == batch[i-1].Room {
+			args.Members[i].Room = ""
+		}
+	}
+	states, err := call(ctx, s, node, peerop.MemberStates, args, len(batch))
+	for i := 0; err == nil && i < len(batch); i++ {
+		batch[i].MemberState, batch[i].found = states[i], !states[i].Absent
+	}
+	return err
+}
+
+// memberStatesHere handles peerop.MemberStates.
+func (s *Service) memberStatesHere(_ context.Context, _ relay.Peer, a peerop.MemberStatesArgs) ([]peerop.MemberState, error) {
+	states, now, name := make([]peerop.MemberState, len(a.Members)), s.cfg.Cluster.Now().UnixMilli(), ""
+	err := s.readReplica(a.Group, func(r consensus.Reader) {
+		for i, m := range a.Members {
+			name = cmp.Or(m.Room, name)
+			inbox := room.ID{App: a.App, Room: room.InboxID(m.User)}
+			if _, here := room.Load(r, inbox); !here {
+				states[i].Absent = true
+			} else if !a.WithDevice || hasDevice(r, inbox) {
+				states[i] = memberState(r, inbox, name, now)
+				states[i].Device = a.WithDevice
+			}
+		}
+	})
+	return states, err
+}
+
+func hasDevice(r room.Reader, inbox room.ID) bool {
+	return room.RecordsVersion(r, inbox, room.RecordDevices) > 0 && len(room.Records(r, replica.DecodeEvent, inbox, room.RecordDevices, "", 1)) > 0
+}
+
+func memberState(r room.Reader, inbox room.ID, name string, now int64) peerop.MemberState {
+	c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, name)
+	state := peerop.MemberState{Listed: c.Role >= room.Member, Epoch: c.Epoch, Read: c.Read, Delivered: c.Delivered, Level: c.Notify, Alerted: len(c.Alerts) > 0}
+	if c.Kept {
+		state.Complete = c.Head
+	}
+	if c.Quiet(now) {
+		state.Level = room.NotifyNone
+	} else if c.Notify == "" {
+		record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordNotifications, room.DefaultNotifyRecord)
+		if state.Level = record.Type; state.Level == room.NotifyMentions && room.Parties(name) != nil {
+			state.Level = room.NotifyAll // as in room.Conversation.Notifies
+		}
+	}
+	return state
+}

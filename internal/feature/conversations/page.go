@@ -1,0 +1,109 @@
+package conversations
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// A position orders a derived list, and is its cursor. It is above all seqs in practice, and has the
+// time of the last change followed by tieBits of the entry's seq.
+const firstPosition, tieBits = 1 << 40, 10
+
+func position(changedAt int64, seq uint64) uint64 {
+	return firstPosition + uint64(changedAt)<<tieBits + seq%(1<<tieBits)
+}
+
+// Derives reports whether a request for a conversation list is one for [Service.Page]. A cursor
+// continues the kind of list that has returned it.
+func (s *Service) Derives(h *wire.History) bool {
+	return s.Enabled() && h.Derived && h.AfterSeq == 0 && h.FromMs == 0 && (h.BeforeSeq == 0 || h.BeforeSeq >= firstPosition)
+}
+
+// row is a conversation or a scheduled message in a list.
+type row struct {
+	position     uint64
+	item         *item
+	conversation *room.Conversation
+	scheduled    *wire.Event
+}
+
+// Page returns a page of a user's conversations, the latest change last.
+func (s *Service) Page(ctx context.Context, inbox room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+	rows, stored, err := s.list(ctx, inbox, h.Linearizable)
+	if err != nil {
+		return nil, err
+	}
+	page := &wire.Page{HeadSeq: stored.HeadSeq, Epoch: stored.Epoch, AgeMs: stored.AgeMs, Seen: stored.Seen, FirstSeq: 1, LastSeq: stored.HeadSeq}
+	if h.BeforeSeq == 0 {
+		page.UnreadMessages, page.UnreadReplies = s.badge(rows), stored.UnreadReplies
+	}
+	for _, e := range stored.Events {
+		rows = append(rows, row{position: position(e.TsMs, e.Seq), scheduled: e})
+	}
+	rows = slices.DeleteFunc(rows, func(r row) bool {
+		return h.BeforeSeq != 0 && r.position >= h.BeforeSeq || h.Pinned && (r.item == nil || !r.conversation.Pinned)
+	})
+	slices.SortFunc(rows, func(a, b row) int { return cmp.Compare(b.position, a.position) })
+	fill(page, rows, int(min(cmp.Or(h.Limit, wire.PageEvents), wire.PageEvents)), maxBytes)
+	return page, nil
+}
+
+// fill adds the first rows to a page. It ends the page between two positions.
+func fill(page *wire.Page, rows []row, limit, maxBytes int) {
+	boundary := 0
+	for i, r := range rows {
+		if i > 0 && r.position != rows[i-1].position {
+			boundary = i
+		}
+		e := r.scheduled
+		if e == nil {
+			e = r.item.event(r.conversation)
+		}
+		if maxBytes -= wire.RunSize(e.SizeVT()); boundary > 0 && (i >= limit || maxBytes < 0) {
+			page.Events, page.FirstSeq = page.Events[:boundary], rows[boundary-1].position
+			break
+		}
+		page.Events = append(page.Events, e)
+	}
+	slices.Reverse(page.Events)
+}
+
+// Badge returns the unread messages of all conversations that are neither muted nor archived.
+// The inbox is in a group with a local replica.
+func (s *Service) Badge(ctx context.Context, group uint32, inbox room.ID) (unread uint64) {
+	if s.Enabled() {
+		if rows, _, err := s.list(ctx, inbox, false); err == nil {
+			return s.badge(rows)
+		}
+	}
+	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { unread = room.Badge(r, inbox, s.cfg.Cluster.Now().UnixMilli()) })
+	return unread
+}
+
+// list derives all of a user's conversations. The page has the scheduled messages.
+func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) ([]row, *wire.Page, error) {
+	items, page, err := s.readItems(ctx, inbox, linearizable)
+	s.derive(ctx, items)
+	rows := make([]row, 0, len(items))
+	for _, it := range items {
+		if c := s.conversation(ctx, it); !c.Over() {
+			rows = append(rows, row{position: position(it.changedAt(c), it.stored.Seq), item: it, conversation: c})
+		}
+	}
+	return rows, page, err
+}
+
+func (s *Service) badge(rows []row) (messages uint64) {
+	now := s.cfg.Cluster.Now().UnixMilli()
+	for _, r := range rows {
+		if !r.conversation.Quiet(now) {
+			messages += r.conversation.Unreads()
+		}
+	}
+	return messages
+}

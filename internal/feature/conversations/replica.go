@@ -1,0 +1,107 @@
+package conversations
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/seal"
+	"github.com/starling-im/starling/wire"
+)
+
+// summaryKey includes the keys that have decrypted a summary, so that removing a key hides its texts.
+type summaryKey struct {
+	id   room.ID
+	keys *seal.Ring
+}
+
+type summary struct {
+	mu sync.Mutex
+	room.Summary
+}
+
+// deriveHere handles peerop.DeriveEntries.
+func (s *Service) deriveHere(_ context.Context, p relay.Peer, a peerop.DeriveEntriesArgs) ([]peerop.DerivedEntry, error) {
+	if slices.Contains(a.Entries, nil) {
+		return nil, wire.Errorf(wire.CodeBadRequest, "an entry is missing")
+	}
+	if a.Session != "" { // before the read, so that no change falls between the two
+		s.watchers.watch(sessionKey{p.Node, a.Session}, a.App, a.Entries)
+	}
+	results := make([]peerop.DerivedEntry, len(a.Entries))
+	err := s.readReplica(a.Group, func(r consensus.Reader) {
+		groupEpoch := room.Epoch(r, room.ID{}) - 1 // a new room starts at 1
+		var info room.Info
+		for i, e := range a.Entries {
+			if id := (room.ID{App: a.App, Room: e.Entry.Room}); id != info.ID {
+				info.ID = id
+				info.State, _ = room.Load(r, id)
+			}
+			if info.State.Head > 0 {
+				results[i] = s.deriveEntry(r, info, info.State.Epoch+groupEpoch, e)
+			}
+		}
+	})
+	return results, err
+}
+
+func (s *Service) deriveEntry(r room.Reader, info room.Info, epoch uint64, e *peerop.StoredEntry) peerop.DerivedEntry {
+	result, stored := peerop.DerivedEntry{Found: true}, &e.Entry.Conversation
+	decrypter := s.cfg.Keys.Decrypter(info.ID)
+	switch {
+	case info.State.Access == room.Inbox && ownerOf(info.ID) == e.User:
+		result.Entry = &peerop.Entry{Conversation: room.Conversation{Room: stored.Room, Head: info.State.Head, Epoch: epoch}}
+	case room.NodesOnly(info.ID.Room):
+	case epoch < stored.Epoch, epoch == stored.Epoch && info.State.Head < stored.Head: // this replica lags
+	case e.CatchUp == 0:
+		s.summarize(r, decrypter, info, epoch, e, &result)
+	case info.State.Members > e.CatchUp:
+		result.Members = info.State.Members
+	case info.State.Head > stored.Head:
+		result.Members = info.State.Members
+		for _, c := range room.CatchUp(r, decrypter.Decode, info.ID, e.User, stored, e.Old) {
+			if e.NoText && c.Kind == room.News {
+				removeTexts(c.Detail.Conversation)
+			}
+			result.Updates = append(result.Updates, c.Append(nil))
+		}
+	}
+	if decrypter.Err() != nil {
+		return peerop.DerivedEntry{Found: true, Unreadable: true}
+	}
+	return result
+}
+
+// summarize derives an entry from the room's cached summary.
+func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info room.Info, epoch uint64, e *peerop.StoredEntry, result *peerop.DerivedEntry) {
+	key := summaryKey{info.ID, s.cfg.Keys.Ring()}
+	cached, ok := s.summaries.get(key)
+	if !ok {
+		cached = new(summary)
+	}
+	cached.mu.Lock()
+	defer cached.mu.Unlock()
+	size := cached.Size()
+	c, mentions := cached.Derive(r, decrypter.Decode, info, epoch, e.User, e.Entry.Conversation)
+	if c.Head == info.State.Head && c.Role != room.Invited {
+		if e.NoText {
+			removeTexts(&c)
+		}
+		result.Entry, result.Mentions = &peerop.Entry{Conversation: c}, mentions
+		result.Alert, result.Level = cached.LastAlert(&info.State)
+	}
+	if decrypter.Err() != nil {
+		cached.Summary = room.Summary{}
+	} else if !ok || cached.Size() != size {
+		s.summaries.put(key, cached, cached.Size())
+	}
+}
+
+func removeTexts(c *room.Conversation) {
+	c.Last.Text, c.Last.Preview, c.Title, c.Picture = "", "", "", ""
+}

@@ -1,0 +1,125 @@
+package conversations
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	Tasks    *tasks.Group
+
+	// Nearest returns the nearest node with a replica of a room's group.
+	Nearest func(id room.ID, group uint32) (string, error)
+	// Alerting reports whether an app sends notifications about messages.
+	Alerting func(app string) bool
+	// Annotate prepares the inbox updates of a room in a group for sending (inbox.Fanout.Annotate).
+	Annotate func(app string, group uint32, updates []room.Command)
+}
+
+// Service derives conversation lists and keeps them current for subscribers.
+type Service struct {
+	cfg       Config
+	summaries cache[summaryKey, *summary]
+	lastKnown cache[membership, []byte] // encoded entries of rooms without a local replica
+	live      liveLists
+	watchers  remoteWatchers
+}
+
+// The memory of the caches, and how long they keep an unused value at least.
+const (
+	maxSummaryBytes, summaryLifetime     = 64 << 20, time.Minute
+	maxLastKnownBytes, lastKnownLifetime = 16 << 20, 24 * time.Hour
+)
+
+// New returns a Service, and registers its operations and its commit observer.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	s.summaries.maxBytes, s.lastKnown.maxBytes = maxSummaryBytes, maxLastKnownBytes
+	s.live.init()
+	query.Handle(cfg.Registry, peerop.DeriveEntries, s.deriveHere)
+	query.Handle(cfg.Registry, peerop.MemberStates, s.memberStatesHere)
+	query.Handle(cfg.Registry, peerop.AwaitChanges, s.watchers.await)
+	cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.changed, Reset: s.reset})
+	cfg.Cluster.OnAppEnded(func(app string) {
+		s.summaries.deleteIf(func(key summaryKey) bool { return key.id.App == app })
+		s.lastKnown.deleteIf(func(key membership) bool { return key.id.App == app })
+	})
+	return s
+}
+
+// Enabled reports whether lists are derived. Until then, every message updates inboxes.
+func (s *Service) Enabled() bool { return s.cfg.Cluster.Supports(directory.LevelDerivedLists) }
+
+// Run updates live lists until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	for changed := s.cfg.Cluster.Changed(); !s.Enabled(); changed = s.cfg.Cluster.Changed() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	s.cfg.Tasks.Go(func() { s.dispatch(ctx) })
+	summaries, lastKnown := time.Tick(summaryLifetime), time.Tick(lastKnownLifetime)
+	for placement := s.cfg.Cluster.PlacementChanged(); ; {
+		select {
+		case <-summaries:
+			s.summaries.age()
+			s.watchers.expire()
+		case <-lastKnown:
+			s.lastKnown.age()
+		case <-placement: // a room that does not exist yet may now be created in another group
+			placement = s.cfg.Cluster.PlacementChanged()
+			s.live.invalidate(func(e *entry) bool { return e.absent })
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (s *Service) committed(group uint32, e room.Published) {
+	switch room.Kind(wire.EventKind(e.Data)) {
+	case room.React, room.Pin, room.Describe, room.FollowThread, room.Mute, room.Seen, room.Enter: // no list shows these
+	default:
+		s.changed(group, e.ID)
+	}
+}
+
+func (s *Service) changed(_ uint32, id room.ID) {
+	s.live.changed(id)
+	s.watchers.changed(id)
+}
+
+func (s *Service) reset(group uint32) {
+	s.watchers.reset()
+	s.cfg.Tasks.Go(func() { s.live.invalidate(func(e *entry) bool { return e.group == group || e.group == 0 }) })
+}
+
+var liveMetric = metric.New("conversation_lists", "Conversation lists that this node keeps current: live ones, and those that it writes to inboxes for older clients.", "mode")
+
+// Collect reports the number of watched lists.
+func (s *Service) Collect(out metric.Sink) {
+	live, stored := s.live.count()
+	out.Gauge(liveMetric, float64(live), "live")
+	out.Gauge(liveMetric, float64(stored), "stored")
+}
+
+func ownerOf(inbox room.ID) string { return strings.TrimPrefix(inbox.Room, room.InboxID("")) }

@@ -1,0 +1,107 @@
+package peerop
+
+import (
+	"encoding/base64"
+
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// The operations of derived conversation lists. They need feature level 4.
+var (
+	// DeriveEntries brings inbox entries up to their rooms in a replica. It returns a result for each.
+	DeriveEntries = define[DeriveEntriesArgs, []DerivedEntry]("conversations.derive.here")
+	// AwaitChanges waits until rooms that a session watches have changed, and ends their watches. After
+	// a while it returns none. After an error, all watches of the session are lost.
+	AwaitChanges = define[AwaitChangesArgs, []room.ID]("conversations.changes.here")
+	// MemberStates returns what the inboxes in a replica store about rooms, for each membership.
+	MemberStates = define[MemberStatesArgs, []MemberState]("conversations.members.here")
+)
+
+// DeriveEntriesArgs are the arguments of [DeriveEntries].
+type DeriveEntriesArgs struct {
+	App     string
+	Group   uint32
+	Entries []*StoredEntry `arg:"json"`
+	// Session, if set, watches each room until its next change.
+	Session string `arg:"optional"`
+}
+
+// StoredEntry is a user's inbox entry. If it names the inbox itself, the result has only its head.
+type StoredEntry struct {
+	User  string `json:"user"`
+	Entry Entry  `json:"entry"`
+	// NoText omits the texts, which must not enter the caller's region.
+	NoText bool `json:"no_text,omitzero"`
+	// CatchUp asks for room.CatchUp, with the cutoff Old, if the room has at most that many members.
+	CatchUp uint32 `json:"catch_up,omitzero"`
+	Old     int64  `json:"old,omitzero"`
+}
+
+// DerivedEntry is the result for a [StoredEntry].
+type DerivedEntry struct {
+	Found bool `json:"found,omitzero"` // the group has the room
+	// Entry is nil if the replica has nothing to add to the stored entry, or Unreadable is set.
+	Entry      *Entry `json:"entry,omitzero"`
+	Unreadable bool   `json:"unreadable,omitzero"` // the node lacks a content key
+	// These are the other results of room.Summary.Derive and LastAlert.
+	Mentions []room.Mention `json:"mentions,omitzero"`
+	Alert    uint64         `json:"alert,omitzero"`
+	Level    string         `json:"level,omitzero"`
+	// Updates are the encoded commands of room.CatchUp, for a room with this number of Members.
+	Updates [][]byte `json:"updates,omitzero"`
+	Members uint32   `json:"members,omitzero"`
+}
+
+// Entry is a conversation with a compact JSON form.
+type Entry struct{ room.Conversation }
+
+// MarshalText implements encoding.TextMarshaler.
+func (e *Entry) MarshalText() ([]byte, error) {
+	b, err := wire.ConversationOf(&e.Conversation).MarshalVT()
+	return base64.RawStdEncoding.AppendEncode(nil, b), err
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (e *Entry) UnmarshalText(text []byte) error {
+	var c wire.Conversation
+	b, err := base64.RawStdEncoding.AppendDecode(nil, text)
+	if err == nil {
+		err = c.UnmarshalVT(b)
+	}
+	if known := c.Known(); known != nil {
+		e.Conversation = *known
+	}
+	return err
+}
+
+// AwaitChangesArgs are the arguments of [AwaitChanges].
+type AwaitChangesArgs struct{ Session string }
+
+// MemberStatesArgs are the arguments of [MemberStates].
+type MemberStatesArgs struct {
+	App     string
+	Group   uint32
+	Members []Membership `arg:"json"`
+	// WithDevice leaves the states of users without a push device empty.
+	WithDevice bool `arg:"flag=device"`
+}
+
+// Membership is a user in a room. An empty Room repeats that of the previous element.
+type Membership struct {
+	User string `json:"u"`
+	Room string `json:"r,omitzero"`
+}
+
+// MemberState is the part of an inbox entry that other members and the room's leader need.
+type MemberState struct {
+	Absent    bool   `json:"absent,omitzero"` // the group does not have the inbox
+	Device    bool   `json:"device,omitzero"` // with WithDevice: the user has one
+	Listed    bool   `json:"listed,omitzero"` // the inbox knows that the user is a member
+	Epoch     uint64 `json:"epoch,omitzero"`
+	Complete  uint64 `json:"complete,omitzero"` // the entry has all of the user's messages up to this seq
+	Read      uint64 `json:"read,omitzero"`
+	Delivered uint64 `json:"delivered,omitzero"`
+	Level     string `json:"level,omitzero"` // the user's choice, or none while the conversation is muted
+	Alerted   bool   `json:"alerted,omitzero"`
+}
