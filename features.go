@@ -185,7 +185,7 @@ func (a *assembly) buildConversations() {
 		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, RevokeUser: a.tenants.RevokeErased, ScanSpeedup: a.hooks.ScanSpeedup,
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
-	a.blocks = block.New(block.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage})
+	a.blocks = block.New(block.Config{Cluster: a.cluster, Lists: a.lists, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage})
 	add(a, offline.New(offline.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub,
 		Tasks: &a.tasks, Log: a.log, DataDir: a.cfg.Data,

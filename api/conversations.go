@@ -53,7 +53,6 @@ func inInbox(ctx context.Context, h *wire.History, user, token string, take func
 		unread = badge{unread.messages + page.UnreadMessages, unread.replies + page.UnreadReplies, unread.stale || page.Stale}
 		slices.SortStableFunc(page.Events, func(a, b *wire.Event) int { return cmp.Compare(lastAt(a), lastAt(b)) })
 		for i := len(page.Events) - 1; i >= 0; i-- {
-			unread.stale = unread.stale || page.Events[i].Detail.GetConversation().GetStale()
 			found = take(page.Events[i]) || found
 		}
 		if page.FirstSeq <= 1 {
@@ -75,6 +74,7 @@ func conversationOf(c *wire.Conversation) *apiv1.Conversation {
 		Room: c.Room, Role: apiv1.Role(c.Role), Unread: c.UnreadMessages, Mentions: uint32(len(c.Mentions)), ReadSeq: c.ReadSeq,
 		Pinned: c.Pinned, Archived: c.Archived, MutedUntil: timeOf(c.MutedUntilMs), MarkedUnread: c.Unread,
 		Access: apiv1.Access(c.Access), Title: c.Title, Picture: c.Picture, UnreadReplies: c.UnreadReplies, UnreadThreads: c.UnreadThreads, Notify: c.Notify,
+		Stale: c.Stale,
 	}
 	if l := c.Last; l != nil {
 		is.Last = &apiv1.Message{Seq: l.Seq, User: l.User, Type: l.Type, Content: l.Text, Time: timeOf(l.TsMs)}

@@ -88,7 +88,7 @@ func (service) InviteMember(ctx context.Context, r *apiv1.InviteMemberRequest) (
 }
 
 func (service) ListReaders(ctx context.Context, r *apiv1.ListReadersRequest) (*apiv1.ListReadersResponse, error) {
-	readers, err := query(ctx, admin.Readers, admin.ReadersArgs{Room: r.Room})
+	readers, err := admin.AllReaders(r.Room, func(a admin.ReadersArgs) ([]admin.ReaderInfo, error) { return query(ctx, admin.Readers, a) })
 	if err != nil {
 		return nil, err
 	}

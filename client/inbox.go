@@ -2,9 +2,9 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -113,9 +113,9 @@ type Reader struct {
 // Readers returns the read receipts of a room's members. The room must have at most 1,000 members,
 // and its setting "receipts" must not be "off".
 func (c *Client) Readers(ctx context.Context, room string) (readers []Reader, err error) {
-	answer, err := c.Query(ctx, "rooms.readers", room)
-	if err == nil {
-		err = json.Unmarshal(answer, &readers)
+	all, err := admin.AllReaders(room, func(a admin.ReadersArgs) ([]admin.ReaderInfo, error) { return admin.Readers.Call(ctx, c, a) })
+	for _, r := range all {
+		readers = append(readers, Reader(r))
 	}
 	return readers, err
 }

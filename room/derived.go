@@ -47,8 +47,10 @@ func (e *Event) alerts() bool {
 	return e.Kind.isMessage() && !d.Silent && !d.Imported() && !d.Stream.IsOpen() && !cancelled
 }
 
-// CatchUp returns the commands that bring c, a user's inbox entry, up to the room's last event. It
-// returns none if the entry is current, or too many updates are still on their way to inboxes.
+// maxAlertDelay is how long an alert may be on its way to an inbox, in milliseconds.
+const maxAlertDelay = 3600_000
+
+// CatchUp returns the commands that bring c, a user's inbox entry, up to the room's last event.
 // Messages before old, in Unix milliseconds, raise no alert unless their alerts are still on their way.
 func CatchUp(r Reader, decode func([]byte) (Event, error), id ID, user string, c *Conversation, old int64) (updates []Command) {
 	t, ok := newFanout(r, decode, id)
@@ -57,17 +59,15 @@ func CatchUp(r Reader, decode func([]byte) (Event, error), id ID, user string, c
 		return nil
 	}
 	from, changed := max(c.Head, s.Head-min(s.Head, fanoutEvents)), false
+	if backlog, ok := OwedOf(r, Inboxes, id); ok { // the inbox will ignore these updates, so they are included
+		from = max(c.Head, min(from, backlog.After), s.Head-min(s.Head, maxRecount))
+		first, _ := loadEvent(r, decode, id, backlog.After+1)
+		old = min(old, max(first.TS, old-maxAlertDelay))
+	}
 	t.each(from, s.Head, func(e *Event) bool {
 		changed = e.Kind.isMessage() || e.Kind == Edit || s.concernsAll(e)
 		return !changed
 	})
-	if backlog, ok := OwedOf(r, Inboxes, id); ok {
-		if max(backlog.After, c.Head) < from { // the inbox would ignore the earlier update, with its mentions
-			return nil
-		}
-		first, _ := loadEvent(r, decode, id, backlog.After+1)
-		old = min(old, first.TS)
-	}
 	how := Telling{Old: old, Extended: true, Invitations: true, KeepEarlier: true, Derived: true}
 	for changed = changed || from > c.Head; changed && from < s.Head; {
 		how.After, how.Late = from, map[string]uint64{user: from}

@@ -30,8 +30,9 @@
 // # Inboxes and consumers
 //
 // A user's conversation list is itself a room, the inbox. [Tell] computes each member's update, and
-// the inbox merges updates in any order into one [Conversation] per room. Large rooms do not update
-// every member, and are polled with [Look]. An inbox also holds scheduled messages, device slots,
+// the inbox merges updates in any order into one [Conversation] per room. From feature level 4 an
+// ordinary message updates no inbox, and a [Summary] brings an entry up to date.
+// An inbox also holds scheduled messages, device slots,
 // the last-seen time, alerts ([AlertChanges]) and records such as profiles and blocks
 // ([PutRecord]). A room indexes the followers of each thread, and [Tell] sends each of them a
 // [ThreadState]; [Threads] lists those of an inbox.

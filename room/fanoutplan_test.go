@@ -62,7 +62,7 @@ func (w fanoutRoom) decode(b []byte) (e Event, err error) {
 func (w fanoutRoom) planned(members uint32, after uint64) fanout {
 	f, _ := newFanout(readOnlyMemory{w.store}, w.decode, w.id)
 	f.state.Members, f.since, f.after = members, after, after
-	f.plan()
+	f.plan(f.state.Head)
 	return f
 }
 

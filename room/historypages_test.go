@@ -132,7 +132,8 @@ func TestLastMessageSearchIsBounded(t *testing.T) {
 		events := append([]Event{{Kind: Message}, {Kind: Message}}, slices.Repeat([]Event{{Kind: Join}}, joins)...)
 		r := newStoredRoom("team", State{Access: Open}, events...)
 		f := fanout{Reader: r, decode: r.decode, id: r.id, state: r.state, head: r.state.Head}
-		if got := f.lastMessage().Seq; got != want {
+		last, _ := f.lastMessage()
+		if got := last.Seq; got != want {
 			t.Errorf("after %d joins the last message is %d, want %d", joins, got, want)
 		}
 	}

@@ -184,7 +184,7 @@ func TestOptionsEncoding(t *testing.T) {
 			t.Errorf("%x: %v, want bad_request", bad, r)
 		}
 	}
-	if c.Options = allOptions + 1; codeOf(c.checkSupported()) != CodeNewerFormat {
+	if c.Options = Alerting; codeOf(c.checkSupported()) != CodeNewerFormat {
 		t.Error("an unknown option is not reported as a newer format")
 	}
 }

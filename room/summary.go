@@ -67,7 +67,7 @@ func (s *Summary) Derive(r Reader, decode func([]byte) (Event, error), room Info
 	t.since = min(c.Read, t.head)
 	n := t.newRecipient(user)
 	if !n.mayRead {
-		if n.Over() && (c.Role != 0 || n.Deleted || MayRead(r, room.ID, user)) {
+		if n.Over() {
 			return c.merge(&n.Conversation), nil
 		}
 		return c, nil // an invitation, or a mark for a room that the user cannot see

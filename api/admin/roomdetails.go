@@ -1,5 +1,9 @@
 package admin
 
+import (
+	"github.com/starling-im/starling/wire"
+)
+
 // ShowRoomArgs are the arguments of ShowRoom.
 type ShowRoomArgs struct {
 	Room  string `arg:"room"`
@@ -45,6 +49,10 @@ type PersonInfo struct {
 // ReadersArgs are the arguments of Readers.
 type ReadersArgs struct {
 	Room string `arg:"room"`
+	// Limit, if set, selects a page of the users after After. Use pages after the error too_large,
+	// until one is shorter.
+	Limit uint32 `arg:"optional"`
+	After string `arg:"optional"`
 }
 
 // ReaderInfo is how far a member has read a room.
@@ -71,10 +79,27 @@ type ReactionInfo struct {
 var (
 	// ShowRoom describes a room, with one page of its users.
 	ShowRoom = Define[ShowRoomArgs, RoomShown](Spec{Name: "rooms.show", Permission: RoomRead})
-	// Readers returns the read receipts of a room that has at most room.KeptMembers members.
+	// Readers returns the read receipts of a room that has at most 1,000 members, sorted by user.
 	Readers = Define[ReadersArgs, []ReaderInfo](Spec{Name: "rooms.readers", Permission: RoomRead})
 	// Reactions returns one page of the reactions to a message. History only counts them.
 	Reactions = Define[ReactionsArgs, []ReactionInfo](Spec{Name: "rooms.reactions", Permission: RoomRead})
 	// MissingGroups lists the groups that have no reachable replica. Rooms omits their rooms.
 	MissingGroups = Define[NoArgs, []uint32](Spec{Name: "rooms.missing", Permission: RoomRead})
 )
+
+// readersPage is the number of read receipts that fit into a client's frame.
+const readersPage = 250
+
+// AllReaders calls [Readers] through call, in pages if the receipts do not fit into one response.
+func AllReaders(room string, call func(ReadersArgs) ([]ReaderInfo, error)) ([]ReaderInfo, error) {
+	all, err := call(ReadersArgs{Room: room})
+	if wire.Code(err) != wire.CodeTooLarge {
+		return all, err
+	}
+	for after := ""; ; after = all[len(all)-1].User {
+		page, err := call(ReadersArgs{Room: room, Limit: readersPage, After: after})
+		if all = append(all, page...); err != nil || len(page) < readersPage {
+			return all, err
+		}
+	}
+}

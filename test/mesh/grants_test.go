@@ -30,7 +30,7 @@ func openApp(key edge.Key) starling.App {
 }
 
 // answers are the frames that only a server sends, plus Hello, which precedes authentication.
-var answers = strings.Fields("Hello Welcome Error Ack Followed Events Page Answer Goaway Expiring Refreshed Signals Pong Pending Appended Delta")
+var answers = strings.Fields("Hello Welcome Error Ack Followed Events Page Answer Goaway Expiring Refreshed Signals Pong Pending ListUpdate Appended Delta")
 
 // TestTableIsWhole checks that the permission table covers every possible request: frames, kinds,
 // queries and the routes of the admin socket.

@@ -69,6 +69,11 @@ func (l *life) found() {
 		}
 	}
 	for _, p := range l.people {
+		watch := watchLive
+		if p.number%4 == 0 {
+			watch = watchStored
+		}
+		p.list = watch(l.t.Context(), l.stewards[p.key.App].c, p.name)
 		for _, at := range p.groups {
 			p.enter(at)
 		}

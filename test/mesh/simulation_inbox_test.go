@@ -129,8 +129,10 @@ func (l *life) inboxes(tallies map[place]*tally) {
 			if p.erased {
 				continue
 			}
-			if is, want := p.inbox(), p.counted(tallies); is != want {
-				wrong = append(wrong, fmt.Sprintf("%s of %s has\n    %s\n  and should have\n    %s", p.name, p.key.App, is, want))
+			for view, is := range p.lists() {
+				if want := p.counted(tallies); is != want {
+					wrong = append(wrong, fmt.Sprintf("%s of %s of %s has\n    %s\n  and should have\n    %s", view, p.name, p.key.App, is, want))
+				}
 			}
 		}
 		if wrong == nil {
@@ -140,23 +142,23 @@ func (l *life) inboxes(tallies map[place]*tally) {
 	l.t.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.seed, inboxWithin, strings.Join(wrong, "\n  "))
 }
 
-// inbox returns the group entries of the user's inbox.
-func (p *person) inbox() string {
-	page, err := p.l.stewards[p.key.App].c.Messages(p.l.t.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, client.Linearizable())
-	if err != nil {
-		return err.Error()
-	}
-	var all []string
-	for _, e := range page.Events {
-		if c := e.Detail.Conversation; slices.Contains(p.l.plan.groups, c.Room) {
-			all = append(all, entry(c.Room, c.Unread, c.Mentions, c.Last))
+// lists returns the group entries in each view of the user's list. Half of the users have a released client.
+func (p *person) lists() map[string]string {
+	read := func(options ...client.HistoryOption) string {
+		page, err := p.l.stewards[p.key.App].c.Messages(p.l.t.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, options...)
+		if err != nil {
+			return err.Error()
 		}
+		return describeList(entriesOf(page.Events), p.l.plan.groups...)
 	}
-	slices.Sort(all)
-	return strings.Join(all, "\n    ")
+	views := map[string]string{"the subscription": describeList(p.list.entries(), p.l.plan.groups...), "the derived page": read(client.Linearizable(), client.Derived())}
+	if p.number%2 == 0 {
+		views["the stored page"] = read(client.Linearizable())
+	}
+	return views
 }
 
-// counted returns the expected result of inbox.
+// counted returns the expected result of lists.
 func (p *person) counted(tallies map[place]*tally) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -53,6 +53,7 @@ type person struct {
 	open    map[string]*said
 	acked   []*said // the newest
 
+	list   *listView              // kept by the app's server
 	erased bool                   // was erased, along with the inbox and its read positions
 	turns  map[place]int          // number of joins and leaves per group; odd = member
 	marks  map[place]client.Event // an event received in each group

@@ -48,10 +48,13 @@ func (s *Service) memberRoomsHere(ctx context.Context, _ relay.Peer, a peerop.Me
 		if err != nil {
 			return peerop.RoomHashes{}, err
 		}
+		if s.cfg.Lists.Enabled() { // only the room knows whether the user has answered
+			s.cfg.Lists.Refresh(ctx, inboxOf(a.App, a.User), page, isUnopened)
+		}
 		for _, e := range page.Events {
 			switch c := e.Detail.GetConversation(); {
 			case e.Kind == wire.Kind_KIND_LATER || c.GetRole() < wire.Role_ROLE_MEMBER:
-			case c.Access == wire.Access_ACCESS_DIRECT && c.ReadSeq == 0 && len(c.Own) == 0:
+			case isUnopened(e):
 				rooms.Unopened = append(rooms.Unopened, hashOf(c.Room))
 			default:
 				rooms.Rooms = append(rooms.Rooms, hashOf(c.Room))
@@ -64,6 +67,12 @@ func (s *Service) memberRoomsHere(ctx context.Context, _ relay.Peer, a peerop.Me
 	}
 	slices.Sort(rooms.Rooms)
 	return rooms, nil
+}
+
+// isUnopened reports whether an inbox event has a direct conversation that its user has neither read nor answered.
+func isUnopened(e *wire.Event) bool {
+	c := e.Detail.Conversation
+	return c.Access == wire.Access_ACCESS_DIRECT && c.ReadSeq == 0 && len(c.Own) == 0
 }
 
 func hashOf(name string) uint64 {

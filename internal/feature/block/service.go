@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -20,6 +21,7 @@ type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
 	Replicas *replica.Replicas
+	Lists    *conversations.Service
 	Router   *router.Router
 	Tasks    *tasks.Group
 	Log      *slog.Logger

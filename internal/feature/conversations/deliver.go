@@ -95,6 +95,7 @@ func (s *Service) delivered(c change, sent bool) {
 	}
 	switch {
 	case !sent:
+		c.reached = true // so that it is retried during a cut too
 		s.live.settle(c.item, true, slowClientDelay)
 	case c.over && !c.stale():
 		s.live.drop(c.item)

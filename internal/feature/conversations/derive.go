@@ -22,6 +22,7 @@ type item struct {
 	watched *entry  // nil unless it belongs to a live list
 	source  *source // where the room is watched; nil = in a local replica
 	remote  bool
+	cutOff  bool // from the group's leader, so a replica that answers may be far behind
 }
 
 func newItem(inbox *inboxView, stored *wire.Event) *item {
@@ -58,6 +59,10 @@ func (s *Service) derive(ctx context.Context, items []*item) {
 const maxRequestSeqs = 20_000
 
 func (s *Service) deriveBatch(ctx context.Context, group uint32, batch []*item) error {
+	cutOff := s.cfg.Router.GroupCutOff(group)
+	for _, it := range batch {
+		it.cutOff = cutOff
+	}
 	node, err := s.nearReplica(&batch[0].target)
 	if err != nil {
 		return err
@@ -140,15 +145,20 @@ func (it *item) changedAt(c *room.Conversation) int64 {
 
 // event returns a conversation as clients get it.
 func (it *item) event(c *room.Conversation) *wire.Event {
-	entry, threads := wire.ConversationOf(c), it.inbox.threads[c.Room]
+	entry, threads := entryOf(c), it.inbox.threads[c.Room]
 	entry.Own, entry.OwnMore, entry.OwnUpto, entry.Alerts, entry.AlertsChanged = nil, 0, 0, nil, 0 // only the inbox needs them
-	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale()
-	if entry.Last != nil {
-		entry.Last.Preview = c.Last.PreviewText()
-	}
+	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale() || it.cutOff
 	b, _ := entry.MarshalVT() // it cannot fail
 	entry.Version = roomBits(c.Room)<<stateBits | uint64(crc32.ChecksumIEEE(b))%(1<<stateBits) | 1
 	return &wire.Event{Seq: it.stored.Seq, TsMs: it.changedAt(c), User: it.User, Kind: wire.Kind_KIND_NEWS, Detail: &wire.Detail{Conversation: entry, Silent: true}}
+}
+
+func entryOf(c *room.Conversation) *wire.Conversation {
+	entry := wire.ConversationOf(c)
+	if entry.Last != nil {
+		entry.Last.Preview = c.Last.PreviewText()
+	}
+	return entry
 }
 
 // A version is a hash of the room's name, followed by stateBits of a hash of the entry.

@@ -110,7 +110,11 @@ func (l *liveLists) settle(it *item, retry bool, pause time.Duration) {
 	}
 	e.setSource(it.source)
 	e.group, e.absent, e.notBefore = it.group, !it.found, time.Since(l.epoch)+pause
-	if retry || it.source != nil && it.source.ended {
+	if it.cutOff {
+		l.cutOff[it.group] = true
+	}
+	// The end of a cut marks its entries, so they need no retries.
+	if retry && (it.reached || !it.cutOff) || it.source != nil && it.source.ended {
 		l.mark(e)
 	}
 }

@@ -25,6 +25,7 @@ type liveLists struct {
 	changes map[uint64]struct{} // keys whose entries are not marked yet
 	lists   map[room.ID][]*list // by inbox
 	waiting map[*list]struct{}  // those with dirty entries that are not being refreshed
+	cutOff  map[uint32]bool     // the groups that entries may have found cut off
 	sources map[string]*source  // by node
 }
 
@@ -70,6 +71,7 @@ type entry struct {
 func (l *liveLists) init() {
 	l.seed, l.wake = maphash.MakeSeed(), make(chan struct{}, 1)
 	l.byRoom, l.changes, l.lists = map[uint64]*entry{}, map[uint64]struct{}{}, map[room.ID][]*list{}
+	l.cutOff = map[uint32]bool{}
 	l.waiting, l.sources, l.epoch = map[*list]struct{}{}, map[string]*source{}, time.Now()
 }
 
@@ -192,6 +194,12 @@ func (l *liveLists) invalidate(match func(*entry) bool) {
 			}
 		}
 	}
+}
+
+func (l *liveLists) watching() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.lists) > 0
 }
 
 func (l *liveLists) count() (live, stored int) {

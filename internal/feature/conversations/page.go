@@ -85,6 +85,22 @@ func (s *Service) Badge(ctx context.Context, group uint32, inbox room.ID) (unrea
 	return unread
 }
 
+// Refresh brings some entries of a page of an inbox up to date, as far as their rooms are reachable.
+func (s *Service) Refresh(ctx context.Context, inbox room.ID, page *wire.Page, selected func(*wire.Event) bool) {
+	view := &inboxView{id: inbox, blocksVersion: page.Seen.GetBlocksVersion()}
+	var items []*item
+	for _, e := range page.Events {
+		if e.Detail.GetConversation().GetRoom() != "" && !isScheduled(e) && selected(e) {
+			items = append(items, newItem(view, e))
+		}
+	}
+	s.derive(ctx, items)
+	for _, it := range items {
+		stored, c := it.stored.Detail.Conversation, entryOf(s.conversation(ctx, it))
+		c.UnreadReplies, c.UnreadThreads, it.stored.Detail.Conversation = stored.UnreadReplies, stored.UnreadThreads, c
+	}
+}
+
 // list derives all of a user's conversations. The page has the scheduled messages.
 func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) ([]row, *wire.Page, error) {
 	items, page, err := s.readItems(ctx, inbox, linearizable)

@@ -88,7 +88,9 @@ func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info ro
 	defer cached.mu.Unlock()
 	size := cached.Size()
 	c, mentions := cached.Derive(r, decrypter.Decode, info, epoch, e.User, e.Entry.Conversation)
-	if c.Head == info.State.Head && c.Role != room.Invited {
+	// A mark for a private room must not reveal that it exists.
+	secret := c.Over() && e.Entry.Role == 0 && !c.Deleted && !room.MayRead(r, info.ID, e.User)
+	if c.Head == info.State.Head && c.Role != room.Invited && !secret {
 		if e.NoText {
 			removeTexts(&c)
 		}

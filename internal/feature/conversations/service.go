@@ -2,6 +2,7 @@ package conversations
 
 import (
 	"context"
+	"maps"
 	"strings"
 	"time"
 
@@ -78,12 +79,14 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 	}
 	s.cfg.Tasks.Go(func() { s.dispatch(ctx) })
-	summaries, lastKnown := time.Tick(summaryLifetime), time.Tick(lastKnownLifetime)
+	summaries, lastKnown, cuts := time.Tick(summaryLifetime), time.Tick(lastKnownLifetime), time.Tick(retryDelay)
 	for placement := s.cfg.Cluster.PlacementChanged(); ; {
 		select {
 		case <-summaries:
 			s.summaries.age()
 			s.watchers.expire()
+		case <-cuts:
+			s.checkCuts()
 		case <-lastKnown:
 			s.lastKnown.age()
 		case <-placement: // a room that does not exist yet may now be created in another group
@@ -92,6 +95,23 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+	}
+}
+
+// checkCuts marks the watched entries of the groups whose cut has begun or ended.
+func (s *Service) checkCuts() {
+	l, now := &s.live, map[uint32]bool{}
+	for _, g := range s.cfg.Cluster.State().Groups() {
+		if l.watching() && s.cfg.Router.GroupCutOff(g.ID) {
+			now[g.ID] = true
+		}
+	}
+	l.mu.Lock()
+	before := l.cutOff
+	l.cutOff = maps.Clone(now)
+	l.mu.Unlock()
+	if !maps.Equal(before, now) {
+		l.invalidate(func(e *entry) bool { return before[e.group] != now[e.group] })
 	}
 }
 

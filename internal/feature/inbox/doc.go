@@ -5,10 +5,10 @@
 // it applies a user's hidden messages to history, sends scheduled messages, and
 // provides followed threads, last-seen times, read receipts and the device limit.
 //
-// [Fanout] is a durable consumer. It computes each member's update with room.Tell and sends it as a
-// command. room.Conversation merges updates in any order, and room.History lists the last one per
-// room. Service.refreshConversations polls the rooms that do not notify all members (room.Look).
-// docs/adr/0018-inboxes-are-rooms.md explains the design.
+// [Fanout] is a durable consumer. It computes updates with room.Tell and sends them as commands, and
+// room.Conversation merges them in any order. Below feature level 4, every message of a small room
+// updates every member. From then on only memberships, mentions, threads and deletions do, and package
+// conversations derives the rest. docs/adr/0018-derived-conversation-lists.md explains the design.
 //
 // While an inbox is unreachable, Service.offlineList builds its list from the reachable rooms, and
 // its marks become pending sends ([Service.Defers]).

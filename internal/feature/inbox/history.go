@@ -101,14 +101,27 @@ func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.His
 // refreshConversations updates the stale entries of an inbox page from their rooms,
 // and drops those of deleted rooms. If outdated is set, any entry may be stale.
 func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wire.History, page *wire.Page, outdated bool) {
+	stored := badgeOf(page.Events)
+	if s.cfg.Lists.Enabled() {
+		s.cfg.Lists.Refresh(ctx, inbox, page, func(e *wire.Event) bool { return outdated || needsRefresh(e) })
+	} else {
+		s.refreshOneByOne(ctx, inbox, page)
+	}
+	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return e.Detail.GetConversation().GetDeleted() })
+	if h.Newest && h.BeforeSeq == 0 { // only the first page has the badge
+		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + badgeOf(page.Events)
+	}
+}
+
+// refreshOneByOne serves a cluster whose nodes may not know batches.
+func (s *Service) refreshOneByOne(ctx context.Context, inbox room.ID, page *wire.Page) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	user := room.Parties(inbox.Room)[0]
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentRefreshes)
-	stored := badgeOf(page.Events)
 	for _, e := range page.Events {
-		if !needsRefresh(e, outdated) {
+		if !needsRefresh(e) {
 			continue
 		}
 		slots <- struct{}{}
@@ -124,10 +137,6 @@ func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wi
 		})
 	}
 	wg.Wait()
-	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return e.Detail.GetConversation().GetDeleted() })
-	if h.Newest && h.BeforeSeq == 0 { // only the first page has the badge
-		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + badgeOf(page.Events)
-	}
 }
 
 // badgeOf returns what the entries of an inbox page contribute to the badge.
@@ -143,10 +152,10 @@ func badgeOf(entries []*wire.Event) (unread uint64) {
 
 // needsRefresh reports whether an inbox entry can be stale: its room does not fan
 // out every update, it lists only some of the messages that do not count, or its last message is hidden and an earlier one may be visible.
-func needsRefresh(e *wire.Event, outdated bool) bool {
+func needsRefresh(e *wire.Event) bool {
 	c := e.Detail.GetConversation()
 	if c == nil || c.Role == wire.Role_ROLE_INVITED || e.Kind == wire.Kind_KIND_LATER {
 		return false
 	}
-	return outdated || !c.Kept || c.OwnMore > 0 || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
+	return !c.Kept || c.OwnMore > 0 || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
 }

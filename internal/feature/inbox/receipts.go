@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -28,9 +29,15 @@ func (s *Service) readers(ctx context.Context, p relay.Peer, a admin.ReadersArgs
 	if err != nil {
 		return nil, err
 	}
-	if !s.cfg.Lists.Enabled() {
-		return s.readersOneByOne(ctx, id, users), nil
+	read := s.readersOneByOne
+	if s.cfg.Lists.Enabled() {
+		read = s.readersInBatches
 	}
+	readers := read(ctx, id, slices.DeleteFunc(users, func(user string) bool { return user <= a.After }))
+	return readers[:min(len(readers), int(cmp.Or(a.Limit, maxReceiptMembers)))], nil
+}
+
+func (s *Service) readersInBatches(ctx context.Context, id room.ID, users []string) []admin.ReaderInfo {
 	members, readers := make([]peerop.Membership, len(users)), []admin.ReaderInfo{}
 	for i, user := range users {
 		members[i] = peerop.Membership{User: user, Room: id.Room}
@@ -40,7 +47,7 @@ func (s *Service) readers(ctx context.Context, p relay.Peer, a admin.ReadersArgs
 			readers = append(readers, admin.ReaderInfo{User: m.User, Read: m.Read, Delivered: max(m.Delivered, m.Read)})
 		}
 	}
-	return readers, nil
+	return readers
 }
 
 // readersOneByOne serves a cluster whose nodes may not know batches.

@@ -150,7 +150,7 @@ func (f *Fanout) repair(ctx context.Context, app string, rooms map[consumer.Key]
 	}
 }
 
-// repairUpdates returns the updates that end with the room's first event after the loss. An inbox
+// repairUpdates returns the updates that end with the room's last event before the loss. An inbox
 // moves a later read position back to there.
 func (f *Fanout) repairUpdates(key consumer.Key, after uint64, users []string) (updates []room.Command) {
 	if len(users) == 0 {
@@ -158,7 +158,7 @@ func (f *Fanout) repairUpdates(key consumer.Key, after uint64, users []string) (
 	}
 	how := f.telling()
 	_ = f.cfg.Replicas.Read(key.Group, func(r consensus.Reader) { // as above
-		how.After, how.Upto, how.Late = after, after+1, map[string]uint64{}
+		how.After, how.Upto, how.Late = after, after, map[string]uint64{}
 		if backlog, ok := room.OwedOf(r, room.Inboxes, key.ID); ok { // it must not displace an update on its way
 			how.After = min(after, backlog.After)
 		}

@@ -270,6 +270,7 @@ meaning:
   keep_s          message retention time in seconds
   keep_messages   number of recent messages to keep
   receipts        "off" disables read receipts
+  default_notify  "all" or "mentions": the level of members who have chosen none
   hold            any value, such as a reason, blocks the deletion of messages;
                   only the app's backend can change this setting (omit --as)
   history_visibility

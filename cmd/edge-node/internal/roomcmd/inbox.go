@@ -50,6 +50,11 @@ func (a *app) listInboxCommand() *cobra.Command {
 			if page.Stale {
 				a.Warn("the inbox is unreachable, so conversations and recent changes may be missing")
 			}
+			for _, e := range page.Events {
+				if c := e.Detail.Conversation; c != nil && c.Stale {
+					a.Warn("room %q is unreachable, so its entry may be outdated", c.Room)
+				}
+			}
 			if err := a.printInbox(page.Events); err != nil {
 				return err
 			}

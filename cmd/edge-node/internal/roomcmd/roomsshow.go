@@ -51,7 +51,7 @@ func (a *app) readersCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "readers ROOM", Short: "Show the read receipts of a room", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
 		Long: `Show the last message that each member has read and the last message delivered to the
-member's devices. Read receipts are available in rooms with up to 100 members, unless
+member's devices. Read receipts are available in rooms with up to 1,000 members, unless
 the "receipts" setting is off.`,
 		Example: "  edge-node rooms readers team --as alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
