@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"fmt"
 	"go/types"
 	"slices"
 	"strings"
@@ -11,11 +12,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// movedHooks breaks no program, because other modules can import neither package.
-const movedHooks = "Env.Hooks: changed from *" + module + "/internal/testhook.Hooks to *" + module + "/internal/testkit/testhook.Hooks"
-
 // raisedLevel is what that constant is for: it names the highest level of each release.
-const raisedLevel = "./directory.MaxLevel: value changed from 2 to 3"
+var raisedLevel = fmt.Sprintf("./directory.MaxLevel: value changed from %d to %d", baseline.level, baseline.level+1)
 
 // TestGoAPI compares the exported API of the main module. The other modules of the
 // repository contain only commands and tests.
@@ -54,7 +52,7 @@ func TestGoAPI(t *testing.T) {
 	must(t, err)
 	report := run(t, newTree, "apidiff", "-m", "-incompatible", export, module)
 	for _, change := range unexplained(report, verified) {
-		if change != movedHooks && change != raisedLevel {
+		if change != raisedLevel {
 			t.Errorf("apidiff: %s", change)
 		}
 	}

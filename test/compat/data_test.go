@@ -9,27 +9,25 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/starling-im/starling/directory"
 )
 
 // TestStoredData has each earlier release write a data folder and a backup, and reads both
 // with the new binary.
 func TestStoredData(t *testing.T) {
-	t.Parallel()
-	for _, r := range releases {
-		t.Run(r.name, func(t *testing.T) {
-			t.Parallel()
-			s := newScenario(t, r.build(t), r.level, "fra")
-			s.backend.down.Store(true)
-			s.fill()
-			stored := s.readSettled()
-			writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
-			s.do("backup create --to backups --key backup.key")
-			s.kill("fra-1")
+	forReleases(t, directory.LevelInitial, func(t *testing.T, r release) {
+		s := newScenario(t, r.build(t), r.level, "fra")
+		s.backend.down.Store(true)
+		s.fill()
+		stored := s.readSettled()
+		writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
+		s.do("backup create --to backups --key backup.key")
+		s.kill("fra-1")
 
-			t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, stored) })
-			t.Run("backup", func(t *testing.T) { checkBackup(t, s, stored) })
-		})
-	}
+		t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, stored) })
+		t.Run("backup", func(t *testing.T) { checkBackup(t, s, stored) })
+	})
 }
 
 // readSettled plays read.txt until two passes agree, so that background work has finished.

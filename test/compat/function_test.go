@@ -80,7 +80,8 @@ func wasmImports(from, list string) (imports []wasm.Func) {
 	return imports
 }
 
-// hostCalls uses each released host call. %q is the URL to fetch.
+// hostCalls uses each released host call except "key", which needs an HTTP request.
+// %[1]q is the URL to fetch.
 const hostCalls = `log {"level":"warn","text":"logged"}
 secret {"name":"KEY"}
 state.set {"key":"a1","value":[1]}
@@ -91,7 +92,10 @@ state.get {"key":"a1"}
 state.keys {"prefix":"a"}
 history {"limit":1,"before":4}
 send {"content":"sent","type":"note","room":"wasm","replyTo":2,"thread":2,"mentions":["bob"],"silent":true}
-fetch {"url":%q,"method":"PUT","headers":{"X-Probe":"header"},"body":"body"}`
+fetch {"url":%[1]q,"method":"PUT","headers":{"X-Probe":"header"},"body":"body"}
+fetch.start {"url":%[1]q,"method":"POST","base64":"Ym9keQ==","binary":true,"redirect":"manual"}
+wait {"ms":5000}
+fetch.cancel {"id":2}`
 
 // wasmProbe returns a module that has all released imports. Its onCall makes the hostCalls and
 // returns an array of their results.

@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/starling-im/starling/directory"
 )
 
 const module = "github.com/starling-im/starling"
@@ -63,6 +65,19 @@ func parseReleases(list string) (parsed []release) {
 		parsed = append(parsed, r)
 	}
 	return parsed
+}
+
+// forReleases runs a parallel subtest for each release that supports a feature level.
+func forReleases(t *testing.T, level directory.Level, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, r := range releases {
+		if r.level >= int(level) {
+			t.Run(r.name, func(t *testing.T) {
+				t.Parallel()
+				test(t, r)
+			})
+		}
+	}
 }
 
 // artifact returns the path of a cached build product of r. artifact.sh lists the kinds.

@@ -63,11 +63,7 @@ func TestJSONKeysAndMetrics(t *testing.T) {
 		if now == nil {
 			continue // it has failed, or -run has left it out
 		}
-		want := maps.Clone(old.keys)
-		if !s.mixed() {
-			maps.DeleteFunc(want, func(key, _ string) bool { return belowLevel3.MatchString(key) })
-		}
-		t.Run("keys of "+s.name, func(t *testing.T) { requireKept(t, want, now.keys, 1000) })
+		t.Run("keys of "+s.name, func(t *testing.T) { requireKept(t, old.keys, now.keys, 1000) })
 		if !s.mixed() {
 			t.Run("metrics of "+s.name, func(t *testing.T) { requireKept(t, old.metrics, now.metrics, 60) })
 		}
@@ -105,10 +101,6 @@ func observe(t *testing.T, with setup) *observed {
 // a path and a round-trip time only until its link has closed. A restarted node has no estimated
 // round-trip time until it has a network coordinate again.
 var timingDependent = regexp.MustCompile(`^((leave|drain) .*: \.(leaving|replicas)|node revoke .*: \.(path|rtt_ms)|rtt.*: \[\]\.estimate_ms)$`)
-
-// belowLevel3 matches the optional list of deleted rooms that an erasure has not reached. It is empty
-// from feature level 3, so only the mixed clusters must print it.
-var belowLevel3 = regexp.MustCompile(`^users erase .*: \.leaving\b`)
 
 // vcsKey matches the keys that a binary built with -buildvcs=false omits.
 var vcsKey = regexp.MustCompile(`^version: \.(revision|time)\b`)

@@ -14,16 +14,18 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/quic-go/quic-go"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/wire"
 )
 
-// TestSecretRotation has the last release store secrets, knowledge, a file in a bucket and a backup.
+// TestSecretRotation has a release store secrets, knowledge, a file in a bucket and a backup.
 // It upgrades the cluster, and rotates the cluster secret while fra-3 is offline.
-func TestSecretRotation(t *testing.T) {
-	t.Parallel()
-	s := newScenario(t, released(t), baseline.level, "fra")
+func TestSecretRotation(t *testing.T) { forReleases(t, directory.LevelConsumers, checkSecretRotation) }
+
+func checkSecretRotation(t *testing.T, r release) {
+	s := newScenario(t, r.build(t), r.level, "fra")
 	objects := s.useBucket()
-	s.restart("fra-1", released(t))
+	s.restart("fra-1", r.build(t))
 	s.fill()
 	stored := s.readSettled()
 	writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))

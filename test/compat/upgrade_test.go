@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+
+	"github.com/starling-im/starling/directory"
 )
 
 // TestRollingUpgrade upgrades a cluster under load one node at a time, and rolls it back while
@@ -22,13 +24,14 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 // TestRollback has the new binary write data while the feature level is held, and reads that
-// data with the last release.
+// data with each release from 0.2.0 on.
 func TestRollback(t *testing.T) {
-	t.Parallel()
-	s := newScenario(t, released(t), baseline.level, "fra")
-	s.restart("fra-1", current(t), "--max-feature-level", strconv.Itoa(baseline.level))
-	s.fill()
-	stored := s.readSettled()
-	s.restart("fra-1", released(t))
-	s.requireData(stored)
+	forReleases(t, directory.LevelConsumers, func(t *testing.T, r release) {
+		s := newScenario(t, r.build(t), r.level, "fra")
+		s.restart("fra-1", current(t), "--max-feature-level", strconv.Itoa(r.level))
+		s.fill()
+		stored := s.readSettled()
+		s.restart("fra-1", r.build(t))
+		s.requireData(stored)
+	})
 }
