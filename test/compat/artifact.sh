@@ -10,9 +10,13 @@
 #   actions      the actions of the permission table
 #   go-adapter   the Go SDK's conformance adapter
 #   kotlin       a folder with the Kotlin SDK (sdk.jar) and its conformance adapter (adapter/)
+#   dart, swift  a folder with that SDK's API (api/) and its conformance adapter (adapter)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . .ci/tools
+. .ci/kotlin
+. .ci/dart
+. .ci/swift
 root=$PWD
 kind=${1:?usage: $0 KIND [COMMIT]}
 last=$(.ci/last-release)
@@ -20,6 +24,8 @@ commit=$(git rev-parse --verify "${2:-$last}^{commit}")
 # With these settings, all commits and the working tree share their compiled dependencies.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0 GOTOOLCHAIN=local
+
+fail() { echo "FAIL: $*" >&2 && exit 1; }
 
 # Each make_KIND PATH writes one artifact. All but make_source run in the commit's source tree.
 
@@ -45,8 +51,6 @@ make_actions() { go run "$root/test/compat/testdata/actions.go" >"$1"; }
 make_go-adapter() { go build -o "$1" ./sdk/conformance/goadapter; }
 
 make_kotlin() {
-  . "$root/.ci/kotlin"
-  fail() { exit 1; }
   need_maven
   # Version 0 keeps this build apart from that of the working tree in Maven's local repository.
   SDK_VERSION=0 build_kotlin "$work" install -Dmaven.test.skip
@@ -58,9 +62,28 @@ make_kotlin() {
   mv consumer/target/classes "$1/adapter"
 }
 
+make_dart() {
+  dart_adapter "$work"
+  dart_api "$work"
+  mkdir "$1"
+  mv "$work"/{adapter,api} "$1"
+}
+
+make_swift() {
+  local checkout=$root
+  build=$(mktemp -d) # the toolchain cannot see the cache
+  trap 'rm -rf "$build"' EXIT
+  swift_adapter "$build" debug
+  swift_api "$build"
+  mkdir "$1"
+  mv "$build/api" "$1"
+  mv "$build/consumer/.build/debug/Adapter" "$1/adapter"
+}
+
 dir=$cache/commits/$commit
 case $kind in
-source | actions | kotlin) ;;
+source | actions | kotlin | swift) ;;
+dart) dir+=/dart-$dart_version ;; # the API includes what it inherits from Dart's libraries
 edge-node | go-api | go-adapter) dir+=/$(go env GOVERSION GOOS GOARCH | paste -sd- -) ;;
 *) echo "unknown artifact $kind: see $0" >&2 && exit 2 ;;
 esac

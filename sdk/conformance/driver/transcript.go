@@ -26,7 +26,7 @@ type transcript struct {
 func withUpgrades(transcripts []*transcript) (all []*transcript) {
 	for _, t := range transcripts {
 		all = append(all, t)
-		if t.uses("crash") && !t.uses("open") || t.uses("rotateKey") { // the last release has no cache
+		if t.uses("crash") || t.uses("rotateKey") {
 			all = append(all, &transcript{name: t.name + "+upgrade", steps: t.steps, upgrade: true})
 		}
 	}

@@ -3,6 +3,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source=$(../../test/compat/artifact.sh source)
-mkdir -p node_modules/.released
-cp -r "$source"/sdk/typescript/{package.json,dist,test} node_modules/.released
-exec node node_modules/.released/test/conformance/adapter.js
+copy=node_modules/.released/$(../../.ci/last-release)
+mkdir -p "$copy"
+(
+  flock 9 # several transcripts start it at once
+  [ -e "$copy/complete" ] || cp -r "$source"/sdk/typescript/{package.json,dist,test} "$copy"
+  touch "$copy/complete"
+) 9>"$copy/lock"
+exec node "$copy/test/conformance/adapter.js"
