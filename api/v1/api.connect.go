@@ -293,7 +293,7 @@ type RoomServiceClient interface {
 	MuteMember(context.Context, *MuteMemberRequest) (*Ack, error)
 	// Bans a user from a room, or lifts the ban.
 	BanMember(context.Context, *BanMemberRequest) (*Ack, error)
-	// Returns the read position of each member, for rooms with at most 100
+	// Returns the read position of each member, for rooms with at most 1,000
 	// members.
 	ListReaders(context.Context, *ListReadersRequest) (*ListReadersResponse, error)
 }
@@ -573,7 +573,7 @@ type RoomServiceHandler interface {
 	MuteMember(context.Context, *MuteMemberRequest) (*Ack, error)
 	// Bans a user from a room, or lifts the ban.
 	BanMember(context.Context, *BanMemberRequest) (*Ack, error)
-	// Returns the read position of each member, for rooms with at most 100
+	// Returns the read position of each member, for rooms with at most 1,000
 	// members.
 	ListReaders(context.Context, *ListReadersRequest) (*ListReadersResponse, error)
 }

@@ -6011,6 +6011,8 @@ type Conversation struct {
 	// in unread. unread_threads counts the threads with any unread reply.
 	UnreadReplies uint64 `protobuf:"varint,41,opt,name=unread_replies,json=unreadReplies,proto3" json:"unread_replies,omitempty"`
 	UnreadThreads uint64 `protobuf:"varint,42,opt,name=unread_threads,json=unreadThreads,proto3" json:"unread_threads,omitempty"`
+	// The room is unreachable, so this is its last known state.
+	Stale         bool `protobuf:"varint,43,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6162,6 +6164,13 @@ func (x *Conversation) GetUnreadThreads() uint64 {
 		return x.UnreadThreads
 	}
 	return 0
+}
+
+func (x *Conversation) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 // UpdateConversationRequest changes a user's view of a room. Omitted fields are
@@ -13351,7 +13360,7 @@ const file_api_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x16\n" +
 	"\x06unread\x18\x03 \x01(\x04R\x06unread\x12%\n" +
 	"\x0eunread_replies\x18) \x01(\x04R\runreadReplies\x12\x14\n" +
-	"\x05stale\x18\x14 \x01(\bR\x05stale\"\xc1\x04\n" +
+	"\x05stale\x18\x14 \x01(\bR\x05stale\"\xd7\x04\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.starling.api.v1.RoleR\x04role\x12\x16\n" +
@@ -13371,7 +13380,8 @@ const file_api_proto_rawDesc = "" +
 	"\apreview\x18\x0e \x01(\tR\apreview\x12\x16\n" +
 	"\x06notify\x18\x1e \x01(\tR\x06notify\x12%\n" +
 	"\x0eunread_replies\x18) \x01(\x04R\runreadReplies\x12%\n" +
-	"\x0eunread_threads\x18* \x01(\x04R\runreadThreads\"\xf8\x03\n" +
+	"\x0eunread_threads\x18* \x01(\x04R\runreadThreads\x12\x14\n" +
+	"\x05stale\x18+ \x01(\bR\x05stale\"\xf8\x03\n" +
 	"\x19UpdateConversationRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12\x19\n" +
