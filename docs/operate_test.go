@@ -64,7 +64,7 @@ func upgrade(t *testing.T, page *document) {
 	node.end(t)
 	node = run("released")
 	node.wait(t, "member alive")
-	awaitOutput(t, `(?s)Feature level 3\..*fra-1 +3 +no`, func() *terminal { return run("level") })
+	awaitOutput(t, `(?s)Feature level 4\..*fra-1 +4 +no`, func() *terminal { return run("level") })
 	node.interrupt(t)
 }
 

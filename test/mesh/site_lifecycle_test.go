@@ -253,7 +253,7 @@ func TestAddSiteRefusals(t *testing.T) {
 		w.stop("fra-1")
 		w.maxFeatureLevel = 0
 		w.start("fra-1")
-		w.awaitDirectory("feature level 3", func(s *directory.State) bool { return s.Level() == directory.LevelLifecycle })
+		w.awaitDirectory("feature level 3", func(s *directory.State) bool { return s.Level() >= directory.LevelLifecycle })
 		misnamed := w.siteArgs("mill", 1, "demo")
 		misnamed.Site = "plant"
 		for text, args := range map[string]admin.AddSiteArgs{

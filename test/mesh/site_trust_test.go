@@ -120,7 +120,7 @@ func (target targetRoom) aim(name string, v reflect.Value) {
 
 func (w *trustWorld) tryOperations(target targetRoom) {
 	// These have no argument that could name an app or the directory.
-	aimless := []string{peerop.Node.Name, peerop.Level.Name, peerop.Sign.Name, peerop.SiteDirectory.Name, peerop.Keyring.Name}
+	aimless := []string{peerop.Node.Name, peerop.Level.Name, peerop.Sign.Name, peerop.SiteDirectory.Name, peerop.Keyring.Name, peerop.AwaitChanges.Name}
 	if target.group != 0 {
 		aimless = append(aimless, peerop.Leader.Name, peerop.Spread.Name)
 	}
