@@ -8,23 +8,6 @@ import (
 
 const firstPageSamples = 30
 
-// watchList opens a user's conversation list as an app does, and passes on each changed entry.
-func (r *run) watchList(u *user, changed func(*client.Conversation)) {
-	sub, err := u.client.FollowFromHead(r.ctx, client.InboxRoom(u.id))
-	if r.failed("subscribe to a list", err) {
-		return
-	}
-	r.workers.Go(func() {
-		for e, err := range sub.Events(r.ctx) {
-			if !r.failed("receive a list update", err) && e.Detail != nil && e.Detail.Conversation != nil {
-				changed(e.Detail.Conversation)
-			}
-		}
-	})
-	_, _, err = u.client.Conversations(r.ctx, 0)
-	r.failed("read a list", err)
-}
-
 // timeFirstPages reads lists one at a time, before anyone watches them.
 func (r *run) timeFirstPages() Latency {
 	var times []time.Duration
@@ -43,7 +26,7 @@ func (r *run) listPage(u *user, backend *client.Client, before uint64) (list []c
 	if u.client != nil {
 		return u.client.Conversations(r.ctx, before)
 	}
-	page, err := backend.Messages(r.ctx, client.InboxRoom(u.id), client.Range{Newest: true, Before: before})
+	page, err := backend.Messages(r.ctx, client.InboxRoom(u.id), client.Range{Newest: true, Before: before}, listOptions...)
 	for _, e := range page.Events {
 		if e.Detail != nil && e.Detail.Conversation != nil {
 			list = append(list, *e.Detail.Conversation)
