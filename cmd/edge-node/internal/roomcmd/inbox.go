@@ -52,7 +52,7 @@ func (a *app) listInboxCommand() *cobra.Command {
 			}
 			for _, e := range page.Events {
 				if c := e.Detail.Conversation; c != nil && c.Stale {
-					a.Warn("room %q is unreachable, so its entry may be outdated", c.Room)
+					a.Warn(fmt.Sprintf("room %q is unreachable, so its entry may be outdated", c.Room))
 				}
 			}
 			if err := a.printInbox(page.Events); err != nil {
