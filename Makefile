@@ -1,7 +1,7 @@
 # Shortcuts for common tasks; `make help` lists them. The go command alone is
 # enough to build and test.
 
-.PHONY: help build test e2e ci-full image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-answers measure-chat measure-chat-cost measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
+.PHONY: help build test e2e ci-full image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-answers measure-chat measure-chat-cost measure-messenger measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -68,6 +68,9 @@ measure-chat: build ## throughput with recorded chat (STARLING_DATA=folder)
 
 measure-chat-cost: ## cost of roles, inboxes, filters and encryption (STARLING_DATA=folder; idle machine; 10 min)
 	.ci/measure-chat-cost
+
+measure-messenger: ## a chat app's rate, storage, lists and pushes against release 0.3.0 (idle machine; 2 h)
+	.ci/measure-messenger
 
 measure-idle: build ## memory and CPU of an idle cluster
 	.ci/measure-idle

@@ -1,0 +1,163 @@
+"""The measurements of .ci/measure-messenger. docs/performance.md explains them."""
+
+import argparse
+import hashlib
+import json
+import shutil
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from messenger_cluster import Cluster
+
+Figures = dict[str, float]
+
+
+@dataclass
+class Case:
+    name: str
+    measure: Callable[["Build", "Case"], Figures]
+    population: str  # the flags that define users and rooms; "" for an empty cluster
+    flags: str = ""
+
+
+class Build:
+    def __init__(self, folder: Path, options: argparse.Namespace) -> None:
+        self.name, self.folder, self.options = folder.name, folder, options
+        self.cluster = Cluster(folder)
+        self.cache = folder / ("cache-quick" if options.quick else "cache")
+
+    def populated(self, case: Case) -> Path:
+        """Returns the data folder with a case's users and rooms, which is made once."""
+        saved = self.cache / hashlib.sha256(case.population.encode()).hexdigest()[:12]
+        if not saved.exists():
+            with self.cluster.running() as cluster:
+                cluster.bench(f"messenger --name m --populate-only {case.population}")
+                time.sleep(0 if self.options.quick else 12)  # consumers save their progress every 10 s
+            self.cache.mkdir(exist_ok=True)
+            cluster.data.rename(saved)
+        return saved
+
+    def command(self, case: Case, flags: str) -> str:
+        # Release 0.3.0 delays the list updates of larger rooms at any load, which would hide its capacity.
+        limit = "--max-live-members 30" if self.name == "base" else ""
+        common = f"messenger --name m --populated --check {self.options.check} {limit}"
+        return f"{common} {case.population} {case.flags} {flags} {self.options.flags}"
+
+    def bench(self, case: Case, flags: str, on_counting: Callable[[int], object] = lambda pid: None) -> Any:
+        with self.cluster.running(self.populated(case)) as cluster:
+            return cluster.bench(self.command(case, flags), on_counting)
+
+
+def rate(build: Build, case: Case) -> Figures:
+    options, last = build.options, build.folder / f"rate-{case.name}"
+    start = last.read_text().strip() if last.exists() else 200
+    search = "--rate 20" if options.quick else f"--start-rate {start} --probe {options.probe}s"
+    result = build.bench(case, f"{search} --duration {options.hold}s")
+    if result["held"] and not options.quick:
+        last.write_text(str(result["per_s"]))
+    reconnect = {"reconnect, s": result["reconnect_s"]} if "reconnect_s" in result else {}
+    return {"messages/s": result["per_s"] if result["held"] else 0} | reconnect
+
+
+def costs(result: Any) -> Figures:
+    return {f"{who} CPU per message, ms": 1000 * result[f"{who}_cpu_s"] / result["messages"] for who in ("node", "client")}
+
+
+def cpu(build: Build, case: Case) -> Figures:
+    return costs(build.bench(case, f"--rate {build.options.rate} --duration {min(build.options.hold, 10)}s"))
+
+
+def profile(build: Build, case: Case) -> Figures:
+    def record(client: int) -> None:
+        profiles = build.cluster.profiles([*build.cluster.pids, client], f"profile?seconds={build.options.hold}")
+        for name, data in zip(("node1", "node2", "node3", "client"), profiles, strict=True):
+            (build.folder / f"{name}.pprof").write_bytes(data)
+
+    result = build.bench(case, f"--rate {build.options.rate} --duration {build.options.hold + 2}s", record)
+    print(f"go tool pprof -top {build.folder}/node?.pprof")
+    return costs(result)
+
+
+def page(build: Build, case: Case) -> Figures:
+    times = build.bench(case, "--rate 1 --duration 1s --warm-up 0s")["first_page"]
+    return {"first page p50, ms": times["p50_ms"], "first page longest, ms": times["longest_ms"]}
+
+
+def memory(build: Build, case: Case) -> Figures:
+    with build.cluster.running(build.populated(case), sample_heap=True) as cluster:
+        sizes = [cluster.live_bytes()]
+        command = build.command(case, "--rate 2 --duration 8s")
+        result = cluster.bench(command, lambda pid: sizes.append(cluster.live_bytes()))
+    return {"KiB per connected user": (sizes[1] - sizes[0]) / result["connected"] / 1024}
+
+
+def broadcast(build: Build, case: Case) -> Figures:
+    if build.name == "base":  # it sends no pushes in large rooms
+        return {}
+    with build.cluster.running() as cluster:
+        result = cluster.bench(f"broadcast {case.flags}")
+    return {f"slowest {room} push, s": result[room]["longest_ms"] / 1000 for room in ("channel", "direct")}
+
+
+def filled(build: Build, case: Case) -> Path:
+    """Returns a folder with backups from before and after the messages, and the growth. It is made once."""
+    messages, per_second = build.options.messages, build.options.rate
+    folder, source = build.cache / f"filled-{messages}", build.populated(case)
+    if (folder / "growth.json").exists():
+        return folder
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    build.bench(case, f"--rate {per_second} --duration {messages / per_second}s --warm-up 0s")
+    sizes = []
+    for name, data in (("before", source), ("after", build.cluster.data.rename(folder / "data"))):
+        with build.cluster.running(data) as cluster:  # the start moves the write-ahead log into tables
+            backup = json.loads(cluster.call("backup", "create", "--to", folder / name))
+        sizes.append({"events": backup["events"], "event bytes": backup["bytes"], "table bytes": cluster.table_bytes()})
+    growth = {f"{key} per message": (sizes[1][key] - sizes[0][key]) / messages for key in sizes[0]}
+    (folder / "growth.json").write_text(json.dumps(growth | {"filled at messages/s": per_second}))
+    return folder
+
+
+def storage(build: Build, case: Case) -> Figures:
+    folder, seconds = filled(build, case), []
+    for name in ("before", "after"):
+        with build.cluster.running() as cluster:
+            began = time.monotonic()
+            cluster.call("backup", "restore", "--from", folder / name)
+            seconds.append(time.monotonic() - began)
+    growth: Figures = json.loads((folder / "growth.json").read_text())
+    return growth | {"restore, s": seconds[1], "restore less that of the population, s": seconds[1] - seconds[0]}
+
+
+def measurements(quick: bool) -> dict[str, list[Case]]:
+    """Returns the cases of each measurement. The report compares later cases with the first."""
+    scale = 20 if quick else 1
+
+    def users(total: int, connected: int) -> str:
+        return f"--users {total // scale} --connected {connected // scale}"
+
+    def offline(members: int) -> Case:
+        population = f"{users(20 * (members + 4), 80)} --mix {members + 4}:100:1"
+        return Case(f"offline-{members}", cpu, population, "--connected-senders --no-lists --no-marks --check none")
+
+    def conversations(count: int) -> Case:
+        return Case(f"page-{count}", page, f"--users 5 --connected 5 --mix 5:100:{count // scale}", "--check none")
+
+    app, groups = users(20_000, 2000), users(10_000, 2000) + " --mix 20:100:1"
+    return {
+        "messenger": [Case("messenger", rate, app, "--reconnect")],
+        "push": [Case("push", rate, app, f"--devices {2000 // scale}")],
+        "groups": [
+            Case("no-members", rate, groups + " --no-members", "--connected-senders"),
+            Case("groups", rate, groups, "--connected-senders --no-lists --no-marks"),
+        ],
+        "offline": [offline(members) for members in (0, 100, 10_000 // scale)],
+        "storage": [Case("storage", storage, app, "--check connected")],
+        "page": [conversations(50), conversations(5000)],
+        "memory": [Case("memory", memory, users(2000, 500) + " --mix 2:50:30,20:50:20", "--check none")],
+        "broadcast": [Case("broadcast", broadcast, "", f"--devices {10_000 // scale}")],
+        "profile": [Case("profile", profile, app, "--check none")],
+    }
