@@ -22,6 +22,10 @@ class Case:
     population: str  # the flags that define users and rooms; "" for an empty cluster
     flags: str = ""
 
+    def runs_on(self, build: "Build") -> bool:
+        """Release 0.3.0 does nothing for the members of large rooms, so there is nothing to compare."""
+        return build.name == "new" or self.measure not in (cpu, broadcast)
+
 
 class Build:
     def __init__(self, folder: Path, options: argparse.Namespace) -> None:
@@ -95,8 +99,6 @@ def memory(build: Build, case: Case) -> Figures:
 
 
 def broadcast(build: Build, case: Case) -> Figures:
-    if build.name == "base":  # it sends no pushes in large rooms
-        return {}
     with build.cluster.running() as cluster:
         result = cluster.bench(f"broadcast {case.flags}")
     return {f"slowest {room} push, s": result[room]["longest_ms"] / 1000 for room in ("channel", "direct")}

@@ -1,28 +1,26 @@
 package messenger
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/starling-im/starling/client"
 )
 
-const checkRetryDelay = 500 * time.Millisecond
+const checkRetryDelay = 200 * time.Millisecond
 
 // checkUnread compares users' lists with what was sent and read, and returns the number of entries.
-// A list may lag, so a difference fails the run only if it lasts for settleTimeout.
 func (r *run) checkUnread() (checked int) {
 	users := r.users
 	if r.Check == CheckConnected {
 		users = users[:r.Connected]
 	}
 	r.forEach(users, func(_ int, u *user, backend *client.Client) {
-		deadline := r.now() + settleTimeout
-		err := r.checkUser(u, backend)
-		for err != nil && r.now() < deadline && r.pause(checkRetryDelay) {
-			err = r.checkUser(u, backend)
-		}
-		r.failed("confirm the unread counts of user "+u.id, err)
+		r.failed("confirm the unread counts of user "+u.id, r.eventually(func() error {
+			unread, err := r.unreadCounts(u, backend)
+			return cmp.Or(err, u.compare(unread))
+		}))
 	})
 	for _, u := range users {
 		checked += len(u.rooms)
@@ -30,19 +28,28 @@ func (r *run) checkUnread() (checked int) {
 	return checked
 }
 
-func (r *run) checkUser(u *user, backend *client.Client) error {
+// eventually repeats a failing check for settleTimeout, because lists may lag.
+func (r *run) eventually(check func() error) error {
+	for deadline := r.now() + settleTimeout; ; {
+		if err := check(); err == nil || r.now() > deadline || !r.pause(checkRetryDelay) {
+			return err
+		}
+	}
+}
+
+func (r *run) unreadCounts(u *user, backend *client.Client) (map[string]int, error) {
 	unread := map[string]int{}
 	for before, more := uint64(0), len(u.rooms) > 0; more; {
 		list, next, err := r.listPage(u, backend, before)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, c := range list {
 			unread[c.Room] = c.Unread
 		}
 		before, more = next, next != 0
 	}
-	return u.compare(unread)
+	return unread, nil
 }
 
 // compare returns the first difference between a list's unread counts and the expected ones.

@@ -1,13 +1,44 @@
 package messenger
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/starling-im/starling/client"
 )
 
-// populate creates the rooms with their members, and sends a greeting to each.
+// populateBatchSize is the number of memberships that are created at once.
+const populateBatchSize = 2000
+
+// populate creates the rooms in batches. Lists are updated in the background, so it stays at most
+// two batches ahead of them.
 func (r *run) populate(rooms []*room) {
+	var previous *room
+	for len(rooms) > 0 && r.ctx.Err() == nil {
+		n := 0
+		for members := 0; n < len(rooms) && members < populateBatchSize; n++ {
+			members += len(rooms[n].members)
+		}
+		r.create(rooms[:n])
+		if previous != nil && !r.NoMembers {
+			r.failed("populate room "+previous.id, r.awaitListed(previous))
+		}
+		previous, rooms = rooms[n-1], rooms[n:]
+	}
+}
+
+func (r *run) awaitListed(rm *room) error {
+	return r.eventually(func() error {
+		unread, err := r.unreadCounts(rm.members[len(rm.members)-1], r.backends[0])
+		if _, listed := unread[rm.id]; err == nil && !listed {
+			return errors.New("it is not in the list of its last member")
+		}
+		return err
+	})
+}
+
+// create creates the rooms with their members, and sends a greeting to each.
+func (r *run) create(rooms []*room) {
 	var unacked sync.WaitGroup
 	for i, rm := range rooms {
 		send := func(m client.Message) {
