@@ -39,7 +39,7 @@ class Build:
         if not saved.exists():
             with self.cluster.running() as cluster:
                 cluster.bench(f"messenger --name m --populate-only {case.population}")
-                time.sleep(0 if self.options.quick else 12)  # consumers save their progress every 10 s
+                cluster.await_idle(1 if self.options.quick else 12)  # consumers save their progress every 10 s
             self.cache.mkdir(exist_ok=True)
             cluster.data.rename(saved)
         return saved

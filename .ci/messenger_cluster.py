@@ -8,6 +8,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -55,6 +56,16 @@ class Cluster:
 
     def call(self, *args: str | Path) -> bytes:
         return subprocess.check_output([self.program, "--json", *args], env=self.env)
+
+    def await_idle(self, seconds: int) -> None:
+        """Waits until no replica has changed for a time."""
+        before = None
+        for _ in range(50):
+            if (now := self.call("groups")) == before:
+                return
+            before = now
+            time.sleep(seconds)
+        sys.exit("the cluster keeps writing without any load")
 
     def bench(self, args: str, on_counting: Callable[[int], object] = lambda pid: None) -> Any:
         """Returns the result of edge-node bench, with the CPU time of its counting step."""

@@ -42,7 +42,7 @@ const mockDevicesHelp = `Mock devices listen on loopback, so they need nodes on 
 
 const (
 	maxMessengerUsers = 1_000_000
-	// messengerWindow limits the unacknowledged sends of each session.
+	// messengerWindow limits the unacknowledged sends of each backend session.
 	messengerWindow      = 1024
 	messengerDialTimeout = time.Minute
 )
@@ -50,8 +50,9 @@ const (
 // messengerOptions are the flags of bench messenger and bench broadcast.
 type messengerOptions struct {
 	messenger.Config
-	user cli.UserFlags
-	mix  string
+	user      cli.UserFlags
+	mix       string
+	heartbeat time.Duration
 }
 
 func (a *app) messengerCommand() *cobra.Command {
@@ -81,6 +82,7 @@ func (a *app) messengerCommand() *cobra.Command {
 	f.DurationVar(&o.Hold, "duration", time.Minute, "time for which the rate must hold")
 	f.DurationVar(&o.Probe, "probe", 5*time.Second, "duration of each probe of the search")
 	f.DurationVar(&o.WarmUp, "warm-up", 2*time.Second, "time to send before the measurement starts")
+	f.DurationVar(&o.heartbeat, "heartbeat", 0, "interval of idle users' pings (0 leaves only the transport's keep-alives)")
 	f.StringVar(&o.Check, "check", messenger.CheckAll, "users whose unread counts are checked: all, connected or none")
 	f.BoolVar(&o.Reconnect, "reconnect", false, "also time a simultaneous reconnect of all connected users")
 	f.BoolVar(&o.PopulateOnly, "populate-only", false, "create the users and rooms, and stop")
@@ -144,6 +146,10 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 	if err != nil {
 		return err
 	}
+	roots, err := mesh.Roots()
+	if err != nil {
+		return err
+	}
 	o.Name = cmp.Or(o.Name, rand.Text())
 	o.Progress = func(format string, args ...any) { fmt.Fprintf(a.Stderr, "bench: "+format+"\n", args...) }
 	o.Dial = func(ctx context.Context, user string, n int) (*client.Client, error) {
@@ -159,7 +165,15 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 		if err != nil {
 			return nil, err
 		}
-		return a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: token, InFlight: messengerWindow, Timeout: messengerDialTimeout, FailFast: user == ""})
+		if user == "" {
+			return a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: token, InFlight: messengerWindow, FailFast: true})
+		}
+		ctx, cancel := context.WithTimeout(ctx, messengerDialTimeout)
+		defer cancel()
+		// Heartbeats are off by default, because late ones would turn an overloaded probe into a reconnect storm.
+		return client.Dial(ctx, client.Config{
+			Addrs: addrs, Token: token, RootCAs: roots, ServerName: mesh.ServerName, Transport: a.Transport, Heartbeat: cmp.Or(o.heartbeat, -1),
+		})
 	}
 	result, err := run(ctx, o.Config)
 	switch {
