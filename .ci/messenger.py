@@ -56,7 +56,7 @@ def measure(build: Build, case: Case, results: Results) -> bool:
     began = time.monotonic()
     try:
         figures = case.measure(build, case)
-    except subprocess.CalledProcessError as error:
+    except (subprocess.CalledProcessError, ConnectionError) as error:
         print(f"FAILED: {case.name} of {build.name}: {error}", flush=True)
         return False
     for figure, value in figures.items():

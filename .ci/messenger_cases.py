@@ -39,7 +39,7 @@ class Build:
         if not saved.exists():
             with self.cluster.running() as cluster:
                 cluster.bench(f"messenger --name m --populate-only {case.population}")
-                cluster.await_idle(1 if self.options.quick else 12)  # consumers save their progress every 10 s
+                cluster.await_idle(12)  # consumers save their progress every 10 s
             self.cache.mkdir(exist_ok=True)
             cluster.data.rename(saved)
         return saved
@@ -92,9 +92,15 @@ def page(build: Build, case: Case) -> Figures:
 
 def memory(build: Build, case: Case) -> Figures:
     with build.cluster.running(build.populated(case), sample_heap=True) as cluster:
+        cluster.await_idle(3)
         sizes = [cluster.live_bytes()]
         command = build.command(case, "--rate 2 --duration 8s")
-        result = cluster.bench(command, lambda pid: sizes.append(cluster.live_bytes()))
+
+        def sample(client: int) -> None:
+            sizes.append(cluster.live_bytes())
+            cluster.profiles([client], "cmdline")  # fails if the users have already left
+
+        result = cluster.bench(command, sample)
     return {"KiB per connected user": (sizes[1] - sizes[0]) / result["connected"] / 1024}
 
 

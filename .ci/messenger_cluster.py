@@ -16,7 +16,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-HEAP_SAMPLE_BYTES = 16384
+HEAP_SAMPLE_BYTES = 4096
 
 
 def cpu_seconds(pids: list[int]) -> float:
@@ -103,10 +103,10 @@ class Cluster:
         """Returns the nodes' heaps and stacks, without the store's bounded caches. It needs sample_heap."""
         self.profiles(self.pids, "heap?gc=1")  # pools survive one collection
         text = b"".join(self.profiles(self.pids, "heap?gc=1&debug=1"))
-        total: float = sum(map(int, re.findall(rb"# (?:HeapAlloc|Stack) = (\d+)", text)))
+        total: float = sum(map(int, re.findall(rb"# Stack = (\d+)", text)))
         for objects, size, caller in re.findall(rb"(?m)^([1-9]\d*): (\d+) .*\n(.*)", text):
-            if b"/pebble" in caller:
-                total -= int(size) / (1 - math.exp(-int(size) / int(objects) / HEAP_SAMPLE_BYTES))
+            if b"/pebble" not in caller:
+                total += int(size) / (1 - math.exp(-int(size) / int(objects) / HEAP_SAMPLE_BYTES))
         return total
 
     def table_bytes(self) -> float:
