@@ -20,13 +20,20 @@ const utf8 = {
   setup: (bundler) => bundler.onResolve({ filter: /\/text-encoding\.js$/ }, () => ({ path: resolve('src/utf8.ts') })),
 }
 
-// Only nodes and backup tools exchange these messages and fields, so the bundle omits them.
-const nodeMessages = ['Copy', 'Part', 'Parts', 'Propose', 'Compression', 'Aggregate']
-const nodeFields = { Frame: ['last_deletion', 'last_reused'], Follow: ['as_relay', 'to_replica'], Page: ['moved', 'placement', 'stay', 'guarded', 'barred', 'no_receipts', 'silenced'] }
+// Only nodes and backup tools use these messages and fields, so the bundle omits them.
+const nodeMessages = ['Copy', 'Part', 'Parts', 'Propose', 'Compression', 'Aggregate', 'Talk', 'Share']
+const nodeFields = {
+  Frame: ['copy', 'parts', 'propose', 'compression', 'aggregate', 'last_deletion', 'last_reused'],
+  Follow: ['app', 'as_relay', 'to_replica'],
+  History: ['app', 'max_bytes', 'group', 'conversation', 'hidden', 'entries'],
+  Page: ['moved', 'placement', 'age_ms', 'stay', 'guarded', 'barred', 'conversation', 'no_receipts', 'deleted', 'silenced', 'muted'],
+  Conversation: ['kept', 'own', 'own_more', 'own_upto', 'alerts', 'alerts_changed'],
+}
 function clientSchema(base64) {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
   for (const message of file.messageType) if (nodeMessages.includes(message.name)) Object.assign(message, { field: [], nestedType: [], oneofDecl: [] })
   for (const message of file.messageType) message.field = message.field.filter(({ name }) => !nodeFields[message.name]?.includes(name))
+  for (const { value } of file.enumType) value.length = 1 // the binary format needs only the zero value of an open enum
   file.options = undefined
   return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString('latin1')
 }

@@ -56,6 +56,7 @@ import { inboxOf } from "./starling.js";
 var collection = "blocks";
 async function watchBlocks(client, signal) {
   const { room: inbox, release } = client.privateRoom(inboxOf(client.user));
+  inbox.list = { options: () => ({ noUpdates: true }) };
   const events = new Emitter();
   let users = /* @__PURE__ */ new Set();
   let closed = false;
@@ -96,7 +97,7 @@ async function watchBlocks(client, signal) {
 }
 async function snapshot(client, signal) {
   const read = async (after) => {
-    const value = { room: inboxOf(client.user), linearizable: true, records: { collection, after } };
+    const value = { room: inboxOf(client.user), linearizable: true, derived: true, records: { collection, after } };
     return (await client.ask({ case: "history", value }, "page", signal)).value;
   };
   const first = await read("");

@@ -338,6 +338,13 @@ var FailedSends = class extends Observable {
 };
 
 // src/cache/inbox.ts
+import { watchConversations } from "./conversations.js";
+
+// src/entries.ts
+var entriesOf = (events) => events.flatMap(({ kind, conversation }) => kind !== "later" && conversation?.room ? conversation : []).reverse();
+var keepPreview = (entry, old) => entry.stale && old?.last && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry;
+
+// src/cache/inbox.ts
 import { inboxOf } from "./starling.js";
 
 // src/cache/replica.ts
@@ -405,6 +412,14 @@ var Replica = class extends Observable {
     this.known = { epoch: page.epoch, head: page.head };
     return page;
   }
+  /** Subscribes after the record's position, until the signal aborts. */
+  async follow(signal, onEvent, onEnd) {
+    const { room, release } = this.client.privateRoom(this.name);
+    signal.addEventListener("abort", release);
+    room.on("end", onEnd);
+    room.on("event", onEvent);
+    await room.subscribe({ after: this.record.head, epoch: this.record.epoch });
+  }
   async #run(signal) {
     await this.loaded;
     const reachable = await this.catchUp(signal);
@@ -413,14 +428,11 @@ var Replica = class extends Observable {
       this.#restartAfter(unreachableDelay);
       return this.publish({ ...this.state, current: false });
     }
-    const { room, release } = this.client.privateRoom(this.name);
-    signal.addEventListener("abort", release);
-    room.on("end", (error) => this.#fail(error));
-    room.on("event", (event) => {
+    const onEvent = (event) => {
       this.known = { epoch: this.record.epoch, head: event.seq };
       if (!this.apply(event) && !signal.aborted) this.#restartAfter(minInterval);
-    });
-    await room.subscribe({ after: this.record.head, epoch: this.record.epoch });
+    };
+    await this.follow(signal, onEvent, (error) => this.#fail(error));
     if (!signal.aborted) this.publish({ ...this.state, current: true, error: void 0 });
   }
   #fail(error) {
@@ -441,7 +453,6 @@ var Replica = class extends Observable {
 var maxConversations = 200;
 var emptyInbox = { epoch: 0, head: 0, synced: 0, entries: [] };
 var hasLeft = (c) => !!c && (c.deleted || c.role === "outsider" || c.role === "banned" && c.access !== "direct");
-var entriesOf = (events) => events.flatMap(({ kind, conversation }) => kind !== "later" && conversation?.room ? conversation : []).reverse();
 function distinct(entries) {
   const seen = /* @__PURE__ */ new Set();
   return entries.filter(({ room }) => !seen.has(room) && seen.add(room)).slice(0, maxConversations);
@@ -470,11 +481,11 @@ var InboxReplica = class extends Replica {
     this.#set({ entries: this.record.entries.map((entry) => entry.room === room ? { ...entry, last: { ...last, text: "", preview: "" } } : entry) }, []);
   }
   async catchUp(signal) {
-    let page = await this.read({ limit: maxConversations }, signal);
+    let page = await this.read({ limit: maxConversations, derived: true }, signal);
     const { head, epoch } = page;
     const entries = entriesOf(page.events);
     while (!page.stale && page.events.length > 0 && page.first > page.cut + 1 && entries.length < maxConversations) {
-      page = await this.read({ before: page.first, limit: maxConversations - entries.length }, signal);
+      page = await this.read({ before: page.first, limit: maxConversations - entries.length, derived: true }, signal);
       entries.push(...entriesOf(page.events));
     }
     if (page.stale) {
@@ -482,13 +493,16 @@ var InboxReplica = class extends Replica {
       return false;
     }
     if (isAhead(this.record, { head, epoch })) this.reset();
-    this.#set({ head, epoch, synced: Date.now(), entries: distinct(entries) }, entries);
+    this.#set({ head, epoch, synced: Date.now(), entries: distinct(entries).map((entry) => keepPreview(entry, this.entry(entry.room))) }, entries);
     return true;
   }
+  follow(signal, onEvent, onEnd) {
+    const onChange = (changed) => this.#set({ synced: Date.now(), entries: distinct([...changed, ...this.record.entries]) }, changed);
+    return watchConversations(this.client, this.record, { known: () => this.record.entries, onChange, onEvent, onEnd, signal });
+  }
   apply(event) {
-    const [changed, thread] = [entriesOf([event]), event.threadState];
-    const entries = distinct([...changed, ...this.record.entries]).map((entry) => entry.room === thread?.room ? { ...entry, unreadReplies: thread.roomUnreadReplies, unreadThreads: thread.roomUnreadThreads } : entry);
-    this.#set({ head: event.seq, synced: Date.now(), entries }, changed);
+    this.record = { ...this.record, head: event.seq, synced: Date.now() };
+    this.save();
     return event.kind !== "recall" && event.kind !== "expire";
   }
   reset() {

@@ -404,6 +404,10 @@ export interface Conversation {
 	unreadReplies?: number;
 	/** The followed threads with any unread reply. Both fields are undefined if there is none. */
 	unreadThreads?: number;
+	/** Identifies this state of the entry, for `watchConversations`. It needs feature level 4. */
+	version?: number;
+	/** The room is unreachable, so this is its last known state, and the preview may have no text. */
+	stale?: boolean;
 }
 /** The user's view of a thread. See `@starling-im/client/threads`. */
 export interface Thread {
@@ -962,6 +966,8 @@ interface Range$1 {
 	limit?: number;
 	/** Include every event acknowledged before the request. By default the nearest replica answers, and it may lag slightly. */
 	linearizable?: boolean;
+	/** For an inbox: the node writes no messages to it first. {@link Client.conversations} sets it. */
+	derived?: boolean;
 	signal?: AbortSignal;
 }
 /** A room's settings and members. */
@@ -1076,12 +1082,12 @@ export declare class Room extends Emitter<RoomEvents> {
 	 * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
 	 * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
 	 */
-	messages({ after, before, from, oldest, thread, pinned, asker, limit, linearizable, signal }?: Range$1): Promise<Page>;
+	messages({ after, before, from, oldest, thread, pinned, asker, limit, linearizable, derived, signal }?: Range$1): Promise<Page>;
 	/** Returns up to 200 raw events after a `seq`. Edits and reactions are separate events. */
 	history(after?: number, { from, limit, linearizable, signal }?: Pick<Range$1, "from" | "limit" | "linearizable" | "signal">): Promise<Page>;
 	/** Returns the room's settings, and the members whose IDs sort after `after`. */
 	info(after?: string, signal?: AbortSignal): Promise<RoomInfo>;
-	/** Returns each member's read and delivery positions. The room must have at most 100 members. */
+	/** Returns each member's read and delivery positions. The room must have at most 1,000 members. */
 	readers(signal?: AbortSignal): Promise<{
 		user: string;
 		read_seq: number;
@@ -1170,8 +1176,8 @@ export declare class Client extends Emitter<ClientEvents> {
 	 */
 	outgoing(room?: string): Outgoing[];
 	/**
-	 * Returns a page of the user's conversations. For live updates, subscribe to the room {@link inboxOf} after the
-	 * page's `head`.
+	 * Returns a page of the user's conversations. To continue, pass its `first`, which is not a `seq`, as `before`. For
+	 * live updates, see `@starling-im/client/conversations`.
 	 */
 	conversations(range?: Pick<Range$1, "before" | "limit" | "linearizable" | "signal">): Promise<Inbox>;
 	/** Sets the user's presence for this client. */

@@ -3588,24 +3588,20 @@ StreamInfo'
 	reasoning (	\f
 data (	
 \finput_tokens (\r
-\routput_tokens\x07 (\r"\xF6
+\routput_tokens\x07 (\r"\x8F
 \fConversation\f
 room (	
 role (2.starling.v1.Role\r
 epoch (
 \bhead_seq (
 \bmessages ("
-last (\v2.starling.v1.Glimpse\f
-kept\x07 (\b
+last (\v2.starling.v1.Glimpse
 \bread_seq\b (
 \rread_messages	 (
 \rdelivered_seq
  (
 unread_messages\v (
-\bmentions\f (\v
-own\r (
-\bown_more (
-\bown_upto (
+\bmentions\f (
 unread (\b
 pinned (\b
 \barchived (\b
@@ -3615,8 +3611,6 @@ StreamInfo'
 access (2.starling.v1.Access\r
 title (	
 \x07picture (	
-alerts (
-alerts_changed (
 notify( (	
 unread_replies) (
 unread_threads* (
@@ -3694,13 +3688,12 @@ last_reply\x07 (
 \bReaction\v
 key (	\r
 count (\r\f
-mine (\b"\xA2
+mine (\b"\x95
 Follow\f
 room (	
 	after_seq (\r
 epoch (
-	from_head (\b\v
-app (	
+	from_head (\b
 \x07signals\b (\b
 \x07pending	 (\b&
 list
@@ -3729,52 +3722,42 @@ no_signals (\b\f
 \x07Pending
 follow ("
 events (\v2.starling.v1.Event!
-ended (\v2.starling.v1.Event"\xC8
+ended (\v2.starling.v1.Event"\xC2
 \x07History\f
 room (	
 	after_seq (\r
 limit (\r
-\flinearizable (\b\v
-app (	
-	max_bytes (\r
-group\x07 (\rH\0\x88
+\flinearizable (\b
 folded\b (\b
 
 before_seq	 (
 newest
  (\b
 thread\v (\f
-user\f (	/
-\fconversation\r (\v2.starling.v1.Conversation
+user\f (	
 \x07from_ms (
-hidden (
 pinned (\b%
 \x07records (\v2.starling.v1.Records-
 \x07threads) (\v2.starling.v1.ThreadSelection\r
 asker (	
-\x07derived* (\b
-\x07entries+ (\bB\b
+\x07derived* (\bB\b
 _group":
 \x07Records
 
 collection (	\f
 name (	\r
-after (	"\x8F
+after (	"\xA9
 Page"
 events (\v2.starling.v1.Event
 \bhead_seq (\r
 epoch (
-\bhas_more (\b
-age_ms\x07 (\rH\0\x88
+\bhas_more (\b
 	first_seq	 (
 \blast_seq
- (/
-\fconversation\r (\v2.starling.v1.Conversation
-\x07cut_seq (
-\x07deleted (\b
+ (
+\x07cut_seq (
 unread_messages (
-seen (\v2.starling.v1.Seen\r
-muted (\b
+seen (\v2.starling.v1.Seen
 unread_replies) ((
 \x07threads* (\v2.starling.v1.ThreadPage\r
 stale( (\bB	
@@ -3909,84 +3892,22 @@ ThreadPage)
 \x07threads (\v2.starling.v1.ThreadState
 next_page_token (	
 unread_replies (
-unread_threads (*\xE3
+unread_threads (*
 Kind
-KIND_UNSPECIFIED\0
-\fKIND_MESSAGE
-\vKIND_ACTION\r
-	KIND_JOIN
-
-KIND_LEAVE
-\vKIND_CREATE\r
-	KIND_EDIT
-\vKIND_RECALL\x07
-
-KIND_REACT\b\f
-\bKIND_PIN	
-\vKIND_INVITE
-\r
-	KIND_KICK\v\f
-\bKIND_BAN\f\r
-	KIND_MUTE\r
-\fKIND_APPOINT\f
-\bKIND_SET\r
-	KIND_NEWS\r
-	KIND_MARK
-
-KIND_LATER
-
-KIND_ENTER
-\vKIND_EXPIRE
-\vKIND_DELETE\r
-	KIND_SEEN
-\vKIND_RECORD
-\rKIND_DESCRIBE
-KIND_FOLLOW_THREAD
-KIND_THREAD_UPDATE
-KIND_READ_THREAD\x1B*\x97
+KIND_UNSPECIFIED\0*
 Role
-ROLE_UNSPECIFIED\0
-\vROLE_BANNED
-\rROLE_OUTSIDER
-\fROLE_INVITED
-\vROLE_MEMBER
-ROLE_MODERATOR
-
-ROLE_ADMIN
-
-ROLE_OWNER\x07*S
+ROLE_UNSPECIFIED\0*(
 
 Visibility
-VISIBILITY_UNSPECIFIED\0
-VISIBILITY_ALL
-VISIBILITY_JOINED*\xA9
+VISIBILITY_UNSPECIFIED\0*+
 \vStreamState
-STREAM_STATE_UNSPECIFIED\0
-STREAM_STATE_OPEN
-STREAM_STATE_DONE
-STREAM_STATE_CANCELLED
-STREAM_STATE_FAILED
-STREAM_STATE_TOO_LONG*i
+STREAM_STATE_UNSPECIFIED\0*%
 \bAckLevel
-ACK_LEVEL_UNSPECIFIED\0
-ACK_LEVEL_ACCEPTED
-ACK_LEVEL_COMMITTED
-\rACK_LEVEL_GEO*\xA1
+ACK_LEVEL_UNSPECIFIED\0* 
 Access
-ACCESS_UNSPECIFIED\0
-\vACCESS_OPEN
-ACCESS_MEMBERS
-\fACCESS_GROUP
-\rACCESS_DIRECT
-ACCESS_CHANNEL
-\vACCESS_LIVE
-\fACCESS_INBOX\x07*S
+ACCESS_UNSPECIFIED\0*
 State
-STATE_UNSPECIFIED\0
-\rSTATE_OFFLINE
-
-STATE_AWAY
-\fSTATE_ONLINEbproto3`));
+STATE_UNSPECIFIED\0bproto3`));
 var FrameSchema = /* @__PURE__ */ messageDesc(file_im, 0);
 var EventSchema = /* @__PURE__ */ messageDesc(file_im, 14);
 var Kind = /* @__PURE__ */ ((Kind2) => {
@@ -4129,6 +4050,8 @@ function conversationOf(c) {
   if (c.unreadThreads) [is.unreadReplies, is.unreadThreads] = [Number(c.unreadReplies), Number(c.unreadThreads)];
   if (c.mutedUntilMs !== 0n) is.mutedUntil = new Date(Number(c.mutedUntilMs));
   if (c.notify) is.notify = c.notify;
+  if (c.version) is.version = Number(c.version);
+  if (c.stale) is.stale = true;
   return is;
 }
 function markOf(mark) {
@@ -4405,7 +4328,7 @@ var Session = class {
       if (!again) this.#open.delete(id);
       done(body.case === "error" ? errorOf(body.value) : void 0, body);
     } else {
-      const follow = body.case === "events" || body.case === "signals" || body.case === "pending" ? body.value.follow : id;
+      const follow = body.case === "events" || body.case === "signals" || body.case === "pending" || body.case === "listUpdate" ? body.value.follow : id;
       const hears = this.#follows.get(follow) ?? this.push;
       hears(body, this);
     }
@@ -5822,7 +5745,7 @@ var Follow = class {
   attach(session) {
     if (this.#over) return;
     const now = { session, id: 0n };
-    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true };
+    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true, list: this.follower.list?.options() };
     now.id = session.call({ case: "follow", value }, (error, answer) => {
       if (this.#now !== now) return;
       if (error) this.#fails(error, session);
@@ -5836,6 +5759,7 @@ var Follow = class {
   #hear(body, session) {
     if (body.case === "error") this.#fails(errorOf(body.value), session);
     if (body.case === "signals") this.follower.signals(body.value);
+    if (body.case === "listUpdate") this.follower.list?.update?.(body.value.events.map((e) => eventOf(this.room, e)), body.value.removed);
     if (body.case !== "events") return;
     for (const e of body.value.events) this.#keep(e);
     if (this.#live) this.#drain();
@@ -5855,7 +5779,7 @@ var Follow = class {
     this.#live = true;
     this.#tries = 0;
     this.#begin();
-    this.follower.confirmed();
+    this.follower.confirmed(is.list);
     this.#drain();
   }
   /** The session and frame ID of the subscription, while a node has confirmed it. */
@@ -5877,7 +5801,7 @@ var Follow = class {
     this.#filling = true;
     for (let tries = 0; now && this.last < this.#head && this.#now === now; tries++) {
       try {
-        const history = { room: this.room, afterSeq: BigInt(this.last), limit: 200 };
+        const history = { room: this.room, afterSeq: BigInt(this.last), limit: 200, derived: !!this.follower.list };
         const page = await now.session.ask({ case: "history", value: history }, "page");
         if (this.#now !== now) return;
         const last2 = this.last;
@@ -5979,6 +5903,7 @@ var Signaller = class {
 };
 
 // src/room.ts
+var readersPerPage = 250;
 var Room = class extends Emitter {
   /** @internal */
   constructor(client, name) {
@@ -5992,6 +5917,8 @@ var Room = class extends Emitter {
   #signals;
   /** @internal */
   client;
+  /** @internal */
+  list;
   /**
    * Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives
    * reconnects, and replaces the room's previous one. The signal cancels only the wait for the confirmation.
@@ -6008,7 +5935,8 @@ var Room = class extends Emitter {
         this.#follow = void 0;
         this.emit("end", why);
       },
-      confirmed: () => this.emit("confirmed", void 0)
+      confirmed: (liveList) => this.emit("confirmed", liveList),
+      list: this.list
     });
     if (this.client.session) follow.attach(this.client.session);
     const unsubscribe = () => {
@@ -6158,7 +6086,7 @@ var Room = class extends Emitter {
    * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
    * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
    */
-  async messages({ after = 0, before = 0, from, oldest = false, thread = 0, pinned, asker, limit, linearizable, signal } = {}) {
+  async messages({ after = 0, before = 0, from, oldest = false, thread = 0, pinned, asker, limit, linearizable, derived, signal } = {}) {
     const value = {
       room: this.name,
       afterSeq: BigInt(after),
@@ -6170,7 +6098,8 @@ var Room = class extends Emitter {
       pinned,
       asker,
       limit,
-      linearizable
+      linearizable,
+      derived
     };
     const page = await this.client.ask({ case: "history", value }, "page", signal);
     return pageOf(this.name, page.value);
@@ -6185,9 +6114,19 @@ var Room = class extends Emitter {
   info(after = "", signal) {
     return this.client.query("rooms.show", [this.name, ...after ? [after] : []], signal);
   }
-  /** Returns each member's read and delivery positions. The room must have at most 100 members. */
-  readers(signal) {
-    return this.client.query("rooms.readers", [this.name], signal);
+  /** Returns each member's read and delivery positions. The room must have at most 1,000 members. */
+  async readers(signal) {
+    const read = (...page) => this.client.query("rooms.readers", [this.name, ...page], signal);
+    try {
+      return await read();
+    } catch (e) {
+      if (asError(e).code !== "too_large") throw e;
+    }
+    for (const all = []; ; ) {
+      const page = await read(String(readersPerPage), all.at(-1)?.user ?? "");
+      all.push(...page);
+      if (page.length < readersPerPage) return all;
+    }
   }
   /** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */
   reactions(seq, after = { user: "", reaction: "" }, signal) {
@@ -6454,11 +6393,11 @@ var Client = class _Client extends Emitter {
     return this.#outbox.messages(room);
   }
   /**
-   * Returns a page of the user's conversations. For live updates, subscribe to the room {@link inboxOf} after the
-   * page's `head`.
+   * Returns a page of the user's conversations. To continue, pass its `first`, which is not a `seq`, as `before`. For
+   * live updates, see `@starling-im/client/conversations`.
    */
   async conversations(range = {}) {
-    const page = await this.room(inboxOf(this.user)).messages(range);
+    const page = await this.room(inboxOf(this.user)).messages({ ...range, derived: true });
     return { ...page, conversations: page.events.flatMap(({ kind, conversation }) => kind !== "later" && conversation || []).reverse() };
   }
   /** Sets the user's presence for this client. */

@@ -1,7 +1,7 @@
 // src/threads.ts
 import { StarlingError, inboxOf } from "./starling.js";
 async function listThreads(client, { room, thread = 0, unread, limit, pageToken, linearizable, signal } = {}) {
-  const value = { room: inboxOf(client.user), limit, linearizable, threads: { room, thread: BigInt(thread), unread, pageToken } };
+  const value = { room: inboxOf(client.user), limit, linearizable, derived: true, threads: { room, thread: BigInt(thread), unread, pageToken } };
   const page = (await client.ask({ case: "history", value }, "page", signal)).value.threads;
   if (!page) throw new StarlingError("unsupported", "this node cannot list threads: upgrade it");
   return {

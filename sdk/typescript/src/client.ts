@@ -140,11 +140,11 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   /**
-   * Returns a page of the user's conversations. For live updates, subscribe to the room {@link inboxOf} after the
-   * page's `head`.
+   * Returns a page of the user's conversations. To continue, pass its `first`, which is not a `seq`, as `before`. For
+   * live updates, see `@starling-im/client/conversations`.
    */
   async conversations(range: Pick<Range, 'before' | 'limit' | 'linearizable' | 'signal'> = {}): Promise<Inbox> {
-    const page = await this.room(inboxOf(this.user)).messages(range)
+    const page = await this.room(inboxOf(this.user)).messages({ ...range, derived: true })
     return { ...page, conversations: page.events.flatMap(({ kind, conversation }) => (kind !== 'later' && conversation) || []).reverse() }
   }
 

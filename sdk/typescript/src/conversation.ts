@@ -43,6 +43,10 @@ export interface Conversation {
   unreadReplies?: number
   /** The followed threads with any unread reply. Both fields are undefined if there is none. */
   unreadThreads?: number
+  /** Identifies this state of the entry, for `watchConversations`. It needs feature level 4. */
+  version?: number
+  /** The room is unreachable, so this is its last known state, and the preview may have no text. */
+  stale?: boolean
 }
 
 /** The user's view of a thread. See `@starling-im/client/threads`. */
@@ -92,6 +96,8 @@ export function conversationOf(c: WireConversation): Conversation {
   if (c.unreadThreads) [is.unreadReplies, is.unreadThreads] = [Number(c.unreadReplies), Number(c.unreadThreads)]
   if (c.mutedUntilMs !== 0n) is.mutedUntil = new Date(Number(c.mutedUntilMs))
   if (c.notify) is.notify = c.notify as NotifyLevel
+  if (c.version) is.version = Number(c.version)
+  if (c.stale) is.stale = true
   return is
 }
 

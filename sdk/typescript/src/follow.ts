@@ -19,7 +19,12 @@ export interface Follower {
   signals(is: Signals): void
   ended(why: StarlingError): void
   /** A node has confirmed the subscription, for the first time or again. */
-  confirmed(): void
+  confirmed(liveList: boolean): void
+  /** For an inbox to which the node need not write messages. */
+  list?: {
+    options(): { known?: bigint[]; noUpdates?: boolean }
+    update?(events: RoomEvent[], removed: bigint[]): void
+  }
 }
 
 /** How many events are kept while a hole before them is fetched; those behind them are fetched too. */
@@ -59,7 +64,7 @@ export class Follow {
   attach(session: Session): void {
     if (this.#over) return
     const now = { session, id: 0n }
-    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true }
+    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true, list: this.follower.list?.options() }
     now.id = session.call({ case: 'follow', value }, (error, answer) => {
       if (this.#now !== now) return
       if (error) this.#fails(error, session)
@@ -74,6 +79,7 @@ export class Follow {
   #hear(body: Body, session: Session): void {
     if (body.case === 'error') this.#fails(errorOf(body.value), session)
     if (body.case === 'signals') this.follower.signals(body.value)
+    if (body.case === 'listUpdate') this.follower.list?.update?.(body.value.events.map((e) => eventOf(this.room, e)), body.value.removed)
     if (body.case !== 'events') return
     for (const e of body.value.events) this.#keep(e)
     if (this.#live) this.#drain() // else they have overtaken the answer
@@ -95,7 +101,7 @@ export class Follow {
     this.#live = true
     this.#tries = 0
     this.#begin()
-    this.follower.confirmed()
+    this.follower.confirmed(is.list)
     this.#drain()
   }
 
@@ -120,7 +126,7 @@ export class Follow {
     this.#filling = true
     for (let tries = 0; now && this.last < this.#head && this.#now === now; tries++) {
       try {
-        const history = { room: this.room, afterSeq: BigInt(this.last), limit: 200 }
+        const history = { room: this.room, afterSeq: BigInt(this.last), limit: 200, derived: !!this.follower.list }
         const page = await now.session.ask({ case: 'history', value: history }, 'page')
         if (this.#now !== now) return
         const last = this.last

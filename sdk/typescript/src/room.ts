@@ -2,10 +2,10 @@ import { throwIfAborted } from './abort.js'
 import type { Client } from './client.js'
 import { type Mark, markOf } from './conversation.js'
 import { Emitter } from './emitter.js'
-import { StarlingError } from './errors.js'
+import { StarlingError, asError } from './errors.js'
 import { type Detail, type Metadata, type Page, type RoomEvent, pageOf } from './event.js'
 import { type FileInfo, type FileLinks, type UploadOptions, upload } from './file.js'
-import { Follow, type From } from './follow.js'
+import { Follow, type Follower, type From } from './follow.js'
 import type { Signals as WireSignals } from './gen/im_pb.js'
 import { newId } from './id.js'
 import type { Access, Role } from './names.js'
@@ -14,6 +14,9 @@ import type { Session } from './session.js'
 import { type Line, Signaller, type Signals } from './signals.js'
 import type { Subscription } from './subscription.js'
 import { decodeUtf8, encodeUtf8 } from './utf8.js'
+
+/** The page size for read receipts that do not fit into one frame. */
+const readersPerPage = 250
 
 /** The events of a {@link Room}. */
 export interface RoomEvents {
@@ -29,8 +32,8 @@ export interface RoomEvents {
   read: { user: string; seq: number }
   /** The subscription ended with an error, such as `too_far`, `epoch_changed` or `deleted`. */
   end: StarlingError
-  /** @internal A node has confirmed the subscription, for the first time or again. */
-  confirmed: undefined
+  /** @internal A node has confirmed the subscription, for the first time or again. True if it sends a live list. */
+  confirmed: boolean
 }
 
 /** Selects the messages that {@link Room.messages} returns. */
@@ -53,6 +56,8 @@ export interface Range {
   limit?: number
   /** Include every event acknowledged before the request. By default the nearest replica answers, and it may lag slightly. */
   linearizable?: boolean
+  /** For an inbox: the node writes no messages to it first. {@link Client.conversations} sets it. */
+  derived?: boolean
   signal?: AbortSignal
 }
 
@@ -91,6 +96,8 @@ export class Room extends Emitter<RoomEvents> {
   readonly #signals: Signaller
   /** @internal */
   readonly client: Client
+  /** @internal */
+  list: Follower['list']
 
   /** @internal */
   constructor(client: Client, readonly name: string) {
@@ -112,7 +119,8 @@ export class Room extends Emitter<RoomEvents> {
       event: (event) => this.emit('event', event),
       signals: (is: WireSignals) => this.#signals.hear(is),
       ended: (why) => { this.#follow = undefined; this.emit('end', why) },
-      confirmed: () => this.emit('confirmed', undefined),
+      confirmed: (liveList) => this.emit('confirmed', liveList),
+      list: this.list,
     }))
     if (this.client.session) follow.attach(this.client.session)
     const unsubscribe = () => { if (this.#follow === follow) this.unsubscribe() }
@@ -240,10 +248,10 @@ export class Room extends Emitter<RoomEvents> {
    * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
    * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
    */
-  async messages({ after = 0, before = 0, from, oldest = false, thread = 0, pinned, asker, limit, linearizable, signal }: Range = {}): Promise<Page> {
+  async messages({ after = 0, before = 0, from, oldest = false, thread = 0, pinned, asker, limit, linearizable, derived, signal }: Range = {}): Promise<Page> {
     const value = {
       room: this.name, afterSeq: BigInt(after), beforeSeq: BigInt(before), fromMs: BigInt(from?.getTime() ?? 0),
-      folded: true, newest: !oldest, thread: BigInt(thread), pinned, asker, limit, linearizable,
+      folded: true, newest: !oldest, thread: BigInt(thread), pinned, asker, limit, linearizable, derived,
     }
     const page = await this.client.ask({ case: 'history', value }, 'page', signal)
     return pageOf(this.name, page.value)
@@ -261,9 +269,19 @@ export class Room extends Emitter<RoomEvents> {
     return this.client.query('rooms.show', [this.name, ...(after ? [after] : [])], signal)
   }
 
-  /** Returns each member's read and delivery positions. The room must have at most 100 members. */
-  readers(signal?: AbortSignal): Promise<{ user: string; read_seq: number; delivered_seq: number }[]> {
-    return this.client.query('rooms.readers', [this.name], signal)
+  /** Returns each member's read and delivery positions. The room must have at most 1,000 members. */
+  async readers(signal?: AbortSignal): Promise<{ user: string; read_seq: number; delivered_seq: number }[]> {
+    const read = (...page: string[]): ReturnType<Room['readers']> => this.client.query('rooms.readers', [this.name, ...page], signal)
+    try {
+      return await read()
+    } catch (e) {
+      if (asError(e).code !== 'too_large') throw e
+    }
+    for (const all: Awaited<ReturnType<typeof read>> = []; ; ) {
+      const page = await read(String(readersPerPage), all.at(-1)?.user ?? '')
+      all.push(...page)
+      if (page.length < readersPerPage) return all
+    }
   }
 
   /** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */

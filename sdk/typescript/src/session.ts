@@ -120,7 +120,7 @@ export class Session implements Listener {
       if (!again) this.#open.delete(id)
       done(body.case === 'error' ? errorOf(body.value) : undefined, body)
     } else {
-      const follow = body.case === 'events' || body.case === 'signals' || body.case === 'pending' ? body.value.follow : id
+      const follow = body.case === 'events' || body.case === 'signals' || body.case === 'pending' || body.case === 'listUpdate' ? body.value.follow : id
       const hears = this.#follows.get(follow) ?? this.push
       hears(body, this)
     }

@@ -29,7 +29,7 @@ export interface ThreadPage {
 
 /** Returns the threads that the user follows, newest reply first. Changes arrive as `threadState` in the events of the inbox. */
 export async function listThreads(client: Client, { room, thread = 0, unread, limit, pageToken, linearizable, signal }: ThreadQuery = {}): Promise<ThreadPage> {
-  const value = { room: inboxOf(client.user), limit, linearizable, threads: { room, thread: BigInt(thread), unread, pageToken } }
+  const value = { room: inboxOf(client.user), limit, linearizable, derived: true, threads: { room, thread: BigInt(thread), unread, pageToken } }
   const page = (await client.ask({ case: 'history', value }, 'page', signal)).value.threads
   if (!page) throw new StarlingError('unsupported', 'this node cannot list threads: upgrade it')
   return {

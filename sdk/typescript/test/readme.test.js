@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import * as blocks from '../dist/blocks.js'
+import * as conversations from '../dist/conversations.js'
 import * as profiles from '../dist/profiles.js'
 import * as push from '../dist/push.js'
 import * as search from '../dist/search.js'
@@ -18,7 +19,7 @@ test('the README has examples', () => assert.equal(examples.length, page.match(/
 
 for (const [, name, code] of examples) {
   test(name, { timeout: 20_000 }, async (t) => {
-    const here = { ...sdk, ...streams, ...profiles, ...blocks, ...search, ...push, fetchToken: () => tokenOf('alice'), connect: (options) => join(t, 'alice', { ...options, servers }) }
+    const here = { ...sdk, ...streams, ...profiles, ...blocks, ...conversations, ...search, ...push, fetchToken: () => tokenOf('alice'), connect: (options) => join(t, 'alice', { ...options, servers }) }
     const client = await here.connect({})
     client.room('lobby').send('here I am')
     const body = code.replace(/import (.*) from '@starling-im\/client(?:\/\w+)?'/, 'const $1 = sdk').replace('const client =', 'client =')

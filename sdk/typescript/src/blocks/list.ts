@@ -19,6 +19,7 @@ const collection = 'blocks'
 /** Loads the user's block list, and keeps it current with changes from all devices. It uses one subscription. */
 export async function watchBlocks(client: Client, signal?: AbortSignal): Promise<BlockList> {
   const { room: inbox, release } = client.privateRoom(inboxOf(client.user))
+  inbox.list = { options: () => ({ noUpdates: true }) }
   const events = new Emitter<{ change: ReadonlySet<string> }>()
   let users = new Set<string>()
   let closed = false
@@ -60,7 +61,7 @@ export async function watchBlocks(client: Client, signal?: AbortSignal): Promise
 /** Reads the list, with the inbox's position at the first page. Later pages may be newer, and the events after it make up for that. */
 async function snapshot(client: Client, signal?: AbortSignal): Promise<{ blocked: Set<string>; after: number; epoch: number }> {
   const read = async (after: string) => {
-    const value = { room: inboxOf(client.user), linearizable: true, records: { collection, after } }
+    const value = { room: inboxOf(client.user), linearizable: true, derived: true, records: { collection, after } }
     return (await client.ask({ case: 'history', value }, 'page', signal)).value
   }
   const first = await read('')

@@ -1,4 +1,6 @@
-import { type Client, type Conversation, type RoomEvent, inboxOf } from '../starling.js'
+import { watchConversations } from '../conversations.js'
+import { entriesOf, keepPreview } from '../entries.js'
+import { type Client, type Conversation, type RoomEvent, type StarlingError, inboxOf } from '../starling.js'
 import type { Database } from './database.js'
 import { type InboxRecord, type RoomRecord, inboxFormat, isAhead } from './records.js'
 import { Replica } from './replica.js'
@@ -9,9 +11,6 @@ const emptyInbox: InboxRecord = { epoch: 0, head: 0, synced: 0, entries: [] }
 
 /** @internal Whether an entry says that the user is no longer in its room. A blocked user can still read a direct conversation. */
 export const hasLeft = (c: Conversation | undefined): boolean => !!c && (c.deleted || c.role === 'outsider' || (c.role === 'banned' && c.access !== 'direct'))
-
-/** Returns the events' entries, newest first. A scheduled message only names its room. */
-const entriesOf = (events: RoomEvent[]) => events.flatMap(({ kind, conversation }) => (kind !== 'later' && conversation?.room ? conversation : [])).reverse()
 
 /** Keeps the first entry of each room. */
 function distinct(entries: Conversation[]): Conversation[] {
@@ -44,11 +43,11 @@ export class InboxReplica extends Replica<CachedConversations> {
   }
 
   protected async catchUp(signal: AbortSignal): Promise<boolean> {
-    let page = await this.read({ limit: maxConversations }, signal)
+    let page = await this.read({ limit: maxConversations, derived: true }, signal)
     const { head, epoch } = page
     const entries = entriesOf(page.events)
     while (!page.stale && page.events.length > 0 && page.first > page.cut + 1 && entries.length < maxConversations) { // the frame was full
-      page = await this.read({ before: page.first, limit: maxConversations - entries.length }, signal)
+      page = await this.read({ before: page.first, limit: maxConversations - entries.length, derived: true }, signal)
       entries.push(...entriesOf(page.events))
     }
     if (page.stale) {
@@ -56,15 +55,18 @@ export class InboxReplica extends Replica<CachedConversations> {
       return false
     }
     if (isAhead(this.record, { head, epoch })) this.reset()
-    this.#set({ head, epoch, synced: Date.now(), entries: distinct(entries) }, entries)
+    this.#set({ head, epoch, synced: Date.now(), entries: distinct(entries).map((entry) => keepPreview(entry, this.entry(entry.room))) }, entries)
     return true
   }
 
+  protected override follow(signal: AbortSignal, onEvent: (event: RoomEvent) => void, onEnd: (error: StarlingError) => void): Promise<void> {
+    const onChange = (changed: Conversation[]): void => this.#set({ synced: Date.now(), entries: distinct([...changed, ...this.record.entries]) }, changed)
+    return watchConversations(this.client, this.record, { known: () => this.record.entries, onChange, onEvent, onEnd, signal })
+  }
+
   protected apply(event: RoomEvent): boolean {
-    const [changed, thread] = [entriesOf([event]), event.threadState]
-    const entries = distinct([...changed, ...this.record.entries])
-      .map((entry) => (entry.room === thread?.room ? { ...entry, unreadReplies: thread.roomUnreadReplies, unreadThreads: thread.roomUnreadThreads } : entry))
-    this.#set({ head: event.seq, synced: Date.now(), entries }, changed)
+    this.record = { ...this.record, head: event.seq, synced: Date.now() }
+    this.save()
     return event.kind !== 'recall' && event.kind !== 'expire' // they remove previews
   }
 

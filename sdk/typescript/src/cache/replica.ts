@@ -87,6 +87,15 @@ export abstract class Replica<State extends { current: boolean; error?: Starling
     return page
   }
 
+  /** Subscribes after the record's position, until the signal aborts. */
+  protected async follow(signal: AbortSignal, onEvent: (event: RoomEvent) => void, onEnd: (error: StarlingError) => void): Promise<void> {
+    const { room, release } = this.client.privateRoom(this.name)
+    signal.addEventListener('abort', release)
+    room.on('end', onEnd)
+    room.on('event', onEvent)
+    await room.subscribe({ after: this.record.head, epoch: this.record.epoch })
+  }
+
   async #run(signal: AbortSignal): Promise<void> {
     await this.loaded
     const reachable = await this.catchUp(signal)
@@ -95,14 +104,11 @@ export abstract class Replica<State extends { current: boolean; error?: Starling
       this.#restartAfter(unreachableDelay)
       return this.publish({ ...this.state, current: false })
     }
-    const { room, release } = this.client.privateRoom(this.name)
-    signal.addEventListener('abort', release)
-    room.on('end', (error) => this.#fail(error))
-    room.on('event', (event) => {
+    const onEvent = (event: RoomEvent): void => {
       this.known = { epoch: this.record.epoch, head: event.seq }
       if (!this.apply(event) && !signal.aborted) this.#restartAfter(minInterval)
-    })
-    await room.subscribe({ after: this.record.head, epoch: this.record.epoch })
+    }
+    await this.follow(signal, onEvent, (error) => this.#fail(error))
     if (!signal.aborted) this.publish({ ...this.state, current: true, error: undefined })
   }
 
