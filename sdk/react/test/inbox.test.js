@@ -4,11 +4,10 @@ import { Inbox } from '../dist/core/inbox.js'
 
 test('a stale list is polled until its inbox can be subscribed to', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] })
-  const page = (unread, stale) => ({ events: [{ seq: 1, conversation: { room: 'line', unread } }], head: 1, first: 1, cut: 0, stale })
+  const page = (unread, stale) => ({ conversations: [{ room: 'line', unread }], head: 1, first: 1, cut: 0, stale })
   const pages = [page(1, true), page(2, true), page(3)]
   const subscribe = t.mock.fn(async () => {})
-  const room = { on: () => () => {}, messages: async () => pages.shift(), subscribe, unsubscribe() {} }
-  const inbox = new Inbox({ user: 'eva', room: () => room })
+  const inbox = new Inbox({ conversations: async () => pages.shift() }, subscribe)
   await inbox.start()
   for (const want of ['1 true 0', '2 true 0', '3 undefined 1', '3 undefined 1']) {
     assert.equal(`${inbox.state.byRoom.get('line').unread} ${inbox.state.stale} ${subscribe.mock.callCount()}`, want)
@@ -18,3 +17,33 @@ test('a stale list is polled until its inbox can be subscribed to', async (t) =>
   assert.equal(inbox.state.error, undefined)
   inbox.stop()
 })
+
+for (const method of ['loadMore', 'reload']) {
+  test(`the page of ${method} does not overwrite an entry that has changed meanwhile`, async (t) => {
+    const pages = [
+      [],
+      [
+        { room: 'busy', version: 1 },
+        { room: 'quiet', version: 3 },
+      ],
+    ]
+    let watcher
+    const inbox = new Inbox(
+      {
+        conversations: async () => ({ conversations: pages.shift(), first: 2 ** 50 + pages.length, cut: 0 }),
+      },
+      async (_client, _page, latest) => {
+        watcher = latest
+      },
+    )
+    t.after(() => inbox.stop())
+    await inbox.start()
+    const loaded = inbox[method]()
+    watcher.onChange([{ room: 'busy', version: 2 }])
+    await loaded
+    assert.deepEqual(
+      Array.from(watcher.known(), ({ version }) => version),
+      [2, 3],
+    )
+  })
+}

@@ -2,3 +2,4 @@
 import './kit/messages.js'
 import './kit/composer.js'
 import './kit/list.js'
+import './kit/settings.js'

@@ -1,5 +1,6 @@
-import { type Client, type Conversation, directRoom, inboxOf, type Page, type Room, type RoomEvent } from '@starling-im/client'
+import { type Client, type Conversation, directRoom, type Page, type Thread } from '@starling-im/client'
 import type { MessageCache } from '@starling-im/client/cache'
+import { watchConversations } from '@starling-im/client/conversations'
 import { caches, watchView } from './cache.js'
 import { needsReload, Store } from './store.js'
 
@@ -22,35 +23,36 @@ export interface InboxState {
   stale?: boolean
   /** The list comes from the cache, and no node has answered yet. */
   cached?: boolean
+  /** The epoch of the inbox. */
+  epoch?: number
 }
 
 export const emptyInbox: InboxState = { byRoom: new Map(), hasMore: false, loading: true }
 
 /** The user's conversations, kept current. */
 export class Inbox extends Store<InboxState> {
-  readonly #room: Room
+  readonly #client: Client
+  readonly #watchList: typeof watchConversations
   readonly #cache?: MessageCache
   readonly #stop = new AbortController()
-  readonly #cleanup: (() => void)[] = []
-  /** The latest state of each conversation, and the inbox event that it came with. */
-  readonly #entries = new Map<string, { seq: number; conversation: Conversation }>()
-  /** The first seq that is loaded, and the first that the inbox has. */
+  readonly #threadListeners = new Set<(thread: Thread) => void>()
+  /** The latest state of each conversation, the latest change first. */
+  #entries: ReadonlyMap<string, Conversation> = new Map()
+  #watch?: AbortController
+  /** The cursor of the next page, and its value after the last page. */
   #from = 1
   #floor = 1
   #poll?: ReturnType<typeof setTimeout>
 
-  constructor(client: Client) {
+  constructor(client: Client, watchList = watchConversations) {
     super(emptyInbox)
+    this.#watchList = watchList
     this.#cache = caches.get(client)
-    this.#room = client.room(inboxOf(client.user))
+    this.#client = client
   }
 
   /** Loads the first page and subscribes. Call it once. It resolves with that page, or with undefined after an error. */
   start(): Promise<Page | undefined> {
-    this.#cleanup.push(
-      this.#room.on('event', (event) => this.#merge([event])),
-      this.#room.on('end', (error) => (needsReload(error) ? this.#load() : this.update({ error }))),
-    )
     if (this.#cache) {
       watchView(this.#cache.conversations, this.#stop.signal, ({ conversations }) => {
         const wanted = this.state.cached || (this.state.loading && conversations.length > 0)
@@ -63,8 +65,13 @@ export class Inbox extends Store<InboxState> {
   stop(): void {
     this.#stop.abort()
     clearTimeout(this.#poll)
-    for (const undo of this.#cleanup.splice(0)) undo()
-    this.#room.unsubscribe()
+    this.#watch?.abort()
+  }
+
+  /** Reports each change of a thread, until the returned function is called. */
+  onThread(listener: (thread: Thread) => void): () => void {
+    this.#threadListeners.add(listener)
+    return () => this.#threadListeners.delete(listener)
   }
 
   /** Loads the list again. Call it when the site has gone offline, because a subscription to an unreachable inbox only falls silent. */
@@ -75,24 +82,24 @@ export class Inbox extends Store<InboxState> {
   async loadMore(): Promise<void> {
     const before = this.#from
     if (!this.state.hasMore) return
-    const page = await this.#room.messages({ before, limit: pageSize })
+    const page = await this.#client.conversations({ before, limit: pageSize })
     if (before !== this.#from) return
     this.#from = page.first < before ? page.first : this.#floor
-    this.#merge(page.events)
+    this.#show([...this.#entries.values(), ...page.conversations]) // a live entry may be newer than the page
   }
 
   async #load(): Promise<Page | undefined> {
     const { signal } = this.#stop
+    const before = this.#entries
     try {
-      const page = await this.#room.messages({ limit: pageSize, signal })
+      const page = await this.#client.conversations({ limit: pageSize, signal })
       if (signal.aborted) return
-      this.#entries.clear()
       this.#from = page.first
       this.#floor = page.cut + 1
-      this.#merge(page.events)
-      if (page.stale !== this.state.stale) this.update({ stale: page.stale })
-      this.#room.unsubscribe()
-      if (!page.stale) this.#room.subscribe({ after: page.head, epoch: page.epoch }).catch(() => {}) // the `end` event has the reason
+      const live = [...this.#entries.values()].filter((c) => c.version && c !== before.get(c.room))
+      this.#show([...live, ...page.conversations.map((c) => keepPreview(c, this.state.byRoom.get(c.room)))], page)
+      this.#watch?.abort()
+      if (!page.stale && !signal.aborted) this.#startWatch(page).catch(() => {}) // onEnd gets the reason
       return page
     } catch (error) {
       if (!signal.aborted) this.update({ loading: false, cached: false, error: error as Error })
@@ -102,24 +109,39 @@ export class Inbox extends Store<InboxState> {
     }
   }
 
-  #merge(events: RoomEvent[]): void {
-    const entries = this.#entries
-    for (const { seq, kind, conversation } of events) {
-      if (!conversation || kind === 'later') continue // a scheduled message only names its room
-      if (seq > (entries.get(conversation.room)?.seq ?? 0)) entries.set(conversation.room, { seq, conversation })
-    }
-    if (entries.size > maxConversations) {
-      for (const [room] of [...entries].sort(([, a], [, b]) => b.seq - a.seq).slice(maxConversations)) entries.delete(room)
-    }
-    const byRoom = new Map(Array.from(entries, ([room, { conversation }]) => [room, conversation]))
+  #startWatch(page: Page): Promise<void> {
+    this.#watch = new AbortController()
+    return this.#watchList(this.#client, page, {
+      known: () => this.#entries.values(),
+      onChange: (changed) => this.#show([...changed, ...this.#entries.values()]),
+      onEvent: ({ threadState }) => {
+        if (threadState) for (const listener of this.#threadListeners) listener(threadState)
+      },
+      onEnd: (error) => (needsReload(error) ? this.#load() : this.update({ error })),
+      signal: this.#watch.signal,
+    })
+  }
+
+  /** Replaces the list. Of several entries for one room, the first counts. */
+  #show(entries: Conversation[], { stale, epoch }: Pick<InboxState, 'stale' | 'epoch'> = this.state): void {
+    const byRoom = new Map<string, Conversation>()
+    for (const entry of entries) if (byRoom.size < maxConversations && !byRoom.has(entry.room)) byRoom.set(entry.room, entry)
+    this.#entries = byRoom
     this.update({
       byRoom,
-      hasMore: this.#from > this.#floor && entries.size < maxConversations,
+      stale,
+      epoch,
+      hasMore: this.#from > this.#floor && byRoom.size < maxConversations,
       loading: false,
       cached: false,
       error: undefined,
     })
   }
+}
+
+/** The entry of an unreachable room may lack the text of a preview that the list has. */
+function keepPreview(entry: Conversation, old?: Conversation): Conversation {
+  return entry.stale && old?.last && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry
 }
 
 /** Whether a conversation belongs in the user's list. */

@@ -5,7 +5,7 @@ import { combined, Store } from './store.js'
 const firstPoll = 2000
 const lastPoll = 256_000
 /** The most readers in memory. Those who read least recently go first. */
-const maxReaders = 200
+const maxReaders = 1000
 
 export const noReceipts: { positions: ReadonlyMap<string, number> } = { positions: new Map() }
 
@@ -35,7 +35,7 @@ export class Receipts extends Store<typeof noReceipts> {
       () => this.#abort.abort(),
       () => clearTimeout(this.#timer),
       this.#client.on('node', () => this.#poll(firstPoll)),
-      this.#room.on('read', ({ user, seq }) => this.#note(user, seq)),
+      this.#room.on('read', ({ user, seq }) => this.#note([{ user, read_seq: seq }])),
       this.#room.on('event', ({ kind }) => {
         if (kind === 'join' || kind === 'set') this.#refused = false
       }),
@@ -66,16 +66,21 @@ export class Receipts extends Store<typeof noReceipts> {
     if (this.#refused) return
     this.#schedule(nextDelay)
     try {
-      for (const { user, read_seq } of await this.#room.readers(this.#abort.signal)) this.#note(user, read_seq)
+      this.#note(await this.#room.readers(this.#abort.signal))
     } catch (error) {
       // Before the user's first message, the room may not exist yet, or the user may be only invited.
       this.#refused = this.#awaited > 0 && nextDelay > firstPoll && ['too_many', 'forbidden'].includes((error as StarlingError).code)
     }
   }
 
-  #note(user: string, seq: number): void {
-    if (user === this.#client.user || !(seq > (this.state.positions.get(user) ?? 0))) return
-    const others = [...this.state.positions].filter(([other]) => other !== user).slice(1 - maxReaders)
-    this.update({ positions: new Map(others).set(user, seq) })
+  #note(readers: { user: string; read_seq: number }[]): void {
+    const advanced = readers.filter(({ user, read_seq }) => user !== this.#client.user && read_seq > (this.state.positions.get(user) ?? 0))
+    if (advanced.length === 0) return
+    const positions = new Map(this.state.positions)
+    for (const { user, read_seq } of advanced) {
+      positions.delete(user)
+      positions.set(user, read_seq)
+    }
+    this.update({ positions: new Map([...positions].slice(-maxReaders)) })
   }
 }

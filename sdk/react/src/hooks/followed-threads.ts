@@ -1,4 +1,4 @@
-import { type Client, inboxOf, type Thread } from '@starling-im/client'
+import type { Client, Thread } from '@starling-im/client'
 import { listThreads } from '@starling-im/client/threads'
 import { coalesced, combined, Store } from '../core/store.js'
 import { inboxes } from './conversations.js'
@@ -70,11 +70,10 @@ class ThreadList extends Store<ThreadsState> {
 const lists = new SharedStores<ThreadList, []>(starting, (client) => {
   const list = new ThreadList(client)
   const [inbox, release] = inboxes.acquire(client)
-  const room = client.room(inboxOf(client.user))
   let known: unknown
   // The inbox subscribes anew after its first page, a restore and an outage, and events before that are not delivered.
   const onInbox = () => {
-    const now = JSON.stringify([inbox.state.loading, inbox.state.stale, room.cursor?.epoch])
+    const now = JSON.stringify([inbox.state.loading, inbox.state.stale, inbox.state.epoch])
     if (now !== known && !inbox.state.loading) void list.reload()
     known = now
   }
@@ -84,7 +83,7 @@ const lists = new SharedStores<ThreadList, []>(starting, (client) => {
     combined(
       () => list.abort.abort(),
       inbox.subscribe(onInbox),
-      room.on('event', (event) => event.threadState && list.reload()),
+      inbox.onThread(() => list.reload()),
       client.on('node', list.reload),
       release,
     ),

@@ -1,4 +1,4 @@
-import { inboxOf, type Thread } from '@starling-im/client'
+import type { Thread } from '@starling-im/client'
 import { listThreads } from '@starling-im/client/threads'
 import { Cell, combined } from '../core/store.js'
 import { inboxes } from './conversations.js'
@@ -17,9 +17,9 @@ const unknown: ThreadState = { loading: true, supported: false }
 const states = new SharedStores<Cell<ThreadState>, [room: string, root: number]>(unknown, (client, room, root) => {
   const [store, abort] = [new Cell(unknown), new AbortController()]
   const set = (thread?: Thread) => store.update({ loading: false, supported: true, thread })
-  const [, release] = inboxes.acquire(client) // changes come with the inbox's subscription
-  const unlisten = client.room(inboxOf(client.user)).on('event', ({ threadState: state }) => {
-    if (state?.room === room && (state.thread === root || state.thread === 0)) set(state)
+  const [inbox, release] = inboxes.acquire(client) // changes come with the inbox's subscription
+  const unlisten = inbox.onThread((state) => {
+    if (state.room === room && (state.thread === root || state.thread === 0)) set(state)
   })
   listThreads(client, { room, thread: root, linearizable: true, signal: abort.signal }).then(
     ({ threads }) => store.state.loading && set(threads[0]),

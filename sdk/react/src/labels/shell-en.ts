@@ -71,6 +71,7 @@ export const shellLabels = {
   noBlockedUsers: 'You have not blocked anyone.',
   notifications: 'Notifications',
   notifyAbout: 'Notify me about',
+  notifyMembersAbout: 'By default, notify members about',
   notifyDefault: 'The same as in my settings',
   notifyAll: 'All messages',
   notifyMentions: 'Mentions',

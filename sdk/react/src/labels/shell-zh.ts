@@ -72,6 +72,7 @@ export const chineseShellLabels: typeof shellLabels = {
   noBlockedUsers: '你没有屏蔽任何人。',
   notifications: '通知',
   notifyAbout: '通知范围',
+  notifyMembersAbout: '成员的默认通知范围',
   notifyDefault: '与我的设置相同',
   notifyAll: '所有消息',
   notifyMentions: '提及我的消息',

@@ -20,6 +20,7 @@ const groupInterval = 5 * 60_000
 /** Describes an event that is not a message. In a direct conversation, a ban is a block, which is not announced. */
 export function describe(labels: AllLabels, event: RoomEvent, user = '', subject = ''): string | undefined {
   if (event.kind === 'ban' && event.room.startsWith('dm/')) return undefined
+  if (event.kind === 'set' && event.key === 'default_notify' && event.user === 'starling/system') return undefined // it keeps a growing room's level
   return labels.notice(event.kind, user, subject) ?? labels.change(event, user, subject)
 }
 

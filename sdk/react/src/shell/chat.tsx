@@ -1,4 +1,4 @@
-import { type Conversation, inboxOf } from '@starling-im/client'
+import type { Conversation } from '@starling-im/client'
 import { type ReactNode, useCallback, useEffect, useMemo, useRef, useState } from 'react'
 import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
@@ -109,7 +109,7 @@ function useFindable(): void {
   useEffect(() => {
     const abort = new AbortController()
     const create = async () => {
-      const page = await client?.room(inboxOf(client.user)).messages({ limit: 1, linearizable: true, signal: abort.signal })
+      const page = await client?.conversations({ limit: 1, linearizable: true, signal: abort.signal })
       if (page?.head === 0 && !page.stale) await client?.setVisibility('everyone').committed
     }
     create().catch(() => {}) // a guest has no inbox, and the next start tries again

@@ -14,6 +14,7 @@ import { replaceable } from '../ui/components.js'
 import { anchorOf, FormDialog, Menu } from '../ui/dialog.js'
 import { Overlays, useOverlays } from '../ui/overlays.js'
 import { Panel } from '../ui/panel.js'
+import { DefaultLevel } from './default-level.js'
 import { PeoplePicker } from './people-picker.js'
 import { ProfileCard } from './profile-card.js'
 
@@ -68,7 +69,7 @@ function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
   const labels = useLabels()
   const client = useClient()
   const { show, attempt } = useOverlays()
-  const { rights, title } = useRoom(room)
+  const { info, role, rights, title } = useRoom(room)
   const { members, loadMore } = useMemberPages(room)
   const users = members.map(({ user }) => user)
   const [profiles, online] = [useProfiles(users), useOnlineMembers(members)]
@@ -129,6 +130,7 @@ function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
           {labels.moreConversations}
         </button>
       )}
+      {info && rights.rename && (role === 'admin' || role === 'owner') && <DefaultLevel room={room} info={info} />}
       {rights.leave && (
         <button type="button" className="starling-button starling-leave" data-variant="quiet" onClick={confirmLeave}>
           {labels.leaveRoom}

@@ -1,5 +1,5 @@
 import type { NotifyLevel } from '@starling-im/client'
-import { getPreferences, type QuietHours, setPreferences } from '@starling-im/client/push'
+import { getPreferences, type PushPreferences, type QuietHours, setPreferences } from '@starling-im/client/push'
 import { type ReactNode, useCallback } from 'react'
 import { useLabels } from '../components/labels.js'
 import { Problem } from '../components/problem.js'
@@ -38,11 +38,13 @@ function RoomLevel({ room, stored }: { room: string; stored: NotifyLevel | 'defa
 
 function Defaults(): ReactNode {
   const labels = useLabels()
-  const [stored, change, error, saving] = useSetting(getPreferences, (client, { level, quiet_hours = null }) =>
-    setPreferences(client, { level, quiet_hours }),
+  // A stored level overrides the defaults of rooms, so a change of the quiet hours must not send it.
+  const [stored, change, error, saving] = useSetting<PushPreferences & { levelChosen?: boolean }>(
+    getPreferences,
+    (client, { level, levelChosen, quiet_hours = null }) => setPreferences(client, levelChosen ? { level } : { quiet_hours }),
   )
   const hours = stored?.quiet_hours
-  const setHours = (quiet_hours?: QuietHours) => stored && change({ ...stored, quiet_hours })
+  const setHours = (quiet_hours?: QuietHours) => stored && change({ ...stored, quiet_hours, levelChosen: false })
   const night = () => ({ start: '22:00', end: '07:00', time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone })
   const options = { all: labels.notifyAll, mentions: labels.notifyMentionsAndDirect, none: labels.notifyNone }
   return (
@@ -51,7 +53,7 @@ function Defaults(): ReactNode {
       options={options}
       value={stored?.level}
       saving={saving}
-      onChange={(level) => change({ ...stored, level })}
+      onChange={(level) => change({ ...stored, level, levelChosen: true })}
     >
       <label className="starling-choice">
         <input type="checkbox" checked={!!hours} onChange={() => setHours(hours ? undefined : night())} />

@@ -1,4 +1,4 @@
-import { type Client, inboxOf, type Visibility } from '@starling-im/client'
+import type { Client, Visibility } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
 import { type ReactNode, useRef, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
@@ -96,7 +96,7 @@ function ProfileForm({ client, className }: { client: Client; className: string 
 }
 
 async function loadVisibility(client: Client): Promise<Visibility> {
-  const page = await client.room(inboxOf(client.user)).messages({ limit: 1, linearizable: true })
+  const page = await client.conversations({ limit: 1, linearizable: true })
   return page.visibility ?? 'everyone'
 }
 

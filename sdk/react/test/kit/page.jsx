@@ -15,7 +15,7 @@ const components = {
   messageTypes: { order: ({ message }) => <output>Order {JSON.parse(message.text).id}</output> },
 }
 
-function Room({ room, thread, target, markRead, update }) {
+function Room({ room, thread, target, markRead, settings, update }) {
   Object.assign(window, { client: kit.useClient(), cache: kit.useCache() })
   return (
     <main className="starling-layout">
@@ -23,6 +23,8 @@ function Room({ room, thread, target, markRead, update }) {
       <kit.MessageList room={room} target={target} markRead={markRead} onOpenThread={(thread) => update({ thread })} />
       <kit.Composer room={room} />
       {thread && <kit.Thread room={room} root={thread} onClose={() => update({ thread: undefined })} />}
+      {settings && <kit.Members room={room} />}
+      {settings && <kit.NotificationSettings />}
     </main>
   )
 }
