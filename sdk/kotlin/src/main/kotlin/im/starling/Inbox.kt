@@ -1,17 +1,24 @@
 package im.starling
 
+import im.starling.internal.Feed
+import im.starling.internal.LiveList
 import im.starling.internal.MAX_OBSERVED_CONVERSATIONS
 import im.starling.internal.STALE_LIST_POLL_MS
 import im.starling.internal.checkNotNegative
-import im.starling.internal.toMessage
+import im.starling.internal.entry
+import im.starling.internal.errorOf
+import im.starling.internal.isListed
+import im.starling.internal.toConversation
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.channelFlow
 import kotlinx.coroutines.flow.conflate
 import kotlinx.coroutines.flow.distinctUntilChanged
-import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.retry
 import starling.v1.Frame
 import starling.v1.History
+import starling.v1.Conversation as WireConversation
+import starling.v1.Page as WirePage
 
 /** One room in a user's inbox. */
 public data class Conversation(
@@ -175,64 +182,69 @@ public data class ConversationPage(
 
 /** The user's conversation list. */
 public class Inbox internal constructor(private val client: StarlingClient) {
-    /** The inbox as a room. In its events, [Message.conversation] has each update. */
+    /** The inbox as a room. A subscription to it costs the cluster a write per message, so prefer [observe]. */
     public val room: Room get() = client.room("inbox/${client.user}")
 
     /** Returns the most recently changed conversations, at most 200. */
     public suspend fun conversations(before: Long = 0, limit: Int = 0, pinned: Boolean = false, linearizable: Boolean = false): ConversationPage {
         checkNotNegative("before", before)
         checkNotNegative("limit", limit.toLong())
-        val id = room.id
-        val request = History(id, limit = limit, linearizable = linearizable, folded = true, before_seq = before, newest = true, pinned = pinned)
-        val page = client.connection.request(Frame(history = request)) { it.page }
-        val conversations = page.events.map { it.toMessage(id) }.filter(::isUpdate).mapNotNull { it.conversation }
-        val next = page.first_seq.takeIf { it > page.cut_seq + 1 }
-        return ConversationPage(newestFirst(conversations), page.unread_messages, next, Cursor(page.head_seq, page.epoch), page.unread_replies, page.stale)
+        val page = read(before, limit, pinned, linearizable)
+        val conversations = newestFirst(page.events.mapNotNull { it.entry }).map { it.toConversation() }
+        return ConversationPage(conversations, page.unread_messages, nextOf(page), Cursor(page.head_seq, page.epoch), page.unread_replies, page.stale)
     }
 
     /**
      * Emits the 200 most recent conversations, newest message first, and again after each change. It omits rooms that
      * were deleted or that the user has left.
      */
-    public fun observe(): Flow<List<Conversation>> = flow {
-        var first = conversations(limit = MAX_OBSERVED_CONVERSATIONS)
+    public fun observe(): Flow<List<Conversation>> = channelFlow<List<Conversation>> {
+        client.connection.loop.call { watch { trySend(it) } }
+    }.conflate().retry { it is StarlingError.CursorInvalid }.distinctUntilChanged().conflate()
+
+    private suspend fun watch(emit: (List<Conversation>) -> Unit) {
+        var current = emptyList<WireConversation>()
+
+        // Of several states of one room, the first counts.
+        fun show(entries: List<WireConversation>) {
+            current = newestFirst(entries.distinctBy { it.room }.filter { it.isListed }).take(MAX_OBSERVED_CONVERSATIONS)
+            emit(current.map { it.toConversation() })
+        }
+        var first = read()
         while (first.stale) { // An unreachable inbox sends no updates.
-            emit(visible(first.conversations))
+            show(first.events.mapNotNull { it.entry })
             delay(STALE_LIST_POLL_MS)
-            first = conversations(limit = MAX_OBSERVED_CONVERSATIONS)
+            first = read()
         }
-        val all = first.conversations.toMutableList()
-        var next = first.next
-        while (next != null && all.size < MAX_OBSERVED_CONVERSATIONS) { // A page also ends when its frame is full.
-            val page = conversations(before = next, limit = MAX_OBSERVED_CONVERSATIONS)
-            all += page.conversations
-            next = page.next
+        val all = first.events.mapNotNull { it.entry }.toMutableList()
+        var page = first
+        while (all.size < MAX_OBSERVED_CONVERSATIONS) { // A page also ends when its frame is full.
+            page = read(nextOf(page) ?: break)
+            all += page.events.mapNotNull { it.entry }
         }
-        var current = visible(all)
-        emit(current)
-        Subscription(client.connection, room.id, first.head, withSignals = false).start().use { subscription ->
-            subscription.events.collect { event ->
-                val changed = event.conversation?.takeIf { isUpdate(event) } ?: withCounts(current, event.threadState) ?: return@collect
-                current = visible(listOf(changed) + current)
-                emit(current)
-            }
-        }
-    }.retry { it is StarlingError.CursorInvalid }.distinctUntilChanged().conflate()
-
-    /** A scheduled message also names a conversation, but does not have its state. */
-    private fun isUpdate(event: Message) = event.kind == Kind.NEWS || event.kind == Kind.MARK
-
-    /** Returns the conversation of a changed thread with its new counts, or null if the list does not have it. */
-    private fun withCounts(list: List<Conversation>, thread: ThreadState?): Conversation? {
-        if (thread == null) return null
-        return list.find { it.room == thread.room }?.copy(unreadReplies = thread.roomUnreadReplies, unreadThreads = thread.roomUnreadThreads)
+        show(all)
+        follow(Cursor(first.head_seq, first.epoch), LiveList({ current }) { show(it + current) })
     }
 
-    private fun newestFirst(list: List<Conversation>) = list.sortedByDescending { it.last?.timeMs ?: 0 }
-
-    /** Of several states of one room, the first counts. */
-    private fun visible(list: List<Conversation>): List<Conversation> {
-        val current = list.distinctBy { it.room }.filter { it.room.isNotEmpty() && !it.deleted && (it.role == null || it.role >= Role.INVITED) }
-        return newestFirst(current).take(MAX_OBSERVED_CONVERSATIONS)
+    private suspend fun follow(from: Cursor, list: LiveList) {
+        val feed = Feed(client.connection, room.id, from, null, list)
+        try {
+            feed.start()
+            var seq = feed.started.await()
+            while (true) list.onEvent(feed.next(seq++))
+        } catch (e: StarlingError.Closed) {
+            if (e.code != "closed") throw e
+        } finally {
+            feed.onClosed(errorOf("closed", "the conversation list was closed"))
+        }
     }
+
+    private suspend fun read(before: Long = 0, limit: Int = MAX_OBSERVED_CONVERSATIONS, pinned: Boolean = false, linearizable: Boolean = false): WirePage {
+        val request = History(room.id, limit = limit, linearizable = linearizable, folded = true, before_seq = before, newest = true, pinned = pinned)
+        return client.connection.request(Frame(history = request.copy(derived = true))) { it.page }
+    }
+
+    private fun nextOf(page: WirePage): Long? = page.first_seq.takeIf { it > page.cut_seq + 1 }
+
+    private fun newestFirst(list: List<WireConversation>): List<WireConversation> = list.sortedByDescending { it.last?.ts_ms ?: 0 }
 }

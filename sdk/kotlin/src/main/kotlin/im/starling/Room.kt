@@ -1,6 +1,7 @@
 package im.starling
 
 import im.starling.internal.MAX_EPHEMERAL_BYTES
+import im.starling.internal.READERS_PER_PAGE
 import im.starling.internal.StreamReader
 import im.starling.internal.Uploader
 import im.starling.internal.checkNotNegative
@@ -196,8 +197,20 @@ public class Room internal constructor(internal val client: StarlingClient, publ
     public suspend fun info(afterUser: String = ""): RoomInfo =
         if (afterUser.isEmpty()) connection.query("rooms.show", id) else connection.query("rooms.show", id, afterUser)
 
-    /** Returns each member's read and delivery positions. The room must have at most 100 members. */
-    public suspend fun readers(): List<Reader> = connection.query<List<Reader>?>("rooms.readers", id).orEmpty()
+    /** Returns each member's read and delivery positions. The room must have at most 1,000 members. */
+    public suspend fun readers(): List<Reader> {
+        try {
+            return connection.query<List<Reader>?>("rooms.readers", id).orEmpty()
+        } catch (e: StarlingError) {
+            if (e.code != "too_large") throw e
+        }
+        val all = ArrayList<Reader>()
+        do {
+            val page = connection.query<List<Reader>?>("rooms.readers", id, "$READERS_PER_PAGE", all.lastOrNull()?.user.orEmpty()).orEmpty()
+            all += page
+        } while (page.size >= READERS_PER_PAGE)
+        return all
+    }
 
     /** Returns up to 200 reactions to a message. Pass the last one as [after] to get the next page. */
     public suspend fun reactions(seq: Long, after: UserReaction? = null): List<UserReaction> =

@@ -57,7 +57,8 @@ public class Threads internal constructor(private val client: StarlingClient) {
     ): ThreadPage {
         checkNotNegative("thread", thread)
         checkNotNegative("limit", limit.toLong())
-        val request = History(client.inbox.room.id, limit = limit, linearizable = linearizable, threads = ThreadSelection(room, thread, unread, pageToken))
+        val selection = ThreadSelection(room, thread, unread, pageToken)
+        val request = History(client.inbox.room.id, limit = limit, linearizable = linearizable, threads = selection, derived = true)
         val answer = client.connection.request(Frame(history = request)) { it.page }
         val page = answer.threads ?: throw errorOf("unsupported", "this node cannot list threads: upgrade it")
         return ThreadPage(page.threads.map { it.toThreadState() }, page.next_page_token.ifEmpty { null }, page.unread_replies, page.unread_threads)

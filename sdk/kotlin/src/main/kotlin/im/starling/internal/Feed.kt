@@ -21,7 +21,13 @@ import starling.v1.Error as WireError
  * Provides a room's events in order, across sessions. Pushed events wait in a bounded buffer. An event that is not
  * there when the reader asks for it, because of a gap or an overflow, comes from history.
  */
-internal class Feed(private val connection: Connection, val room: String, from: Cursor?, private val signals: RoomSignals?) : Connection.Listener {
+internal class Feed(
+    private val connection: Connection,
+    val room: String,
+    from: Cursor?,
+    private val signals: RoomSignals?,
+    private val list: LiveList? = null,
+) : Connection.Listener {
     /** One Follow request. */
     class Attachment(val session: Session) {
         var id = 0L
@@ -78,13 +84,14 @@ internal class Feed(private val connection: Connection, val room: String, from: 
     override fun onSession(session: Session) {
         detach()
         val after = head ?: 0
-        val follow = Follow(room = room, after_seq = after, epoch = if (after > 0) epoch else 0, from_head = head == null, signals = signals != null)
+        val follow = Follow(room, after, epoch = if (after > 0) epoch else 0, from_head = head == null, signals = signals != null, list = list?.options())
         oversized(Frame(follow = follow))?.let { return end(it) }
         val next = Attachment(session)
         attachment = next
         next.id = session.call(Frame(follow = follow), ::onError) { frame ->
             frame.followed?.let { onFollowed(next, it) }
             frame.events?.let { onEvents(it.events) }
+            frame.list_update?.let { list?.onUpdate(it) }
             frame.signals?.let { signals?.receive(it) }
         }
     }
@@ -103,6 +110,7 @@ internal class Feed(private val connection: Connection, val room: String, from: 
         val start = head ?: followed.head_seq
         head = maxOf(start, unconfirmedHead)
         failures = 0
+        list?.live = followed.list
         confirmed.value = request
         started.complete(start)
         onEvents(unconfirmed)
@@ -138,7 +146,7 @@ internal class Feed(private val connection: Connection, val room: String, from: 
             var error: StarlingError? = null
             try {
                 // A retry asks the leader, because the nearest replica may lag behind the pushed events.
-                val history = History(room = room, after_seq = seq, limit = MAX_PAGE_EVENTS, linearizable = attempts > 0)
+                val history = History(room = room, after_seq = seq, limit = MAX_PAGE_EVENTS, linearizable = attempts > 0, derived = list != null)
                 if (onPage(seq, session.request(Frame(history = history)) { it.page })) break
             } catch (e: StarlingError) {
                 if (!e.retryable) return end(e)

@@ -55,3 +55,6 @@ internal fun checkNotNegative(name: String, value: Long): Long {
     if (value < 0) throw errorOf("bad_request", "invalid $name $value: must not be negative")
     return value
 }
+
+/** The page size for read receipts that do not fit into one frame. */
+internal const val READERS_PER_PAGE: Int = 250

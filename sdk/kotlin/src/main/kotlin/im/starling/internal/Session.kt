@@ -99,7 +99,7 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
     private fun lost(reason: StarlingError) = unavailable("connection lost: ${reason.reason}", reason)
 
     private fun dispatch(frame: Frame) {
-        val subscription = frame.events?.follow ?: frame.signals?.follow
+        val subscription = frame.events?.follow ?: frame.signals?.follow ?: frame.list_update?.follow
         when {
             frame.error != null && frame.id == 0L -> close(frame.error.toError())
             frame.error != null -> handlers.remove(frame.id)?.onError?.invoke(frame.error.toError())

@@ -2,7 +2,9 @@ package im.starling.internal.cache
 
 import im.starling.CachedConversations
 import im.starling.internal.Connection
+import im.starling.internal.LiveList
 import im.starling.internal.MAX_OBSERVED_CONVERSATIONS
+import im.starling.internal.entry
 import im.starling.internal.toConversation
 import kotlinx.coroutines.flow.MutableStateFlow
 import starling.v1.Access
@@ -16,9 +18,6 @@ import starling.v1.Role
 /** Whether the user is no longer in the room. A blocked user can still read a direct conversation. */
 internal val Conversation.hasLeft get() = deleted || role == Role.ROLE_OUTSIDER || (role == Role.ROLE_BANNED && access != Access.ACCESS_DIRECT)
 
-/** A scheduled message only names its room. */
-private val Event.entry get() = detail?.conversation?.takeIf { kind != Kind.KIND_LATER && it.room.isNotEmpty() }
-
 /** The stored conversation list. Its events are the latest entries, newest first, including rooms that were left. */
 internal class InboxReplica(connection: Connection, room: String, private val store: CacheStore, private val onEntry: (Conversation) -> Unit) :
     Replica(connection, Record(room)) {
@@ -27,6 +26,11 @@ internal class InboxReplica(connection: Connection, room: String, private val st
     /** The entries of a stale page, which are shown but not stored. */
     private var provisional = emptyList<Conversation>()
     private val entries get() = record.page.events.mapNotNull { it.entry }
+
+    override val liveList: LiveList = LiveList({ entries }) { changed ->
+        update(record.page, changed + entries)
+        changed.forEach(onEntry)
+    }
 
     fun entry(room: String): Conversation? = record.page.events.find { it.entry?.room == room }?.entry
 
@@ -45,7 +49,7 @@ internal class InboxReplica(connection: Connection, room: String, private val st
             page = read(MAX_OBSERVED_CONVERSATIONS - events.size, page.first_seq) // The frame was full.
             events += page.events.asReversed()
         }
-        val loaded = events.mapNotNull { it.entry }
+        val loaded = events.mapNotNull { it.entry }.map(liveList::keepPreview)
         provisional = if (page.stale) loaded else emptyList()
         if (page.stale) return false
         update(first, loaded)
@@ -54,18 +58,8 @@ internal class InboxReplica(connection: Connection, room: String, private val st
     }
 
     override fun onEvent(event: Event): Boolean {
-        val thread = event.detail?.thread_state
-        val changed = (listOfNotNull(event.entry) + entries).map {
-            if (thread != null &&
-                it.room == thread.room
-            ) {
-                it.copy(unread_replies = thread.room_unread_replies, unread_threads = thread.room_unread_threads)
-            } else {
-                it
-            }
-        }
-        update(Page(head_seq = event.seq, epoch = known.epoch), changed)
-        event.entry?.let(onEntry)
+        liveList.onEvent(event)
+        update(Page(head_seq = event.seq, epoch = known.epoch), entries)
         return event.kind != Kind.KIND_RECALL && event.kind != Kind.KIND_EXPIRE // They remove previews.
     }
 

@@ -5,6 +5,7 @@ import im.starling.Cursor
 import im.starling.StarlingError
 import im.starling.internal.Connection
 import im.starling.internal.Feed
+import im.starling.internal.LiveList
 import im.starling.internal.STALE_LIST_POLL_MS
 import im.starling.internal.errorOf
 import kotlinx.coroutines.delay
@@ -32,6 +33,9 @@ internal abstract class Replica(protected val connection: Connection, stored: Re
 
     /** The latest position that is known to exist. A page before it is from a replica that lags. */
     protected var known = Cursor(0)
+
+    /** Only the inbox has one. */
+    protected open val liveList: LiveList? = null
 
     /** Brings the record up to date. Returns false if the room is unreachable. */
     abstract suspend fun catchUp(): Boolean
@@ -67,7 +71,7 @@ internal abstract class Replica(protected val connection: Connection, stored: Re
     /** Reads a folded page, which is empty if the user cannot read the room. Only the leader can move the cursor back. */
     protected suspend fun read(limit: Int, before: Long = 0, linearizable: Boolean = false): Page {
         val page = try {
-            request(History(room, limit = limit, linearizable = linearizable, folded = true, before_seq = before, newest = true))
+            request(History(room, limit = limit, linearizable = linearizable, folded = true, before_seq = before, newest = true, derived = liveList != null))
         } catch (e: StarlingError) {
             if (e.code in DENIALS && connection.closedWith == null) Page() else throw e
         }
@@ -99,7 +103,7 @@ internal abstract class Replica(protected val connection: Connection, stored: Re
     }
 
     private suspend fun subscribe() {
-        val feed = Feed(connection, room, Cursor(record.head, record.page.epoch), null)
+        val feed = Feed(connection, room, Cursor(record.head, record.page.epoch), null, liveList)
         try {
             feed.start()
             feed.started.await()
