@@ -49,7 +49,7 @@ final class FakeSocket implements NodeSocket {
 final class FakePlatform implements Transport, Storage, ClientClock {
   final sockets = <FakeSocket>[], timers = <FakeTimer>[], events = <pb.Event>[];
   final values = <String, Map<String, Uint8List>>{};
-  bool online = true, diskFull = false;
+  bool online = true, diskFull = false, liveLists = false;
 
   /// Replaces the response to History.
   WireMessage? history;
@@ -84,7 +84,7 @@ final class FakePlatform implements Transport, Storage, ClientClock {
   WireMessage? _answer(WireMessage? request) => switch (request) {
     pb.Hello() => pb.Welcome(app: 'app', user: 'bob', limits: pb.Limits(inFlight: 8)),
     pb.Ping() => pb.Pong(),
-    pb.Follow() => pb.Followed(recovered: true, epoch: 1, headSeq: events.length),
+    pb.Follow() => pb.Followed(recovered: true, epoch: 1, headSeq: events.length, list: liveLists),
     pb.History() =>
       history ?? pb.Page(epoch: 1, headSeq: events.length, events: events.skip(request.afterSeq).take(200).toList()),
     _ => null,

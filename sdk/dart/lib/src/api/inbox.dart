@@ -1,6 +1,7 @@
 import '../cache/inbox_replica.dart';
 import '../cache/record.dart';
 import '../core/core.dart';
+import '../core/live_list.dart';
 import '../errors.dart';
 import '../model/conversation.dart';
 import '../model/enums.dart';
@@ -13,7 +14,7 @@ final class Inbox {
   Inbox(this._core);
   final Core _core;
 
-  /// The inbox as a room. In its events, `Message.conversation` has each update.
+  /// The inbox as a room. A subscription to it costs the cluster a write per message, so prefer [observe].
   Room get room => Room(_core, _core.connection.inbox);
 
   /// Returns the most recently changed conversations, at most 200.
@@ -30,6 +31,7 @@ final class Inbox {
         limit: notNegative('limit', limit),
         folded: true,
         newest: true,
+        derived: true,
         pinned: pinned,
         linearizable: linearizable,
       ),
@@ -75,6 +77,7 @@ final class Threads {
         limit: notNegative('limit', limit),
         linearizable: linearizable,
         threads: selection,
+        derived: true,
       ),
     );
     return ThreadPage.fromWire(

@@ -165,9 +165,23 @@ final class Room {
   /// Returns the room's settings, and up to 200 members whose IDs sort after [afterUser].
   Future<RoomInfo> info({String? afterUser}) => _connection.query('rooms.show', [id, ?afterUser], RoomInfo.fromJson);
 
-  /// Returns each member's read and delivery positions. The room must have at most 100 members.
-  Future<List<Reader>> readers() =>
-      _connection.query('rooms.readers', [id], (j) => j.objects('items', Reader.fromJson));
+  /// Returns each member's read and delivery positions. The room must have at most 1,000 members.
+  Future<List<Reader>> readers() async {
+    Future<List<Reader>> read(List<String> page) =>
+        _connection.query('rooms.readers', [id, ...page], (j) => j.objects('items', Reader.fromJson));
+    try {
+      return await read([]);
+    } on StarlingError catch (e) {
+      if (e.code != 'too_large') rethrow;
+    }
+    const pageSize = 250;
+    final all = <Reader>[];
+    while (true) {
+      final page = await read(['$pageSize', all.lastOrNull?.user ?? '']);
+      all.addAll(page);
+      if (page.length < pageSize) return all;
+    }
+  }
 
   /// Returns up to 200 reactions to a message. Pass the last one as [after] to get the next page.
   Future<List<UserReaction>> reactions(int seq, {UserReaction? after}) => _connection.query('rooms.reactions', [

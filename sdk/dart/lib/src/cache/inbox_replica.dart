@@ -1,3 +1,4 @@
+import '../core/live_list.dart';
 import '../limits.dart';
 import '../model/conversation.dart';
 import '../model/enums.dart';
@@ -12,13 +13,6 @@ extension Membership on Conversation {
   bool get hasLeft => deleted || role == Role.outsider || role == Role.banned && access != Access.direct;
 }
 
-/// Returns the conversation states among inbox events. A scheduled message only names its room.
-Iterable<pb.Conversation> entriesOf(Iterable<pb.Event> events) => events
-    .where((e) => e.kind != Kind.later.index)
-    .map((e) => e.detail?.conversation)
-    .nonNulls
-    .where((c) => c.room.isNotEmpty);
-
 List<Conversation> newestFirst(Iterable<pb.Conversation> entries) =>
     entries.map(Conversation.fromWire).toList()..sort((a, b) {
       final order = (b.last?.timeMs ?? 0) - (a.last?.timeMs ?? 0);
@@ -30,6 +24,15 @@ final class InboxReplica extends Replica {
   InboxReplica(super.connection, super.record);
 
   void Function(Conversation)? onEntry;
+
+  @override
+  late final LiveList list = LiveList(
+    () => _entries,
+    (fresh) => _update(record.head, record.page.epoch, fresh, _entries),
+  );
+
+  /// Counts the updates. A live list changes without an inbox event.
+  int revision = 0;
 
   /// The entries of a stale page, which are shown but not stored.
   List<pb.Conversation>? provisional;
@@ -67,21 +70,13 @@ final class InboxReplica extends Replica {
       events.addAll(page.events.reversed);
     }
     provisional = page.stale ? entriesOf(events).toList() : null;
-    if (!page.stale) _update(first.headSeq, first.epoch, _distinct(entriesOf(events)), const []);
+    if (!page.stale) _update(first.headSeq, first.epoch, _distinct(entriesOf(events).map(list.keepPreview)), const []);
     return !page.stale;
   }
 
   @override
   bool onEvent(pb.Event event) {
-    if (event.detail?.threadState case final thread?) {
-      _edit(
-        thread.room,
-        (c) => c
-          ..unreadReplies = thread.roomUnreadReplies
-          ..unreadThreads = thread.roomUnreadThreads,
-      );
-    }
-    _update(event.seq, known.epoch, entriesOf([event]), _entries);
+    _update(event.seq, known.epoch, [?list.changedBy(event)], _entries);
     return event.kind != Kind.recall.index && event.kind != Kind.expire.index; // They remove previews.
   }
 
@@ -89,6 +84,7 @@ final class InboxReplica extends Replica {
     final events = [
       for (final c in _distinct([...fresh, ...older])) pb.Event(detail: pb.Detail(conversation: c)),
     ];
+    revision++;
     confirm(pb.Page(headSeq: head, epoch: epoch, events: events));
     for (final entry in fresh) {
       onEntry?.call(Conversation.fromWire(entry));

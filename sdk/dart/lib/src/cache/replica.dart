@@ -1,5 +1,6 @@
 import '../core/connection.dart';
 import '../core/feed.dart';
+import '../core/live_list.dart';
 import '../errors.dart';
 import '../model/message.dart' show Cursor;
 import '../tasks.dart';
@@ -29,6 +30,9 @@ abstract base class Replica with Notifier {
 
   String get room => record.room;
   Cursor get cursor => Cursor(record.head, record.page.epoch);
+
+  /// Only the inbox has one.
+  LiveList? get list => null;
 
   /// Brings the record up to date. Returns false if the room is unreachable.
   Future<bool> catchUp(Scope scope);
@@ -73,7 +77,15 @@ abstract base class Replica with Notifier {
     var page = Page();
     try {
       page = await connection.request<Page>(
-        History(room: room, limit: limit, linearizable: linearizable, folded: true, beforeSeq: before, newest: true),
+        History(
+          room: room,
+          limit: limit,
+          linearizable: linearizable,
+          folded: true,
+          beforeSeq: before,
+          newest: true,
+          derived: list != null,
+        ),
         scope,
       );
     } on StarlingError catch (e) {
@@ -119,7 +131,7 @@ abstract base class Replica with Notifier {
   }
 
   Future<void> _subscribe(Scope scope) async {
-    final feed = Feed(connection, scope, room, cursor);
+    final feed = Feed(connection, scope, room, cursor, list: list);
     await feed.start(scope);
     _report(true);
     while (true) {

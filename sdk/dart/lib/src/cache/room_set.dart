@@ -102,8 +102,8 @@ final class RoomSet {
 
   /// Updates the stored rooms without an observer, one at a time, so that deletions reach them too.
   Future<void> _sweep(Scope scope) async {
-    for (int? swept; swept != inbox.record.head;) {
-      swept = inbox.record.head;
+    for (int? swept; swept != inbox.revision;) {
+      swept = inbox.revision;
       for (final replica in _stored.toList()) {
         scope.check();
         if (_stored.contains(replica) && replica.observers == 0 && _isDue(replica.record)) await replica.refresh(scope);

@@ -7,6 +7,7 @@ import '../tasks.dart';
 import '../wire/frames.dart';
 import '../wire/im.g.dart';
 import 'connection.dart';
+import 'live_list.dart';
 import 'session.dart';
 
 /// The length of an event's texts that can be long.
@@ -25,7 +26,7 @@ typedef Attachment = ({Session session, int id, Scope scope});
 /// there when the reader asks for it, because of a gap or an overflow, comes from history.
 final class Feed with Notifier {
   /// The feed ends with its parent scope. Without a cursor, it delivers only new events.
-  Feed(this._connection, this._parent, this.room, Cursor? from, {this.onSignals, this.onConfirmed})
+  Feed(this._connection, this._parent, this.room, Cursor? from, {this.onSignals, this.onConfirmed, this.list})
     : scope = _parent.child(),
       _head = from?.seq,
       seq = from?.seq ?? 0,
@@ -39,6 +40,7 @@ final class Feed with Notifier {
   final String room;
   final void Function(Signals)? onSignals;
   final void Function(Attachment)? onConfirmed;
+  final LiveList? list;
   final _buffer = <int, Event>{};
 
   /// The position of the last event that the reader took.
@@ -90,6 +92,7 @@ final class Feed with Notifier {
       epoch: after > 0 ? epoch : 0,
       fromHead: _head == null,
       signals: onSignals != null,
+      list: list?.options,
     );
     if (oversized(follow.encode().length) case final error?) return scope.cancel(error);
     // Events before the confirmation may belong to another epoch. The last one is enough to find the others.
@@ -104,6 +107,8 @@ final class Feed with Notifier {
           _onEvents(body.events);
         case Events():
           early = body.events.lastOrNull ?? early;
+        case ListUpdate():
+          list?.onUpdate(body);
         case Signals():
           onSignals?.call(body);
       }
@@ -117,6 +122,7 @@ final class Feed with Notifier {
     if (followed.epoch != 0) epoch = followed.epoch;
     _head ??= seq = followed.headSeq;
     _failures = 0;
+    list?.live = followed.list;
     _confirmed = follow;
     onConfirmed?.call(follow);
   }
@@ -147,7 +153,7 @@ final class Feed with Notifier {
         // A retry asks the leader, because the nearest replica may lag behind the pushed events.
         final page = await session.request<Page>(
           scope,
-          History(room: room, afterSeq: after, limit: maxPageEvents, linearizable: attempts > 0),
+          History(room: room, afterSeq: after, limit: maxPageEvents, linearizable: attempts > 0, derived: list != null),
         );
         if (_epochDiffers(page.epoch)) return _invalidate('epoch_changed', page.headSeq);
         if (page.events.firstOrNull?.seq == after + 1) return page.events.forEach(_keep);

@@ -115,7 +115,7 @@ final class Session {
         if (!expiring.isCompleted) expiring.complete();
       case Signals(follow: 0):
         onPresence?.call(body.states);
-      case Events(:final follow) || Signals(:final follow):
+      case Events(:final follow) || Signals(:final follow) || ListUpdate(:final follow):
         _handlers[follow]?.onBody(body);
       case Followed() || Delta(last: false):
       case Ack() when body.level == AckLevel.accepted.index:

@@ -43,6 +43,9 @@ final class Conversation {
   /// The unread replies in followed threads, without those that [unread] counts.
   int get unreadReplies => _entry.unreadReplies;
   int get unreadThreads => _entry.unreadThreads;
+
+  /// The room is unreachable, so this is its last known state, and the preview may have no text.
+  bool get stale => _entry.stale;
 }
 
 MessagePreview? _preview(pb.Glimpse? g) =>
