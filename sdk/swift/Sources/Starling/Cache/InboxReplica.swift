@@ -43,16 +43,26 @@ final class InboxReplica: Replica {
         }
         provisional = []
         status.known = head
+        entries = entries.keepingPreviews(of: record.conversations)
         record = CacheRecord(room: record.room, cursor: head, conversations: entries, syncedMs: context.time.nowMs)
         for entry in entries { onEntry?(entry) }
         commit()
         return true
     }
 
+    func makeList() -> LiveList? {
+        LiveList(
+            known: { self.record.conversations },
+            onChange: { [self] changed in
+                record.conversations = (changed + record.conversations).latest
+                record.syncedMs = context.time.nowMs
+                for entry in changed { onEntry?(entry) }
+                commit()
+            })
+    }
+
     func apply(_ event: Wire.Event) -> Bool {
-        record.conversations.apply(event)
         record.cursor.seq = event.seq
-        if let entry = event.conversationUpdate { onEntry?(entry) }
         return event.kind != .recall && event.kind != .expire  // They remove previews.
     }
 

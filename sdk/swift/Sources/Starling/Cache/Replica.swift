@@ -25,6 +25,8 @@ protocol Replica: AnyObject, Sendable {
     var context: CacheContext { get }
     var record: CacheRecord { get set }
     var status: SyncStatus { get set }
+    /// Returns the list of a new subscription. Only the inbox has one.
+    func makeList() -> LiveList?
     /// Brings the record up to date. Returns false if the room is unreachable.
     func catchUp() async throws -> Bool
     /// Applies the next event to the record. Returns false if the record must be loaded again.
@@ -35,6 +37,8 @@ protocol Replica: AnyObject, Sendable {
 }
 
 extension Replica {
+    func makeList() -> LiveList? { nil }
+
     /// Catches up and subscribes, in place of any earlier attempt.
     func start() {
         stop()
@@ -81,7 +85,8 @@ extension Replica {
 
     /// Applies events until the record must be loaded again.
     private func follow() async throws {
-        let feed = try await Feed(context.client.connection, room: record.room, after: record.cursor)
+        let list = makeList()
+        let feed = try await Feed(context.client.connection, room: record.room, after: record.cursor, list: list)
         defer { feed.close() }
         var isExact = true
         while isExact {
@@ -89,6 +94,7 @@ extension Replica {
             var next: Wire.Event? = try await feed.next()
             while isExact, let event = next {
                 status.known = feed.cursor.value
+                list?.apply(event)
                 isExact = apply(event)
                 next = feed.nextBuffered()
             }

@@ -129,6 +129,7 @@ final class Session {
     private func dispatch(_ id: Int, _ body: any FrameBody) {
         switch body {
         case let events as Wire.Events: handlers[events.follow]?(.success(body))
+        case let update as Wire.ListUpdate: handlers[update.follow]?(.success(body))
         case let signals as Wire.Signals where signals.follow == 0: onPresence?(signals.states)
         case let signals as Wire.Signals: handlers[signals.follow]?(.success(body))
         case let error as Wire.Error where id == 0: close(StarlingError(error))

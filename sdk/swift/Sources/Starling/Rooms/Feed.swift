@@ -18,6 +18,7 @@ final class Feed: ConnectionListener {
 
     private let connection: Connection
     private let signals: RoomSignals?
+    private let list: LiveList?
     private let started = Promise<Void>()
     private let changed = Wakeup()
     private var buffer: [Int: Wire.Event] = [:]
@@ -35,10 +36,11 @@ final class Feed: ConnectionListener {
     private var unconfirmedHead = 0
 
     /// Subscribes, and returns when a node has confirmed it.
-    init(_ connection: Connection, room: String, after: Cursor?, signals: RoomSignals? = nil) async throws {
+    init(_ connection: Connection, room: String, after: Cursor?, signals: RoomSignals? = nil, list: LiveList? = nil) async throws {
         self.connection = connection
         self.room = room
         self.signals = signals
+        self.list = list
         cursor = Observed(after ?? Cursor(seq: 0))
         head = after?.seq
         connection.add(self)
@@ -82,12 +84,14 @@ final class Feed: ConnectionListener {
         detach()
         let after = head ?? 0
         let epoch = after > 0 ? cursor.value.epoch : 0
-        let follow = Wire.Follow(room: room, afterSeq: after, epoch: epoch, fromHead: head == nil, signals: signals != nil)
+        let follow = Wire.Follow(
+            room: room, afterSeq: after, epoch: epoch, fromHead: head == nil, signals: signals != nil, list: list?.options)
         if let error = follow.oversized { return end(error) }
         let id = session.call(follow) { [self] response in
             switch response {
             case .success(let push as Wire.Events): onEvents(push.events)
             case .success(let push as Wire.Signals): signals?.receive(push)
+            case .success(let push as Wire.ListUpdate): list?.apply(push)
             case .success(let followed as Wire.Followed): onFollowed(followed)
             case .success: end(StarlingError("protocol_error", "the response to Follow is not Followed"))
             case .failure(let error): onError(error)
@@ -110,6 +114,7 @@ final class Feed: ConnectionListener {
         head = max(head ?? followed.headSeq, unconfirmedHead)
         backoff = Backoff()
         attachment?.headSeq = followed.headSeq
+        list?.isLive = followed.list
         confirmed.set(attachment)
         started.resolve(())
         onEvents(unconfirmed)
@@ -146,7 +151,8 @@ final class Feed: ConnectionListener {
             var failure: StarlingError?
             do {
                 // A retry asks the leader, because the nearest replica may lag behind the pushed events.
-                let request = Wire.History(room: room, afterSeq: seq, limit: Limits.maxPageEvents, linearizable: backoff.failures > 0)
+                let request = Wire.History(
+                    room: room, afterSeq: seq, limit: Limits.maxPageEvents, linearizable: backoff.failures > 0, derived: list != nil)
                 let page: Wire.Page = try await session.request(request)
                 guard checkEpoch(page.epoch, headSeq: page.headSeq) else { return }
                 if page.events.first?.seq == seq + 1 {

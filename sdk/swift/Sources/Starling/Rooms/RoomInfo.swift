@@ -58,9 +58,23 @@ extension Room {
         RoomInfo(try await connection.query("rooms.show", afterUser.isEmpty ? [id] : [id, afterUser]))
     }
 
-    /// Returns each member's read and delivery positions. The room must have at most 100 members.
+    /// Returns each member's read and delivery positions. The room must have at most 1,000 members.
     public func readers() async throws -> [Reader] {
-        try await connection.query("rooms.readers", [id]).arrayValue.map {
+        do {
+            return try await readers(page: [])
+        } catch let error as StarlingError where error.code == "too_large" {
+            let pageSize = 250
+            var all: [Reader] = []
+            while true {
+                let page = try await readers(page: [String(pageSize), all.last?.user ?? ""])
+                all += page
+                if page.count < pageSize { return all }
+            }
+        }
+    }
+
+    private func readers(page: [String]) async throws -> [Reader] {
+        try await connection.query("rooms.readers", [id] + page).arrayValue.map {
             Reader(user: $0["user"].stringValue, readSeq: $0["read_seq"].intValue, deliveredSeq: $0["delivered_seq"].intValue)
         }
     }

@@ -30,6 +30,8 @@ public struct Conversation: Equatable, Identifiable, Sendable {
     public let unreadReplies: Int
     /// The followed threads with any unread reply.
     public let unreadThreads: Int
+    /// The room is unreachable, so this is its last known state, and the preview may have no text.
+    public let stale: Bool
 
     public var id: String { room }
 
@@ -54,6 +56,7 @@ public struct Conversation: Equatable, Identifiable, Sendable {
         notify = NotifyLevel(rawValue: entry.notify)
         unreadReplies = entry.unreadReplies
         unreadThreads = entry.unreadThreads
+        stale = entry.stale
     }
 }
 
@@ -98,13 +101,15 @@ extension [Wire.Conversation] {
     /// Keeps the first entry of each room, up to the limit.
     var latest: Self { Array(distinct { $0.room }.filter { !$0.room.isEmpty }.prefix(Limits.maxObservedConversations)) }
 
-    /// Applies an event of the inbox to a list that has the most recently changed entry first.
-    mutating func apply(_ event: Wire.Event) {
-        if let update = event.conversationUpdate {
-            self = ([update] + self).latest
-        } else if let thread = event.detail?.threadState, let index = firstIndex(where: { $0.room == thread.room }) {
-            self[index].unreadReplies = thread.roomUnreadReplies
-            self[index].unreadThreads = thread.roomUnreadThreads
+    /// The entry of an unreachable room may lack the text of a preview that the old list has.
+    func keepingPreviews(of old: Self) -> Self {
+        map { entry in
+            guard entry.stale, let last = old.first(where: { $0.room == entry.room })?.last, last.seq == entry.last?.seq else {
+                return entry
+            }
+            var kept = entry
+            kept.last = last
+            return kept
         }
     }
 }

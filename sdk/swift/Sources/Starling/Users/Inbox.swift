@@ -20,7 +20,7 @@ public struct Inbox: Sendable {
 
     let client: StarlingClient
 
-    /// The inbox as a room. In its events, ``Message/conversation`` has each update.
+    /// The inbox as a room. A subscription to it costs the cluster a write per message, so prefer ``observe()``.
     public var room: Room { client.room("inbox/\(client.user)") }
 
     /// Returns the most recently changed conversations, at most 200.
@@ -30,7 +30,8 @@ public struct Inbox: Sendable {
         try checkNotNegative(["before": before, "limit": limit])
         let page: Wire.Page = try await client.connection.request(
             Wire.History(
-                room: room.id, limit: limit, linearizable: linearizable, folded: true, beforeSeq: before, newest: true, pinned: pinned))
+                room: room.id, limit: limit, linearizable: linearizable, folded: true, beforeSeq: before, newest: true, pinned: pinned,
+                derived: true))
         return ConversationPage(
             conversations: page.events.compactMap { $0.conversationUpdate }.newestFirst.map(Conversation.init),
             unread: page.unreadMessages, unreadReplies: page.unreadReplies, next: page.previous, head: page.head, stale: page.stale)
@@ -41,21 +42,25 @@ public struct Inbox: Sendable {
     public func observe() -> Updates<[Conversation]> {
         updates { emit in
             var backoff = Backoff()
+            let list = Observed<[Wire.Conversation]>([])
+            let live = LiveList(
+                known: { list.value },
+                onChange: { changed in
+                    list.set((changed + list.value).latest)
+                    emit(list.value.visible)
+                })
             while true {
                 let (entries, head) = try await load()
-                var list = entries
-                emit(list.visible)
+                list.set(entries.keepingPreviews(of: list.value))
+                emit(list.value.visible)
                 guard let head else {
                     try await client.connection.pause(ms: Self.stalePollMs)
                     continue
                 }
                 do {
-                    let feed = try await Feed(client.connection, room: room.id, after: head)
+                    let feed = try await Feed(client.connection, room: room.id, after: head, list: live)
                     defer { feed.close() }
-                    while true {
-                        list.apply(try await feed.next())
-                        emit(list.visible)
-                    }
+                    while true { live.apply(try await feed.next()) }
                 } catch let error as StarlingError where error.category == .cursorInvalid {
                     try await client.connection.pause(ms: backoff.beforeRetry())
                 }
@@ -66,6 +71,7 @@ public struct Inbox: Sendable {
     /// Reads the most recent entries, including those of ended conversations. `head` is nil if they are stale.
     @Loop func load(linearizable: Bool = false) async throws -> (entries: [Wire.Conversation], head: Cursor?) {
         var request = Wire.History(room: room.id, limit: Limits.maxPageEvents, linearizable: linearizable, folded: true, newest: true)
+        request.derived = true
         var entries: [Wire.Conversation] = []
         var head: Cursor?
         while true {

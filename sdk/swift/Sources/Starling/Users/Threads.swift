@@ -56,7 +56,7 @@ public struct Threads: Sendable {
         try checkNotNegative(["thread": thread, "limit": limit])
         let selection = Wire.ThreadSelection(room: room, thread: thread, unread: unread, pageToken: pageToken)
         let response: Wire.Page = try await client.connection.request(
-            Wire.History(room: client.inbox.room.id, limit: limit, linearizable: linearizable, threads: selection))
+            Wire.History(room: client.inbox.room.id, limit: limit, linearizable: linearizable, threads: selection, derived: true))
         guard let page = response.threads else { throw StarlingError("unsupported", "this node cannot list threads: upgrade it") }
         return ThreadPage(
             threads: page.threads.map(ThreadState.init), next: page.nextPageToken.nilIfEmpty, unreadReplies: page.unreadReplies,
