@@ -92,7 +92,7 @@ class Conversation:
     """The unread replies in followed threads, without those that `unread` counts."""
     unread_threads: int = 0
     stale: bool = False
-    """From `Client.conversations`: the inbox is unreachable, so the list is not current."""
+    """The room or the inbox is unreachable, so the entry is not current."""
 
 
 @dataclass(frozen=True, slots=True)

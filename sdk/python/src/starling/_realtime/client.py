@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
+from contextlib import aclosing
 from dataclasses import replace
 from typing import Self
 
@@ -12,8 +13,11 @@ from ..models import Conversation, Presence, SearchPage
 from ..storage import Storage
 from ..tokens import AsyncTokenSource
 from .connection import ClientState, Connection
+from .conversations import has_next, read_page, watch
+from .convert import conversation_of
 from .dialer import Dialer
 from .drafts import direct_room, inbox_room
+from .live_list import entries_of
 from .outbox import Outbox, Outgoing
 from .presence import PresenceTracker
 from .room import Room
@@ -143,7 +147,7 @@ class Client:
 
     @property
     def inbox(self) -> Room:
-        """The user's inbox. Subscribe to it for changes, which arrive in `Message.conversation`."""
+        """The user's inbox. A subscription to it costs a write per message, so prefer `watch_conversations`."""
         self._connection.check_usable()
         return self.room(inbox_room(self.user))
 
@@ -151,13 +155,25 @@ class Client:
         """Yields the user's conversations, most recently changed first, and fetches pages as you read."""
         before = 0
         while True:
-            page = await self.inbox.history(before=before, limit=200, linearizable=True)
-            for event in reversed(page.messages):
-                if event.conversation:
-                    yield replace(event.conversation, stale=page.stale)
-            if page.first_seq <= page.cut_seq + 1:
+            page = await read_page(self._connection, self.inbox.id, before)
+            for entry in entries_of(page.events):
+                yield replace(conversation_of(entry), stale=page.stale or entry.stale)
+            if not has_next(page):
                 return
             before = page.first_seq
+
+    async def watch_conversations(self) -> AsyncGenerator[list[Conversation], None]:
+        """Yields the 200 most recently changed conversations, and again after each change, until the client closes.
+
+        A slow reader gets only the latest list. Close the generator to stop the updates.
+        """
+        async with aclosing(watch(self._connection, self.inbox.id)) as lists:
+            try:
+                async for conversations in lists:
+                    yield conversations
+            except StarlingError as error:
+                if error.code != "closed":
+                    raise
 
     async def set_presence(self, state: State) -> None:
         """Reports the user as online or away, for as long as this client is connected."""

@@ -119,6 +119,7 @@ def conversation_of(state: wire.Conversation) -> models.Conversation:
         deleted=state.deleted,
         unread_replies=state.unread_replies,
         unread_threads=state.unread_threads,
+        stale=state.stale,
     )
 
 

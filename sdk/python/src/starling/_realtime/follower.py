@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
+from typing import NoReturn
 
 from .._backoff import Backoff
 from .._gen.wire import im_pb as wire
@@ -9,6 +10,7 @@ from ..errors import StarlingError
 from ..models import Message
 from .connection import Connection
 from .convert import message_of
+from .live_list import LiveList
 from .session import Channel, Session
 from .tasks import Feed, cancel, first
 
@@ -18,7 +20,15 @@ PAGE_SIZE = 200
 
 
 class Follower:
-    def __init__(self, connection: Connection, room: str, after: int | None = None, epoch: int = 0) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        room: str,
+        after: int | None = None,
+        epoch: int = 0,
+        live_list: LiveList | None = None,
+    ) -> None:
+        """With `live_list`, the events of an inbox go there instead of to `messages`."""
         self.room = room
         self.epoch = epoch
         self.messages: Feed[Message] = Feed(MAX_UNREAD_MESSAGES)
@@ -26,6 +36,7 @@ class Follower:
         self.on_signals: Callable[[wire.Signals], None] | None = None
         self.on_interruption: Callable[[bool], None] = lambda final: None
         self._connection = connection
+        self._list = live_list
         self._from_head = after is None
         self._last = after or 0
         self._channel: Channel | None = None
@@ -48,6 +59,11 @@ class Follower:
         while self._channel is None or not self._channel.is_open:
             await self._wait()
         return self._channel
+
+    async def failure(self) -> NoReturn:
+        """Waits until the subscription ends, and raises the reason."""
+        while True:
+            await self._wait()
 
     async def close(self) -> None:
         self.messages.close(discard=True)
@@ -96,6 +112,7 @@ class Follower:
             epoch=self.epoch if self._last else 0,
             from_head=self._from_head,
             signals=self.on_signals is not None,
+            list=self._list.options() if self._list else None,
         )
         with Channel(session, request, self.on_signals) as channel:
             announced = 0  # events that overtake the response are fetched again
@@ -108,6 +125,9 @@ class Follower:
             await self._fill(session, announced)
             while True:
                 body = await channel.get()
+                if self._list and isinstance(body, wire.ListUpdate):
+                    self._list.on_update(body)
+                    backoff.reset()
                 for event in body.events if isinstance(body, wire.Events) else ():
                     await self._fill(session, event.seq - 1)
                     await self._deliver(event)
@@ -117,6 +137,8 @@ class Follower:
         self._check_epoch(response.epoch, response.head_seq)
         if not response.recovered:
             raise self._too_far(response.head_seq)
+        if self._list:
+            self._list.live = response.list
         if self._from_head:
             self._from_head = False
             self._last = self.start_seq = response.head_seq
@@ -136,6 +158,7 @@ class Follower:
         while self._last < upto:
             before = self._last
             request = wire.History(room=self.room, after_seq=before, limit=min(PAGE_SIZE, upto - before))
+            request.derived = self._list is not None
             page = await session.ask(request, wire.Page)
             self._check_epoch(page.epoch, page.head_seq)
             for event in page.events:
@@ -145,5 +168,8 @@ class Follower:
 
     async def _deliver(self, event: wire.Event) -> None:
         if event.seq == self._last + 1:
-            await self.messages.put_when_free(message_of(self.room, event))
+            if self._list:
+                self._list.on_event(event)
+            else:
+                await self.messages.put_when_free(message_of(self.room, event))
             self._last = event.seq

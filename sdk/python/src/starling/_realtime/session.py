@@ -177,7 +177,7 @@ class Session:
             case wire.Signals(follow=0):
                 self._on_presence(body)
             case _:
-                key = body.follow if isinstance(body, wire.Events | wire.Signals) else frame_id
+                key = body.follow if isinstance(body, wire.Events | wire.Signals | wire.ListUpdate) else frame_id
                 if handler := self._handlers.get(key):
                     handler(body)
 
@@ -244,4 +244,4 @@ class Channel:
 
 
 def _weight(body: object) -> int:
-    return max(1, len(body.events)) if isinstance(body, wire.Events) else 1
+    return max(1, len(body.events)) if isinstance(body, wire.Events | wire.ListUpdate) else 1

@@ -23,7 +23,7 @@ class Threads:
     ) -> ThreadPage:
         """Returns up to 100 threads, newest reply first. `room` and `thread` select one, followed or not."""
         selection = wire.ThreadSelection(room=room, thread=thread, unread=unread, page_token=page_token)
-        request = wire.History(room=self._inbox(), limit=limit, linearizable=True, threads=selection)
+        request = wire.History(room=self._inbox(), limit=limit, linearizable=True, threads=selection, derived=True)
         page = (await self._connection.ask(request, wire.Page)).threads
         if page is None:
             raise StarlingError("unsupported", "this node cannot list threads: upgrade it")
