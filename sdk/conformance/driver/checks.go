@@ -29,6 +29,9 @@ var driverActions = map[string]action{
 	"disk":      (*player).disk,
 	"damage":    (*player).damageFiles,
 
+	"populate":    (*player).populate,
+	"storedLists": (*player).storedLists,
+
 	"silence":      withUser(silence),
 	"rejectResume": withUser(rejectResume),
 

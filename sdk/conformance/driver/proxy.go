@@ -35,6 +35,7 @@ type proxy struct {
 	servers []*http.Server
 
 	rejectResume atomic.Bool // resume tokens are made invalid
+	storedLists  atomic.Bool // requests for derived lists become plain ones
 
 	mu              sync.Mutex
 	sessions        []*session // all so far
@@ -198,6 +199,9 @@ func (p *proxy) inspect(s *session, f *wire.Frame) (copies int) {
 	}
 	if h := f.GetHello(); h.GetResume() != "" && p.rejectResume.Load() {
 		h.Resume = "invalid"
+	}
+	if p.storedLists.Load() {
+		removeListFields(f)
 	}
 	name, fields := describe(f)
 	p.mu.Lock()
