@@ -831,6 +831,8 @@ export interface Conversation {
   /** The unread replies in the room's followed threads, without those that count in unread. unread_threads counts the threads with any unread reply. */
   unreadReplies: number
   unreadThreads: number
+  /** The room is unreachable, so this is its last known state. */
+  stale: boolean
 }
 
 /** UpdateConversationRequest changes a user's view of a room. Omitted fields are unchanged. */
@@ -3623,7 +3625,7 @@ export interface RoomService {
   muteMember(request?: Input<MuteMemberRequest>, options?: CallOptions): Promise<Ack>
   /** Bans a user from a room, or lifts the ban. */
   banMember(request?: Input<BanMemberRequest>, options?: CallOptions): Promise<Ack>
-  /** Returns the read position of each member, for rooms with at most 100 members. */
+  /** Returns the read position of each member, for rooms with at most 1,000 members. */
   listReaders(request?: Input<ListReadersRequest>, options?: CallOptions): Promise<ListReadersResponse>
 }
 

@@ -244,7 +244,7 @@ class RoomService:
         *,
         room: str = "",
     ) -> pb.ListReadersResponse:
-        """Returns the read position of each member, for rooms with at most 100 members.
+        """Returns the read position of each member, for rooms with at most 1,000 members.
         """
         return self._transport.call(Method("starling.api.v1.RoomService/ListReaders", pb.ListReadersResponse, "read"), _build(pb.ListReadersRequest, room=room))
 
@@ -3180,7 +3180,7 @@ class AsyncRoomService:
         *,
         room: str = "",
     ) -> pb.ListReadersResponse:
-        """Returns the read position of each member, for rooms with at most 100 members.
+        """Returns the read position of each member, for rooms with at most 1,000 members.
         """
         return await self._transport.call(Method("starling.api.v1.RoomService/ListReaders", pb.ListReadersResponse, "read"), _build(pb.ListReadersRequest, room=room))
 
