@@ -142,7 +142,12 @@ func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.I
 			}
 			return encodeReply(ctx, threads, inbox, after, e, recipient)
 		}
-		return encode(withPendingAlert(e, after))
+		e = withPendingAlert(e, after)
+		body := encode(e)
+		if body != nil && hasThreads && lacksPreview(e) {
+			return encode(withPreview(ctx, threads, inbox, e))
+		}
+		return body
 	}, nil
 }
 

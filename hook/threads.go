@@ -16,7 +16,8 @@ type ThreadSource interface {
 	// Muted reports whether an inbox's conversation is muted or archived now.
 	Muted(group uint32, inbox room.ID, conversation string) bool
 	// Reply returns the preview of a reply for an inbox's user, or false if the reply is deleted or
-	// hidden from them. If the room is unreachable, the preview has only Seq.
+	// hidden from them. If the room is unreachable, the preview has only Seq. A thread whose Root is 0
+	// stands for the room itself.
 	Reply(ctx context.Context, inbox room.ID, thread *room.ThreadState, seq uint64) (room.Glimpse, bool)
 }
 

@@ -57,7 +57,7 @@ func TestThreadRepliesArePushed(t *testing.T) {
 		}
 		createGroup(t, w.server, w.server, "hall", members...)
 		root := w.as("bob", client.Message{Room: "hall", Content: "who has the key?"})
-		time.Sleep(10 * time.Second)
+		w.expect("the root", 10*time.Second, other, "bob: who has the key? (1)")
 		w.as("alice", threadReply("hall", root, "I do"))
 		w.expect("a reply in a large room", pushSettles, phone, "alice: I do (1)")
 		w.expect("a device that cannot read threads", 0, old, "alice: I do (0)")

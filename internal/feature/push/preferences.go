@@ -122,9 +122,7 @@ func preferenceCommands(app, user string, change admin.PushPreferences) (command
 	}
 	switch change.Level {
 	case "":
-	case room.NotifyAll:
-		put(room.DefaultNotifyRecord, "", "")
-	case room.NotifyMentions, room.NotifyNone:
+	case room.NotifyAll, room.NotifyMentions, room.NotifyNone: // each overrides the defaults of rooms
 		put(room.DefaultNotifyRecord, change.Level, change.Level)
 	default:
 		return nil, wire.Errorf(wire.CodeBadRequest, "unknown notification level %.40q: use all, mentions or none", change.Level)

@@ -1,0 +1,128 @@
+package mesh_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/room"
+)
+
+// group creates a room with alice and other members, and waits until their inboxes list it.
+func (w *pushWorld) group(name string, members ...string) {
+	w.t.Helper()
+	createGroup(w.t, w.server, w.server, name, append([]string{"alice"}, members...)...)
+	time.Sleep(15 * time.Second)
+}
+
+// largeGroup is like group, with too many members for previews in inboxes.
+func (w *pushWorld) largeGroup(name string, members ...string) {
+	w.t.Helper()
+	for i := range room.KeptMembers {
+		members = append(members, fmt.Sprint("user", i))
+	}
+	w.group(name, members...)
+}
+
+// post sends a message as alice.
+func (w *pushWorld) post(name, text string, mentions ...string) uint64 {
+	w.t.Helper()
+	return w.as("alice", client.Message{Room: name, Content: text, Detail: &client.Detail{Mentions: mentions}})
+}
+
+func (w *pushWorld) recall(name string, seq uint64) {
+	w.t.Helper()
+	w.as("alice", client.Message{Room: name, Kind: client.KindRecall, Detail: &client.Detail{Target: seq}})
+}
+
+func (w *pushWorld) setRoom(name, key, value string) {
+	w.t.Helper()
+	w.as("", client.Message{Room: name, Kind: client.KindSet, Content: value, Detail: &client.Detail{Key: key}})
+}
+
+func TestPushLevelsInALargeRoom(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		undecided, byDefault, byRoom, quiet := w.device("bob", push.FCM), w.device("carol", push.FCM), w.device("dave", push.FCM), w.device("erin", push.FCM)
+		w.largeGroup("hall", "bob", "carol", "dave", "erin")
+		w.setRoom("hall", "title", "Hall")
+		w.prefer("carol", admin.PushPreferences{Level: client.NotifyAll})
+		w.prefer("dave", admin.PushPreferences{Level: client.NotifyNone})
+		w.setNotify("dave", "hall", client.NotifyAll)
+		w.prefer("erin", admin.PushPreferences{Level: client.NotifyMentions})
+		w.post("hall", "one")
+		w.expect("the user's default is mentions", pushSettles, quiet)
+		for _, d := range []push.Device{undecided, byDefault, byRoom} {
+			w.expect("a group that has grown", 0, d, "alice · Hall: one (1)")
+		}
+		w.setRoom("hall", room.SettingNotify, client.NotifyMentions)
+		w.post("hall", "two")
+		w.expect("the room's default", pushSettles, undecided)
+		w.expect("the user's default", 0, byDefault, "alice · Hall: two (2)")
+		w.expect("the conversation's level", 0, byRoom, "alice · Hall: two (2)")
+		w.post("hall", "three", "bob", "carol", "erin")
+		for _, d := range []push.Device{undecided, byDefault, byRoom, quiet} {
+			w.expect("a mention", pushSettles, d, "alice · Hall: three (3)")
+		}
+	})
+}
+
+func TestPushAfterDeletionsInALargeRoom(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		phone := w.device("bob", push.FCM)
+		w.largeGroup("hall", "bob")
+		first := w.post("hall", "one")
+		time.Sleep(pushSettles)
+		second := w.post("hall", "oops")
+		w.expect("two messages", 3*time.Minute, phone, "alice: one (1)", "alice: oops (2)")
+		w.recall("hall", second)
+		w.expect("one is deleted", pushSettles, phone, "quiet alice: one (1)")
+		w.recall("hall", first)
+		w.expect("both are deleted", pushSettles, phone, "clear (0)")
+		for _, p := range w.providers.Received(phone)[2:] {
+			if p.Seq < second {
+				t.Errorf("devices would ignore %+v", p.Notification)
+			}
+		}
+	})
+}
+
+func TestPushKeepsMentionsInARoomThatWasLarge(t *testing.T) {
+	inPushWorld(t, onePushNode, func(w *pushWorld) { w.maxFeatureLevel = 3 }, func(t *testing.T, w *pushWorld) {
+		undecided, eager := w.device("bob", push.FCM), w.device("carol", push.FCM)
+		w.largeGroup("hall", "bob", "carol")
+		w.setNotify("carol", "hall", client.NotifyAll)
+		w.maxFeatureLevel = 0
+		w.stop("iad-1")
+		w.start("iad-1")
+		time.Sleep(2 * time.Minute)
+		w.post("hall", "one")
+		w.expect("no choice", pushSettles, undecided)
+		w.expect("the level all", 0, eager, "alice: one (1)")
+		w.post("hall", "two", "bob")
+		w.expect("a mention", pushSettles, undecided, "alice: two (2)")
+	})
+}
+
+func TestOfflineEventsOfLargeRooms(t *testing.T) {
+	var webhook offlinePreviews
+	inPushWorld(t, onePushNode, webhook.attach, func(t *testing.T, w *pushWorld) {
+		w.add("iad", "allow=iad")
+		ok(t, w.put("us/*", "iad", "allow=iad"))
+		time.Sleep(pushSettles)
+		w.largeGroup("hall", "bob")
+		w.largeGroup("us/hall", "bob")
+		w.alert()
+		for _, name := range []string{"hall", "us/hall"} {
+			w.post(name, "text")
+			time.Sleep(pushSettles)
+		}
+		webhook.expect(t, "text", "")
+		w.setRoom("hall", room.SettingNotify, client.NotifyMentions)
+		w.post("hall", "unwanted")
+		time.Sleep(pushSettles)
+		webhook.expect(t)
+	})
+}
