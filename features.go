@@ -169,7 +169,7 @@ func (a *assembly) buildPush() {
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 	})
-	a.collectors = append(a.collectors, a.push.Collect)
+	add(a, a.push)
 }
 
 // buildConversations builds the features that work on rooms and inboxes.

@@ -83,8 +83,6 @@ type MemberStatesArgs struct {
 	App     string
 	Group   uint32
 	Members []Membership `arg:"json"`
-	// WithDevice leaves the states of users without a push device empty.
-	WithDevice bool `arg:"flag=device"`
 }
 
 // Membership is a user in a room. An empty Room repeats that of the previous element.
@@ -96,7 +94,6 @@ type Membership struct {
 // MemberState is the part of an inbox entry that other members and the room's leader need.
 type MemberState struct {
 	Absent    bool   `json:"absent,omitzero"` // the group does not have the inbox
-	Device    bool   `json:"device,omitzero"` // with WithDevice: the user has one
 	Listed    bool   `json:"listed,omitzero"` // the inbox knows that the user is a member
 	Epoch     uint64 `json:"epoch,omitzero"`
 	Complete  uint64 `json:"complete,omitzero"` // the entry has all of the user's messages up to this seq

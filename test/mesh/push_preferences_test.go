@@ -118,7 +118,7 @@ func TestNotificationLevels(t *testing.T) {
 		w.setNotify("bob", "team", client.NotifyAll)
 		w.mute("bob", "team")
 		write("@bob", "bob")
-		w.expect("a mute overrides the level", pushSettles, phone)
+		w.expect("a mute overrides the level", pushSettles, phone, "badge (2)")
 		webhook.expect(t, "wanted")
 
 		w.prefer("bob", admin.PushPreferences{Level: client.NotifyAll})

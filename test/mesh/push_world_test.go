@@ -145,7 +145,9 @@ func (w *pushWorld) expect(what string, wait time.Duration, d push.Device, want 
 	var got []string
 	for _, p := range w.providers.Received(d)[w.seen[d.Address]:] {
 		text := fmt.Sprintf("%s: %s (%d)", p.Title, p.Body, p.Badge)
-		if p.Clear {
+		if p.Clear && p.Room == "" {
+			text = fmt.Sprintf("badge (%d)", p.Badge)
+		} else if p.Clear {
 			text = fmt.Sprintf("clear (%d)", p.Badge)
 		} else if p.Quiet {
 			text = "quiet " + text

@@ -88,7 +88,7 @@ func TestThreadRepliesArePushed(t *testing.T) {
 		w.expect("the level mentions", pushSettles, phone, "alice: for you (4)")
 		w.mute("bob", "hall")
 		w.as("alice", threadReply("hall", root, "muted", "bob"))
-		w.expect("a muted room", pushSettles, phone)
+		w.expect("a muted room", pushSettles, phone, "badge (0)")
 
 		shared := threadReply(client.DirectRoom("alice", "bob"), w.tell("bob", "alice", "lunch?"), "yes")
 		shared.Detail.AlsoInRoom = true

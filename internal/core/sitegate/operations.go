@@ -57,6 +57,7 @@ var appRules = []rule{
 	ofApp(peerop.ReplayFunction, bothWays),
 	ofApp(peerop.PushConfigured, bothWays),
 	ofApp(peerop.ReleaseDevice, bothWays),
+	ofApp(peerop.HandOverAlerts, bothWays),
 	ofApp(peerop.PushResults, bothWays),
 	allow(peerop.SearchGroup, bothWays, func(s scope, a peerop.SearchGroupArgs, _ direction) bool {
 		return s.reaches(a.Request.App, a.Request.Group)

@@ -3,6 +3,7 @@ package conversations
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -26,8 +27,6 @@ type MemberQuery struct {
 	App string
 	// AtLeader prefers the leader of each group, which has the user's latest choices.
 	AtLeader bool
-	// WithDevice is as in peerop.MemberStatesArgs.
-	WithDevice bool
 }
 
 // Members reads the inboxes of members, in one batch per group. The results are in the same order.
@@ -52,7 +51,7 @@ func (s *Service) Members(ctx context.Context, q MemberQuery, memberships []peer
 }
 
 func (s *Service) askMembers(ctx context.Context, node string, q MemberQuery, batch []*Member) error {
-	args := peerop.MemberStatesArgs{App: q.App, Group: batch[0].group, WithDevice: q.WithDevice, Members: make([]peerop.Membership, len(batch))}
+	args := peerop.MemberStatesArgs{App: q.App, Group: batch[0].group, Members: make([]peerop.Membership, len(batch))}
 	for i, m := range batch {
 		if args.Members[i] = m.Membership; i > 0 && m.Room == batch[i-1].Room {
 			args.Members[i].Room = ""
@@ -74,17 +73,12 @@ func (s *Service) memberStatesHere(_ context.Context, _ relay.Peer, a peerop.Mem
 			inbox := room.ID{App: a.App, Room: room.InboxID(m.User)}
 			if _, here := room.Load(r, inbox); !here {
 				states[i].Absent = true
-			} else if !a.WithDevice || hasDevice(r, inbox) {
+			} else {
 				states[i] = memberState(r, inbox, name, now)
-				states[i].Device = a.WithDevice
 			}
 		}
 	})
 	return states, err
-}
-
-func hasDevice(r room.Reader, inbox room.ID) bool {
-	return room.RecordsVersion(r, inbox, room.RecordDevices) > 0 && len(room.Records(r, replica.DecodeEvent, inbox, room.RecordDevices, "", 1)) > 0
 }
 
 func memberState(r room.Reader, inbox room.ID, name string, now int64) peerop.MemberState {
@@ -102,4 +96,31 @@ func memberState(r room.Reader, inbox room.ID, name string, now int64) peerop.Me
 		}
 	}
 	return state
+}
+
+// ByInboxGroup calls ask concurrently with batches of users whose inboxes are in one group. ask returns
+// those that the group does not have, which are looked up and passed again. The result has the users
+// whose group has not answered.
+func (s *Service) ByInboxGroup(ctx context.Context, app string, users []string, ask func(ctx context.Context, group uint32, users []string) (absent []string, _ error)) (unreached []string) {
+	all, inboxes := make([]target, len(users)), make([]*target, len(users))
+	for i, user := range users {
+		all[i].id, inboxes[i] = room.ID{App: app, Room: room.InboxID(user)}, &all[i]
+	}
+	scatter(ctx, s.cfg.Router, inboxes, func(ctx context.Context, group uint32, batch []*target) error {
+		users := make([]string, len(batch))
+		for i, t := range batch {
+			users[i] = ownerOf(t.id)
+		}
+		absent, err := ask(ctx, group, users)
+		for i, t := range batch {
+			t.found = err == nil && !slices.Contains(absent, users[i])
+		}
+		return err
+	})
+	for i, t := range all {
+		if !t.reached {
+			unreached = append(unreached, users[i])
+		}
+	}
+	return unreached
 }

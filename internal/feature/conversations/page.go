@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -71,18 +70,6 @@ func fill(page *wire.Page, rows []row, limit, maxBytes int) {
 		page.Events = append(page.Events, e)
 	}
 	slices.Reverse(page.Events)
-}
-
-// Badge returns the unread messages of all conversations that are neither muted nor archived.
-// The inbox is in a group with a local replica.
-func (s *Service) Badge(ctx context.Context, group uint32, inbox room.ID) (unread uint64) {
-	if s.Enabled() {
-		if rows, _, err := s.list(ctx, inbox, false); err == nil {
-			return s.badge(rows)
-		}
-	}
-	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { unread = room.Badge(r, inbox, s.cfg.Cluster.Now().UnixMilli()) })
-	return unread
 }
 
 // Refresh brings some entries of a page of an inbox up to date, as far as their rooms are reachable.

@@ -42,6 +42,7 @@ type Service struct {
 	lastKnown cache[membership, []byte] // encoded entries of rooms without a local replica
 	live      liveLists
 	watchers  remoteWatchers
+	badges    badges
 }
 
 // The memory of the caches, and how long they keep an unused value at least.
@@ -54,6 +55,7 @@ const (
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.summaries.maxBytes, s.lastKnown.maxBytes = maxSummaryBytes, maxLastKnownBytes
+	s.badges.inboxes.maxBytes = maxBadgeBytes
 	s.live.init()
 	query.Handle(cfg.Registry, peerop.DeriveEntries, s.deriveHere)
 	query.Handle(cfg.Registry, peerop.MemberStates, s.memberStatesHere)
@@ -61,6 +63,7 @@ func New(cfg Config) *Service {
 	cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.changed, Reset: s.reset})
 	cfg.Cluster.OnAppEnded(func(app string) {
 		s.summaries.deleteIf(func(key summaryKey) bool { return key.id.App == app })
+		s.badges.inboxes.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
 		s.lastKnown.deleteIf(func(key membership) bool { return key.id.App == app })
 	})
 	return s
@@ -84,6 +87,7 @@ func (s *Service) Run(ctx context.Context) error {
 		select {
 		case <-summaries:
 			s.summaries.age()
+			s.badges.inboxes.age()
 			s.watchers.expire()
 		case <-cuts:
 			s.checkCuts()
@@ -124,11 +128,13 @@ func (s *Service) committed(group uint32, e room.Published) {
 }
 
 func (s *Service) changed(_ uint32, id room.ID) {
+	s.badges.counter(id).Add(1)
 	s.live.changed(id)
 	s.watchers.changed(id)
 }
 
 func (s *Service) reset(group uint32) {
+	s.badges.resets.Add(1)
 	s.watchers.reset()
 	s.cfg.Tasks.Go(func() { s.live.invalidate(func(e *entry) bool { return e.group == group || e.group == 0 }) })
 }

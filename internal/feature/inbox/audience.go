@@ -36,6 +36,7 @@ type activity struct {
 }
 
 // addAudience adds the members of the next page whom the events alert, or whose alerts they may end.
+// Only the offline webhook needs their alerts stored.
 func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutProgress, how *room.Telling) error {
 	var what activity
 	var members []peerop.Membership
@@ -56,11 +57,11 @@ func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutPro
 	if len(members) == 0 {
 		return err
 	}
-	q := conversations.MemberQuery{App: key.ID.App, AtLeader: true, WithDevice: !f.hasOfflineHook(key.ID.App)}
+	q := conversations.MemberQuery{App: key.ID.App, AtLeader: true}
 	how.Alerted = map[string]uint64{}
 	for _, m := range f.cfg.Lists.Members(ctx, q, members) {
 		wants := what.alerts(m.User) && cmp.Or(m.Level, what.level) == room.NotifyAll || what.deletes && m.Alerted
-		if !m.Reached() || wants && (m.Device || !q.WithDevice) { // an unreachable inbox decides when it gets the update
+		if !m.Reached() || wants { // an unreachable inbox decides when it gets the update
 			how.Alerted[m.User] = m.Complete
 		}
 	}

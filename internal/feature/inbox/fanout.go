@@ -65,7 +65,7 @@ type Fanout struct {
 func NewFanout(cfg FanoutConfig) *Fanout {
 	f := &Fanout{cfg: cfg, repairs: repairs{wake: make(chan struct{}, 1), rooms: map[consumer.Key]repair{}}}
 	f.suspectLoss()
-	cfg.Router.AlertWhen(f.Alerting)
+	cfg.Router.AlertWhen(f.hasOfflineHook)
 	f.runner = consumer.NewRunner(consumer.RunnerConfig[fanoutProgress]{
 		Limits: consumer.Limits{
 			PollInterval: 250 * time.Millisecond, RescanInterval: 10 * time.Second, CheckpointInterval: 10 * time.Second,
@@ -117,7 +117,7 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 	var round fanoutRound
 	decode := f.cfg.Keys.Decrypter(events.ID).Decode
 	how := f.telling()
-	if how.Derived && f.Alerting(events.ID.App) {
+	if how.Derived && f.hasOfflineHook(events.ID.App) {
 		if err := f.addAudience(ctx, events.Key, p, &how); err != nil {
 			return consumer.Result{}, err
 		}

@@ -35,6 +35,7 @@ type change struct {
 // alert is the delivery state of the latest change to one conversation's alerts.
 type alert struct {
 	room.AlertChange
+	overlay *overlay  // nil for a thread, and below feature level 4
 	changed time.Time // TS on the monotonic clock
 	open    bool      // the consumer's cursor has not passed it
 	done    map[string]bool
@@ -170,7 +171,9 @@ func (all alerts) due(d device, now time.Time) (due []*alert) {
 			due = append(due, a)
 		}
 	}
-	slices.SortFunc(due, func(a, b *alert) int { return cmp.Compare(a.AlertsChanged, b.AlertsChanged) })
+	slices.SortFunc(due, func(a, b *alert) int {
+		return cmp.Or(cmp.Compare(a.TS, b.TS), cmp.Compare(a.AlertsChanged, b.AlertsChanged))
+	})
 	return due
 }
 

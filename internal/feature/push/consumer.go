@@ -7,12 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
-	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
-	"github.com/starling-im/starling/room"
-	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -25,12 +21,26 @@ const (
 	collectInterval = time.Second
 )
 
-// inboxState is what the leader of an inbox remembers between visits. Only visits use it.
+// inboxState is what the leader of an inbox remembers between visits.
 type inboxState struct {
-	alerts  alerts
-	devices map[string]*deviceState
-	asked   time.Time // when the user's sessions were last looked up
-	paced   time.Time // the end of the pause after the last delivery to any device
+	key consumer.Key
+	residence
+
+	visiting  chan struct{} // a lock for the fields below
+	delivered uint64        // the inbox's events are finished up to this one
+	records   records
+	alerts    alerts
+	devices   map[string]*deviceState
+	asked     time.Time     // when the user's sessions were last looked up
+	paced     time.Time     // the end of the pause after the last delivery to any device
+	started   chan struct{} // closed when that delivery has ended
+
+	overlays map[string]*overlay // by room
+	active   map[string]*activeOverlay
+	versions uint64 // counts the changes of overlays
+	scanned  uint64 // they have the inbox's events up to this one
+	// sure reports that the user has had nothing unread, so that overlays have all notifications.
+	sure bool
 }
 
 // deviceState schedules the deliveries to one device.
@@ -39,87 +49,20 @@ type deviceState struct {
 	running   chan report // nil unless a delivery is under way
 	failures  int
 	notBefore time.Time
+	badge     *int // the last that it was sent; nil = unknown
+	recount   recount
 }
 
-// snapshot is an inbox at one instant.
-type snapshot struct {
-	head        uint64
-	devices     []device // those that nodes send to
-	changes     []change
-	preferences preferences
+func newInboxState(key consumer.Key) *inboxState {
+	st := &inboxState{key: key, visiting: make(chan struct{}, 1), residence: residence{receipts: map[string]receipt{}}}
+	st.reset()
+	return st
 }
 
-// visit starts the deliveries that are due for an inbox, and says when to come back. It never waits
-// for a provider or for the user.
-func (s *Service) visit(ctx context.Context, r consumer.Range, state *any) (consumer.Result, error) {
-	settings, enabled, err := s.settings(ctx, r.ID.App)
-	if err != nil {
-		return consumer.Result{}, err
-	}
-	if !enabled {
-		return consumer.Result{Delivered: r.Head}, nil
-	}
-	inbox, err := s.readInbox(r, settings)
-	if err != nil {
-		return consumer.Result{}, err
-	}
-	if len(inbox.devices) == 0 {
-		*state = nil
-		return consumer.Result{Delivered: inbox.head}, nil
-	}
-	if *state == nil {
-		*state = &inboxState{alerts: alerts{}, devices: map[string]*deviceState{}}
-	}
-	st, now := (*state).(*inboxState), time.Now()
-	st.alerts.update(inbox.changes, now, s.cfg.Cluster.Now())
-	st.collect(inbox.devices)
-	st.alerts.suppress(inbox.preferences, inbox.devices, s.cfg.Cluster.Now())
-	if st.alerts.needPresence(now) && now.Sub(st.asked) >= pace {
-		online, err := s.presence.online(ctx, r.ID.App, ownerOf(r.ID))
-		if err != nil {
-			return consumer.Result{}, err
-		}
-		st.alerts.setPresence(online)
-		st.asked, now = now, time.Now()
-	}
-	s.startDeliveries(r.Key, settings, st, inbox.devices, now)
-	result := st.result(inbox, now)
-	if !result.Keep && !result.RetryAt.IsZero() && st.hasProgress() {
-		result.Keep = s.kept.keep(r.Key, result.RetryAt, now)
-	}
-	return result, nil
-}
-
-func (s *Service) readInbox(r consumer.Range, settings setup.Settings) (inbox snapshot, _ error) {
-	decrypter := s.cfg.Keys.Decrypter(r.ID)
-	err := s.cfg.Replicas.Read(r.Group, func(store consensus.Reader) {
-		state, here := room.Load(store, r.ID)
-		if inbox.head = state.Head; !here || state.Access != room.Inbox {
-			return
-		}
-		inbox.devices = slices.DeleteFunc(localDevices(store, decrypter.Decode, r.ID, settings.DeviceKey), func(d device) bool {
-			return d.Provider == provider.Other || !settings.Credentials.Has(d.Provider) || s.badTokens.has(r.ID.App, settings.Credentials.APNs, d)
-		})
-		if len(inbox.devices) == 0 {
-			return
-		}
-		inbox.preferences = localPreferences(store, decrypter.Decode, r.ID)
-		threads := room.ThreadAlertChanges(store, decrypter.Decode, r.ID, r.After, state.Head)
-		for _, c := range append(room.AlertChanges(store, decrypter.Decode, r.ID, r.After, state.Head), threads...) {
-			inbox.changes = append(inbox.changes, change{c, isSilent(store, decrypter.Decode, r.ID, c.AlertsChanged)})
-		}
-	})
-	return inbox, cmp.Or(err, decrypter.Err())
-}
-
-// isSilent reports whether an inbox update alerted nobody. It is false for one that was replaced.
-func isSilent(r room.Reader, decode func([]byte) (room.Event, error), inbox room.ID, seq uint64) bool {
-	events := room.Read(r, inbox, seq-1, 1, wire.PageBytes)
-	if len(events) == 0 {
-		return false
-	}
-	e, err := decode(events[0])
-	return err == nil && e.Detail != nil && e.Detail.Silent
+// reset forgets what was sent.
+func (st *inboxState) reset() {
+	st.alerts, st.devices, st.overlays, st.active = alerts{}, map[string]*deviceState{}, map[string]*overlay{}, map[string]*activeOverlay{}
+	st.delivered, st.scanned, st.sure = 0, 0, false
 }
 
 // collect follows the user's registrations, and applies the results of finished deliveries.
@@ -160,6 +103,12 @@ func (st *inboxState) apply(d device, ds *deviceState, r report) {
 			a.held[d.name] = r.heldUntil
 		}
 	}
+	if ds.badge = cmp.Or(r.badge, ds.badge); r.allRead && !st.sure {
+		st.sure = true
+		for _, o := range st.overlays {
+			o.unsure = false
+		}
+	}
 	if len(r.done) > 0 {
 		ds.failures = 0
 	}
@@ -170,19 +119,19 @@ func (st *inboxState) apply(d device, ds *deviceState, r report) {
 }
 
 // startDeliveries starts one delivery for each device that has something due and is not pausing.
-func (s *Service) startDeliveries(key consumer.Key, settings setup.Settings, st *inboxState, devices []device, now time.Time) {
+func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, st *inboxState, inbox *snapshot, now time.Time) {
 	type variant struct {
 		alert *alert
 		quiet bool
 	}
-	messages := map[variant]*message{} // shared by the devices
-	for _, d := range devices {
+	key, messages := st.key, map[variant]*message{} // shared by the devices
+	for _, d := range inbox.devices {
 		ds := st.devices[d.name]
 		if ds.running != nil || now.Before(ds.notBefore) {
 			continue
 		}
 		due := st.alerts.due(d, now)
-		if len(due) == 0 {
+		if len(due) == 0 && !s.wrongBadge(ctx, st, inbox, d) {
 			continue
 		}
 		t, later := s.origins.admit(originKey{key.ID.App, cmp.Or(d.Origin(), d.Provider+d.Environment)}, ds.failures > 0, now)
@@ -190,7 +139,10 @@ func (s *Service) startDeliveries(key consumer.Key, settings setup.Settings, st 
 			ds.notBefore = later
 			continue
 		}
-		job := delivery{inbox: key, credentials: settings.Credentials, device: d, ticket: t}
+		job := delivery{inbox: key, credentials: settings.Credentials, device: d, ticket: t, recent: st.recent()}
+		if len(due) == 0 {
+			job.messages = append(job.messages, badgeMessage(key.ID, settings))
+		}
 		due = due[:min(len(due), maxDeliveryAlerts)]
 		for _, a := range due {
 			v := variant{a, a.quiet(d)}
@@ -200,44 +152,50 @@ func (s *Service) startDeliveries(key consumer.Key, settings setup.Settings, st 
 			job.messages = append(job.messages, messages[v])
 		}
 		st.alerts.sending(due)
-		running := make(chan report, 1)
-		ds.running, ds.notBefore, st.paced = running, now.Add(pace), now.Add(pace)
-		s.cfg.Tasks.Go(func() { running <- s.deliver(job) })
+		running, ended := make(chan report, 1), make(chan struct{})
+		ds.running, ds.notBefore, st.paced, st.started = running, now.Add(pace), now.Add(pace), ended
+		s.cfg.Tasks.Go(func() {
+			defer close(ended)
+			running <- s.deliver(job)
+		})
 	}
 }
 
 // result returns how far all devices are notified, and the time of the next visit.
-func (st *inboxState) result(inbox snapshot, now time.Time) consumer.Result {
+func (st *inboxState) result(inbox *snapshot, now time.Time) consumer.Result {
 	result := consumer.Result{Delivered: st.alerts.finished(inbox.devices, inbox.head, now)}
-	visitAt := func(t time.Time) {
-		if result.RetryAt.IsZero() || t.Before(result.RetryAt) {
-			result.RetryAt = t
-		}
-	}
 	for _, d := range inbox.devices {
 		ds := st.devices[d.name]
+		if ds.recount.event != 0 {
+			result.Delivered = min(result.Delivered, ds.recount.event-1)
+			visitAt(&result, latest(ds.notBefore, now.Add(collectInterval)))
+		}
 		if ds.running != nil {
 			result.Keep = true
-			visitAt(latest(ds.notBefore, now.Add(collectInterval)))
+			visitAt(&result, latest(ds.notBefore, now.Add(collectInterval)))
 			continue
 		}
 		for _, a := range st.alerts {
 			if a.owed(d, now) {
-				visitAt(latest(latest(ds.notBefore, a.deadline), a.held[d.name]))
+				visitAt(&result, latest(latest(ds.notBefore, a.deadline), a.held[d.name]))
 			}
 		}
 	}
 	if st.alerts.needPresence(now) {
-		visitAt(st.asked.Add(pace))
+		visitAt(&result, st.asked.Add(pace))
 	}
 	if now.Before(st.paced) {
 		result.Keep = true
-		visitAt(st.paced)
-	}
-	if !result.RetryAt.IsZero() { // an inbox without a backlog is not visited, and its state is dropped
-		result.Delivered = min(result.Delivered, inbox.head-1)
+		visitAt(&result, st.paced)
 	}
 	return result
+}
+
+// visitAt asks for a visit no later than t.
+func visitAt(result *consumer.Result, t time.Time) {
+	if result.RetryAt.IsZero() || t.Before(result.RetryAt) {
+		result.RetryAt = t
+	}
 }
 
 // hasProgress reports whether losing the state would repeat a notification or end a device's backoff.

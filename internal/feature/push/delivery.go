@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
 )
@@ -25,6 +26,7 @@ type delivery struct {
 	device      device
 	ticket      *ticket
 	messages    []*message
+	recent      []conversations.Recent
 }
 
 // report is the result of a delivery. Messages that are not done are tried again if they are still due.
@@ -36,6 +38,9 @@ type report struct {
 	// held is the message that failed. It must not be repeated before heldUntil.
 	held      *message
 	heldUntil time.Time
+	// badge is that of the last message that is done, and allRead reports that nothing was unread then.
+	badge   *int
+	allRead bool
 }
 
 // deliver sends messages in order until one has to be retried.
@@ -62,13 +67,20 @@ func (s *Service) deliver(job delivery) (r report) {
 		case result.BadToken:
 			return r
 		}
-		r.done = append(r.done, m)
+		r.done, r.badge, r.allRead = append(r.done, m), &result.badge, result.allRead
 	}
 	return r
 }
 
+// outcome is the result of a request, with fields as in report.
+type outcome struct {
+	provider.Result
+	badge   int
+	allRead bool
+}
+
 // attempt makes one request, unless the origin is overloaded or paused, or the message is outdated.
-func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result provider.Result, attempted bool) {
+func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result outcome, attempted bool) {
 	select {
 	case job.ticket.requests <- struct{}{}:
 		defer func() { <-job.ticket.requests }()
@@ -77,13 +89,13 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 	case <-ctx.Done():
 		return result, false
 	}
-	badge := s.cfg.Lists.Badge(ctx, job.inbox.Group, job.inbox.ID)
-	n, current := s.finalCheck(job, m, badge)
+	unread, derived := s.cfg.Lists.Unread(ctx, job.inbox.Group, job.inbox.ID, job.recent)
+	n, current := s.finalCheck(job, m, unread.Badge)
 	if !current || s.origins.paused(job.ticket) {
 		return result, false
 	}
 	d := job.device
-	result = s.send(ctx, job.credentials, d, n)
+	result = outcome{s.send(ctx, job.credentials, d, n), n.Badge, derived && len(unread.Rooms) == 0}
 	s.origins.record(job.ticket, result.ServerDown, time.Now())
 	switch {
 	case result.Outcome == provider.Rejected:
@@ -109,11 +121,15 @@ func (s *Service) finalCheck(job delivery, m *message, badge uint64) (n provider
 		}
 		record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordDevices, job.device.name)
 		c := room.AlertsOf(r, replica.DecodeEvent, inbox, m.Room, m.thread)
+		if m.overlay != nil {
+			view := m.overlay.view.Load()
+			c.Alerts, c.AlertsChanged = view.alerts, view.version
+		}
 		if n.Clear {
 			current = c.AlertsChanged == m.AlertsChanged
 		} else {
 			current = m.seq > c.Read && m.seq <= c.LastAlert() && !slices.Contains(c.Own, m.seq) && !c.Quiet(now)
-			current = current && (m.thread == 0 || slices.Contains(c.Alerts, m.seq) || len(c.Alerts) == room.MaxAlerts && m.seq < c.Alerts[0])
+			current = current && !c.Over() && (m.thread == 0 && m.overlay == nil || listed(c.Alerts, m.seq))
 		}
 		current = current && record.Seq == job.device.version
 		n.Badge = int(badge)

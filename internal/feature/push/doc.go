@@ -11,10 +11,15 @@
 // An inbox records which unread messages have alerted its user, and the consumer reads that with
 // room.AlertChanges (docs/adr/0031-push-from-inbox-state.md).
 //
+// From feature level 4, ordinary messages write to no inbox. Their rooms hand them over (handover.go),
+// and an overlay in the leader's memory joins them with the stored alerts (overlay.go). A visit runs
+// for an event of the inbox, for a notice or on a timer, and all three share one state.
+//
 // The inbox also applies the user's notification levels. Quiet hours need a time zone database,
 // which replicas may not share, so they apply at delivery.
 //
 // Subpackages:
+//   - announce hands the messages of rooms to the leaders of their members' inboxes.
 //   - setup stores each app's push keys and privacy level.
 //   - provider makes the requests to Web Push services, APNs and FCM.
 //   - pushtest imitates those services for tests.

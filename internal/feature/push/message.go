@@ -25,8 +25,9 @@ const composeTimeout = 3 * time.Second
 // message is the notification of one change, for all devices that are due for it.
 type message struct {
 	room.Conversation
-	thread  uint64 // as in room.AlertChange
-	replace bool   // it follows the deletion of a later message
+	overlay *overlay // as in alert
+	thread  uint64   // as in room.AlertChange
+	replace bool     // it follows the deletion of a later message
 
 	ready        chan struct{} // closed when the fields below are set
 	notification provider.Notification
@@ -38,7 +39,7 @@ type message struct {
 // startMessage composes the notification of an alert in the background.
 func (s *Service) startMessage(inbox consumer.Key, settings setup.Settings, a *alert, quiet bool) *message {
 	user := ownerOf(inbox.ID)
-	m := &message{Conversation: a.Conversation, thread: a.Thread, replace: a.replace, ready: make(chan struct{}), notification: provider.Notification{
+	m := &message{Conversation: a.Conversation, overlay: a.overlay, thread: a.Thread, replace: a.replace, ready: make(chan struct{}), notification: provider.Notification{
 		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, topic(a.Room, a.Thread)),
 		Thread: a.Thread, Clear: a.clear, Quiet: quiet,
 	}}

@@ -21,13 +21,13 @@ const quietRecord = "quiet_hours"
 
 // preferences are a user's admin.PushPreferences, parsed.
 type preferences struct {
-	level string
+	level string // "" = the user has chosen none
 	quiet quietHours
 }
 
 // decodePreferences returns what a user's records say.
 func decodePreferences(records []room.Event) admin.PushPreferences {
-	p := admin.PushPreferences{Level: room.NotifyAll}
+	var p admin.PushPreferences
 	for _, e := range records {
 		switch e.Detail.Subject {
 		case room.DefaultNotifyRecord:
@@ -83,7 +83,9 @@ func (s *Service) getPreferences(ctx context.Context, p relay.Peer, a admin.GetP
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	records, err := s.cfg.Router.Records(ctx, p.App, user, room.RecordNotifications, "", true)
-	return decodePreferences(records), err
+	stored := decodePreferences(records)
+	stored.Level = cmp.Or(stored.Level, room.NotifyAll)
+	return stored, err
 }
 
 // setPreferences handles admin.SetPushPreferences.

@@ -86,8 +86,12 @@ func describeResult(start time.Time, d device, n provider.Notification, r provid
 	return admin.PushResult{TimeMs: start.UnixMilli(), Device: d.name, Provider: d.Provider, Outcome: string(r.Outcome), Reason: r.Reason, Kind: kind}
 }
 
-// ForgetResults drops this node's results for a user whose sessions are revoked.
-func (s *Service) ForgetResults(e directory.Expelled) { s.results.forget(recipient{e.App, e.User}) }
+// ForgetResults drops this node's results and delivery state for a user whose sessions are revoked.
+func (s *Service) ForgetResults(e directory.Expelled) {
+	user := recipient{e.App, e.User}
+	s.results.forget(user)
+	s.memory.dropIf(func(st *inboxState) bool { return st.owner == user })
+}
 
 // listResults handles admin.PushResults. It asks all nodes, because any node sends tests, and an
 // inbox changes its leader.

@@ -9,18 +9,21 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -59,18 +62,20 @@ type Config struct {
 
 // Service serves the operations on devices and sends notifications.
 type Service struct {
-	cfg       Config
-	presence  presence
-	origins   origins
-	kept      keptInboxes
-	badTokens badTokens
-	results   resultLog
-	addresses addressIndexes
-	releasing atomic.Int64                 // exclusive registrations that are being retried
-	requests  map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
+	cfg        Config
+	presence   presence
+	origins    origins
+	memory     memory
+	deviceless deviceless
+	kept       keptInboxes
+	badTokens  badTokens
+	results    resultLog
+	addresses  addressIndexes
+	releasing  atomic.Int64                 // exclusive registrations that are being retried
+	requests   map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
 }
 
-// New returns a Service, and registers its operations and its consumer.
+// New returns a Service, and registers its operations and its consumers.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, requests: map[[2]string]*atomic.Uint64{}}
 	for _, name := range []string{provider.WebPush, provider.UnifiedPush, provider.APNs, provider.FCM} {
@@ -96,13 +101,41 @@ func New(cfg Config) *Service {
 	cfg.Consumers.Add(consumers.Consumer{Name: consumerName, Wants: s.wants, Visit: s.visit, MaxConcurrent: maxConcurrentInboxes, MaxRooms: maxInboxes})
 	cfg.Cluster.OnAppEnded(s.origins.endApp)
 	cfg.Cluster.OnAppEnded(s.results.endApp)
+	s.memory.inboxes, s.memory.lanes = map[consumer.Key]*inboxState{}, map[string]*lane{}
+	query.Handle(cfg.Registry, peerop.HandOverAlerts, s.acceptNotices)
+	s.observe()
+	announce.Register(announce.Config{
+		Cluster: cfg.Cluster, Registry: cfg.Registry, Replicas: cfg.Replicas, Keys: cfg.Keys, Consumers: cfg.Consumers, Lists: cfg.Lists,
+		Tasks: cfg.Tasks, Enabled: s.mayBeEnabled,
+	})
 	return s
 }
 
-// wants selects the marks that can end an alert. Inbox updates do not pass here: see Consumers.
+// observe drops what this node remembers of inboxes when it may be outdated.
+func (s *Service) observe() {
+	s.cfg.Replicas.Observe(replica.Observer{
+		Event: func(group uint32, e room.Published) {
+			if wire.EventKind(e.Data) == wire.Kind_KIND_RECORD {
+				s.deviceless.changed(group, e.ID)
+			}
+		},
+		Moved: func(group uint32, id room.ID) {
+			s.deviceless.changed(group, id)
+			s.memory.drop(consumer.Key{Group: group, ID: id})
+		},
+		Reset: func(uint32) { s.deviceless.reset() },
+	})
+	s.cfg.Cluster.OnAppEnded(func(app string) {
+		s.deviceless.reset()
+		s.memory.dropIf(func(st *inboxState) bool { return st.key.ID.App == app })
+	})
+}
+
+// wants selects the marks that can end an alert or change the badge. Inbox updates do not pass here:
+// see Consumers.
 func (s *Service) wants(app directory.App, c *room.Command) bool {
-	reads := c.Kind == room.Mark && c.Detail != nil && (c.Detail.Key == room.MarkRead || c.Detail.Key == room.MarkHidden)
-	return (reads || c.Kind == room.ReadThread) && s.mayBeEnabled(app)
+	marks := c.Kind == room.Mark && c.Detail != nil && (isRead(c.Detail.Key) || (isMute(c.Detail.Key) || c.Detail.Key == room.MarkNotify) && s.cfg.Lists.Enabled())
+	return (marks || c.Kind == room.ReadThread) && s.mayBeEnabled(app)
 }
 
 // Consumers returns the consumers of an app's inbox updates.

@@ -1,0 +1,110 @@
+package announce
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// callTimeout limits one call, and userTimeout extends it for each name, which may cross a slow link.
+	callTimeout, userTimeout = 2 * time.Second, 5 * time.Millisecond
+	// batchInterval is how long rooms collect for the next call to a group that was just called.
+	batchInterval = 40 * time.Millisecond
+	// maxBatchNames limits the users and messages of the rooms that share a call.
+	maxBatchNames = 600
+)
+
+type destination struct {
+	app   string
+	group uint32
+}
+
+// queues lets the rooms of an app share their calls to a group.
+type queues struct {
+	mu      sync.Mutex
+	waiting map[destination][]*request // a destination has an entry while drain runs
+}
+
+type request struct {
+	handover peerop.Handover
+	done     chan struct{} // closed when the fields below are set
+	progress peerop.AlertProgress
+	err      error
+}
+
+func (r *request) names() int {
+	h := &r.handover
+	return 2 + len(h.Users) + len(h.Behind) + len(h.Notice.Messages) + len(h.Notice.Deleted)
+}
+
+// send hands a notice to the leader of a group.
+func (a *announcer) send(ctx context.Context, to destination, h peerop.Handover) (peerop.AlertProgress, error) {
+	r := &request{handover: h, done: make(chan struct{})}
+	if h.Notice.Members > BulkMembers {
+		a.call(ctx, to, []*request{r}, r.names())
+	} else if a.queues.add(to, r) {
+		a.cfg.Tasks.Go(func() { a.drain(a.cfg.Tasks.Context(), to) })
+	}
+	<-r.done
+	return r.progress, r.err
+}
+
+// add queues a request, and reports whether the caller must start drain.
+func (q *queues) add(to destination, r *request) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting, running := q.waiting[to]
+	q.waiting[to] = append(waiting, r)
+	return !running
+}
+
+// take empties a queue. If it is empty already, drain must end.
+func (q *queues) take(to destination) []*request {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting := q.waiting[to]
+	if q.waiting[to] = nil; len(waiting) == 0 {
+		delete(q.waiting, to)
+	}
+	return waiting
+}
+
+func (a *announcer) drain(ctx context.Context, to destination) {
+	for waiting := a.queues.take(to); len(waiting) > 0; waiting = a.queues.take(to) {
+		for len(waiting) > 0 {
+			n, names := 1, waiting[0].names()
+			for ; n < len(waiting) && names+waiting[n].names() <= maxBatchNames; n++ {
+				names += waiting[n].names()
+			}
+			batch := waiting[:n]
+			a.cfg.Tasks.Go(func() { a.call(ctx, to, batch, names) })
+			waiting = waiting[n:]
+		}
+		backoff.Sleep(ctx, batchInterval)
+	}
+}
+
+func (a *announcer) call(ctx context.Context, to destination, batch []*request, names int) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout+time.Duration(names)*userTimeout)
+	defer cancel()
+	args := peerop.HandOverAlertsArgs{App: to.app, Group: to.group, Handovers: make([]peerop.Handover, len(batch))}
+	for i, r := range batch {
+		args.Handovers[i] = r.handover
+	}
+	results, err := query.CallLeader(ctx, a.cfg.Registry, to.group, peerop.HandOverAlerts, args)
+	if err == nil && len(results) != len(batch) {
+		err = wire.Errorf(wire.CodeInternal, "the leader of group %d returned %d results for %d notices", to.group, len(results), len(batch))
+	}
+	for i, r := range batch {
+		if r.err = err; err == nil {
+			r.progress = results[i]
+		}
+		close(r.done)
+	}
+}

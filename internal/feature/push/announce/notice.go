@@ -1,0 +1,160 @@
+package announce
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+)
+
+const (
+	// maxMessages and maxDeleted limit the lists of a notice, which keep the newest messages. One
+	// author has at most room.MaxAlerts of the former, because some members may have blocked them.
+	maxMessages, maxDeleted = 32, 256
+	// readEvents limits the events in one read of the room.
+	readEvents = 1000
+	// recentEvents is how far back a notice looks for remaining and for expired messages.
+	recentEvents = 64
+)
+
+// extend returns a notice with the events up to r.Head, and without those that are finished or too old.
+func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, err error) {
+	n.Messages, n.Deleted = slices.Clone(n.Messages), slices.Clone(n.Deleted) // local inboxes share them
+	for n.Head < r.Head && err == nil {
+		err = a.cfg.Replicas.Read(r.Group, func(store consensus.Reader) {
+			state, here := room.Load(store, r.ID)
+			if !here || state.Deleted || !slices.Contains([]room.Access{room.Direct, room.Members, room.Group, room.Channel}, state.Access) {
+				n = peerop.Notice{Room: n.Room, Head: r.Head}
+				return
+			}
+			b := builder{Notice: &n, store: store, id: r.ID}
+			b.addEvents(min(r.Head, n.Head+readEvents))
+			a.describe(b, r.Group, state)
+		})
+	}
+	old := a.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli()
+	over := func(m peerop.NoticeMessage) bool { return m.Event <= r.After || m.TS < old }
+	n.Messages, n.Deleted = slices.DeleteFunc(n.Messages, over), slices.DeleteFunc(n.Deleted, over)
+	return n, err
+}
+
+// describe adds the room's present state.
+func (a *announcer) describe(b builder, group uint32, state room.State) {
+	decrypter := a.cfg.Keys.Decrypter(b.id)
+	b.Epoch, b.Members, b.Title, b.Remaining = room.Epoch(b.store, b.id), state.Members, "", nil
+	b.Level = room.DefaultLevel(b.store, decrypter.Decode, room.Info{ID: b.id, State: state})
+	if g, _ := a.cfg.Cluster.State().Group(group); state.Members > room.KeptMembers && len(g.Allow)+len(g.Forbid) == 0 {
+		if title := room.SettingOf(b.store, decrypter.Decode, b.id, "title"); decrypter.Err() == nil {
+			b.Title = room.Shorten(title, room.GlimpseBytes)
+		}
+	}
+	if len(b.Deleted) == 0 {
+		return
+	}
+	for _, e := range slices.Backward(b.events(b.Head-min(b.Head, recentEvents), b.Head)) {
+		if rings(&e) && (len(b.Remaining) == 0 || len(b.Remaining) == 1 && b.Remaining[0].User != e.User) {
+			b.Remaining = append(b.Remaining, messageOf(&e, &e))
+		}
+	}
+}
+
+// builder adds a room's events to a notice.
+type builder struct {
+	*peerop.Notice
+	store room.Reader
+	id    room.ID
+}
+
+// events returns the readable events in (after, upto], without their content. Each has a Detail.
+func (b builder) events(after, upto uint64) (events []room.Event) {
+	room.Visit(b.store, b.id, after, int(upto-min(after, upto)), func(data []byte) {
+		if e, err := replica.DecodeEvent(data); err == nil {
+			e.Content, e.Detail = "", cmp.Or(e.Detail, &noDetail)
+			events = append(events, e)
+		}
+	})
+	return events
+}
+
+var noDetail room.Detail
+
+func (b builder) addEvents(upto uint64) {
+	for _, e := range b.events(b.Head, upto) {
+		switch d := e.Detail; {
+		case rings(&e):
+			b.addMessage(messageOf(&e, &e))
+		case d.Stream.IsEnd() && d.Stream.State != room.StreamCancelled && e.Removed == "":
+			for _, opened := range b.events(d.Target-1, d.Target) {
+				if !opened.Detail.Silent && inRoom(opened.Detail) {
+					b.addMessage(messageOf(&opened, &e))
+				}
+			}
+		case e.Kind == room.Recall && !d.Undo && d.Key == "":
+			b.addDeleted(&e, d.Target-1)
+		case e.Kind == room.Expire:
+			b.addDeleted(&e, max(d.Target-1, e.Seq-min(e.Seq, recentEvents)))
+		}
+	}
+	b.Head = upto
+}
+
+func (b builder) addMessage(m peerop.NoticeMessage) {
+	b.Messages = append(b.Messages, m)
+	oldest, count := 0, 0
+	for i, other := range slices.Backward(b.Messages) {
+		if other.User == m.User {
+			oldest, count = i, count+1
+		}
+	}
+	if count > room.MaxAlerts {
+		b.Messages = slices.Delete(b.Messages, oldest, oldest+1)
+	}
+	b.Messages = b.Messages[max(0, len(b.Messages)-maxMessages):]
+}
+
+// addDeleted adds the messages after a seq that an event has deleted.
+func (b builder) addDeleted(by *room.Event, after uint64) {
+	d := by.Detail
+	for _, e := range b.events(after, min(by.Seq, max(d.Target, d.Upto))) {
+		if e.Kind <= room.Action && inRoom(e.Detail) && (d.Subject == "" || d.Subject == e.User || e.Removed != "") {
+			b.Deleted = append(b.Deleted, messageOf(&e, by))
+			b.Messages = slices.DeleteFunc(b.Messages, func(m peerop.NoticeMessage) bool { return m.Seq == e.Seq })
+		}
+	}
+	slices.SortStableFunc(b.Deleted, func(x, y peerop.NoticeMessage) int { return cmp.Compare(x.Seq, y.Seq) })
+	b.Deleted = b.Deleted[max(0, len(b.Deleted)-maxDeleted):]
+}
+
+func messageOf(e, by *room.Event) peerop.NoticeMessage {
+	return peerop.NoticeMessage{Seq: e.Seq, Count: e.Seq - e.Uncounted, User: e.User, Thread: e.Detail.Thread, Event: by.Seq, TS: by.TS}
+}
+
+// rings reports whether an event is a message that alerts the members whose level is "all".
+func rings(e *room.Event) bool {
+	return e.Kind <= room.Action && e.Removed == "" && ringsRoom(e.Detail)
+}
+
+func ringsRoom(d *room.Detail) bool {
+	return d == nil || !d.Silent && !d.Imported() && !d.Stream.IsOpen() && inRoom(d)
+}
+
+func inRoom(d *room.Detail) bool { return d.Thread == 0 || d.AlsoInRoom }
+
+// lastEvent returns the newest event that a notice lists, or 0.
+func lastEvent(n peerop.Notice) (seq uint64) {
+	for _, m := range slices.Concat(n.Messages, n.Deleted) {
+		seq = max(seq, m.Event)
+	}
+	return seq
+}
+
+// concerns reports whether the events after a seq can change a user's alerts.
+func concerns(n *peerop.Notice, user string, after uint64) bool {
+	ofOther := func(m peerop.NoticeMessage) bool { return m.Event > after && m.User != user }
+	return slices.ContainsFunc(n.Messages, ofOther) || slices.ContainsFunc(n.Deleted, ofOther)
+}

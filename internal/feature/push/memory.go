@@ -1,0 +1,117 @@
+package push
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
+)
+
+const (
+	// maxRemembered limits the inboxes in memory, and maxOverlays their conversations. Above three
+	// quarters of either, a sweep drops idle inboxes.
+	maxRemembered, maxOverlays = 128 << 10, 512 << 10
+	// sweepInterval is how often that happens. An inbox that is unused for forgetAfter goes in any case.
+	sweepInterval, forgetAfter = 5 * time.Second, 24 * time.Hour
+)
+
+// memory holds the state of the inboxes with devices that this node leads, from feature level 4.
+// Losing any of it can repeat or clear a notification, but loses none.
+type memory struct {
+	mu       sync.Mutex
+	inboxes  map[consumer.Key]*inboxState
+	overlays int              // as of the last sweep
+	lanes    map[string]*lane // by app
+}
+
+// residence is the part of an inboxState that memory.mu guards.
+type residence struct {
+	term     uint64
+	owner    recipient
+	receipts map[string]receipt // by room
+	timer    *time.Timer
+	// queued and queuedBulk report a visit that has yet to start.
+	queued, queuedBulk bool
+	// These are as of the last visit.
+	visited time.Time
+	busy    bool
+	size    int
+}
+
+func (m *memory) has(key consumer.Key, term uint64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	st := m.inboxes[key]
+	return st != nil && st.term == term
+}
+
+// open returns an inbox's state. If there is none, it adds spare or, if that is nil, a new one. If
+// there is no space either, it returns spare. m.mu is held.
+func (m *memory) open(key consumer.Key, term uint64, spare *inboxState) *inboxState {
+	if st := m.inboxes[key]; st != nil && st.term == term {
+		return st
+	}
+	if len(m.inboxes) >= maxRemembered || m.overlays >= maxOverlays {
+		return spare
+	}
+	if spare == nil || spare.term != 0 && spare.term != term {
+		spare = newInboxState(key)
+	}
+	spare.term, spare.visited, spare.owner = term, time.Now(), recipientOf(key.ID.App, ownerOf(key.ID))
+	m.inboxes[key] = spare
+	return spare
+}
+
+// holds reports whether st is still the state of its inbox. m.mu is held.
+func (m *memory) holds(st *inboxState) bool { return m.inboxes[st.key] == st }
+
+func (m *memory) drop(key consumer.Key) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.inboxes, key)
+}
+
+func (m *memory) dropIf(match func(*inboxState) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.inboxes, func(_ consumer.Key, st *inboxState) bool { return match(st) })
+}
+
+// Run limits the memory until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	for tick := time.Tick(sweepInterval); ; {
+		select {
+		case now := <-tick:
+			s.memory.sweep(s.cfg.Replicas.Led(), now)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (m *memory) sweep(led map[uint32]uint64, now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.overlays = 0
+	for key, st := range m.inboxes {
+		crowded := len(m.inboxes) > maxRemembered*3/4 || m.overlays > maxOverlays*3/4
+		if led[key.Group] != st.term || now.Sub(st.visited) > forgetAfter || crowded && st.evictable(now) {
+			delete(m.inboxes, key)
+		} else {
+			m.overlays += st.size
+		}
+	}
+}
+
+// evictable reports whether no room is expected to repeat a notice. The consumer of the inbox
+// retries stored alerts by itself.
+func (r *residence) evictable(now time.Time) bool {
+	for _, receipt := range r.receipts {
+		if receipt.finished < receipt.head {
+			return false
+		}
+	}
+	return r.busy || now.Sub(r.visited) > 2*sweepInterval
+}

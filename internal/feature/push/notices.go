@@ -1,0 +1,106 @@
+package push
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/push/announce"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+)
+
+// entryTimeout is how long a notice waits for the inbox to list its room. An update that takes
+// longer is a retry, and brings the alerts with it.
+const entryTimeout = 10 * time.Second
+
+// userNotice is the part of a notice that concerns one user.
+type userNotice struct {
+	receipt
+	entry             room.Conversation
+	wanted            bool // the user's level is "all"
+	messages, deleted []peerop.NoticeMessage
+}
+
+// readNotice applies a user's choices to a notice. It returns false if the notice must wait.
+func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from receipt, level string, now int64) (userNotice, bool) {
+	n, user := userNotice{receipt: from}, ownerOf(inbox)
+	n.entry, _ = room.ConversationOf(r, decode, inbox, n.notice.Room)
+	c := &n.entry
+	if c.Role < room.Member {
+		return n, c.Head >= n.head || time.Since(n.received) >= entryTimeout
+	}
+	irrelevant := func(m peerop.NoticeMessage) bool { return m.Event <= n.finished || m.Seq <= c.Read || m.User == user }
+	n.deleted = slices.DeleteFunc(slices.Clone(n.notice.Deleted), irrelevant)
+	if n.wanted = c.Notifies(0, cmp.Or(level, n.notice.Level)); !n.wanted || c.Quiet(now) {
+		return n, true
+	}
+	blocks := room.RecordsVersion(r, inbox, room.RecordBlocks) > 0
+	for _, m := range n.notice.Messages {
+		skip := irrelevant(m)
+		if !skip && blocks {
+			_, skip = room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordBlocks, m.User)
+		}
+		if !skip && m.Thread != 0 && n.notice.Members > room.KeptMembers { // there the thread alerts its followers
+			thread, _ := room.ThreadOf(r, replica.DecodeEvent, inbox, c.Room, m.Thread)
+			skip = thread.Following
+		}
+		if !skip {
+			n.messages = append(n.messages, m)
+		}
+	}
+	return n, true
+}
+
+// applyNotice adds a notice to the overlay of its room.
+func (st *inboxState) applyNotice(n userNotice, wall time.Time) {
+	c := &n.entry
+	if c.Role < room.Member {
+		return
+	}
+	o, _ := st.overlayOf(c, n.epoch)
+	if o.epoch > n.epoch {
+		return
+	}
+	var raised []uint64
+	var last, deleted peerop.NoticeMessage
+	for _, m := range n.deleted {
+		if m.Event > o.head {
+			deleted, o.deleted, o.deletion = m, append(o.deleted, m.Seq), max(o.deletion, m.Event)
+		}
+	}
+	for _, m := range n.messages {
+		if m.Event > o.head && !listed(o.alerts(), m.Seq) {
+			last, raised = m, append(raised, m.Seq)
+		}
+	}
+	alerts := o.merged(c, raised)
+	rings := slices.Contains(alerts, last.Seq) && (last.Seq == lastOf(alerts) || last.Event > lastOf(alerts)) // the latter ends a stream
+	inDoubt := o.unsure && n.wanted && deleted.Seq > max(lastOf(alerts), n.remaining(ownerOf(st.key.ID)))
+	if rings && o.unsure { // the new notification replaces any other
+		othersUnread := last.Count > c.ReadCount+uint64(len(c.Own))+1
+		o.unsure, o.shown = false, o.shown || othersUnread || wall.Sub(time.UnixMilli(last.TS)) > freshFor
+	}
+	o.head, o.deleted, o.shown = max(o.head, n.head), newest(o.deleted), o.shown || inDoubt
+	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt)
+	switch {
+	case a == nil:
+		return
+	case rings:
+		a.last, a.roomEvent, a.removal = last, last.Event, false
+	default:
+		a.roomEvent, a.removal = cmp.Or(a.roomEvent, deleted.Event), true
+	}
+	a.title, a.bulk = n.notice.Title, n.notice.Members > announce.BulkMembers
+}
+
+// remaining returns the last message that is neither deleted nor a user's own, or 0.
+func (n userNotice) remaining(user string) uint64 {
+	for _, m := range n.notice.Remaining {
+		if m.User != user {
+			return m.Seq
+		}
+	}
+	return 0
+}

@@ -1,0 +1,53 @@
+package peerop
+
+// HandOverAlerts gives the leader of an inbox group the messages that may alert its users, and
+// returns its progress with each. A repeat alerts nobody again. It needs feature level 4.
+var HandOverAlerts = define[HandOverAlertsArgs, []AlertProgress]("push.alerts.here")
+
+// HandOverAlertsArgs are the arguments of [HandOverAlerts].
+type HandOverAlertsArgs struct {
+	App       string
+	Group     uint32
+	Handovers []Handover `arg:"json"`
+}
+
+// Handover is a notice for some of a room's members.
+type Handover struct {
+	Notice Notice   `json:"notice"`
+	Users  []string `json:"users"`
+	// The users' alerts are finished up to the room's event After, or up to their value in Behind.
+	After  uint64            `json:"after"`
+	Behind map[string]uint64 `json:"behind,omitempty"`
+}
+
+// Notice is what a room's recent events mean for notifications. It has no message text.
+type Notice struct {
+	Room    string `json:"room"`
+	Epoch   uint64 `json:"epoch"`
+	Head    uint64 `json:"head"`
+	Members uint32 `json:"members,omitzero"`
+	Level   string `json:"level"`          // the room's default
+	Title   string `json:"title,omitzero"` // of a room whose title inboxes do not keep current
+
+	Messages []NoticeMessage `json:"messages,omitempty"`
+	Deleted  []NoticeMessage `json:"deleted,omitempty"`
+	// Remaining accompanies Deleted. It has the last message, and the last of another author.
+	Remaining []NoticeMessage `json:"remaining,omitempty"`
+}
+
+// NoticeMessage is a message in a [Notice].
+type NoticeMessage struct {
+	Seq    uint64 `json:"seq"`
+	Count  uint64 `json:"count"` // the room's messages up to this one
+	User   string `json:"user"`
+	Thread uint64 `json:"thread,omitzero"`
+	// Event has sent, completed or deleted the message at TS, in Unix milliseconds.
+	Event uint64 `json:"event"`
+	TS    int64  `json:"ts"`
+}
+
+// AlertProgress is the result for a [Handover]. The users whom it does not name are finished.
+type AlertProgress struct {
+	Absent []string          `json:"absent,omitempty"` // the group does not have their inboxes
+	Behind map[string]uint64 `json:"behind,omitempty"` // as in Handover
+}
