@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/feature/push/announce"
 	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
 )
@@ -103,6 +104,25 @@ func TestPushKeepsMentionsInARoomThatWasLarge(t *testing.T) {
 		w.expect("the level all", 0, eager, "alice: one (1)")
 		w.post("hall", "two", "bob")
 		w.expect("a mention", pushSettles, undecided, "alice: two (2)")
+	})
+}
+
+// The devices outnumber the workers of large rooms.
+func TestPushReachesAllOfAChannel(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		var members []string
+		var devices []push.Device
+		for i := range announce.BulkMembers {
+			if members = append(members, fmt.Sprint("user", i)); i%3 == 0 {
+				devices = append(devices, w.device(members[i], push.FCM))
+			}
+		}
+		w.group("news", members...)
+		w.post("news", "hello")
+		time.Sleep(time.Minute)
+		for _, d := range devices {
+			w.expect("a member", 0, d, "alice: hello (1)")
+		}
 	})
 }
 

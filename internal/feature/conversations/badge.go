@@ -40,11 +40,19 @@ func (b *badges) counter(id room.ID) *atomic.Uint32 {
 	return &b.changes[maphash.Comparable(badgeSeed, id)%uint64(len(b.changes))]
 }
 
+// Changes returns a number that changes when a local replica applies an event of a room, other than
+// those that no list shows. What was read after a call is current while the result stays the same.
+func (s *Service) Changes(id room.ID) uint32 {
+	return s.badges.counter(id).Load() + s.badges.resets.Load()
+}
+
 // tally has the counts of one inbox.
 type tally struct {
-	busy   chan struct{} // a lock for the fields below
-	digest [8]byte       // of the inbox when rooms were read
-	rooms  map[string]*roomTally
+	busy    chan struct{} // a lock for the fields below
+	digest  [8]byte       // of the inbox when rooms were read
+	head    uint64
+	changes uint32
+	rooms   map[string]*roomTally
 }
 
 type roomTally struct {
@@ -75,12 +83,13 @@ type Unread struct {
 // Badge returns the unread messages of all conversations that are neither muted nor archived.
 // The inbox is in a group with a local replica.
 func (s *Service) Badge(ctx context.Context, group uint32, inbox room.ID) uint64 {
-	unread, _ := s.Unread(ctx, group, inbox, nil)
+	unread, _ := s.Unread(ctx, group, inbox, 0, nil)
 	return unread.Badge
 }
 
 // Unread is like Badge. If derived is false, the result has only the badge of the stored entries.
-func (s *Service) Unread(ctx context.Context, group uint32, inbox room.ID, recent []Recent) (unread Unread, derived bool) {
+// head is the last event of the inbox that the caller has read, or 0.
+func (s *Service) Unread(ctx context.Context, group uint32, inbox room.ID, head uint64, recent []Recent) (unread Unread, derived bool) {
 	now := s.cfg.Cluster.Now().UnixMilli()
 	if s.Enabled() {
 		t, ok := s.badges.inboxes.get(inbox)
@@ -89,7 +98,7 @@ func (s *Service) Unread(ctx context.Context, group uint32, inbox room.ID, recen
 		}
 		t.busy <- struct{}{}
 		defer func() { <-t.busy }()
-		if s.loadTally(group, inbox, t) == nil {
+		if unchanged := head != 0 && head == t.head && t.changes == s.Changes(inbox); unchanged || s.loadTally(group, inbox, t) == nil {
 			return t.sum(recent, s.recount(ctx, inbox, t, recent), now), true
 		}
 	}

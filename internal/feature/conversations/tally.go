@@ -15,14 +15,20 @@ import (
 func (s *Service) loadTally(group uint32, inbox room.ID, t *tally) error {
 	var events [][]byte
 	var digest [8]byte
+	var head uint64
+	changes := s.Changes(inbox)
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
 		state, _ := room.Load(r, inbox)
-		if digest = [8]byte(state.Digest[:]); digest != t.digest {
+		if head, digest = state.Head, [8]byte(state.Digest[:]); digest != t.digest {
 			events, _ = room.Entries(r, inbox, 0, math.MaxInt32)
 		}
 	})
-	if err != nil || digest == t.digest {
+	if err != nil {
 		return err
+	}
+	if digest == t.digest {
+		t.changes = changes
+		return nil
 	}
 	rooms := make(map[string]*roomTally, len(events))
 	for _, b := range events {
@@ -43,7 +49,7 @@ func (s *Service) loadTally(group uint32, inbox room.ID, t *tally) error {
 		}
 		rooms[name] = r
 	}
-	t.digest, t.rooms = digest, rooms
+	t.digest, t.head, t.changes, t.rooms = digest, head, changes, rooms
 	s.badges.inboxes.put(inbox, t, len(rooms)*roomTallyBytes)
 	return nil
 }

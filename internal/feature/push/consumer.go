@@ -139,7 +139,7 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 			ds.notBefore = later
 			continue
 		}
-		job := delivery{inbox: key, credentials: settings.Credentials, device: d, ticket: t, recent: st.recent()}
+		job := delivery{inbox: key, credentials: settings.Credentials, device: d, ticket: t, head: inbox.head, recent: st.recent()}
 		if len(due) == 0 {
 			job.messages = append(job.messages, badgeMessage(key.ID, settings))
 		}
@@ -147,7 +147,7 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 		for _, a := range due {
 			v := variant{a, a.quiet(d)}
 			if messages[v] == nil {
-				messages[v] = s.startMessage(key, settings, a, v.quiet)
+				messages[v] = s.startMessage(st, settings, a, v.quiet)
 			}
 			job.messages = append(job.messages, messages[v])
 		}

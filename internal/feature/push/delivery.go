@@ -26,6 +26,7 @@ type delivery struct {
 	device      device
 	ticket      *ticket
 	messages    []*message
+	head        uint64 // of the inbox
 	recent      []conversations.Recent
 }
 
@@ -89,7 +90,7 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 	case <-ctx.Done():
 		return result, false
 	}
-	unread, derived := s.cfg.Lists.Unread(ctx, job.inbox.Group, job.inbox.ID, job.recent)
+	unread, derived := s.cfg.Lists.Unread(ctx, job.inbox.Group, job.inbox.ID, job.head, job.recent)
 	n, current := s.finalCheck(job, m, unread.Badge)
 	if !current || s.origins.paused(job.ticket) {
 		return result, false
@@ -115,29 +116,33 @@ func (s *Service) finalCheck(job delivery, m *message, badge uint64) (n provider
 		return n, false
 	}
 	n = m.notification
+	if n.Badge = int(badge); s.unchanged(inbox, m) && !job.device.ThreadBadge {
+		return n, m.isCurrent(m.Conversation, now)
+	}
 	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { // a group that cannot be read has nothing current
 		if _, here := room.Load(r, inbox); !here {
 			return
 		}
 		record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordDevices, job.device.name)
-		c := room.AlertsOf(r, replica.DecodeEvent, inbox, m.Room, m.thread)
-		if m.overlay != nil {
-			view := m.overlay.view.Load()
-			c.Alerts, c.AlertsChanged = view.alerts, view.version
-		}
-		if n.Clear {
-			current = c.AlertsChanged == m.AlertsChanged
-		} else {
-			current = m.seq > c.Read && m.seq <= c.LastAlert() && !slices.Contains(c.Own, m.seq) && !c.Quiet(now)
-			current = current && !c.Over() && (m.thread == 0 && m.overlay == nil || listed(c.Alerts, m.seq))
-		}
-		current = current && record.Seq == job.device.version
-		n.Badge = int(badge)
+		current = record.Seq == job.device.version && m.isCurrent(room.AlertsOf(r, replica.DecodeEvent, inbox, m.Room, m.thread), now)
 		if job.device.ThreadBadge {
 			n.Badge += int(room.ThreadBadge(r, replica.DecodeEvent, inbox, now))
 		}
 	})
 	return n, current
+}
+
+// isCurrent reports whether m agrees with its stored entry and its overlay.
+func (m *message) isCurrent(c room.Conversation, now int64) bool {
+	if m.overlay != nil {
+		view := m.overlay.view.Load()
+		c.Alerts, c.AlertsChanged = view.alerts, view.version
+	}
+	if m.notification.Clear {
+		return c.AlertsChanged == m.AlertsChanged
+	}
+	unread := m.seq > c.Read && m.seq <= c.LastAlert() && !slices.Contains(c.Own, m.seq)
+	return unread && !c.Quiet(now) && !c.Over() && (m.thread == 0 && m.overlay == nil || listed(c.Alerts, m.seq))
 }
 
 // send makes one request and counts it. It removes a device that is gone.

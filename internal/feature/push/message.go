@@ -28,6 +28,8 @@ type message struct {
 	overlay *overlay // as in alert
 	thread  uint64   // as in room.AlertChange
 	replace bool     // it follows the deletion of a later message
+	changes uint32   // as in activeOverlay
+	blocks  bool     // as in records
 
 	ready        chan struct{} // closed when the fields below are set
 	notification provider.Notification
@@ -37,12 +39,15 @@ type message struct {
 }
 
 // startMessage composes the notification of an alert in the background.
-func (s *Service) startMessage(inbox consumer.Key, settings setup.Settings, a *alert, quiet bool) *message {
-	user := ownerOf(inbox.ID)
+func (s *Service) startMessage(st *inboxState, settings setup.Settings, a *alert, quiet bool) *message {
+	inbox, user := st.key, ownerOf(st.key.ID)
 	m := &message{Conversation: a.Conversation, overlay: a.overlay, thread: a.Thread, replace: a.replace, ready: make(chan struct{}), notification: provider.Notification{
 		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, topic(a.Room, a.Thread)),
 		Thread: a.Thread, Clear: a.clear, Quiet: quiet,
 	}}
+	if m.blocks = st.records.blocks; a.overlay != nil {
+		m.changes = st.active[a.Room].changes
+	}
 	if a.clear {
 		close(m.ready)
 		return m
@@ -54,6 +59,11 @@ func (s *Service) startMessage(inbox consumer.Key, settings setup.Settings, a *a
 		s.compose(ctx, inbox, s.privacy(ctx, settings, inbox, m.Room), m)
 	})
 	return m
+}
+
+// unchanged reports whether an inbox is known to be as it was when a message's entry was read.
+func (s *Service) unchanged(inbox room.ID, m *message) bool {
+	return m.overlay != nil && m.changes == s.cfg.Lists.Changes(inbox)
 }
 
 // compose fills in the newest alerting message that is still there, as far as privacy allows.
@@ -75,7 +85,7 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 				e = stored
 			}
 		}
-		if s.isBlocked(inbox, e.User) {
+		if (m.blocks || !s.unchanged(inbox.ID, m)) && s.isBlocked(inbox, e.User) {
 			continue
 		}
 		if m.seq, n.Seq = seq, seq; m.replace && len(m.Own) > 0 { // devices ignore a lower seq than the one they show

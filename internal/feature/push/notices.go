@@ -24,7 +24,7 @@ type userNotice struct {
 }
 
 // readNotice applies a user's choices to a notice. It returns false if the notice must wait.
-func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from receipt, level string, now int64) (userNotice, bool) {
+func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from receipt, own *records, now int64) (userNotice, bool) {
 	n, user := userNotice{receipt: from}, ownerOf(inbox)
 	n.entry, _ = room.ConversationOf(r, decode, inbox, n.notice.Room)
 	c := &n.entry
@@ -33,13 +33,12 @@ func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from recei
 	}
 	irrelevant := func(m peerop.NoticeMessage) bool { return m.Event <= n.finished || m.Seq <= c.Read || m.User == user }
 	n.deleted = slices.DeleteFunc(slices.Clone(n.notice.Deleted), irrelevant)
-	if n.wanted = c.Notifies(0, cmp.Or(level, n.notice.Level)); !n.wanted || c.Quiet(now) {
+	if n.wanted = c.Notifies(0, cmp.Or(own.preferences.level, n.notice.Level)); !n.wanted || c.Quiet(now) {
 		return n, true
 	}
-	blocks := room.RecordsVersion(r, inbox, room.RecordBlocks) > 0
 	for _, m := range n.notice.Messages {
 		skip := irrelevant(m)
-		if !skip && blocks {
+		if !skip && own.blocks {
 			_, skip = room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordBlocks, m.User)
 		}
 		if !skip && m.Thread != 0 && n.notice.Members > room.KeptMembers { // there the thread alerts its followers

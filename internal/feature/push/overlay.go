@@ -37,6 +37,7 @@ type overlayView struct {
 type activeOverlay struct {
 	*overlay
 	entry   room.Conversation // as stored
+	changes uint32            // as in records, for entry
 	ts      int64
 	removal bool
 	// The cursors of the room and of the inbox stay before these events; 0 = none.
@@ -99,14 +100,14 @@ func (st *inboxState) overlayOf(c *room.Conversation, epoch uint64) (o *overlay,
 func (st *inboxState) setAlerts(o *overlay, c *room.Conversation, alerts []uint64, ts int64, force bool) *activeOverlay {
 	was, a := o.view.Load(), st.active[c.Room]
 	if o.stored = c.Alerts; a != nil {
-		a.entry = *c
+		a.entry, a.changes = *c, st.records.changes
 	}
 	if !force && lastOf(alerts) == lastOf(was.alerts) {
 		o.view.Store(&overlayView{was.version, alerts})
 		return nil
 	}
 	if a == nil {
-		a = &activeOverlay{overlay: o, entry: *c}
+		a = &activeOverlay{overlay: o, entry: *c, changes: st.records.changes}
 		st.active[c.Room] = a
 	}
 	st.versions++
