@@ -44,12 +44,12 @@ func (l *liveList) options() *wire.ListOptions {
 	if l == nil {
 		return nil
 	}
-	return &wire.ListOptions{Known: slices.Collect(maps.Values(l.versions))}
+	return &wire.ListOptions{Known: slices.DeleteFunc(slices.Collect(maps.Values(l.versions)), func(v uint64) bool { return v == 0 })}
 }
 
 func (l *liveList) remember(c *Conversation) {
 	delete(l.versions, c.Room)
-	if c.version != 0 && c.Role != RoleOutsider && c.Role != RoleBanned && len(l.versions) < maxKnownConversations {
+	if c.Role != RoleOutsider && c.Role != RoleBanned && len(l.versions) < maxKnownConversations {
 		l.versions[c.Room] = c.version
 	}
 }
@@ -76,12 +76,14 @@ func (l *liveList) apply(update *wire.ListUpdate) {
 	}
 }
 
-// applyEvent takes the list from an inbox event if the node has no live lists. l may be nil.
+// applyEvent takes the list from an inbox event if the node has no live lists, or cannot know of
+// the entry because that has no version. l may be nil.
 func (l *liveList) applyEvent(encoded []byte) {
-	if l == nil || l.live {
+	if l == nil {
 		return
 	}
-	if e, err := wire.DecodeEvent(encoded); err == nil { // Follow.Next reports the error
+	e, err := wire.DecodeEvent(encoded) // Follow.Next reports the error
+	if version, known := l.versions[e.GetDetail().GetConversation().GetRoom()]; err == nil && (!l.live || known && version == 0) {
 		l.apply(&wire.ListUpdate{Events: []*wire.Event{e}})
 	}
 }

@@ -63,10 +63,11 @@ const (
 	// them then, on the heap, which may take a quarter of a limited memory.
 	memTable      = 64 << 20
 	memTableShare = 16
-	// blockCache serves history reads and lookups of old IDs; misses go to the page cache. It is
-	// small because small nodes have 256 MiB in total, and garbage collector headroom doubles its
-	// cost.
-	blockCache = 16 << 20
+	// The block cache serves history, conversation lists and lookups of old IDs; misses go to the
+	// page cache. It gets a share of the memory limit, within these bounds, because small nodes have
+	// 256 MiB in total, and garbage collector headroom doubles its cost.
+	minBlockCache, maxBlockCache = 16 << 20, 64 << 20
+	blockCacheShare              = 32
 	// bloomBits per key answer 99 % of the lookups of new idempotency keys
 	// without reading a block.
 	bloomBits = 10
@@ -166,6 +167,7 @@ func (s *store) openWatermarks(cfg Config) error {
 
 func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 	memTable := min(memTable, debug.SetMemoryLimit(-1)/memTableShare)
+	blockCache := min(max(minBlockCache, debug.SetMemoryLimit(-1)/blockCacheShare), maxBlockCache)
 	o := &pebble.Options{
 		FS:   &s.disk,
 		Lock: lock,

@@ -46,7 +46,7 @@ func Erasing(r Reader, decode func([]byte) (Event, error), id ID, user string, a
 // or about a user. some is false if e has none. Room rules that the user has set remain.
 func (e *Event) erasureFor(user string) (d Detail, some bool) {
 	d = Detail{Subject: user, Undo: e.Kind == React}
-	if e.Kind == Set && !IsRule(e.Detail.Key) && e.Detail.Key != SettingNotify {
+	if e.Kind == Set && !IsRule(e.Detail.Key) && !e.setsDefaultLevel() {
 		d.Key = e.Detail.Key
 	}
 	return d, e.Shows(user) || e.Removed == "" && d.deletes(Recall, e, &Fold{})

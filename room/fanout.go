@@ -239,6 +239,9 @@ func (t *fanout) redactPreviews() {
 		return
 	}
 	last, _ := loadEvent(t, t.decode, t.id, t.last.Seq)
+	if last.Detail != nil && t.state.Members > CalledMembers {
+		last.Detail = &Detail{Mentions: last.Detail.Mentions}
+	}
 	for user, c := range t.to {
 		if last.Detail == nil || !last.Detail.mentions(user, c.Role) {
 			c.Last.Text, c.Last.Preview = "", ""

@@ -15,7 +15,7 @@ func (t *fanout) buildUpdates() {
 	t.count = t.counted(t.head)
 	quiet := t.derived && t.state.defaultLevel(t.setting(SettingNotify)) == NotifyMentions
 	for user := range t.to {
-		if t.to[user] = t.newRecipient(user); quiet {
+		if t.to[user] = t.newRecipient(user, t.standing(user)); quiet {
 			t.to[user].Notify = NotifyMentions
 		}
 	}
@@ -55,12 +55,20 @@ func (t *fanout) standing(user string) Standing {
 	return t.state.standing(t.id, user, func(user string) Standing { return loadStanding(t, appendMemberKey(nil, t.id, user)) })
 }
 
+// maxLookups is the number of recent events that are cheaper to look up than to scan.
+const maxLookups = 3
+
 // fanoutReadBytes limits the size of the events that are read at once.
 const fanoutReadBytes = 256 << 10
 
 // each calls fn for the events in (after, upto], until it returns false. A deleted room may have no
 // events left.
 func (t *fanout) each(after, upto uint64, fn func(*Event) bool) {
+	for ; after < upto && upto-after <= maxLookups; after++ {
+		if e, ok := loadEvent(t, t.decode, t.id, after+1); !ok || !fn(&e) {
+			return
+		}
+	}
 	for after < upto {
 		events := Read(t, t.id, after, int(upto-after), fanoutReadBytes)
 		if len(events) == 0 {
@@ -77,9 +85,8 @@ func (t *fanout) each(after, upto uint64, fn func(*Event) bool) {
 }
 
 // newRecipient returns a user's update, before individual events are added to it.
-func (t *fanout) newRecipient(user string) *recipient {
+func (t *fanout) newRecipient(user string, is Standing) *recipient {
 	s := &t.state
-	is := t.standing(user)
 	erasedAt := s.Anew(t, t.id, user)
 	is.Joined = max(is.Joined, erasedAt)
 	c := &recipient{user: user, Conversation: Conversation{Room: t.id.Room, Role: is.Role, Epoch: t.epoch, Head: t.head, Kept: s.notifiesAll()}}

@@ -46,6 +46,13 @@ func (s *State) defaultLevel(setting string) string {
 	return NotifyAll
 }
 
+// setsDefaultLevel reports whether e, a Set, is a rule and not a text that an earlier release stored
+// under the same name. An encrypted value counts as a rule.
+func (e *Event) setsDefaultLevel() bool {
+	mark, _, value := Unmarked(e.Content)
+	return e.Detail.Key == SettingNotify && (mark == SealedMark || value == NotifyAll || value == NotifyMentions)
+}
+
 // keepDefaultLevel sets SettingNotify when a join would otherwise change the room's default level.
 func (m *Machine) keepDefaultLevel(s Store, room *cached, join *Command) {
 	if room.state.Members == KeptMembers+1 && room.state.listedInInboxes() && !join.Detail.Imported() && !Has(s, room.id, SettingNotify) {

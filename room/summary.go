@@ -23,6 +23,29 @@ type Summary struct {
 	// deleted has the counted messages in (deletedFrom, head] that are deleted.
 	deletedFrom uint64
 	deleted     []uint64
+	// members caches roles once the room is active: it has had a message since s first read it.
+	members map[string]joined
+	active  bool
+}
+
+// joined is the part of a Standing that an entry needs.
+type joined struct {
+	role Role
+	seq  uint64
+}
+
+func (s *Summary) standing(t *fanout, user string) Standing {
+	if m, ok := s.members[user]; ok {
+		return Standing{Role: m.role, Joined: m.seq}
+	}
+	is := t.standing(user)
+	if s.active && t.state.Access != Direct {
+		if s.members == nil {
+			s.members = map[string]joined{}
+		}
+		s.members[user] = joined{is.Role, is.Joined}
+	}
+	return is
 }
 
 // authored is a message that can be unread.
@@ -65,7 +88,7 @@ func (s *Summary) Derive(r Reader, decode func([]byte) (Event, error), room Info
 		t.last, _ = t.lastMessage()
 	}
 	t.since = min(c.Read, t.head)
-	n := t.newRecipient(user)
+	n := t.newRecipient(user, s.standing(t, user))
 	if !n.mayRead {
 		if n.Over() {
 			return c.merge(&n.Conversation), nil
@@ -97,7 +120,7 @@ func (s *Summary) LastAlert(state *State) (seq uint64, level string) {
 // Size estimates the memory of s in bytes.
 func (s *Summary) Size() int {
 	texts := len(s.last.User) + len(s.last.Text) + len(s.last.Preview) + len(s.title) + len(s.picture)
-	return 320 + texts + 16*cap(s.messages) + 192*cap(s.mentions) + 8*cap(s.deleted)
+	return 320 + texts + 16*cap(s.messages) + 192*cap(s.mentions) + 8*cap(s.deleted) + 96*len(s.members)
 }
 
 // advance brings s to t.head. It starts again unless the room has only gained events that change no
@@ -129,6 +152,9 @@ func (s *Summary) append(t *fanout, e *Event) bool {
 		if !e.Detail.onlyInThread() {
 			s.last, s.lastAlerts = t.previewOf(e), e.alerts()
 		}
+		s.active = true
+	case Join, Leave, Invite, Kick, Ban, Appoint:
+		delete(s.members, cmp.Or(cmp.Or(e.Detail, &Detail{}).Subject, e.User))
 	}
 	s.index(t, e)
 	s.head = e.Seq
@@ -145,8 +171,11 @@ func (s *Summary) cover(t *fanout, since, deletedSince uint64) {
 		})
 		s.from, s.messages, s.mentions = since, append(older.messages, s.messages...), append(older.mentions, s.mentions...)
 	}
-	if deletedSince < s.deletedFrom {
-		s.deletedFrom, s.deleted = deletedSince, append(t.deletedBetween(deletedSince, s.deletedFrom), s.deleted...)
+	// A longer scan can end early, which must not hide recent deletions from other members.
+	for _, from := range [...]uint64{max(deletedSince, s.head-min(s.head, maxRecount)), deletedSince} {
+		if from < s.deletedFrom {
+			s.deletedFrom, s.deleted = from, append(t.deletedBetween(from, s.deletedFrom), s.deleted...)
+		}
 	}
 }
 

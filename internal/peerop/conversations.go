@@ -51,6 +51,7 @@ type DerivedEntry struct {
 	// Updates are the encoded commands of room.CatchUp, for a room with this number of Members.
 	Updates [][]byte `json:"updates,omitzero"`
 	Members uint32   `json:"members,omitzero"`
+	Left    bool     `json:"left,omitzero"` // there are none, because the user is no longer a member
 }
 
 // Entry is a conversation with a compact JSON form.

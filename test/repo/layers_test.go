@@ -210,7 +210,7 @@ var importers = map[string][]string{
 	// thumbnails; avatars, also in the SDK
 	"golang.org/x/image": {"files", "internal/picture"},
 	// concurrency helpers
-	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/offline"},
+	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/offline"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
 	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext"},
 	// each has its own rate limits

@@ -27,7 +27,7 @@ func (rt *Router) deriveLists(c *room.Command) {
 // checkDefaultLevel validates a change of room.SettingNotify, which replicas may get only encrypted.
 func (rt *Router) checkDefaultLevel(c *room.Command) error {
 	switch {
-	case c.Kind != room.Set || c.Detail == nil || c.Detail.Key != room.SettingNotify || c.Options&room.RetryOnly != 0:
+	case c.Kind != room.Set || c.Detail == nil || c.Detail.Key != room.SettingNotify || c.Content == "":
 		return nil
 	case c.Content != room.NotifyAll && c.Content != room.NotifyMentions:
 		return wire.Errorf(wire.CodeBadRequest, "invalid setting %s = %.40q: must be all or mentions", room.SettingNotify, c.Content)

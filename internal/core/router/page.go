@@ -33,16 +33,7 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 			page.Placement = room.Placement(r)
 			return
 		}
-		page.HeadSeq, page.Stay, page.Guarded, page.CutSeq, page.Deleted = s.Head, s.Stay, s.Guarded(), s.Cut, s.Deleted
-		page.Barred = page.Guarded && h.User != "" && !room.MayRead(r, id, h.User)
-		page.Silenced = s.Access == room.Direct && s.Marked && isBanned(r, id, h.User)
-		page.Muted = h.Limit == HeadOnly && s.Silences(r, id, h.User, rt.cfg.Cluster.Now().UnixMilli())
-		page.NoReceipts = room.Has(r, id, room.SettingReceipts)
-		if c := h.Conversation.Known(); c != nil && !page.Barred {
-			page.Conversation = readConversation(r, dec.Decode, id, h.User, *c)
-		} else if s.Access == room.Inbox && !page.Barred {
-			page.Seen = readLastSeen(r, dec.Decode, id)
-		}
+		rt.describeRoom(page, r, dec.Decode, id, &s, h)
 		if floor = floorOf(r, id, &s, h); h.Folded {
 			page.CutSeq = max(s.Cut, floor) // clients page back until they reach it
 		} else {
@@ -87,6 +78,20 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 		withhold(page, settings, maxBytes)
 	}
 	return page, err
+}
+
+// describeRoom fills in the fields of a page that do not depend on its range.
+func (rt *Router) describeRoom(page *wire.Page, r consensus.Reader, decode replica.Decoder, id room.ID, s *room.State, h *wire.History) {
+	page.HeadSeq, page.Stay, page.Guarded, page.CutSeq, page.Deleted = s.Head, s.Stay, s.Guarded(), s.Cut, s.Deleted
+	page.Barred = page.Guarded && h.User != "" && !room.MayRead(r, id, h.User)
+	page.Silenced = s.Access == room.Direct && s.Marked && isBanned(r, id, h.User)
+	page.Muted = h.Limit == HeadOnly && s.Silences(r, id, h.User, rt.cfg.Cluster.Now().UnixMilli())
+	page.NoReceipts = s.Settings > 0 && room.Has(r, id, room.SettingReceipts)
+	if c := h.Conversation.Known(); c != nil && !page.Barred {
+		page.Conversation = readConversation(r, decode, id, h.User, *c)
+	} else if s.Access == room.Inbox && !page.Barred {
+		page.Seen = readLastSeen(r, decode, id)
+	}
 }
 
 // setLocalAge sets the age of a page from a replica that was up to date at the time fresh, if ever.

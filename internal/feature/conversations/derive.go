@@ -146,7 +146,10 @@ func (it *item) changedAt(c *room.Conversation) int64 {
 // event returns a conversation as clients get it.
 func (it *item) event(c *room.Conversation) *wire.Event {
 	entry, threads := entryOf(c), it.inbox.threads[c.Room]
-	entry.Own, entry.OwnMore, entry.OwnUpto, entry.Alerts, entry.AlertsChanged = nil, 0, 0, nil, 0 // only the inbox needs them
+	if n := len(c.Own); n > 0 {
+		entry.OwnMore, entry.OwnUpto = c.OwnMore+uint64(n), c.Own[n-1]
+	}
+	entry.Own, entry.Alerts, entry.AlertsChanged = nil, nil, 0 // only the inbox needs them
 	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale() || it.cutOff
 	b, _ := entry.MarshalVT() // it cannot fail
 	entry.Version = roomBits(c.Room)<<stateBits | uint64(crc32.ChecksumIEEE(b))%(1<<stateBits) | 1

@@ -27,8 +27,8 @@ func (s *Service) dispatch(ctx context.Context) {
 	var batches errgroup.Group
 	batches.SetLimit(maxConcurrentRefreshes)
 	for ctx.Err() == nil {
-		byApp, waiting := s.live.takeDue()
-		for _, lists := range byApp {
+		due, waiting := s.live.takeDue()
+		for _, lists := range due {
 			for batch := range slices.Chunk(lists, maxBatchLists) {
 				batches.Go(func() error {
 					s.refresh(ctx, batch)
@@ -61,8 +61,23 @@ func (l *liveLists) schedule(e *entry) {
 	}
 }
 
+// batchKey keeps lists that need only local replicas from waiting for other nodes, and all lists from
+// waiting for the retries of others.
+type batchKey struct {
+	app             string
+	remote, failing bool
+}
+
+func (w *list) batchKey() batchKey {
+	key := batchKey{app: w.inbox.id.App}
+	for _, e := range w.dirty {
+		key.remote, key.failing = key.remote || e.source != nil, key.failing || e.absent || e.group == 0
+	}
+	return key
+}
+
 // takeDue returns the lists to refresh now, and whether others are waiting.
-func (l *liveLists) takeDue() (byApp map[string][]*list, waiting bool) {
+func (l *liveLists) takeDue() (due map[batchKey][]*list, waiting bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key := range l.changes {
@@ -71,24 +86,25 @@ func (l *liveLists) takeDue() (byApp map[string][]*list, waiting bool) {
 		}
 	}
 	clear(l.changes)
-	byApp, now := map[string][]*list{}, time.Now()
+	due, now := map[batchKey][]*list{}, time.Now()
 	for w := range l.waiting {
 		if !w.due.After(now) {
 			delete(l.waiting, w)
 			w.running, w.refreshed = true, now
-			byApp[w.inbox.id.App] = append(byApp[w.inbox.id.App], w)
+			key := w.batchKey()
+			due[key] = append(due[key], w)
 		}
 	}
-	return byApp, len(l.waiting) > 0
+	return due, len(l.waiting) > 0
 }
 
-// takeDirty returns the dirty entries that are due: either the inbox, or the conversations.
-func (l *liveLists) takeDirty(w *list, inbox bool) (taken []*entry) {
+// takeDirty returns the dirty conversations that are due.
+func (l *liveLists) takeDirty(w *list) (taken []*entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Since(l.epoch)
 	w.dirty = slices.DeleteFunc(w.dirty, func(e *entry) bool {
-		if e.list != nil && (e == &w.self) == inbox && e.notBefore <= now {
+		if e.list != nil && e != &w.self && e.notBefore <= now {
 			e.dirty, taken = false, append(taken, e)
 		}
 		return e.list == nil || !e.dirty
@@ -132,6 +148,10 @@ func (l *liveLists) drop(it *item) {
 func (l *liveLists) finish(w *list) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if len(w.removed) > 0 && w.subscribers > 0 { // the client had no room for them
+		w.self.notBefore = time.Since(l.epoch) + slowClientDelay
+		l.mark(&w.self)
+	}
 	w.running = false
 	for _, e := range w.dirty {
 		if e.list != nil {

@@ -20,12 +20,18 @@ type inboxView struct {
 	blocked       map[string]bool // nil until it is needed
 }
 
+// maxInboxPages limits an inbox on another node to about 250,000 conversations.
+const maxInboxPages = 64
+
 // readInbox returns the entries that have changed since v was last read, and updates v. If the inbox
 // has lost events since then, it returns all entries and sets restarted.
 func (s *Service) readInbox(ctx context.Context, v *inboxView, linearizable bool) (page *wire.Page, restarted bool, err error) {
 	var events []*wire.Event
 	after, epoch, pages := v.head, v.epoch, 0
 	for {
+		if pages++; pages > maxInboxPages {
+			return nil, false, wire.Errorf(wire.CodeTooMany, "%s is too large to be read from another node", v.id.Room)
+		}
 		if page, err = s.cfg.Router.Read(ctx, v.id, &wire.History{Entries: true, AfterSeq: after, Linearizable: linearizable}, math.MaxInt32); err != nil {
 			return nil, false, err
 		}
@@ -36,7 +42,7 @@ func (s *Service) readInbox(ctx context.Context, v *inboxView, linearizable bool
 			linearizable = true
 			continue
 		}
-		events, epoch, pages = append(events, page.Events...), page.Epoch, pages+1
+		events, epoch = append(events, page.Events...), page.Epoch
 		if page.LastSeq == page.HeadSeq || len(page.Events) == 0 {
 			break
 		}
@@ -93,7 +99,7 @@ func (s *Service) blocks(ctx context.Context, v *inboxView, other string) bool {
 // dropMentions removes those of the added mentions whose author is blocked or whose thread is read.
 func (s *Service) dropMentions(ctx context.Context, v *inboxView, c *room.Conversation, added []room.Mention) {
 	read := map[uint64]uint64{0: 0} // by thread
-	for _, m := range added {
+	for _, m := range added[:min(len(added), room.MentionsKept)] {
 		if _, known := read[m.Thread]; !known {
 			read[m.Thread] = 0
 			selection := &wire.ThreadSelection{Room: c.Room, Thread: m.Thread}

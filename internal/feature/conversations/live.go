@@ -46,6 +46,7 @@ type list struct {
 	self        entry             // watches the inbox
 	entries     map[uint64]*entry // by key
 	dirty       []*entry
+	events      [][]byte  // of a local inbox, since it was last taken; nil if it must be read
 	due         time.Time // when the first dirty entry may be derived
 	refreshed   time.Time
 	running     bool
@@ -166,6 +167,9 @@ func (e *entry) setSource(from *source) {
 
 // mark schedules an entry to be derived again.
 func (l *liveLists) mark(e *entry) {
+	if e == &e.list.self {
+		e.list.events = nil
+	}
 	if !e.dirty {
 		e.dirty, e.list.dirty = true, append(e.list.dirty, e)
 	}

@@ -26,7 +26,7 @@ func (s *Service) refresh(ctx context.Context, lists []*list) {
 	var all, written []*item
 	byList, old := make([][]*item, len(lists)), s.alertCutoff(lists[0].inbox.id.App)
 	for i, w := range lists {
-		for _, e := range s.live.takeDirty(w, false) {
+		for _, e := range s.live.takeDirty(w) {
 			stored, _ := wire.DecodeEvent([]byte(e.stored)) // this node has encoded it
 			it := newItem(&w.inbox, stored)
 			if it.watched = e; w.send == nil { // a larger room would cost a write for each of thousands
@@ -44,7 +44,9 @@ func (s *Service) refresh(ctx context.Context, lists []*list) {
 	}
 	s.write(ctx, written)
 	for _, it := range written {
-		s.live.settle(it, it.stale(), writePause(it))
+		if s.live.settle(it, it.stale(), writePause(it)); it.result.Left {
+			s.live.drop(it)
+		}
 	}
 	for _, w := range lists {
 		if w.send == nil {
@@ -67,9 +69,9 @@ func writePause(it *item) time.Duration {
 func (s *Service) refreshInboxes(ctx context.Context, lists []*list) {
 	changed := map[*item]*list{}
 	for _, w := range lists {
-		for _, e := range s.live.takeDirty(w, true) {
+		if events, dirty := s.live.takeInbox(w); dirty && !s.applyEvents(w, events) {
 			it := newItem(&w.inbox, &wire.Event{Detail: &wire.Detail{Conversation: &wire.Conversation{Room: w.inbox.id.Room}}})
-			it.watched, changed[it] = e, w
+			it.watched, changed[it] = &w.self, w
 		}
 	}
 	s.derive(ctx, slices.Collect(maps.Keys(changed)))

@@ -14,6 +14,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+// maxRoomBytes is above the ID of any room, which can have two user IDs.
+const maxRoomBytes = 3 * room.NameBytes
+
 // summaryKey includes the keys that have decrypted a summary, so that removing a key hides its texts.
 type summaryKey struct {
 	id   room.ID
@@ -27,8 +30,9 @@ type summary struct {
 
 // deriveHere handles peerop.DeriveEntries.
 func (s *Service) deriveHere(_ context.Context, p relay.Peer, a peerop.DeriveEntriesArgs) ([]peerop.DerivedEntry, error) {
-	if slices.Contains(a.Entries, nil) {
-		return nil, wire.Errorf(wire.CodeBadRequest, "an entry is missing")
+	invalid := func(e *peerop.StoredEntry) bool { return e == nil || len(e.Entry.Room) > maxRoomBytes }
+	if len(a.Entries) > maxBatch || slices.ContainsFunc(a.Entries, invalid) {
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid entries: at most %d are allowed, each with a valid room", maxBatch)
 	}
 	if a.Session != "" { // before the read, so that no change falls between the two
 		s.watchers.watch(sessionKey{p.Node, a.Session}, a.App, a.Entries)
@@ -65,6 +69,9 @@ func (s *Service) deriveEntry(r room.Reader, info room.Info, epoch uint64, e *pe
 	case info.State.Head > stored.Head:
 		result.Members = info.State.Members
 		for _, c := range room.CatchUp(r, decrypter.Decode, info.ID, e.User, stored, e.Old) {
+			if c.Kind == room.News && c.Detail.Conversation.Role < room.Member { // the room's leader sends that update
+				return peerop.DerivedEntry{Found: true, Left: true}
+			}
 			if e.NoText && c.Kind == room.News {
 				removeTexts(c.Detail.Conversation)
 			}

@@ -122,6 +122,10 @@ func (s *Service) checkCuts() {
 func (s *Service) committed(group uint32, e room.Published) {
 	switch room.Kind(wire.EventKind(e.Data)) {
 	case room.React, room.Pin, room.Describe, room.FollowThread, room.Mute, room.Seen, room.Enter: // no list shows these
+	case room.Mark, room.News:
+		s.badges.counter(e.ID).Add(1)
+		s.live.inboxChanged(e.ID, e.Data)
+		s.watchers.changed(e.ID)
 	default:
 		s.changed(group, e.ID)
 	}

@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -98,7 +99,15 @@ func (f *Fanout) Run(ctx context.Context) error {
 	defer running.Wait()
 	running.Go(func() { f.runRepairs(ctx) })
 	running.Go(func() { f.watchVoters(ctx) })
-	f.runner.Run(ctx, func() map[uint32]uint64 { return f.cfg.Replicas.LedAt(directory.LevelChat) })
+	var terms map[uint32]uint64
+	f.runner.Run(ctx, func() map[uint32]uint64 {
+		led := f.cfg.Replicas.LedAt(directory.LevelChat)
+		if !maps.Equal(led, terms) { // a former leader may have left repairs unfinished
+			terms = maps.Clone(led)
+			f.suspectLoss()
+		}
+		return led
+	})
 	return nil
 }
 

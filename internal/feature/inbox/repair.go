@@ -11,9 +11,11 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // A recovery or a restore can leave an inbox without a conversation, or with positions of an earlier
@@ -24,13 +26,16 @@ const (
 	// repairInterval is the pause between two batches, and repairRetryDelay follows an unreachable inbox.
 	repairInterval, repairRetryDelay = 200 * time.Millisecond, 5 * time.Second
 	// maxRepairRooms limits the rooms that wait, and repairBatch those of one batch.
-	maxRepairRooms, repairBatch = 64 << 10, 64
+	maxRepairRooms, repairBatch = 64 << 10, 512
 )
 
 // repairs holds the rooms that wait for the comparison.
 type repairs struct {
 	since atomic.Int64 // the last time at which data may have been lost, in Unix milliseconds
 	wake  chan struct{}
+
+	recovered map[uint32]bool // see recoveredGroups
+	askedFor  int64           // the value of since then
 
 	mu    sync.Mutex
 	rooms map[consumer.Key]repair
@@ -119,23 +124,46 @@ func (f *Fanout) watchVoters(ctx context.Context) {
 	}
 }
 
+// recoveredGroups returns a function that reports whether a group may ever have lost data. It asks
+// each group once after a suspected loss. Only runRepairs uses it.
+func (f *Fanout) recoveredGroups(ctx context.Context, app string) func(group uint32) bool {
+	q, silent := &f.repairs, map[uint32]bool{}
+	if since := q.since.Load(); since != q.askedFor || q.recovered == nil {
+		q.askedFor, q.recovered = since, map[uint32]bool{}
+	}
+	return func(group uint32) bool {
+		if _, known := q.recovered[group]; !known && !silent[group] {
+			// No room has this ID, so the page has the group's epoch.
+			page, err := f.cfg.Router.ReadGroup(ctx, inboxOf(app, ""), group, &wire.History{Limit: router.HeadOnly, Linearizable: !f.cfg.Replicas.Has(group)}, 0)
+			if silent[group] = err != nil; err == nil {
+				q.recovered[group] = page.Epoch > 1
+			}
+		}
+		return q.recovered[group] || silent[group]
+	}
+}
+
 func (f *Fanout) repair(ctx context.Context, app string, rooms map[consumer.Key]repair) {
 	var memberships []peerop.Membership
-	epochs := map[string]uint64{}
+	epochs, recovered := map[string]uint64{}, f.recoveredGroups(ctx, app)
+	anyRecovered := slices.ContainsFunc(f.cfg.Cluster.GroupsOf(app), func(group uint32) bool { return !f.cfg.Replicas.Has(group) || recovered(group) })
 	for key := range rooms {
 		_ = f.cfg.Replicas.Read(key.Group, func(r consensus.Reader) { // fails only if the replica has gone
-			if state, here := room.Load(r, key.ID); here && !state.Deleted {
+			if state, here := room.Load(r, key.ID); here && !state.Deleted && (anyRecovered || state.Epoch != 1) {
 				members, _ := membersAfter(r, key.ID, "")
 				memberships, epochs[key.ID.Room] = append(memberships, members...), room.Epoch(r, key.ID)
 			}
 		})
 	}
-	wrong, unreached := map[string][]string{}, map[string]bool{}
+	memberships = slices.DeleteFunc(memberships, func(m peerop.Membership) bool {
+		return epochs[m.Room] == 1 && !recovered(f.cfg.Router.LikelyGroup(inboxOf(app, m.User)))
+	})
+	wrong, unreached := map[string][]*conversations.Member{}, map[string]bool{}
 	for _, m := range f.cfg.Lists.Members(ctx, conversations.MemberQuery{App: app}, memberships) {
 		if !m.Reached() {
 			unreached[m.Room] = true
 		} else if !m.Listed || m.Epoch != epochs[m.Room] {
-			wrong[m.Room] = append(wrong[m.Room], m.User)
+			wrong[m.Room] = append(wrong[m.Room], m)
 		}
 	}
 	var updates []room.Command
@@ -144,28 +172,32 @@ func (f *Fanout) repair(ctx context.Context, app string, rooms map[consumer.Key]
 	}
 	missed := f.send(ctx, updates)
 	for key, r := range rooms {
-		if unreached[key.ID.Room] || slices.ContainsFunc(wrong[key.ID.Room], func(user string) bool { return missed[user] }) {
+		if unreached[key.ID.Room] || slices.ContainsFunc(wrong[key.ID.Room], func(m *conversations.Member) bool { return missed[m.User] }) {
 			f.repairs.add(key, repair{r.after, time.Now().Add(repairRetryDelay)})
 		}
 	}
 }
 
 // repairUpdates returns the updates that end with the room's last event before the loss. An inbox
-// moves a later read position back to there.
-func (f *Fanout) repairUpdates(key consumer.Key, after uint64, users []string) (updates []room.Command) {
-	if len(users) == 0 {
+// moves a later read position back to there, unless the user may have read the new events already.
+func (f *Fanout) repairUpdates(key consumer.Key, after uint64, members []*conversations.Member) (updates []room.Command) {
+	if len(members) == 0 {
 		return nil
 	}
 	how := f.telling()
 	_ = f.cfg.Replicas.Read(key.Group, func(r consensus.Reader) { // as above
-		how.After, how.Upto, how.Late = after, after, map[string]uint64{}
+		how.After = after
 		if backlog, ok := room.OwedOf(r, room.Inboxes, key.ID); ok { // it must not displace an update on its way
 			how.After = min(after, backlog.After)
 		}
-		for _, user := range users {
-			how.Late[user] = 0
+		state, _ := room.Load(r, key.ID)
+		for _, m := range members {
+			if how.Upto, how.Late = after, map[string]uint64{m.User: 0}; m.Read <= state.Head {
+				how.Upto = max(after, m.Read)
+			}
+			more, _, _ := room.Tell(r, f.cfg.Keys.Decrypter(key.ID).Decode, key.ID, how)
+			updates = append(updates, more...)
 		}
-		updates, _, _ = room.Tell(r, f.cfg.Keys.Decrypter(key.ID).Decode, key.ID, how)
 	})
 	f.Annotate(key.ID.App, key.Group, updates)
 	return updates

@@ -80,7 +80,7 @@ func TestReceiptMembers(t *testing.T) {
 		t.Errorf("got %q, %v; want ann and cy", users, err)
 	}
 	for code, shown := range map[string]admin.RoomShown{
-		wire.CodeTooMany:   {Members: room.KeptMembers + 1},
+		wire.CodeTooMany:   {Members: maxReceiptMembers + 1},
 		wire.CodeForbidden: {Members: 2, Settings: []admin.SettingInfo{{Name: room.SettingReceipts}}},
 	} {
 		if _, err := members(map[string]admin.RoomShown{"": shown}); wire.Code(err) != code {

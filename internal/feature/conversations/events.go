@@ -1,0 +1,59 @@
+package conversations
+
+import (
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Read marks outnumber messages. A list whose inbox has a local replica therefore takes the new
+// entries from the committed events, and does not read the inbox.
+
+// maxQueuedEvents limits the events that wait for a list.
+const maxQueuedEvents = 16
+
+// inboxChanged reports an event that holds an entry.
+func (l *liveLists) inboxChanged(inbox room.ID, event []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, w := range l.lists[inbox] {
+		events, complete := w.events, !w.self.dirty || w.events != nil
+		if l.mark(&w.self); complete && !w.self.absent && w.self.source == nil && len(events) < maxQueuedEvents {
+			w.events = append(events, event)
+		}
+	}
+}
+
+// takeInbox reports whether a list's inbox has changed, and returns the events if it has all of them.
+func (l *liveLists) takeInbox(w *list) (events [][]byte, changed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := &w.self; !e.dirty || e.list == nil || e.notBefore > time.Since(l.epoch) {
+		return nil, false
+	}
+	events, w.events, w.self.dirty = w.events, nil, false
+	w.dirty = slices.DeleteFunc(w.dirty, func(e *entry) bool { return e == &w.self })
+	return events, true
+}
+
+// applyEvents updates a list from its inbox's next events. It returns false if the inbox must be read.
+func (s *Service) applyEvents(w *list, encoded [][]byte) bool {
+	if len(encoded) == 0 || !w.loaded {
+		return false
+	}
+	decrypter, events := s.cfg.Keys.Decrypter(w.inbox.id), make([]*wire.Event, len(encoded))
+	for i, b := range encoded {
+		plain, err := decrypter.Encoded(b)
+		if err == nil {
+			events[i], err = wire.DecodeEvent(plain)
+		}
+		if err != nil || events[i].Seq != w.inbox.head+uint64(i)+1 || events[i].Detail.GetConversation().GetRole() < wire.Role_ROLE_INVITED {
+			return false
+		}
+	}
+	w.inbox.head += uint64(len(events))
+	s.live.store(w, events, false, w.inbox.threads)
+	return true
+}
