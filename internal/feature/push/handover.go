@@ -3,6 +3,7 @@ package push
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -36,7 +37,8 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 			result.Behind = map[string]uint64{}
 			for _, user := range s.deviceless.others(a.Group, a.App, h.Users) {
 				key := consumer.Key{Group: a.Group, ID: inboxOf(a.App, user)}
-				if !s.memory.has(key, term) {
+				remembered := s.memory.has(key, term)
+				if !remembered {
 					if _, here := room.Load(r, key.ID); !here {
 						result.Absent = append(result.Absent, user)
 						continue
@@ -50,7 +52,9 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 				if !behind {
 					finished = h.After
 				}
-				if !behind && ignores(r, key.ID, &notice) {
+				// An overlay may have alerts from before the user chose mentions.
+				withdraws := remembered && slices.ContainsFunc(notice.Deleted, func(m peerop.NoticeMessage) bool { return m.Event > finished })
+				if !withdraws && ignores(r, key.ID, &notice) {
 					continue
 				}
 				if finished = s.receive(key, term, &notice, finished); finished < notice.Head {
@@ -67,6 +71,9 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 func (s *Service) receive(key consumer.Key, term uint64, n *peerop.Notice, finished uint64) uint64 {
 	s.memory.mu.Lock()
 	defer s.memory.mu.Unlock()
+	if n.Members > announce.BulkMembers && s.memory.inboxes[key] == nil && len(s.memory.inboxes) >= maxRememberedBulk {
+		return finished
+	}
 	st := s.memory.open(key, term, nil)
 	if st == nil {
 		return finished
@@ -88,7 +95,7 @@ func hasDevice(r room.Reader, inbox room.ID) bool {
 
 // ignores reports whether a user has kept a room's default of mentions, and so needs no visit.
 func ignores(r room.Reader, inbox room.ID, n *peerop.Notice) bool {
-	if n.Level == room.NotifyAll || len(n.Deleted) > 0 {
+	if n.Level == room.NotifyAll {
 		return false
 	}
 	c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, n.Room)

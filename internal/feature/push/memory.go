@@ -13,6 +13,8 @@ const (
 	// maxRemembered limits the inboxes in memory, and maxOverlays their conversations. Above three
 	// quarters of either, a sweep drops idle inboxes.
 	maxRemembered, maxOverlays = 128 << 10, 512 << 10
+	// maxRememberedBulk leaves space for small rooms while large ones are being pushed.
+	maxRememberedBulk = maxRemembered * 7 / 8
 	// sweepInterval is how often that happens. An inbox that is unused for forgetAfter goes in any case.
 	sweepInterval, forgetAfter = 5 * time.Second, 24 * time.Hour
 )

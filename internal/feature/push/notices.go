@@ -31,6 +31,10 @@ func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from recei
 	if c.Role < room.Member {
 		return n, c.Head >= n.head || time.Since(n.received) >= entryTimeout
 	}
+	seemsRead := slices.ContainsFunc(n.notice.Messages, func(m peerop.NoticeMessage) bool { return m.Seq <= c.Read })
+	if c.Epoch < n.epoch && seemsRead && time.Since(n.received) < entryTimeout { // the room is correcting the position
+		return n, false
+	}
 	irrelevant := func(m peerop.NoticeMessage) bool { return m.Event <= n.finished || m.Seq <= c.Read || m.User == user }
 	n.deleted = slices.DeleteFunc(slices.Clone(n.notice.Deleted), irrelevant)
 	if n.wanted = c.Notifies(0, cmp.Or(own.preferences.level, n.notice.Level)); !n.wanted || c.Quiet(now) {
@@ -76,7 +80,7 @@ func (st *inboxState) applyNotice(n userNotice, wall time.Time) {
 	}
 	alerts := o.merged(c, raised)
 	rings := slices.Contains(alerts, last.Seq) && (last.Seq == lastOf(alerts) || last.Event > lastOf(alerts)) // the latter ends a stream
-	inDoubt := o.unsure && n.wanted && deleted.Seq > max(lastOf(alerts), n.remaining(ownerOf(st.key.ID)))
+	inDoubt := o.unsure && n.wanted && !c.Quiet(deleted.TS) && deleted.Seq > max(lastOf(alerts), n.remaining(ownerOf(st.key.ID)))
 	if rings && o.unsure { // the new notification replaces any other
 		othersUnread := last.Count > c.ReadCount+uint64(len(c.Own))+1
 		o.unsure, o.shown = false, o.shown || othersUnread || wall.Sub(time.UnixMilli(last.TS)) > freshFor
