@@ -55,6 +55,7 @@ func frames() []*Frame {
 		{Id: 13, Body: &Frame_Publish{&Publish{Room: "r", ClientMsgId: "c-3", Kind: Kind_KIND_MESSAGE, Ack: AckLevel_ACK_LEVEL_ACCEPTED}}},
 		{Id: 13, Body: &Frame_Ack{&Ack{ClientMsgId: "c-3", TsMs: 5, Level: AckLevel_ACK_LEVEL_ACCEPTED}}},
 		{Id: 14, Body: &Frame_Follow{&Follow{Room: "r", Pending: true}}},
+		{Body: &Frame_ListUpdate{&ListUpdate{Follow: 14, Events: []*Event{{Seq: 3, Kind: Kind_KIND_NEWS}}, Removed: []uint64{1 << 52}}}},
 		{Body: &Frame_Pending{&Pending{Follow: 14, Events: []*Event{{User: "alice", ClientMsgId: "c-3"}}, Ended: []*Event{{User: "bob", ClientMsgId: "c-4", Seq: 7}}}}},
 		{Id: 13, Body: &Frame_Copy{&Copy{Group: 3, Copy: "fra-1/x", App: "demo", Room: "r", Parts: []*Part{{App: "demo", Room: "r", AfterSeq: 300}}, Gone: true, Over: true}}},
 		{Id: 13, Body: &Frame_Parts{&Parts{Copy: "fra-1/x", Parts: []*Part{{App: "demo", Room: "r", AfterSeq: 300, Events: [][]byte{EncodeEvent(event)}, State: []byte{1, 2}, Whole: true, Present: true, Error: Errorf(CodeExists, "it is there")}}}}},

@@ -109,8 +109,18 @@ func TestUnreachableRoomIsStale(t *testing.T) {
 		t.Cleanup(w.stopAll)
 		time.Sleep(10 * time.Second)
 		user, server, host := w.keptIn("fra"), w.connect(stewardName, 0), w.connect("host", 3)
-		device := w.connect(user, 1)
-		live := watchLive(t.Context(), device, user)
+		devices := map[*client.Client]*listView{}
+		for node := range 3 { // one of them has a learner of the distant group
+			device := w.connect(user, node)
+			devices[device] = watchLive(t.Context(), device, user)
+		}
+		expect := func(when string, want ...string) {
+			for device, live := range devices {
+				list, _ := pagedList(t, device, user, 0, client.Derived())
+				expectList(t, "a page "+when, list, want...)
+				expectList(t, "the live list "+when, live.entries(), want...)
+			}
+		}
 		for name, title := range map[string]string{"~fra/team": "Near", "~sin/team": "Far"} {
 			createGroup(t, server, host, name, user)
 			say(t, host, client.Message{Room: name, Kind: client.KindSet, Content: title, Detail: &client.Detail{Key: "title"}})
@@ -121,13 +131,11 @@ func TestUnreachableRoomIsStale(t *testing.T) {
 		w.net.Cut([]string{w.host("sin-1")}, []string{w.host("fra-1"), w.host("fra-2"), w.host("fra-3")})
 		w.say(server, "~fra/team", "during", 1)
 		w.say(host, "~sin/team", "during", 3)
-		list, _ := pagedList(t, device, user, 0, client.Derived())
-		expectList(t, "a page during the cut", list, "Far 2 stale", "Near 3")
 		time.Sleep(30 * time.Second)
-		expectList(t, "the live list during the cut", live.entries(), "Far 2 stale", "Near 3")
+		expect("during the cut", "Far 2 stale", "Near 3")
 		w.net.Heal()
 		time.Sleep(time.Minute)
-		expectList(t, "the live list afterwards", live.entries(), "Far 5", "Near 3")
+		expect("afterwards", "Far 5", "Near 3")
 	})
 }
 

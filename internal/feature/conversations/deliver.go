@@ -91,7 +91,7 @@ func nextUpdate(changes []change) (update *wire.ListUpdate, n int) {
 func (s *Service) delivered(c change, sent bool) {
 	if sent {
 		c.watched.version = c.version()
-		c.watched.alerted = max(c.alert, c.watched.alerted)
+		c.watched.alerted, c.watched.judged = max(c.alert, c.watched.alerted), max(c.result.Alert, c.watched.judged)
 	}
 	switch {
 	case !sent:
@@ -112,7 +112,7 @@ func (s *Service) lastAlert(ctx context.Context, it *item, c *room.Conversation)
 	switch {
 	case c.Quiet(s.cfg.Cluster.Now().UnixMilli()):
 		return 0
-	case seq <= max(c.Read, c.LastAlert()) || seq != c.Last.Seq || c.Last.User == it.User:
+	case seq <= max(c.Read, c.LastAlert(), it.watched.judged) || seq != c.Last.Seq || c.Last.User == it.User:
 	case c.Notifies(seq, cmp.Or(it.inbox.level, it.result.Level)) && !s.blocks(ctx, it.inbox, c.Last.User):
 		return seq
 	}

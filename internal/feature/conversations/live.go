@@ -58,6 +58,7 @@ type entry struct {
 	stored  string // the encoded inbox event
 	version uint64 // what the client has, or need not get
 	alerted uint64 // the last message that it was alerted of
+	judged  uint64 // the last one that could have alerted, so that a new level does not apply to it
 
 	// liveLists.mu guards these.
 	list       *list // nil once it is removed
