@@ -73,12 +73,25 @@ func servePages(c *home.Context, lan bool, firstPort int, prepare func()) (*devP
 			here.Handle(path, node)
 		}
 		here.Handle(meshPath, dashboardProxy(node, c.Nodes))
-		p.servers = append(p.servers, &http.Server{Handler: here, ReadHeaderTimeout: 10 * time.Second})
+		p.servers = append(p.servers, &http.Server{Handler: withBoundedBody(here), ReadHeaderTimeout: 10 * time.Second})
 	}
 	for i, s := range p.servers {
 		go func() { _ = s.Serve(listeners[i]) }()
 	}
 	return p, nil
+}
+
+// withBoundedBody ends a request's body at its length. A proxy reads once more to find the end. If
+// the response has begun by then, the server has closed the body, and the failed read would cut the
+// response off (golang/go#40747).
+func withBoundedBody(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		bounded := *r
+		if r.ContentLength > 0 {
+			bounded.Body = io.NopCloser(io.LimitReader(r.Body, r.ContentLength))
+		}
+		next.ServeHTTP(w, &bounded)
+	})
 }
 
 // listenPages opens count consecutive TCP ports from firstPort, or any free ports if it is 0.
