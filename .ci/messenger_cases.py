@@ -1,4 +1,4 @@
-"""The measurements of .ci/measure-messenger. docs/performance.md explains them."""
+"""The measurements of .ci/measure-messenger. docs/messenger.md explains them."""
 
 import argparse
 import hashlib
