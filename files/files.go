@@ -135,8 +135,9 @@ type Files struct {
 	failures atomic.Uint64  // failed cleanup steps
 
 	mu      sync.Mutex
-	stored  map[string]int64 // bytes, by app
-	counted map[string]bool  // by folder; see Count
+	stored  map[string]int64     // bytes, by app
+	counted map[string]bool      // by folder; see Count
+	written map[string]time.Time // by folder; see noteWrite
 
 	damaged   sync.Map // the folders that have failed Verify
 	copySlots chan struct{}
@@ -298,12 +299,13 @@ func (f *Files) write(ctx context.Context, r Record) error {
 	return f.replace(ctx, r.App, name, text)
 }
 
-// put stores a new object.
+// put stores a new object in a folder of parts.
 func (f *Files) put(ctx context.Context, app, name string, data []byte) error {
 	sealed, err := f.cfg.Seal(app, name, data)
 	if err != nil {
 		return err
 	}
+	f.noteWrite(f.folderOf(name))
 	return f.cfg.Store.Put(ctx, name, sealed)
 }
 
@@ -350,6 +352,7 @@ func (f *Files) Forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.stored)
+	clear(f.written)
 }
 
 func (f *Files) addUsage(app string, bytes int64) {

@@ -252,9 +252,9 @@ func (t *gcPass) deleteUnused(ctx context.Context) []error {
 // usage from the remaining parts.
 func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []blob.Listed) {
 	f := t.files
-	newest := map[string]time.Time{}
+	newest := f.recentWrites(t.used)
 	for _, l := range all {
-		if folder := path.Dir(l.Name); l.Changed.After(newest[folder]) {
+		if folder := f.folderOf(l.Name); l.Changed.After(newest[folder]) {
 			newest[folder] = l.Changed
 		}
 	}
@@ -263,7 +263,7 @@ func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []
 		folder := f.folderOf(l.Name)
 		hashed, _, _ := strings.Cut(folder, "/")
 		app, ok := t.apps[hashed]
-		abandoned := !t.unreadable[hashed] && f.cfg.Now().Sub(newest[path.Dir(l.Name)]) > UploadLife+time.Hour
+		abandoned := !t.unreadable[hashed] && f.cfg.Now().Sub(newest[folder]) > abandonedAge
 		if !ok || !t.used[folder] && (gone[folder] || abandoned) {
 			unused = append(unused, l)
 			continue
