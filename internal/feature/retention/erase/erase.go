@@ -149,7 +149,18 @@ func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all a
 	}
 }
 
-func ask[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (result R, err error) {
+// ask runs an operation, which must be idempotent. It retries for up to retryTimeout, so that a
+// change of leader does not make a group count as unreached.
+func ask[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (R, error) {
+	for deadline := time.Now().Add(retryTimeout); ; {
+		result, err := askOnce(ctx, m, op, args)
+		if !silent(err) || time.Now().After(deadline) || !pause(ctx) {
+			return result, err
+		}
+	}
+}
+
+func askOnce[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (result R, err error) {
 	within, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	q := op.Query(args)

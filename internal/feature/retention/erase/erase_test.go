@@ -149,3 +149,28 @@ func TestGroupAddedMeanwhileIsIncluded(t *testing.T) {
 		}
 	})
 }
+
+// electing is a mesh whose group 3 refuses requests until it has a leader.
+type electing struct {
+	fake
+	elected time.Time
+}
+
+func (e *electing) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == "users.erase" && args[2] == "3" && time.Now().Before(e.elected) {
+		return nil, wire.Errorf(wire.CodeNotLeader, "group 3 has no leader")
+	}
+	return e.fake.Query(ctx, what, args...)
+}
+
+func TestErasureWaitsForElection(t *testing.T) {
+	for election, unreached := range map[time.Duration][]uint32{8 * time.Second: nil, time.Hour: {3}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &electing{fake{has: map[string]int{"3": 1}}, time.Now().Add(election)}
+			report, err := Said(t.Context(), m, "demo", "bob")
+			if !slices.Equal(report.Unreached, unreached) || (err == nil) != (unreached == nil) || m.has["3"] != len(unreached) {
+				t.Errorf("an election of %v: %+v, %v", election, report, err)
+			}
+		})
+	}
+}

@@ -36,6 +36,8 @@ type group = admin.GroupInfo
 const (
 	// answerWithin is how long an answer may take. One step of a large room takes some seconds.
 	answerWithin = 30 * time.Second
+	// retryTimeout outlasts an election and the transfer to the preferred leader that may follow it.
+	retryTimeout = 15 * time.Second
 	// again is the pause before what is not done yet is looked at again.
 	again = time.Second
 )
@@ -124,7 +126,7 @@ func (l *Left) scrub(ctx context.Context, m Mesh, groups []group) error {
 	groups = slices.DeleteFunc(groups, func(g group) bool { _, ordered := wanted[g.ID]; return !ordered })
 	done := map[Replica]bool{} // kept between polls, since a node may miss one
 	for {
-		all, err := ask(ctx, m, admin.ScrubProgress, admin.NoArgs{})
+		all, err := askOnce(ctx, m, admin.ScrubProgress, admin.NoArgs{})
 		if err != nil && !silent(err) {
 			return err
 		}
