@@ -116,7 +116,9 @@ func TestBufferedDataEqualsModel(t *testing.T) {
 				t.Fatal(err)
 			}
 			write()
-			before.compare(t, rng, r)
+			for range 4 * maxSingleLookups { // the later ones use iterators
+				before.compare(t, rng, r)
+			}
 		})
 		if err != nil {
 			t.Fatal(err)

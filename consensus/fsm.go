@@ -277,6 +277,8 @@ func (f *fsm) snapshot() (*pebble.Snapshot, runs, error) {
 func (f *fsm) readSnapshot(snap *pebble.Snapshot, buffered runs, fn func(Reader)) error {
 	defer snap.Close()
 	v := newView(f.s, snap, f.group, buffered)
+	v.lookups = new(lookups)
+	defer v.lookups.close()
 	return v.guard(func() {
 		fn(v)
 		v.release()

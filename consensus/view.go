@@ -19,6 +19,7 @@ type view struct {
 	prefix   []byte    // of the group's data
 	buf      []byte    // scratch space for the current key
 	closer   io.Closer // of the value that Get returned last
+	lookups  *lookups  // nil unless r is a snapshot
 }
 
 // stopped is the panic value of a view whose storage has failed. Reader methods return no errors,
@@ -76,6 +77,9 @@ func (v *view) Get(k []byte) ([]byte, bool) {
 	v.release()
 	if r, ok := v.buffered.get(k); ok {
 		return r.value(), !r.deleted
+	}
+	if it := v.lookupIter(k); it != nil {
+		return v.seek(it, k)
 	}
 	value, closer, err := v.r.Get(v.key(k))
 	if errors.Is(err, pebble.ErrNotFound) {
