@@ -1,5 +1,9 @@
 package peerop
 
+import (
+	"github.com/starling-im/starling/room"
+)
+
 // HandOverAlerts gives the leader of an inbox group the messages that may alert its users, and
 // returns its progress with each. A repeat alerts nobody again. It needs feature level 4.
 var HandOverAlerts = define[HandOverAlertsArgs, []AlertProgress]("push.alerts.here")
@@ -41,6 +45,8 @@ type NoticeMessage struct {
 	Count  uint64 `json:"count"` // the room's messages up to this one
 	User   string `json:"user"`
 	Thread uint64 `json:"thread,omitzero"`
+	// Everyone is as in room.Detail, in a room that is too large to store that mention in inboxes.
+	Everyone room.Role `json:"everyone,omitzero"`
 	// Event has sent, completed or deleted the message at TS, in Unix milliseconds.
 	Event uint64 `json:"event"`
 	TS    int64  `json:"ts"`

@@ -42,3 +42,16 @@ func TestPushCorrectsTheBadge(t *testing.T) {
 		}
 	})
 }
+
+func TestPushLowersTheBadgeForAnEarlierMessage(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		phone := w.device("bob", push.APNs)
+		w.group("team", "bob")
+		first := w.post("team", "one")
+		time.Sleep(pushSettles)
+		w.post("team", "two")
+		w.expect("alerts", time.Minute, phone, "alice: one (1)", "alice: two (2)")
+		w.recall("team", first)
+		w.expect("the first is deleted", time.Minute, phone, "badge (1)")
+	})
+}

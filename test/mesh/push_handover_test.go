@@ -93,13 +93,13 @@ func TestPushClearsAfterLostMemory(t *testing.T) {
 		}
 		w.restart("iad-1")
 		w.recall("hall", seqs[1])
-		w.expect("an earlier message is deleted", pushSettles, phone)
+		w.expect("an earlier message is deleted", pushSettles, phone, "badge (2)")
 		w.recall("hall", seqs[2])
 		w.expect("the last is deleted", pushSettles, phone, "clear (1)")
 		w.read("bob", "team")
 		w.expect("read", pushSettles, phone, "clear (0)")
-		if got := w.providers.Received(phone); len(got) == 5 && (got[3].Seq < seqs[2] || got[4].Seq < seqs[0]) {
-			t.Errorf("devices would ignore one of %+v", got[3:])
+		if got := w.providers.Received(phone); len(got) == 6 && (got[4].Seq < seqs[2] || got[5].Seq < seqs[0]) {
+			t.Errorf("devices would ignore one of %+v", got[4:])
 		}
 	})
 }

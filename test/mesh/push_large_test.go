@@ -2,6 +2,8 @@ package mesh_test
 
 import (
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -122,6 +124,35 @@ func TestPushReachesAllOfAChannel(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, d := range devices {
 			w.expect("a member", 0, d, "alice: hello (1)")
+		}
+	})
+}
+
+// Inboxes store no mention of everyone from a room of this size. STARLING_LONG=1 uses 100,000 members.
+func TestPushInAHugeRoom(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		selective, eager, silent := w.device("bob", push.FCM), w.device("zoe", push.FCM), w.device("carol", push.FCM)
+		w.prefer("bob", admin.PushPreferences{Level: client.NotifyMentions})
+		size := room.CalledMembers + 1
+		if os.Getenv("STARLING_LONG") != "" {
+			size = 100_000
+		}
+		w.group("town", "bob", "zoe", "carol")
+		sayMany(t, w.server, size-5, func(i int) client.Message {
+			return client.Message{Room: "town", Kind: client.KindJoin, ActAs: uuidOf(i)}
+		})
+		w.setRoom("town", room.SettingNotify, client.NotifyMentions)
+		w.setNotify("zoe", "town", client.NotifyAll)
+		w.setNotify("carol", "town", client.NotifyNone)
+		w.post("town", "one")
+		w.expect("the level all", pushSettles, eager, "alice: one (1)")
+		w.expect("the level mentions", 0, selective)
+		w.as("alice", client.Message{Room: "town", Content: "two", Detail: &client.Detail{Everyone: client.RoleMember}})
+		w.expect("a mention of everyone", pushSettles, selective, "alice: two (2)")
+		w.expect("the level all", 0, eager, "alice: two (2)")
+		w.expect("the level none", 0, silent)
+		if list := conversations(t, w.server, "bob"); !strings.Contains(list, `"two", 2 unread, 1 for them`) {
+			t.Errorf("bob's list is %s", list)
 		}
 	})
 }

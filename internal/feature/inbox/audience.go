@@ -30,9 +30,10 @@ func (f *Fanout) hasOfflineHook(name string) bool {
 
 // activity is what a range of events means for notifications.
 type activity struct {
-	authors map[string]bool // of the messages that alert
-	deletes bool
-	level   string // the room's default
+	authors  map[string]bool // of the messages that alert
+	everyone bool            // one of them mentions everyone
+	deletes  bool
+	level    string // the room's default
 }
 
 // addAudience adds the members of the next page whom the events alert, or whose alerts they may end.
@@ -60,7 +61,8 @@ func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutPro
 	q := conversations.MemberQuery{App: key.ID.App, AtLeader: true}
 	how.Alerted = map[string]uint64{}
 	for _, m := range f.cfg.Lists.Members(ctx, q, members) {
-		wants := what.alerts(m.User) && cmp.Or(m.Level, what.level) == room.NotifyAll || what.deletes && m.Alerted
+		level := cmp.Or(m.Level, what.level)
+		wants := what.alerts(m.User) && (level == room.NotifyAll || level == room.NotifyMentions && what.everyone) || what.deletes && m.Alerted
 		if !m.Reached() || wants { // an unreachable inbox decides when it gets the update
 			how.Alerted[m.User] = m.Complete
 		}
@@ -80,7 +82,7 @@ func activityOf(r room.Reader, id room.ID, after uint64, how *room.Telling) acti
 		d := cmp.Or(e.Detail, &room.Detail{})
 		message := e.Kind <= room.Action && !d.Silent && !d.Imported() && !d.Stream.IsOpen() && (d.Thread == 0 || d.AlsoInRoom)
 		if (message || d.Stream.IsEnd()) && e.TS >= how.Old {
-			a.authors[e.User] = true
+			a.authors[e.User], a.everyone = true, a.everyone || d.Everyone != 0
 		}
 		a.deletes = a.deletes || e.Kind == room.Recall || e.Kind == room.Expire
 	})

@@ -64,7 +64,7 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, inbox *snapsho
 // unread counts the user's messages, once for each visit.
 func (s *Service) unread(ctx context.Context, st *inboxState, inbox *snapshot) *conversations.Unread {
 	if inbox.unread == nil {
-		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, inbox.head, st.recent())
+		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, inbox.head, append(st.recent(), inbox.deletions...))
 		inbox.unread = &unread
 	}
 	return inbox.unread

@@ -56,7 +56,7 @@ func (s *Service) applyOverlays(ctx context.Context, st *inboxState, inbox *snap
 		}
 	}
 	for _, n := range inbox.notices {
-		st.applyNotice(n, wall)
+		st.applyNotice(inbox, n, wall)
 	}
 	st.scanned = inbox.head
 	threads := slices.DeleteFunc(inbox.changes, func(c change) bool { return c.Thread == 0 })

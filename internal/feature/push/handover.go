@@ -95,7 +95,7 @@ func hasDevice(r room.Reader, inbox room.ID) bool {
 
 // ignores reports whether a user has kept a room's default of mentions, and so needs no visit.
 func ignores(r room.Reader, inbox room.ID, n *peerop.Notice) bool {
-	if n.Level == room.NotifyAll {
+	if n.Level == room.NotifyAll || slices.ContainsFunc(n.Messages, func(m peerop.NoticeMessage) bool { return m.Everyone != 0 }) {
 		return false
 	}
 	c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, n.Room)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -37,11 +38,12 @@ func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from recei
 	}
 	irrelevant := func(m peerop.NoticeMessage) bool { return m.Event <= n.finished || m.Seq <= c.Read || m.User == user }
 	n.deleted = slices.DeleteFunc(slices.Clone(n.notice.Deleted), irrelevant)
-	if n.wanted = c.Notifies(0, cmp.Or(own.preferences.level, n.notice.Level)); !n.wanted || c.Quiet(now) {
+	level := cmp.Or(own.preferences.level, n.notice.Level)
+	if n.wanted = c.Notifies(0, level); cmp.Or(c.Notify, level) == room.NotifyNone || c.Quiet(now) {
 		return n, true
 	}
 	for _, m := range n.notice.Messages {
-		skip := irrelevant(m)
+		skip := irrelevant(m) || !n.wanted && !n.mentionedBy(m)
 		if !skip && own.blocks {
 			_, skip = room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordBlocks, m.User)
 		}
@@ -56,8 +58,8 @@ func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from recei
 	return n, true
 }
 
-// applyNotice adds a notice to the overlay of its room.
-func (st *inboxState) applyNotice(n userNotice, wall time.Time) {
+// applyNotice adds a notice to the overlay of its room, and notes its effect on the badge.
+func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time) {
 	c := &n.entry
 	if c.Role < room.Member {
 		return
@@ -76,6 +78,9 @@ func (st *inboxState) applyNotice(n userNotice, wall time.Time) {
 	for _, m := range n.messages {
 		if m.Event > o.head && !listed(o.alerts(), m.Seq) {
 			last, raised = m, append(raised, m.Seq)
+			if n.mentionedBy(m) {
+				o.mentions = newest(append(o.mentions, m.Seq))
+			}
 		}
 	}
 	alerts := o.merged(c, raised)
@@ -89,6 +94,12 @@ func (st *inboxState) applyNotice(n userNotice, wall time.Time) {
 	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt)
 	switch {
 	case a == nil:
+		if deleted.Seq != 0 && !c.Quiet(deleted.TS) { // the notification stays, so no other push corrects the badge
+			inbox.lowered = cmp.Or(inbox.lowered, inbox.head+1)
+			inbox.recount.counted = inbox.recount.counted || o.shown || o.unsure && n.wanted
+			inbox.deletions = append(inbox.deletions, conversations.Recent{Room: c.Room, Deletion: o.deletion})
+			inbox.unread = nil
+		}
 		return
 	case rings:
 		a.last, a.roomEvent, a.removal = last, last.Event, false
@@ -96,6 +107,10 @@ func (st *inboxState) applyNotice(n userNotice, wall time.Time) {
 		a.roomEvent, a.removal = cmp.Or(a.roomEvent, deleted.Event), true
 	}
 	a.title, a.bulk = n.notice.Title, n.notice.Members > announce.BulkMembers
+}
+
+func (n userNotice) mentionedBy(m peerop.NoticeMessage) bool {
+	return m.Everyone != 0 && n.entry.Role >= m.Everyone
 }
 
 // remaining returns the last message that is neither deleted nor a user's own, or 0.

@@ -22,6 +22,7 @@ type overlay struct {
 	head     uint64   // notices are applied up to this event
 	stored   []uint64 // the alerts of the entry when it was last read
 	deleted  []uint64 // the newest deleted messages, which a stored entry may still list
+	mentions []uint64 // the newest mentions of everyone that the entry does not store
 	deletion uint64   // the event that has deleted the last of them
 	// unsure reports that an earlier leader may have sent a notification that is still shown.
 	unsure bool
@@ -121,6 +122,7 @@ func (a *activeOverlay) change() change {
 	c, view := a.entry, a.view.Load()
 	c.Alerts, c.AlertsChanged, c.Title = view.alerts, view.version, cmp.Or(a.title, c.Title)
 	c.Head, c.Own = max(c.Head, c.Read, a.head, c.LastAlert()), newest(slices.Concat(c.Own, a.deleted))
+	c.Mentions = slices.Concat(c.Mentions, a.mentions)
 	if a.unsure && len(c.Alerts) == 0 && !c.Over() { // devices keep a notification about a later message
 		c.Head = max(c.Read, lastOf(c.Own))
 	}

@@ -75,6 +75,9 @@ func (s *Service) storeAlert(inbox room.ID, o *activeOverlay) {
 		Room: c.Room, Role: c.Role, Access: c.Access, Epoch: c.Epoch, Head: c.Head, Count: c.Count, Kept: c.Kept, Alerts: []uint64{seq},
 		Senders: []room.Sender{{Seq: seq, User: o.last.User, AlertedBy: max(seq, c.Head+1)}}, // the entry's head may have passed the message
 	}
+	if slices.Contains(o.mentions, seq) { // or the level "mentions" would drop the alert
+		update.Mentions = []uint64{seq}
+	}
 	s.cfg.Tasks.Go(func() {
 		defer o.storing.Store(false)
 		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), cluster.RequestTimeout)

@@ -32,7 +32,7 @@ func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, 
 				n = peerop.Notice{Room: n.Room, Head: r.Head}
 				return
 			}
-			b := builder{Notice: &n, store: store, id: r.ID}
+			b := builder{Notice: &n, store: store, id: r.ID, members: state.Members}
 			b.addEvents(min(r.Head, n.Head+readEvents))
 			a.describe(b, r.Group, state)
 		})
@@ -66,8 +66,9 @@ func (a *announcer) describe(b builder, group uint32, state room.State) {
 // builder adds a room's events to a notice.
 type builder struct {
 	*peerop.Notice
-	store room.Reader
-	id    room.ID
+	store   room.Reader
+	id      room.ID
+	members uint32
 }
 
 // events returns the readable events in (after, upto], without their content. Each has a Detail.
@@ -87,11 +88,11 @@ func (b builder) addEvents(upto uint64) {
 	for _, e := range b.events(b.Head, upto) {
 		switch d := e.Detail; {
 		case rings(&e):
-			b.addMessage(messageOf(&e, &e))
+			b.addMessage(&e, &e)
 		case d.Stream.IsEnd() && d.Stream.State != room.StreamCancelled && e.Removed == "":
 			for _, opened := range b.events(d.Target-1, d.Target) {
 				if !opened.Detail.Silent && inRoom(opened.Detail) {
-					b.addMessage(messageOf(&opened, &e))
+					b.addMessage(&opened, &e)
 				}
 			}
 		case e.Kind == room.Recall && !d.Undo && d.Key == "":
@@ -103,18 +104,30 @@ func (b builder) addEvents(upto uint64) {
 	b.Head = upto
 }
 
-func (b builder) addMessage(m peerop.NoticeMessage) {
+// addMessage adds a message that the event by has sent or completed. Ordinary messages do not
+// displace mentions of everyone.
+func (b builder) addMessage(e, by *room.Event) {
+	m := messageOf(e, by)
+	if b.members > room.CalledMembers {
+		m.Everyone = e.Detail.Everyone
+	}
 	b.Messages = append(b.Messages, m)
-	oldest, count := 0, 0
-	for i, other := range slices.Backward(b.Messages) {
-		if other.User == m.User {
-			oldest, count = i, count+1
+	sameKind := func(other peerop.NoticeMessage) bool { return (other.Everyone == 0) == (m.Everyone == 0) }
+	b.limit(room.MaxAlerts, func(other peerop.NoticeMessage) bool { return sameKind(other) && other.User == m.User })
+	b.limit(maxMessages, sameKind)
+}
+
+// limit drops the matching message that precedes the newest n.
+func (b builder) limit(n int, match func(peerop.NoticeMessage) bool) {
+	for i, m := range slices.Backward(b.Messages) {
+		if !match(m) {
+			continue
+		}
+		if n--; n < 0 {
+			b.Messages = slices.Delete(b.Messages, i, i+1)
+			return
 		}
 	}
-	if count > room.MaxAlerts {
-		b.Messages = slices.Delete(b.Messages, oldest, oldest+1)
-	}
-	b.Messages = b.Messages[max(0, len(b.Messages)-maxMessages):]
 }
 
 // addDeleted adds the messages after a seq that an event has deleted.
