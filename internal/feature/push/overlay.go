@@ -22,8 +22,8 @@ type overlay struct {
 	head     uint64   // notices are applied up to this event
 	stored   []uint64 // the alerts of the entry when it was last read
 	deleted  []uint64 // the newest deleted messages, which a stored entry may still list
-	mentions []uint64 // the newest mentions of everyone that the entry does not store
 	deletion uint64   // the event that has deleted the last of them
+	mentions []uint64 // the newest mentions of everyone that the entry does not store
 	// unsure reports that an earlier leader may have sent a notification that is still shown.
 	unsure bool
 	shown  bool // as in alert

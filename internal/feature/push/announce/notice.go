@@ -109,7 +109,7 @@ func (b builder) addEvents(upto uint64) {
 func (b builder) addMessage(e, by *room.Event) {
 	m := messageOf(e, by)
 	if b.members > room.CalledMembers {
-		m.Everyone = e.Detail.Everyone
+		m.Everyone = by.Detail.Everyone
 	}
 	b.Messages = append(b.Messages, m)
 	sameKind := func(other peerop.NoticeMessage) bool { return (other.Everyone == 0) == (m.Everyone == 0) }

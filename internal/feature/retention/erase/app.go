@@ -75,7 +75,7 @@ func (l *Left) removeRooms(ctx context.Context, m Mesh, app string, missing erro
 	for round := 0; round < 2 && err == nil; round++ {
 		groups, err = l.each(groups, func(g group) error {
 			for {
-				step, err := ask(ctx, m, admin.DeleteApp, admin.DeleteAppArgs{ID: rand.Text(), App: app, Group: &g.ID})
+				step, err := askGroup(ctx, l, m, admin.DeleteApp, admin.DeleteAppArgs{ID: rand.Text(), App: app, Group: &g.ID})
 				if err != nil || !step.More {
 					return err
 				}

@@ -95,7 +95,9 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 		report.Noted, report.Held, report.Leaving, report.Shown, found = is.TS, nil, nil, nil, false
 		report.Moving, report.Active = nil, false
 		groups, err = report.each(groups, func(g group) error {
-			is, err := eraseIn(ctx, m, app, user, g.ID)
+			retries := report.retries
+			is, err := report.eraseIn(ctx, m, app, user, g.ID)
+			found = found || err == nil && report.retries > retries // a failed attempt may have found content
 			report.Ranges += is.Ranges
 			report.Rooms += is.Rooms
 			report.Held, report.Leaving = append(report.Held, is.Held...), append(report.Leaving, is.Leaving...)
@@ -133,9 +135,9 @@ func (report *Report) complete(user string) error {
 }
 
 // eraseIn has go what the user has said in the rooms of a group.
-func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all admin.ErasedInfo, err error) {
+func (l *Left) eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all admin.ErasedInfo, err error) {
 	for after := ""; ; {
-		found, err := ask(ctx, m, admin.EraseUser, admin.EraseUserArgs{App: app, User: user, Group: group, After: after})
+		found, err := askGroup(ctx, l, m, admin.EraseUser, admin.EraseUserArgs{App: app, User: user, Group: group, After: after})
 		if err != nil {
 			return all, err
 		}
@@ -149,18 +151,7 @@ func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all a
 	}
 }
 
-// ask runs an operation, which must be idempotent. It retries for up to retryTimeout, so that a
-// change of leader does not make a group count as unreached.
-func ask[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (R, error) {
-	for deadline := time.Now().Add(retryTimeout); ; {
-		result, err := askOnce(ctx, m, op, args)
-		if !silent(err) || time.Now().After(deadline) || !pause(ctx) {
-			return result, err
-		}
-	}
-}
-
-func askOnce[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (result R, err error) {
+func ask[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (result R, err error) {
 	within, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	q := op.Query(args)

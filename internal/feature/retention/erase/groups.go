@@ -23,6 +23,8 @@ type Left struct {
 	// Waiting are replicas whose disks may still have what was removed: nodes that are away. They
 	// remove it by themselves once they are back.
 	Waiting []Replica `json:"waiting,omitempty"`
+
+	retries int // by askGroup
 }
 
 // Replica is that of a group on a node.
@@ -38,6 +40,8 @@ const (
 	answerWithin = 30 * time.Second
 	// retryTimeout outlasts an election and the transfer to the preferred leader that may follow it.
 	retryTimeout = 15 * time.Second
+	// maxRetries limits the retries of all steps, so that many lost groups do not use up the caller's time.
+	maxRetries = 30
 	// again is the pause before what is not done yet is looked at again.
 	again = time.Second
 )
@@ -50,6 +54,17 @@ func (s *silence) Unwrap() error { return s.error }
 func silent(err error) bool {
 	var s *silence
 	return errors.As(err, &s)
+}
+
+// askGroup runs an idempotent step in a group. It retries, so that a change of leader does not make
+// the group count as unreached.
+func askGroup[A, R any](ctx context.Context, l *Left, m Mesh, op admin.Op[A, R], args A) (R, error) {
+	for deadline := time.Now().Add(retryTimeout); ; l.retries++ {
+		result, err := ask(ctx, m, op, args)
+		if !silent(err) || l.retries >= maxRetries || time.Now().After(deadline) || !pause(ctx) {
+			return result, err
+		}
+	}
 }
 
 // groupsOf returns the groups that may have rooms of an app, those last that nobody leads: who waits for
@@ -108,7 +123,7 @@ func (l *Left) complete() error {
 func (l *Left) order(ctx context.Context, m Mesh, groups []group) (wanted map[uint32]uint64, err error) {
 	wanted = map[uint32]uint64{}
 	_, err = l.each(groups, func(g group) error {
-		is, err := ask(ctx, m, admin.Scrub, admin.ScrubArgs{Group: g.ID})
+		is, err := askGroup(ctx, l, m, admin.Scrub, admin.ScrubArgs{Group: g.ID})
 		if err == nil {
 			wanted[g.ID] = is.Scrub
 		}
@@ -126,7 +141,7 @@ func (l *Left) scrub(ctx context.Context, m Mesh, groups []group) error {
 	groups = slices.DeleteFunc(groups, func(g group) bool { _, ordered := wanted[g.ID]; return !ordered })
 	done := map[Replica]bool{} // kept between polls, since a node may miss one
 	for {
-		all, err := askOnce(ctx, m, admin.ScrubProgress, admin.NoArgs{})
+		all, err := ask(ctx, m, admin.ScrubProgress, admin.NoArgs{})
 		if err != nil && !silent(err) {
 			return err
 		}
