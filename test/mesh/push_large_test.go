@@ -130,7 +130,8 @@ func TestPushReachesAllOfAChannel(t *testing.T) {
 
 // Inboxes store no mention of everyone from a room of this size. STARLING_LONG=1 uses 100,000 members.
 func TestPushInAHugeRoom(t *testing.T) {
-	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+	var webhook offlinePreviews
+	inPushWorld(t, onePushNode, webhook.attach, func(t *testing.T, w *pushWorld) {
 		selective, eager, silent := w.device("bob", push.FCM), w.device("zoe", push.FCM), w.device("carol", push.FCM)
 		w.prefer("bob", admin.PushPreferences{Level: client.NotifyMentions})
 		size := room.CalledMembers + 1
@@ -154,6 +155,12 @@ func TestPushInAHugeRoom(t *testing.T) {
 		if list := conversations(t, w.server, "bob"); !strings.Contains(list, `"two", 2 unread, 1 for them`) {
 			t.Errorf("bob's list is %s", list)
 		}
+		w.as("", client.Message{Room: "town", Kind: client.KindAppoint, Detail: &client.Detail{Subject: "bob", Role: client.RoleModerator}})
+		time.Sleep(time.Minute)
+		w.alert()
+		w.as("alice", client.Message{Room: "town", Content: "three", Detail: &client.Detail{Everyone: client.RoleModerator}})
+		time.Sleep(10 * time.Minute)
+		webhook.expect(t, "three")
 	})
 }
 

@@ -31,7 +31,7 @@ func (f *Fanout) hasOfflineHook(name string) bool {
 // activity is what a range of events means for notifications.
 type activity struct {
 	authors  map[string]bool // of the messages that alert
-	everyone bool            // one of them mentions everyone
+	everyone room.Role       // the lowest role that one of them mentions, or 0
 	deletes  bool
 	level    string // the room's default
 }
@@ -41,6 +41,7 @@ type activity struct {
 func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutProgress, how *room.Telling) error {
 	var what activity
 	var members []peerop.Membership
+	mentioned := map[string]bool{}
 	err := f.cfg.Replicas.Read(key.Group, func(r consensus.Reader) {
 		state, _ := room.Load(r, key.ID)
 		if how.Upto = min(state.Head, p.seq+audienceEvents); how.Upto <= p.seq || state.Deleted || state.Access == room.Open {
@@ -49,6 +50,11 @@ func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutPro
 		if what = activityOf(r, key.ID, p.seq, how); len(what.authors) > 0 || what.deletes {
 			what.level = room.DefaultLevel(r, f.cfg.Keys.Decrypter(key.ID).Decode, room.Info{ID: key.ID, State: state})
 			members, how.To = membersAfter(r, key.ID, p.page)
+		}
+		if what.everyone != 0 {
+			for _, person := range room.People(r, key.ID, p.page, audiencePage) {
+				mentioned[person.User] = person.Role >= what.everyone
+			}
 		}
 	})
 	members = slices.DeleteFunc(members, func(m peerop.Membership) bool {
@@ -62,7 +68,7 @@ func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutPro
 	how.Alerted = map[string]uint64{}
 	for _, m := range f.cfg.Lists.Members(ctx, q, members) {
 		level := cmp.Or(m.Level, what.level)
-		wants := what.alerts(m.User) && (level == room.NotifyAll || level == room.NotifyMentions && what.everyone) || what.deletes && m.Alerted
+		wants := what.alerts(m.User) && (level == room.NotifyAll || level == room.NotifyMentions && mentioned[m.User]) || what.deletes && m.Alerted
 		if !m.Reached() || wants { // an unreachable inbox decides when it gets the update
 			how.Alerted[m.User] = m.Complete
 		}
@@ -82,7 +88,10 @@ func activityOf(r room.Reader, id room.ID, after uint64, how *room.Telling) acti
 		d := cmp.Or(e.Detail, &room.Detail{})
 		message := e.Kind <= room.Action && !d.Silent && !d.Imported() && !d.Stream.IsOpen() && (d.Thread == 0 || d.AlsoInRoom)
 		if (message || d.Stream.IsEnd()) && e.TS >= how.Old {
-			a.authors[e.User], a.everyone = true, a.everyone || d.Everyone != 0
+			a.authors[e.User] = true
+			if d.Everyone != 0 {
+				a.everyone = min(d.Everyone, cmp.Or(a.everyone, room.Owner))
+			}
 		}
 		a.deletes = a.deletes || e.Kind == room.Recall || e.Kind == room.Expire
 	})
