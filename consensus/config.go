@@ -183,6 +183,8 @@ type Config struct {
 	Trust Trust
 	// Metered, if set, reports whether traffic to a node is expensive. Its learners get fewer heartbeats.
 	Metered func(node string) bool
+
+	failpoints failpoints
 }
 
 func (c Config) withDefaults() Config {

@@ -26,15 +26,15 @@ func quickFlushes(cfg *Config) {
 	cfg.BufferBytes = 64 << 10
 }
 
-// All disks lose their unsynced writes 50 times, or 500 with STARLING_LONG. The group recovers each
-// time without an operator.
+// All disks lose their unsynced writes 50 times, or 500 with STARLING_LONG, at each failpoint in turn.
+// The group recovers each time without an operator.
 func TestCrashes(t *testing.T) {
 	seeds := uint64(1)
 	if os.Getenv("STARLING_LONG") != "" {
 		seeds = 10
 	}
 	for seed := range seeds {
-		if lost := crashes(t, seed, 50, quickFlushes, func(*cluster) {}); len(lost) > 0 {
+		if lost := crashes(t, seed, 50, allCrashPoints, quickFlushes, func(*cluster) {}); len(lost) > 0 {
 			t.Errorf("seed %d: %s", seed, summarize(lost))
 		}
 	}
@@ -42,7 +42,7 @@ func TestCrashes(t *testing.T) {
 
 // TestCrashesNoSync is the control: without syncs the same test must fail.
 func TestCrashesNoSync(t *testing.T) {
-	lost := crashes(t, 0, 50, func(cfg *Config) { quickSnapshots(cfg); cfg.NoSync = true }, func(*cluster) {})
+	lost := crashes(t, 0, 50, commonCrashPoints, func(cfg *Config) { quickSnapshots(cfg); cfg.NoSync = true }, func(*cluster) {})
 	if len(lost) == 0 {
 		t.Error("nothing is lost without syncs: the test proves nothing")
 	}
@@ -50,10 +50,12 @@ func TestCrashesNoSync(t *testing.T) {
 }
 
 // crashes repeatedly crashes all nodes under load, and returns the lost or diverging commands. It
-// calls before ahead of each crash.
-func crashes(t *testing.T, seed uint64, rounds int, config func(*Config), before func(*cluster)) (lost []string) {
+// calls before ahead of each crash, and fails the test if a crash misses its point.
+func crashes(t *testing.T, seed uint64, rounds int, points []crashPoint, config func(*Config), before func(*cluster)) (lost []string) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2+seed))
+		var trap trap
+		config := trap.install(config)
 		c := newCluster(t, config, "a", "b", "c")
 		acked := map[string]uint64{}
 		for crash := range rounds {
@@ -65,16 +67,21 @@ func crashes(t *testing.T, seed uint64, rounds int, config func(*Config), before
 			stop := load(c, l, crash, acked)
 			before(c)
 			time.Sleep(time.Duration(rng.IntN(100)) * time.Millisecond)
-			// Disconnect first, so that writes after a disk was cloned are never acknowledged.
-			for _, name := range c.names {
-				c.isolate(name, true)
-			}
-			acked = stop.acked()
-			next := newCluster(t, config, "a", "b", "c")
-			for _, name := range c.names {
-				cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(2) * rng.IntN(100), RNG: rng}
-				next.nodes[name].fs = c.nodes[name].fs.(*vfs.MemFS).CrashClone(cfg)
-			}
+			next, point := newCluster(t, config, "a", "b", "c"), points[crash%len(points)]
+			wait := trap.arm(t, point, func(node string, p failpoint) bool {
+				return p == point.at && (node == l) == point.leader && (!point.inFlight || stop.inFlight.Load() > 0)
+			}, func() {
+				// Disconnect first, so that writes after a disk was cloned are never acknowledged.
+				for _, name := range c.names {
+					c.isolate(name, true)
+				}
+				acked = stop.acked()
+				for _, name := range c.names {
+					cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(2) * rng.IntN(100), RNG: rng}
+					next.nodes[name].fs = c.nodes[name].fs.(*vfs.MemFS).CrashClone(cfg)
+				}
+			})
+			wait()
 			c.stopAll()
 			stop.end()
 			c = next
@@ -124,6 +131,8 @@ type loader struct {
 	got  map[string]uint64
 	quit atomic.Bool
 	wg   sync.WaitGroup
+
+	inFlight atomic.Int32 // proposals without a result
 }
 
 func load(c *cluster, l string, round int, acked map[string]uint64) *loader {
@@ -137,7 +146,9 @@ func load(c *cluster, l string, round int, acked map[string]uint64) *loader {
 				}
 				cmd := fmt.Sprintf("%d/%d/%d", round, w, i)
 				done := make(chan struct{})
+				o.inFlight.Add(1)
 				h.Propose(1, []byte(cmd), func(r any, err error) {
+					o.inFlight.Add(-1)
 					if err == nil {
 						o.mu.Lock()
 						o.got[cmd] = r.(uint64)

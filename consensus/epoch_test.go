@@ -136,16 +136,19 @@ func TestVotesWaitForEpochs(t *testing.T) {
 	})
 }
 
-// The node crashes around a recovery. The recovery either takes full effect or has none.
+// The node crashes at each step of a recovery. The recovery has no effect before its epoch is
+// written, and its full effect afterwards.
 func TestRecoverCrashes(t *testing.T) {
-	rounds := 10
+	points := []failpoint{beforeEpochWrite, afterEpochWrite, beforeReopen, afterReopen}
+	rounds := 3 * len(points)
 	if os.Getenv("STARLING_LONG") != "" {
 		rounds = 300
 	}
 	for seed := range uint64(rounds) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 9))
-			c := newCluster(t, joining, "a", "b", "c")
+			var trap trap
+			c := newCluster(t, trap.install(joining), "a", "b", "c")
 			c.startAll(threeVoters)
 			defer c.stopAll()
 			c.mustPropose(c.leader(1), 1, 20, "m")
@@ -153,18 +156,23 @@ func TestRecoverCrashes(t *testing.T) {
 			c.stop("b")
 			c.stop("c")
 			time.Sleep(5 * time.Second)
-			h := c.host("a")
-			done := make(chan struct{})
-			go func() { defer close(done); _, _ = h.Recover(1, epochCommand) }()
-			for range rng.IntN(30) {
-				synctest.Wait()
+			var after vfs.FS
+			point := points[int(seed)%len(points)]
+			wait := trap.arm(t, point, func(_ string, p failpoint) bool { return p == point }, func() {
+				kept := []int{0, 100, rng.IntN(100)}[int(seed)/len(points)%3]
+				after = c.nodes["a"].fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: rng})
+			})
+			if _, err := c.host("a").Recover(1, epochCommand); err != nil {
+				t.Fatal(err)
 			}
-			after := c.nodes["a"].fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
-			<-done
+			wait()
 			c.stop("a")
 			c.nodes["a"].fs = after
 			c.start("a", threeVoters)
 			time.Sleep(5 * time.Second)
+			if epoch := c.epochOf("a"); (epoch == 0) != (point == beforeEpochWrite) {
+				t.Errorf("seed %d: a crash %s leaves epoch %d", seed, point, epoch)
+			}
 			if c.epochOf("a") == 0 {
 				if _, err := c.host("a").Recover(1, epochCommand); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)

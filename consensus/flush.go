@@ -80,9 +80,11 @@ func (f *fsm) beginFlush() func() error {
 		if size >= f.s.bufferBytes/ingestShare && f.s.watermarks != nil {
 			write = f.ingest
 		}
+		f.s.failpoints.reach(beforeFlush)
 		if err := write(records, pos); err != nil {
 			return err
 		}
+		f.s.failpoints.reach(afterFlush)
 		f.state.Lock()
 		defer f.state.Unlock()
 		f.s.buffered.Add(int64(f.newer.bytes - f.buffer.bytes))
@@ -119,6 +121,7 @@ func (f *fsm) ingest(records runs, pos position) error {
 		if err != nil {
 			return err
 		}
+		f.s.failpoints.reach(betweenFlushTables)
 		err = f.s.writeTable(meta, func(w *sstable.Writer) error {
 			return w.Set(key(tableMeta, f.group, positionKey), pos.encode())
 		})

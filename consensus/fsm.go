@@ -124,6 +124,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if err != nil {
 		return make([]any, len(logs))
 	}
+	f.s.failpoints.reach(afterApply)
 	f.markCommitted(pos.index)
 	if applied {
 		f.m.Committed()

@@ -167,6 +167,7 @@ func (l *logStore) StoreLogs(entries []*raft.Log) error {
 	b := l.s.db.NewBatchWithSize(size)
 	l.put(b, entries)
 	l.putMark(b)
+	l.s.failpoints.reach(beforeAppend)
 	if l.mayOverlap(entries) {
 		return l.appendUnsynced(b, entries)
 	}
@@ -179,6 +180,7 @@ func (l *logStore) append(b *pebble.Batch, entries []*raft.Log) error {
 	if err := l.s.sync(b, l.group, func(at *watermark) { at.entry = logID{last.Term, last.Index} }); err != nil {
 		return err
 	}
+	l.s.failpoints.reach(afterAppend)
 	l.added(entries)
 	if invariants.Enabled {
 		invariants.Hold(l.check())
@@ -228,6 +230,7 @@ func (l *logStore) added(entries []*raft.Log) {
 // DeleteRange removes entries at either end of the log. It needs no sync: the write that made them
 // obsolete precedes it in the same write-ahead log.
 func (l *logStore) DeleteRange(min, max uint64) error {
+	l.s.failpoints.reach(beforeTruncate)
 	b := l.s.db.NewBatch()
 	if err := b.DeleteRange(l.key(min), l.key(max+1), nil); err != nil {
 		return l.s.fail(err)
@@ -237,6 +240,7 @@ func (l *logStore) DeleteRange(min, max uint64) error {
 	if err := l.s.commit(b, pebble.NoSync); err != nil {
 		return err
 	}
+	l.s.failpoints.reach(afterTruncate)
 	l.ahead.invalidate()
 	switch {
 	case l.first == 0 || max < l.first: // truncated concurrently

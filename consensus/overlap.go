@@ -45,6 +45,7 @@ func (l *logStore) appendUnsynced(b *pebble.Batch, entries []*raft.Log) error {
 	})
 	select {
 	case <-queued:
+		s.failpoints.reach(afterQueue)
 		l.added(entries)
 	case <-s.failed:
 	}

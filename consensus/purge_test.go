@@ -13,7 +13,7 @@ func TestScrubWhileWriting(t *testing.T) {
 	if os.Getenv("STARLING_LONG") != "" {
 		rounds = 50
 	}
-	lost := crashes(t, 0, rounds, quickSnapshots, func(c *cluster) {
+	lost := crashes(t, 0, rounds, commonCrashPoints, quickSnapshots, func(c *cluster) {
 		for _, name := range c.names {
 			if h := c.host(name); h != nil && h.Scrub(context.Background(), 1) == nil {
 				scrubbed++

@@ -45,11 +45,13 @@ func (h *Host) Recover(id uint32, firstCommand func(epoch uint64) (command []byt
 	h.remove(g)
 	if err = g.forceSingleVoter(epoch, firstCommand(epoch)); err == nil {
 		g.cfg.Preferred = true // campaign immediately
+		h.s.failpoints.reach(beforeReopen)
 		g, err = h.open(g.cfg)
 	}
 	if err != nil {
 		return 0, wire.Errorf(wire.CodeUnavailable, "%v", h.s.fail(fmt.Errorf("the recovery of group %d was interrupted: %w", id, err)))
 	}
+	h.s.failpoints.reach(afterReopen)
 	h.activate(g)
 	return epoch, nil
 }
@@ -84,9 +86,11 @@ func (g *group) forceSingleVoter(epoch uint64, command []byte) error {
 	_ = b.Set(key(tableMeta, g.cfg.ID, epochKey), encodeEpoch(epoch), nil)
 	_ = b.Set(key(tableEpoch, g.cfg.ID, ""), encodeEpoch(epoch), nil)
 	g.logs.put(b, entries)
+	g.h.s.failpoints.reach(beforeEpochWrite)
 	if err := g.logs.append(b, entries); err != nil {
 		return err
 	}
+	g.h.s.failpoints.reach(afterEpochWrite)
 	g.h.epochs.set(g.cfg.ID, epoch)
 	if d := g.lossState(); d != lossNone && !g.setLossState(d, lossNone, logID{term, last.index + 2}) {
 		return fmt.Errorf("cannot clear the replica's possible data loss state (%v)", d)

@@ -35,6 +35,7 @@ type store struct {
 	held        sync.WaitGroup // calls of Hold; close waits for them
 	longReads   atomic.Int32   // calls of Hold and exports; purge waits for them
 	trust       Trust
+	failpoints  failpoints
 	opts        *pebble.Options
 	bufferBytes int          // see Config.BufferBytes
 	buffered    atomic.Int64 // the bytes in all groups' buffers
@@ -94,6 +95,7 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	broke := make(chan error, 1) // a store breaks only once
 	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: walFS{FS: cfg.FS}}
 	s.failed, s.disk.fail = make(chan struct{}), s.fail
+	s.failpoints = cfg.failpoints
 	if cfg.NoSync {
 		s.write = pebble.NoSync
 	}
