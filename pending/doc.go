@@ -10,7 +10,8 @@
 // shows the send to local subscribers.
 //
 // Every accepted send is either committed exactly once or rejected. A rejection is delivered to the
-// sender, or stored for [RefusalsFor] if the sender is gone.
+// sender, or stored for [RefusalsFor] if the sender is gone. If an earlier attempt may have been
+// committed, as always after a restart, a rejection that is not final becomes an unknown outcome.
 //
 // # Order
 //

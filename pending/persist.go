@@ -281,6 +281,7 @@ func (q *Queue) load() error {
 		s := &send{
 			key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: q.payload(&c),
 			since: since, number: q.last, stored: true,
+			maybeCommitted: true, // attempts are not recorded, and any of them may have outlived the process
 		}
 		l.push(s)
 		l.persisted++
