@@ -89,6 +89,9 @@ type Config struct {
 	Apps func() []string
 	// CheckApps, if set, returns an error unless Apps is current. Tidy then keeps what it has listed.
 	CheckApps func(context.Context) error
+	// DeletedApps, if set, returns the deleted apps. If only is true, Apps may have lost some, and Tidy
+	// keeps the files of apps that are in neither list.
+	DeletedApps func() (apps []DeletedApp, only bool)
 	// Authorize, if not nil, returns an error if a URL has lost its authority. It is called when a
 	// request begins, and every second while the request runs.
 	Authorize func(ctx context.Context, l Signed, upload bool) error

@@ -26,6 +26,7 @@ const maxAwaitedAge = 368 * 24 * time.Hour
 type gcPass struct {
 	files *Files
 	apps  map[string]string // app names, by hash
+	lost  map[string]bool   // by hash; see spareLostApps
 
 	mu      sync.Mutex
 	used    map[string]bool // folders of parts that must stay
@@ -53,6 +54,7 @@ func (f *Files) Tidy(ctx context.Context, apps []string) error {
 	if err != nil {
 		return f.summarize([]error{err})
 	}
+	records = t.spareLostApps(ctx, records)
 	errs := forEach(ctx, len(records), func(i int) error { return t.visitRecord(ctx, records[i].Name) })
 	if ctx.Err() != nil { // some records were not read
 		return ctx.Err()
@@ -263,6 +265,9 @@ func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []
 		folder := f.folderOf(l.Name)
 		hashed, _, _ := strings.Cut(folder, "/")
 		app, ok := t.apps[hashed]
+		if t.lost[hashed] || !ok && t.used[folder] { // the next pass decides about an app that has just ended
+			continue
+		}
 		abandoned := !t.unreadable[hashed] && f.cfg.Now().Sub(newest[path.Dir(l.Name)]) > UploadLife+time.Hour
 		if !ok || !t.used[folder] && (gone[folder] || abandoned) {
 			unused = append(unused, l)

@@ -21,6 +21,8 @@ type DisplacedRoomsArgs struct {
 	Placement uint64
 	AfterApp  string
 	AfterRoom string
+	// SkipUnplaced ignores the rooms to which the placement assigns no group. Release 0.3.0 refuses it.
+	SkipUnplaced bool `arg:"flag=skip-unplaced"`
 }
 
 // DisplacedPage is the result of [DisplacedRooms].

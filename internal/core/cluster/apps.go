@@ -52,6 +52,8 @@ type EndedApp struct {
 	// Creating means that a new app is about to take the name. There may have been no earlier one,
 	// and ID is empty.
 	Creating bool
+	// Lost means that nobody deleted the app: a recovery of the directory has lost it, and it may return.
+	Lost bool
 }
 
 // OnAppEnded registers a function that drops what a component holds in memory under an app's name.

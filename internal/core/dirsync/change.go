@@ -32,15 +32,9 @@ func (d *Directory) Change(ctx context.Context, id, user string, change director
 // submit proposes a change. stamp becomes the type of its event: the last deletion of its app's
 // name, as far as the proposer knows.
 func (d *Directory) submit(ctx context.Context, id, user string, change directory.Change, stamp uint64) error {
-	c := changeCommand(id, user, change)
-	if stamp > 0 {
-		c.Type = strconv.FormatUint(stamp, 10)
-	}
-	if _, err := directory.Decode([]byte(c.Content)); err != nil {
-		return cluster.WireError(err)
-	}
-	if err := c.Validate(); err != nil {
-		return cluster.WireError(err)
+	c, err := stampedCommand(id, user, change, stamp)
+	if err != nil {
+		return err
 	}
 	ack, err := d.cfg.Router.ProposeWait(ctx, 0, c)
 	if wire.Code(err) == wire.CodeConflict {
@@ -65,6 +59,21 @@ func (d *Directory) CatchUp(ctx context.Context) error {
 		return cluster.WireError(err)
 	}
 	return nil
+}
+
+// stampedCommand returns the validated command of a change.
+func stampedCommand(id, user string, change directory.Change, stamp uint64) (room.Command, error) {
+	c := changeCommand(id, user, change)
+	if stamp > 0 {
+		c.Type = strconv.FormatUint(stamp, 10)
+	}
+	if _, err := directory.Decode([]byte(c.Content)); err != nil {
+		return c, cluster.WireError(err)
+	}
+	if err := c.Validate(); err != nil {
+		return c, cluster.WireError(err)
+	}
+	return c, nil
 }
 
 func changeCommand(id, user string, change directory.Change) room.Command {

@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -86,6 +87,8 @@ type Applied struct {
 	Old, New *directory.State
 	// Change is zero if the directory refused it.
 	Change directory.Change
+	// Recovery means that New is the first state of a new epoch, or regains something that a recovery lost.
+	Recovery bool
 }
 
 // New returns a Directory. Call Load, then Open, then Run.
@@ -204,7 +207,7 @@ func (d *Directory) applyAll(ctx context.Context, reader *relay.Reader, current 
 			if d.cfg.BeforeChange != nil {
 				d.cfg.BeforeChange()
 			}
-			if current, err = d.apply(current, event, j); err != nil {
+			if current, err = d.apply(ctx, current, event, j); err != nil {
 				return err
 			}
 		}
@@ -221,12 +224,12 @@ func (d *Directory) applyAll(ctx context.Context, reader *relay.Reader, current 
 
 // apply applies one change. A refused change has no effect, on every node alike.
 // A change that this release cannot read stops the node.
-func (d *Directory) apply(current cluster.Copy, event []byte, j *jump) (cluster.Copy, error) {
+func (d *Directory) apply(ctx context.Context, current cluster.Copy, event []byte, j *jump) (cluster.Copy, error) {
 	e, err := wire.DecodeEvent(event)
 	if err != nil {
 		return current, err
 	}
-	applied := Applied{Old: current.State, New: current.State}
+	applied := Applied{Old: current.State, New: current.State, Recovery: strings.HasPrefix(e.ClientMsgId, resubmittedPrefix)}
 	change, refusal := directory.Decode([]byte(e.Content))
 	if refusal == nil {
 		refusal = checkStamp(current.State, change, e.Type)
@@ -247,12 +250,18 @@ func (d *Directory) apply(current cluster.Copy, event []byte, j *jump) (cluster.
 		return current, err
 	}
 	current.Seq, current.State = e.Seq, applied.New
+	if e.Seq <= j.to {
+		d.skip(j, e.Seq, applied)
+	}
+	if e.Seq == j.to && j.replaced && !j.resubmitted {
+		if err := d.resubmit(ctx, j, current.State); err != nil {
+			return current, err
+		}
+	}
 	switch {
 	case e.Seq < j.to:
-		d.skip(j, e.Seq, applied)
 		return current, nil
 	case e.Seq == j.to:
-		d.skip(j, e.Seq, applied)
 		err = d.land(j, current)
 	default:
 		err = d.step(current, applied)

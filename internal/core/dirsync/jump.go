@@ -20,10 +20,22 @@ type jump struct {
 	replaced bool
 	// unseen are the apps that end or begin in skipped changes that are new to this node.
 	unseen appChanges
+	// deleted are the apps that skipped changes delete without a record, as below directory.LevelLifecycle.
+	deleted []cluster.EndedApp
+	// regained are the apps that skipped changes have resubmitted.
+	regained []string
+	// resubmitted means that Directory.resubmit has run.
+	resubmitted bool
 }
 
 // skip records a change that does not become visible by itself.
 func (d *Directory) skip(j *jump, seq uint64, a Applied) {
+	if app, ok := a.Old.App(a.Change.DeleteApp); ok {
+		j.deleted = append(j.deleted, cluster.EndedApp{Name: app.Name, ID: app.ID})
+	}
+	if a.Recovery && !slices.Contains(j.regained, a.Change.App()) {
+		j.regained = append(j.regained, a.Change.App())
+	}
 	if !j.replaced && seq > d.purged.Load() {
 		j.unseen.add(compareApps(a.Old, a.New, false))
 	}
@@ -38,7 +50,10 @@ func (d *Directory) land(j *jump, next cluster.Copy) error {
 		apps.ended = slices.DeleteFunc(apps.ended, func(a cluster.EndedApp) bool { return a.Name == directory.OtherApp })
 	}
 	purge := func(app string) bool { return j.replaced || slices.Contains(unseen, app) }
-	old := current.State
+	old, recovered := current.State, current.Seq > 0 && next.Epoch > max(1, current.Epoch)
+	for i, app := range apps.ended {
+		apps.ended[i].Lost = recovered && !j.deletes(old, next.State, app)
+	}
 	if len(apps.ended) > 0 {
 		// The sessions of an app must end before a successor takes its name.
 		interim := cluster.Copy{Seq: current.Seq, Epoch: current.Epoch, State: next.State.Without(apps.names()...), Interim: true}
@@ -51,7 +66,10 @@ func (d *Directory) land(j *jump, next cluster.Copy) error {
 	if err := d.publish(next, appChanges{created: apps.created}, purge, true); err != nil {
 		return err
 	}
-	d.announce(Applied{Old: old, New: next.State})
+	if recovered {
+		d.cfg.Router.ForgetAbsentRooms()
+	}
+	d.announce(Applied{Old: old, New: next.State, Recovery: recovered})
 	for _, change := range next.State.EventsSince(current.State) {
 		d.announce(Applied{Old: next.State, New: next.State, Change: change})
 	}

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/starling-im/starling/directory"
@@ -37,6 +38,16 @@ func (c *locationCache) put(id room.ID, loc Location) {
 func (c *locationCache) remove(id room.ID) {
 	delete(c.young, id)
 	delete(c.old, id)
+}
+
+// ForgetAbsentRooms forgets where rooms would be created, because a recovered directory uses
+// placement versions again for other rules.
+func (rt *Router) ForgetAbsentRooms() {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for _, rooms := range []map[room.ID]Location{rt.locations.young, rt.locations.old} {
+		maps.DeleteFunc(rooms, func(_ room.ID, loc Location) bool { return !loc.Exists })
+	}
 }
 
 // homeCache remembers the groups that one directory state assigns to rooms.

@@ -49,7 +49,7 @@ func (s *Service) checkDirectory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if local := s.cfg.Cluster.Copy(); local.Seq < page.HeadSeq || local.Interim || local.State.Version() == 0 {
+	if local := s.cfg.Cluster.Copy(); local.Seq < page.HeadSeq || max(1, local.Epoch) < page.Epoch || local.Interim || local.State.Version() == 0 {
 		return wire.Errorf(wire.CodeStale, "this node's copy of the directory is out of date")
 	}
 	return nil

@@ -40,7 +40,7 @@ func (s *Service) trash() string { return filepath.Join(s.cfg.DataDir, "files.de
 // beginPurge moves a deleted app's files out of this node's folder. A later app may get the same
 // object names, since apps that are created below feature level 3 have no ID.
 func (s *Service) beginPurge(app cluster.EndedApp) error {
-	if app.Creating {
+	if app.Creating || app.Lost {
 		return nil
 	}
 	local := blob.Folder(filepath.Join(s.cfg.DataDir, "files"))

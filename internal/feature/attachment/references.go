@@ -115,6 +115,9 @@ func (s *Service) search(ctx context.Context, r files.Record, u files.Upload, ma
 	found := files.Found{Upto: u.After}
 	for {
 		page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: found.Upto, Linearizable: true}, wire.PageBytes)
+		if err == nil && page.HeadSeq == 0 {
+			err = s.checkAbsence(ctx, id)
+		}
 		if wire.Code(err) == wire.CodeDeleted {
 			err = fs.ErrNotExist
 		} else if err != nil && wire.AsError(err).Retryable {

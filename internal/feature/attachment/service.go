@@ -115,7 +115,7 @@ func New(cfg Config) (*Service, error) {
 	err = s.openStores(files.Config{
 		NameKey: cfg.Keyring.ObjectNames, URLSecrets: cfg.Keyring.FileURLs, Rotated: func() bool { return cfg.Keyring.State().Version > 0 },
 		Cache: s.cache, Far: s.source, Pass: s.proxy,
-		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited,
+		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, DeletedApps: s.deletedApps,
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
 		MayCache: func(id room.ID) bool { return s.likelyGroup(id).Allows(cfg.Cluster.Region) },
 		Seal:     cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,

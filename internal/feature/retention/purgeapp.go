@@ -71,7 +71,7 @@ func (s *Service) purgeApps(ctx context.Context, group uint32) error {
 // again after a recovery with data loss.
 func (s *Service) repeatLostDeletion(ctx context.Context, group uint32) error {
 	current := s.cfg.Cluster.Copy()
-	if _, untrusted := current.State.SiteOfGroup(group); current.Epoch <= 1 || untrusted {
+	if _, untrusted := current.State.SiteOfGroup(group); !current.Recovered() || untrusted {
 		return nil
 	}
 	var purges []room.Purge

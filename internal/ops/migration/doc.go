@@ -16,6 +16,8 @@
 // After a region has gained groups, package growth has each leader move the rooms that now belong in
 // another one. The directory does not record those moves.
 //
+// After a recovery of the directory, the realigner finds the rooms of lost placements.
+//
 // To choose a home region, each node counts traffic (trafficStats), geo.Forecast.Home predicts
 // latencies from it and from measured round trips, and geo.Better decides whether to move.
 package migration

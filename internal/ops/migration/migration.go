@@ -46,6 +46,7 @@ type Service struct {
 	cfg      Config
 	migrator *migrator
 	settler  *settler
+	realign  *realigner
 	traffic  *trafficStats
 }
 
@@ -54,6 +55,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, traffic: newTrafficStats(cfg.Cluster.Started)}
 	s.migrator = newMigrator(&s.cfg)
 	s.settler = &settler{cfg: &s.cfg}
+	s.realign = &realigner{cfg: &s.cfg}
 	reg := cfg.Registry
 	query.Handle(reg, admin.MoveRoom, s.moveRoom)
 	query.Handle(reg, admin.AdviseRoom, s.adviseRoom)
@@ -64,6 +66,8 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.RebalanceRooms, s.rebalanceRooms)
 	query.Handle(reg, peerop.DelegateRooms, s.delegateRooms)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.observeDelegations})
+	cfg.Directory.Watch(dirsync.Watcher{After: s.realign.observe})
+	cfg.Directory.Watch(dirsync.Watcher{After: s.migrator.restores.observe})
 	cfg.Router.OnPublished(func(id room.ID, user string) { s.traffic.recordSend(id, user, time.Now()) })
 	cfg.Replicas.OnDelivered(func(id room.ID, clients int) { s.traffic.recordDelivery(id, clients, time.Now()) })
 	cfg.Cluster.OnAppEnded(s.traffic.endApp)
@@ -80,6 +84,7 @@ func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.migrator.run(ctx) })
 	loops.Go(func() { (&delegator{cfg: &s.cfg}).run(ctx) })
+	loops.Go(func() { s.realign.run(ctx) })
 	if s.cfg.MovesPerHour > 0 {
 		loops.Go(func() { newAutoMover(s).run(ctx) })
 	}

@@ -3,6 +3,7 @@ package migration
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ const (
 	resumeBatchSize = 256
 	// resumeInterval is how often a leader scans for unfinished moves.
 	resumeInterval = 2 * time.Second
-	// partialArrivalTTL is how long a group keeps a partly received room that makes no progress.
+	// partialArrivalTTL is the longest that a group keeps a partly received room that makes no progress.
 	// It is long because a restore from two backups sends a room's end long after its beginning.
 	partialArrivalTTL = 24 * time.Hour
 	// directoryTimeout bounds recording a move in the directory.
@@ -32,6 +33,7 @@ type migrator struct {
 	cfg       *Config
 	copySlots chan struct{}
 	stalled   map[moveKey]lastProgress // used by run only
+	restores  endedRestores
 
 	mu      sync.Mutex
 	moves   map[moveKey]*move
@@ -62,12 +64,13 @@ type move struct {
 
 // lastProgress records when the head of a room in transit last changed.
 type lastProgress struct {
-	head uint64
-	at   time.Time
+	head    uint64
+	at      time.Time
+	checked time.Time // see suspect
 }
 
 func newMigrator(cfg *Config) *migrator {
-	return &migrator{cfg: cfg, copySlots: make(chan struct{}, maxConcurrentCopies), moves: map[moveKey]*move{}}
+	return &migrator{cfg: cfg, copySlots: make(chan struct{}, maxConcurrentCopies), moves: map[moveKey]*move{}, restores: endedRestores{at: map[string]time.Time{}}}
 }
 
 // run accepts moves and resumes unfinished ones until ctx ends.
@@ -111,24 +114,31 @@ func (m *migrator) resume() {
 			key := moveKey{t.ID, s.ID}
 			last, ok := m.stalled[key]
 			if !ok || last.head != t.State.Head {
-				last = lastProgress{t.State.Head, time.Now()}
+				last = lastProgress{head: t.State.Head, at: time.Now()}
 			}
-			stalled[key] = last
 			switch {
 			case t.To != 0:
 				m.start(t.ID, s.ID, t.To)
-			case time.Since(last.at) > partialArrivalTTL && discarded < resumeBatchSize:
+			case discarded < resumeBatchSize && m.suspect(t.ID.App, last):
 				discarded++
-				m.start(t.ID, s.ID, s.ID)
+				last.checked = time.Now()
+				m.startSince(t.ID, s.ID, s.ID, last.at)
 			}
+			stalled[key] = last
 		}
 	}
 	m.stalled = stalled
 }
 
-// start moves a room in the background, or returns its running move. If to equals from, it only
-// discards the group's partial copy. It returns nil if the migrator is not running.
+// start moves a room in the background, or returns its running move. It returns nil if the migrator
+// is not running.
 func (m *migrator) start(id room.ID, from, to uint32) *move {
+	return m.startSince(id, from, to, time.Now())
+}
+
+// startSince is start with the time of the last progress. If to equals from, it only discards the
+// group's partial copy, if that is abandoned.
+func (m *migrator) startSince(id room.ID, from, to uint32, progressed time.Time) *move {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	key := moveKey{id, from}
@@ -136,7 +146,7 @@ func (m *migrator) start(id room.ID, from, to uint32) *move {
 	if mv != nil || ctx == nil {
 		return mv
 	}
-	mv = &move{moveKey: key, to: to, progressed: time.Now(), done: make(chan struct{})}
+	mv = &move{moveKey: key, to: to, progressed: progressed, done: make(chan struct{})}
 	m.moves[key] = mv
 	m.running.Go(func() {
 		ctx, cancel := m.cfg.Cluster.WithApp(ctx, id.App)
@@ -147,7 +157,7 @@ func (m *migrator) start(id room.ID, from, to uint32) *move {
 		if err == nil {
 			err = m.discard(ctx, mv, from)
 		}
-		if err != nil && ctx.Err() == nil {
+		if err != nil && !errors.Is(err, errMayArrive) && ctx.Err() == nil {
 			m.cfg.Log.Warn("failed to move a room", "app", id.App, "room", id.Room, "from", from, "to", to, "err", err)
 		}
 		m.mu.Lock()
@@ -161,7 +171,7 @@ func (m *migrator) start(id room.ID, from, to uint32) *move {
 // loses the leadership or the target refuses the room.
 func (m *migrator) migrate(ctx context.Context, mv *move) error {
 	if mv.from == mv.to {
-		return nil
+		return m.checkAbandoned(ctx, mv)
 	}
 	if err := m.transfer(ctx, mv); err != nil {
 		return err

@@ -79,12 +79,26 @@ func (s *settler) settlePage(ctx context.Context, group uint32) error {
 	if err != nil {
 		return err
 	}
-	for batch := range slices.Chunk(page.Rooms, redirectBatchSize) {
+	if err := redirectAll(ctx, s.cfg, page.Rooms, group, placement, nil); err != nil {
+		return err
+	}
+	if s.after = (room.ID{App: page.LastApp, Room: page.LastRoom}); s.after == (room.ID{}) {
+		s.progress.Groups++
+	}
+	return nil
+}
+
+// redirectAll leaves a redirect to group for each room. ignore, if set, selects harmless errors.
+func redirectAll(ctx context.Context, cfg *Config, rooms []peerop.DisplacedRoom, group uint32, placement uint64, ignore func(peerop.DisplacedRoom, error) bool) (err error) {
+	for batch := range slices.Chunk(rooms, redirectBatchSize) {
 		errs := make(chan error, len(batch))
 		for _, r := range batch {
 			redirect := room.Command{ID: room.ID{App: r.App, Room: r.Room}, Kind: room.Elsewhere, Placement: placement, Group: group}
 			go func() {
-				_, err := s.cfg.Router.ProposeWait(ctx, r.Group, redirect)
+				_, err := cfg.Router.ProposeWait(ctx, r.Group, redirect)
+				if ignore != nil && ignore(r, err) {
+					err = nil
+				}
 				errs <- err
 			}()
 		}
@@ -97,23 +111,29 @@ func (s *settler) settlePage(ctx context.Context, group uint32) error {
 			return err
 		}
 	}
-	if s.after = (room.ID{App: page.LastApp, Room: page.LastRoom}); s.after == (room.ID{}) {
-		s.progress.Groups++
-	}
 	return nil
 }
 
-// bind makes a group refuse new rooms under earlier placements. The command holds for all apps, but a
-// site accepts it only in the name of one of its own.
-func (s *settler) bind(ctx context.Context, group uint32, placement uint64) error {
-	app := directory.SystemApp
-	if site, ok := s.cfg.Cluster.State().SiteOfGroup(group); ok && site.Removed == 0 {
+// placementRoom returns a room in whose name a group accepts requests about its placement. That holds
+// for all apps, but a site accepts only its own, and may have none.
+func placementRoom(state *directory.State, group uint32) (room.ID, bool) {
+	id := room.ID{App: directory.SystemApp, Room: "placement"}
+	if site, ok := state.SiteOfGroup(group); ok && site.Removed == 0 {
 		if len(site.Apps) == 0 {
-			return nil
+			return id, false
 		}
-		app = site.Apps[0]
+		id.App = site.Apps[0]
 	}
-	_, err := s.cfg.Router.ProposeWait(ctx, group, room.Command{ID: room.ID{App: app, Room: "placement"}, Kind: room.Claim, Placement: placement})
+	return id, true
+}
+
+// bind makes a group refuse new rooms under earlier placements.
+func (s *settler) bind(ctx context.Context, group uint32, placement uint64) error {
+	id, ok := placementRoom(s.cfg.Cluster.State(), group)
+	if !ok {
+		return nil
+	}
+	_, err := s.cfg.Router.ProposeWait(ctx, group, room.Command{ID: id, Kind: room.Claim, Placement: placement})
 	if wire.Code(err) == wire.CodeMoved {
 		return nil
 	}
@@ -144,6 +164,9 @@ func (s *settler) displacedRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	page.Rooms = []peerop.DisplacedRoom{}
 	for _, r := range rooms {
 		group, err := dir.Locate(r.ID.App, r.ID.Room)
+		if err != nil && a.SkipUnplaced {
+			continue
+		}
 		if err != nil { // a later rule may give it a group again, and it must be found then
 			return page, wire.Errorf(wire.CodeConflict, "%v is in group %d, but the placement assigns it no group: %v", r.ID, a.Group, err)
 		}

@@ -1,0 +1,93 @@
+package dirsync
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/wire"
+)
+
+// A directory that is recovered with loss can lack groups and apps whose rooms and files still exist.
+// A node whose copy has them submits them again before it gives up that copy. They therefore never
+// end on that node, and a crash in between loses nothing. Site nodes are not trusted with this.
+
+// resubmittedPrefix begins the ID of such a change.
+const resubmittedPrefix = "resubmitted/"
+
+// resubmit submits what the recovered directory has lost, and extends the jump to include it.
+func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.State) error {
+	j.resubmitted = true
+	for _, changes := range j.lostChanges(d.cfg.Cluster.State(), recovered) {
+		for _, change := range changes {
+			c, err := stampedCommand(resubmittedPrefix+rand.Text(), directory.SystemApp, change, recovered.LastDeletionOf(change.App()))
+			if err == nil {
+				recovered, err = recovered.Apply(change)
+			}
+			if err != nil {
+				d.cfg.Log.Error("cannot bring back an app or group that the recovery of the directory has lost; its rooms are unreachable", "app", change.App(), "groups", change.AddGroups, "err", err)
+				break
+			}
+			attempt, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+			ack, err := d.cfg.Router.ProposeWait(attempt, 0, c)
+			cancel()
+			if err != nil {
+				return wire.AsError(err)
+			}
+			d.cfg.Log.Warn("resubmitted a change that the recovery of the directory had lost", "app", change.App(), "groups", change.AddGroups)
+			j.to = max(j.to, ack.Seq)
+		}
+	}
+	return nil
+}
+
+// lostChanges returns the changes that add the groups and apps that only old has. Within each list,
+// a change depends on the first. Of several nodes that submit them, the first wins.
+func (j *jump) lostChanges(old, recovered *directory.State) (lists [][]directory.Change) {
+	// Groups that were added together return together, because a region's additions are limited.
+	type addition struct {
+		region string
+		since  uint64
+	}
+	var last addition
+	for _, g := range old.Groups() {
+		if _, exists := recovered.Group(g.ID); exists || old.IsSite(g.Region) {
+			continue
+		}
+		if this := (addition{g.Region, g.Since}); this != last {
+			lists, last = append(lists, make([]directory.Change, 1)), this
+		}
+		// A first voter that has given up its replica must not create the group anew.
+		change := &lists[len(lists)-1][0]
+		change.AddGroups = append(change.AddGroups, directory.Group{ID: g.ID, Region: g.Region, Class: g.Class, Voters: g.Replicas().Voters})
+	}
+	for _, app := range old.Apps() {
+		now, exists := recovered.App(app.Name)
+		regained := now.ID == app.ID && slices.Contains(j.regained, app.Name)
+		if exists && !regained || j.deletes(old, recovered, cluster.EndedApp{Name: app.Name, ID: app.ID}) {
+			continue
+		}
+		var changes []directory.Change
+		switch {
+		case exists:
+		case old.Level() >= directory.LevelLifecycle:
+			changes = append(changes, directory.Change{ReplaceApp: directory.AppReplacement{App: app}})
+		default:
+			changes = append(changes, directory.Change{PutApp: app})
+		}
+		for _, e := range old.Revocations(app.Name) { // an earlier attempt may have been interrupted
+			if !recovered.Knows(e) {
+				changes = append(changes, directory.Change{Expel: e})
+			}
+		}
+		lists = append(lists, changes)
+	}
+	return lists
+}
+
+// deletes reports whether an app of old was deleted on the way to next.
+func (j *jump) deletes(old, next *directory.State, app cluster.EndedApp) bool {
+	return next.DeletedAfter(app.Name, old.LastDeletion()) || slices.Contains(j.deleted, app)
+}

@@ -1,0 +1,35 @@
+package attachment
+
+import (
+	"context"
+
+	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// After a recovery of the directory, a missing app or room may have been lost instead of deleted.
+
+// deletedApps is files.Config.DeletedApps.
+func (s *Service) deletedApps() (apps []files.DeletedApp, only bool) {
+	current := s.cfg.Cluster.Copy()
+	for _, d := range current.State.Deletions() {
+		// The deletion of a lost app cannot name its ID. Both numbers are times.
+		apps = append(apps, files.DeletedApp{Name: d.App, ID: d.ID, AnyID: d.Number >= current.Epoch})
+	}
+	return apps, current.Recovered()
+}
+
+// checkAbsence returns an error if a room that was not found may be in the group of a lost placement.
+func (s *Service) checkAbsence(ctx context.Context, id room.ID) error {
+	current := s.cfg.Cluster.Copy()
+	if !current.Recovered() {
+		return nil
+	}
+	loc, err := s.cfg.Router.Probe(ctx, s.cfg.Router.LikelyGroup(id), id, true)
+	if loc.Exists || loc.Placement > current.State.Placement() {
+		return wire.Errorf(wire.CodeStale, "room %q has not been located since the directory was recovered", id.Room).After(cluster.RetryDelay)
+	}
+	return err
+}

@@ -1,0 +1,194 @@
+package migration
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// realignInterval is how often unfinished work of the realigner is retried.
+	realignInterval = 2 * time.Second
+	// groupRecheckInterval and siteRecheckInterval are how often a group is asked for its placement
+	// again. A returning node can bind it to a lost one at any time.
+	groupRecheckInterval, siteRecheckInterval = time.Minute, time.Hour
+	// realignPatience is how long new rooms wait for the search of a group that does not answer.
+	realignPatience = 5 * time.Minute
+	// maxLostPlacements is the most by which a group is believed to be ahead of the directory.
+	maxLostPlacements = 1 << 14
+)
+
+// realigner repairs the placement after the directory was recovered with loss. Rooms that were created
+// under a lost placement are where no lookup finds them, and groups that saw that placement refuse new
+// rooms. The directory's leader first leaves redirects for those rooms, so that none is created a
+// second time, and then raises the placement version to that of the groups.
+type realigner struct {
+	cfg *Config
+	// changed means that the directory was recovered, or has regained an app or group.
+	changed atomic.Bool
+
+	asked      map[uint32]time.Time // when each group last reported its placement
+	target     uint64               // the highest of them
+	unsearched map[uint32]room.ID   // the last room searched in each unfinished group
+	began      time.Time            // of the search
+}
+
+func (r *realigner) observe(a dirsync.Applied) {
+	if a.Recovery {
+		r.changed.Store(true)
+	}
+}
+
+func (r *realigner) run(ctx context.Context) {
+	r.asked = map[uint32]time.Time{}
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, realignInterval) {
+		c := r.cfg.Cluster
+		if !c.Copy().Recovered() || r.cfg.Replicas.Host().Leader(0) != c.Node {
+			continue
+		}
+		if r.changed.Swap(false) {
+			clear(r.asked)
+			r.beginSearch()
+		}
+		r.askGroups(ctx)
+		if r.search(ctx) || time.Since(r.began) > realignPatience {
+			if err := r.advance(ctx); err != nil && ctx.Err() == nil {
+				r.cfg.Log.Warn("cannot raise the placement version of the recovered directory; retrying", "err", err)
+			}
+		}
+	}
+}
+
+func (r *realigner) beginSearch() {
+	r.unsearched, r.began = map[uint32]room.ID{}, time.Now()
+	for _, g := range r.cfg.Cluster.State().Groups() {
+		r.unsearched[g.ID] = room.ID{}
+	}
+}
+
+// askGroups begins a search if a group is ahead of the directory.
+func (r *realigner) askGroups(ctx context.Context) {
+	state := r.cfg.Cluster.State()
+	for _, g := range state.Groups() {
+		interval := groupRecheckInterval
+		if state.IsSite(g.Region) {
+			interval = siteRecheckInterval
+		}
+		id, ok := placementRoom(state, g.ID)
+		if !ok || time.Since(r.asked[g.ID]) < interval || r.cfg.Router.GroupCutOff(g.ID) {
+			continue
+		}
+		id.Room = rand.Text() // only the page of an absent room has the placement
+		attempt, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+		loc, err := r.cfg.Router.Probe(attempt, g.ID, id, true)
+		cancel()
+		if err != nil {
+			continue
+		}
+		r.asked[g.ID] = time.Now()
+		if now := r.cfg.Cluster.State().Placement(); loc.Placement > max(now, r.target) && loc.Placement-now <= maxLostPlacements {
+			r.cfg.Log.Warn("a group knows a placement that the directory has lost; its new rooms wait until all groups are searched", "group", g.ID, "placement", loc.Placement)
+			r.target = loc.Placement
+			r.beginSearch()
+		}
+	}
+}
+
+// search continues in all unfinished groups, and reports whether only those of offline sites remain.
+func (r *realigner) search(ctx context.Context) (done bool) {
+	done = true
+	for group := range r.unsearched {
+		if _, offline := r.cfg.Cluster.CutOffSite(group); offline {
+			continue
+		}
+		for more := !r.cfg.Router.GroupCutOff(group); more; _, more = r.unsearched[group] {
+			if err := r.searchPage(ctx, group); err != nil {
+				r.cfg.Log.Debug("failed to search a group for the rooms of lost placements; retrying", "group", group, "err", err)
+				break
+			}
+		}
+		_, unfinished := r.unsearched[group]
+		done = done && !unfinished
+	}
+	return done
+}
+
+// searchPage leaves redirects for those of a group's next rooms that a lookup would miss.
+func (r *realigner) searchPage(ctx context.Context, group uint32) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*settleDuration)
+	defer cancel()
+	state, after := r.cfg.Cluster.State(), r.unsearched[group]
+	args := peerop.DisplacedRoomsArgs{Group: group, Placement: state.Placement(), AfterApp: after.App, AfterRoom: after.Room}
+	page, err := query.CallLeader(ctx, r.cfg.Registry, group, peerop.DisplacedRooms, args)
+	if wire.Code(err) == wire.CodeConflict {
+		args.SkipUnplaced = true
+		page, err = query.CallLeader(ctx, r.cfg.Registry, group, peerop.DisplacedRooms, args)
+	}
+	if err != nil {
+		return err
+	}
+	hidden := slices.DeleteFunc(page.Rooms, func(d peerop.DisplacedRoom) bool {
+		places, _ := state.Places(d.App, d.Room)
+		return slices.Contains(places, group)
+	})
+	err = redirectAll(ctx, r.cfg, hidden, group, max(1, state.Placement()), func(d peerop.DisplacedRoom, err error) bool {
+		if wire.Code(err) == wire.CodeExists {
+			r.cfg.Log.Error("a room exists in two groups since the directory was recovered", "app", d.App, "room", d.Room, "used", d.Group, "hidden", group)
+		}
+		return wire.Code(err) == wire.CodeExists || wire.Code(err) == wire.CodeMoved
+	})
+	if err != nil {
+		return err
+	}
+	if r.unsearched[group] = (room.ID{App: page.LastApp, Room: page.LastRoom}); page.LastApp == "" {
+		delete(r.unsearched, group)
+	}
+	return nil
+}
+
+// advance raises the directory's placement version to the target.
+func (r *realigner) advance(ctx context.Context) error {
+	for r.cfg.Cluster.State().Placement() < r.target {
+		change, err := nextPlacement(r.cfg.Cluster.State())
+		if err != nil {
+			return err
+		}
+		attempt, cancel := context.WithTimeout(ctx, directoryTimeout)
+		err = r.cfg.Directory.Change(attempt, rand.Text(), directory.SystemApp, change)
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextPlacement returns a step toward the next placement version that affects no room. It toggles the
+// exception of an unused name, and clears that name's history when it is full. All releases can apply
+// this, which matters because the feature level cannot rise while lost nodes are listed.
+func nextPlacement(state *directory.State) (change directory.Change, err error) {
+	e := directory.Exception{App: directory.SystemApp, Room: "lost-placements"}
+	if _, ok := state.App(e.App); !ok && len(state.Apps()) > 0 { // the cluster has no operator key
+		e.App = state.Apps()[0].Name
+	}
+	if e.Group, err = state.Locate(e.App, e.Room); err != nil {
+		return change, cluster.WireError(err)
+	}
+	for _, change = range []directory.Change{{DeleteException: e}, {PutException: e}, {MoveRoom: e}} {
+		if next, _ := state.Apply(change); next != state {
+			return change, nil
+		}
+	}
+	return change, wire.Errorf(wire.CodeTooMany, "the directory has too many placement exceptions: run edge-node groups settle")
+}
