@@ -154,7 +154,9 @@ func TestDirectoryRecoveryKeepsFilesOfLostApp(t *testing.T) {
 					w.mustChange(directory.Change{ReleaseApps: number}) // without waiting for sin-1
 				}
 				w.createWithFile(key)
-				w.recoverFromSin(key.App == "demo", "fra-1", "iad-1")
+				w.recoverFromSin(key.App == "demo", "fra-1")
+				w.loseDirectoryCopy("iad-1") // it could bring the app back, now that the predecessor is deleted
+				w.start("iad-1")
 				time.Sleep(150 * time.Second)
 				if _, exists := w.first().Directory().App(key.App); exists || !slices.Contains(w.holdersOf("contract"), "fra-1") {
 					t.Fatalf("the app exists = %t, and its file is on %v", exists, w.holdersOf("contract"))
@@ -197,4 +199,24 @@ func TestDirectoryRecoveryLosesPlacements(t *testing.T) {
 		w.expectNextSeq(alice, "~fra/new", 1)
 		w.expectFile(alice, displaced, f)
 	})
+}
+
+// A voter that returns at once gets an empty replica, which passes through the old epoch. Whether its
+// subscription starts there depends on scheduling, so the test has several rounds.
+func TestReturningVoterNoticesDirectoryRecovery(t *testing.T) {
+	t.Parallel()
+	for round := range 4 {
+		t.Run(fmt.Sprint(round), func(t *testing.T) {
+			withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
+				w.beginLoss()
+				w.mustChange(directory.Change{Reconcile: directory.Pause})
+				w.recoverFromSin(true, "fra-1", "iad-1")
+				for id, r := range w.nodes {
+					if r.node.Directory().Paused() {
+						t.Errorf("%s still has a change that was lost", id)
+					}
+				}
+			})
+		})
+	}
 }

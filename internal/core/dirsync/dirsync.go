@@ -190,7 +190,7 @@ func (d *Directory) head(ctx context.Context, reader *relay.Reader) (*wire.Page,
 	if err == nil && d.behind() && page.HeadSeq < d.purged.Load() { // the replica lags, or the log has lost changes
 		page, err = d.cfg.Router.Read(ctx, cluster.DirectoryRoom, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
 	}
-	if err == nil && (!reader.Meet(page.HeadSeq, page.Epoch) || page.Epoch < d.cfg.Cluster.Copy().Epoch) {
+	if err == nil && (!reader.Meet(page.HeadSeq, page.Epoch) || page.Epoch < d.cfg.Cluster.Copy().Epoch || d.superseded(page.Epoch)) {
 		err = errNewEpoch
 	}
 	return page, err
@@ -198,8 +198,13 @@ func (d *Directory) head(ctx context.Context, reader *relay.Reader) (*wire.Page,
 
 // applyAll applies the events of reader, and publishes the result from the end of j on.
 func (d *Directory) applyAll(ctx context.Context, reader *relay.Reader, current cluster.Copy, j *jump) error {
+	ctx, stop := d.duringEpoch(ctx, current.Epoch)
+	defer stop()
 	for {
 		events, err := reader.Next(ctx)
+		if d.superseded(current.Epoch) {
+			return errNewEpoch
+		}
 		if err != nil {
 			return err
 		}
