@@ -47,6 +47,10 @@ func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, e
 		_ = raw.Close()
 		return c.name.Node, nil
 	}
+	if _, err := (timeoutConn{c.conn}).Write(t.m.notice(t.m.process.announce()).append(nil)); err != nil {
+		_ = raw.Close()
+		return "", err
+	}
 	p := t.add(c)
 	if !t.m.spawn(func(ctx context.Context) { t.carry(ctx, p) }) {
 		t.drop(p)
@@ -82,7 +86,7 @@ func (m *Mesh) serveCarrier(conn *tls.Conn) {
 		return
 	}
 	done := make(chan struct{})
-	if m.spawn(func(ctx context.Context) { defer close(done); m.tunnels.carry(ctx, m.tunnels.add(c)) }) {
+	if m.spawn(func(ctx context.Context) { defer close(done); m.tunnels.serveAdmitted(ctx, c) }) {
 		<-done
 	}
 }

@@ -41,7 +41,7 @@ func (c Class) urgency() int8 {
 // classOf returns the class of the streams of a kind.
 func classOf(kind byte) Class {
 	switch kind {
-	case StreamGossip, StreamKeys, streamMembers:
+	case StreamGossip, StreamKeys, streamMembers, streamPing:
 		return Gossip
 	case StreamRaft:
 		return Raft

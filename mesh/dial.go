@@ -49,12 +49,18 @@ func (m *Mesh) dialAny(ctx context.Context, addr, alpn, node string, attempts []
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, err := m.raceAttempts(ctx, attempts)
+	var name identity.Name
+	if err == nil {
+		name, _ = identity.NameOf(conn.ConnectionState().TLS.PeerCertificates[0], m.cfg.Cluster) // the handshake has verified it
+		if err := m.admitConn(ctx, name.Node, conn); err != nil {
+			return nil, "", err
+		}
+	}
 	if err == nil && alpn == m.linkALPN() {
 		err = sendChosen(conn)
 	}
 	if err == nil {
-		name, err := identity.NameOf(conn.ConnectionState().TLS.PeerCertificates[0], m.cfg.Cluster)
-		return conn, name.Node, err
+		return conn, name.Node, nil
 	}
 	err = wrapRejection(err)
 	if isRejection(err) && !(node == "" && errors.Is(err, ErrSameNode)) { // a seed may be this node itself
@@ -195,15 +201,23 @@ func (m *Mesh) awaitChosen(ctx context.Context, conn *quic.Conn) bool {
 // dialWelcomed dials and waits for the peer's welcome byte, because in TLS 1.3 the dialer finishes
 // before the peer has verified its certificate.
 func (m *Mesh) dialWelcomed(ctx context.Context, over *quic.Transport, to net.Addr, alpn, node string) (*quic.Conn, error) {
-	conn, err := over.Dial(ctx, to, m.dialTLS(alpn, node), dialConfig())
+	config, a, began := m.dialTLS(alpn, node), new(attempt), time.Now()
+	config.NextProtos = append(config.NextProtos, m.process.announce())
+	conn, err := over.Dial(context.WithValue(ctx, attemptKey{}, a), to, config, dialConfig())
 	if err != nil {
 		return nil, err
 	}
+	m.watchRefusal(conn)
 	welcome, err := conn.AcceptUniStream(ctx)
 	if err == nil {
 		deadline, _ := ctx.Deadline()
 		_ = welcome.SetReadDeadline(deadline)
 		_, err = io.ReadFull(welcome, make([]byte, 1))
+	}
+	if err == nil {
+		var text []byte
+		text, err = io.ReadAll(io.LimitReader(welcome, maxProcessBytes))
+		a.process = parseProcess(string(text), began)
 	}
 	if err != nil {
 		if cause := context.Cause(conn.Context()); cause != nil {

@@ -38,7 +38,7 @@ var (
 	// ErrOtherNode means that a certificate names a different node than expected, as when another
 	// node answers a dial.
 	ErrOtherNode = errors.New("mesh: connected to an unexpected node")
-	// ErrSameNode means that the peer has this node's own ID.
+	// ErrSameNode means that the peer has this node's own ID, or that two processes run as one node.
 	ErrSameNode = errors.New("mesh: duplicate node ID")
 	// ErrNotDialler means that a link was dialed by the node of the pair that should accept it.
 	ErrNotDialler = errors.New("mesh: link dialled by the wrong side")
@@ -74,6 +74,7 @@ const (
 	closeMoved       quic.ApplicationErrorCode = 4001
 	closeNotDialler  quic.ApplicationErrorCode = 4002
 	closeNotAdmitted quic.ApplicationErrorCode = 4003
+	closeDuplicate   quic.ApplicationErrorCode = 4004
 )
 
 // TLS alerts (RFC 8446 §6.2) as QUIC reports them.

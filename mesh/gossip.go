@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -102,16 +103,16 @@ func (g *gossip) instance() uint64 {
 }
 
 // supersede handles gossip about a process with this node's ID and a higher instance number. Just
-// after joining, that is a predecessor whose clock was ahead, so this process takes the next
-// number. Later it is a newer process, and supersede returns false.
-func (g *gossip) supersede(announced uint64) (ok bool) {
+// after joining, that is a predecessor whose clock was ahead, and later a duplicate. This process
+// takes the next number in both cases, because older releases ignore a lower one.
+func (g *gossip) supersede(announced meta) {
 	g.mu.Lock()
 	justJoined := g.joined.IsZero() || time.Since(g.joined) < pushPullInterval
 	g.mu.Unlock()
-	if justJoined {
-		g.updateMeta(func(self *meta) { self.instance = announced + 1 })
+	if !justJoined {
+		g.m.reportRejection(stringAddr(announced.addr), fmt.Errorf("%w: another process uses this node's ID at %s", ErrSameNode, announced.addr))
 	}
-	return justJoined
+	g.updateMeta(func(self *meta) { self.instance = max(self.instance, announced.instance+1) })
 }
 
 // startGossip starts memberlist on a transport.
@@ -156,10 +157,11 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	if n.Name != g.m.cfg.Node {
 		return g.verifyMeta(n.Name, announced)
 	}
-	if announced.instance > g.instance() && !g.supersede(announced.instance) {
-		err := fmt.Errorf("%w: another process uses this node's ID at %s", ErrSameNode, announced.addr)
-		g.m.reportRejection(stringAddr(announced.addr), err)
-		return err // do not refute it: peers prefer the newer process
+	if announced.instance > g.instance() {
+		if err := g.verifyMeta(n.Name, announced); err != nil {
+			return err
+		}
+		g.supersede(announced)
 	}
 	return nil
 }
@@ -235,7 +237,7 @@ func (m *Mesh) join(ctx context.Context, ml *memberlist.Memberlist) {
 			}
 			continue
 		}
-		if _, err := ml.Join(targets); err != nil {
+		if err := joinAll(ml, targets); err != nil {
 			m.log.Debug("cannot join the cluster yet", "peers", targets, "err", err)
 			failures++
 			name, _, _ := strings.Cut(targets[0], "/")
@@ -250,6 +252,19 @@ func (m *Mesh) join(ctx context.Context, ml *memberlist.Memberlist) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// joinAll contacts the targets in parallel, so that a dead address delays no other. It fails if all fail.
+func joinAll(ml *memberlist.Memberlist, targets []string) error {
+	errs := make([]error, len(targets))
+	var joins sync.WaitGroup
+	for i := range targets {
+		joins.Go(func() { _, errs[i] = ml.Join(targets[i : i+1]) })
+	}
+	if joins.Wait(); slices.Contains(errs, nil) {
+		return nil
+	}
+	return errors.Join(errs...)
 }
 
 // joinTargets returns the nodes to join, in memberlist's NAME/ADDRESS form. gossipNet uses only the
@@ -268,6 +283,11 @@ func (m *Mesh) joinTargets(view *View) []string {
 	}
 	if alone && len(targets) == 0 {
 		targets = append(targets, m.seeds...)
+		for _, p := range view.Members { // they may have moved or joined since this node started
+			if p.State == Failed && !p.Outbound && !slices.Contains(targets, p.Addr) {
+				targets = append(targets, p.Addr)
+			}
+		}
 	}
 	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 	targets = targets[:min(len(targets), maxJoinTargets)]

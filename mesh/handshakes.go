@@ -100,11 +100,12 @@ func (m *Mesh) isPeer(addr netip.AddrPort) bool {
 	return false
 }
 
-// attempt is the state of one incoming handshake.
+// attempt is the state of one handshake. A dial uses only process.
 type attempt struct {
-	remote net.Addr
-	node   bool // the peer requested a node-to-node protocol
-	ended  bool // endHandshake has run
+	remote  net.Addr
+	node    bool    // the peer requested a node-to-node protocol
+	ended   bool    // endHandshake has run
+	process process // of the peer, if it is a node
 }
 
 type attemptKey struct{}

@@ -218,7 +218,7 @@ func TestSilentSeed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := sendWelcome(conn); err != nil {
+		if err := sendWelcome(conn, process{}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := conn.AcceptStream(t.Context()); err != nil {
@@ -313,22 +313,6 @@ func TestHostileStreams(t *testing.T) {
 		}
 		if v := a.View(); !linked("b")(v) {
 			t.Errorf("the link is gone: %+v", v.Members)
-		}
-	})
-}
-
-func TestFault15TwoProcessesWithOneID(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newSimCluster(t, simnet.Options{})
-		a, b, c := w.three()
-		time.Sleep(pushPullInterval) // within this interval of joining, either process may win
-		start(t, w.config("c", "10.0.0.9:7400", addrB))
-		c.waitRefused(5*time.Minute, ErrSameNode) // most gossip goes to the newer process
-		time.Sleep(time.Minute)
-		for _, n := range []*node{a, b} {
-			if m, _ := n.View().Member("c"); m.Addr != "10.0.0.9:7400" {
-				t.Errorf("%s sees c at %s, not where it started last", n.cfg.Node, m.Addr)
-			}
 		}
 	})
 }

@@ -22,10 +22,13 @@ type link struct {
 	traffic    *traffic
 	lost       atomic.Uint64 // see packets
 	site       bool          // one end or both are site nodes
+	since      time.Time
+	process    process      // at the other end
+	successor  atomic.Value // ID of a process that was admitted because this link was silent
 }
 
 func (m *Mesh) newLink(node string, conn *quic.Conn) *link {
-	return &link{node: node, conn: conn, tunnelPath: m.tunnels.path, traffic: m.meter.of(node), site: m.involvesSite(conn)}
+	return &link{node: node, conn: conn, tunnelPath: m.tunnels.path, traffic: m.meter.of(node), site: m.involvesSite(conn), since: time.Now(), process: m.processOf(conn)}
 }
 
 // path returns the value for Member.Path.
@@ -247,14 +250,14 @@ func (m *Mesh) isRemote(ctx context.Context, conn *quic.Conn, addr string) bool 
 	return err == nil && to.String() == conn.RemoteAddr().String()
 }
 
-// sendWelcome tells the dialling side that it was accepted. The byte is the
+// sendWelcome tells the dialling side that it was accepted. The first byte is the
 // highest version of stream headers that this node reads.
-func sendWelcome(conn *quic.Conn) error {
+func sendWelcome(conn *quic.Conn, self process) error {
 	s, err := conn.OpenUniStream()
 	if err != nil {
 		return err
 	}
-	if _, err := s.Write([]byte{streamVersion}); err != nil {
+	if _, err := s.Write(append([]byte{streamVersion}, self.announce()...)); err != nil {
 		return err
 	}
 	return s.Close()
@@ -290,7 +293,11 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 		_ = conn.CloseWithError(closeNotDialler, "the other node must dial this link")
 		return
 	}
-	if err := sendWelcome(conn); err != nil {
+	m.watchRefusal(conn)
+	if m.admitConn(ctx, node, conn) != nil {
+		return
+	}
+	if err := sendWelcome(conn, m.process); err != nil {
 		_ = conn.CloseWithError(wire.CloseProtocol, err.Error())
 		return
 	}
@@ -348,6 +355,9 @@ func (m *Mesh) serveStreams(ctx context.Context, l *link, handlers map[byte]Hand
 			break
 		}
 		m.wg.Go(func() { m.dispatch(ctx, l, handlers, s) })
+	}
+	if yielded(ctx) {
+		_ = l.conn.CloseWithError(closeReplaced, "this process is a duplicate")
 	}
 	_ = l.conn.CloseWithError(wire.CloseShuttingDown, "the node is shutting down") // nothing happens if it was closed before
 }

@@ -133,6 +133,8 @@ type Mesh struct {
 	gossip   *gossip
 	keyring  *memberlist.Keyring
 	tunnels  *tunnels
+	process  process
+	stop     context.CancelCauseFunc // ends Run
 
 	transport  *quic.Transport
 	forwarder  *forwarder
@@ -145,6 +147,7 @@ type Mesh struct {
 	mu            sync.Mutex // guards the fields below and every attempt
 	refusals      int        // since the last log line
 	refusalLogged time.Time
+	duplicates    map[string]Duplicate // at most one for each admitted node
 }
 
 // New validates cfg and returns a Mesh, which is inactive until [Mesh.Run] is called.
@@ -161,6 +164,7 @@ func New(cfg Config) (*Mesh, error) {
 	name, _ := identity.NameOf(cfg.Credentials.Cert.Leaf, cfg.Cluster) // check has read it
 	cfg.Outbound = cfg.Outbound || name.Site
 	m := &Mesh{cfg: cfg, site: name.Site, log: cfg.Log, handlers: make(map[byte]Handler), seeds: slices.Clone(cfg.Seeds)}
+	m.process, m.duplicates = newProcess(cfg.Now()), map[string]Duplicate{}
 	var peers []Member
 	for _, p := range cfg.Peers {
 		if p.ID == cfg.Node {
@@ -203,12 +207,16 @@ func (m *Mesh) Handle(kind byte, h Handler) { m.handlers[kind] = h }
 
 // Run joins the cluster and serves connections until ctx ends, then announces the node's departure.
 // It returns within 1.5 s of that, after all its goroutines have exited; only a memberlist probe
-// may still be waiting for its timeout. It returns an error only if it cannot start.
+// may still be waiting for its timeout. It returns an error if it cannot start, and ErrSameNode if
+// an older process runs with this node's identity.
 func (m *Mesh) Run(ctx context.Context) error {
+	ctx, m.stop = context.WithCancelCause(ctx)
+	defer m.stop(nil)
 	net := newGossipNet(m)
 	defer net.stop()
 	m.handlers[StreamGossip], m.handlers[StreamKeys] = net.serve, m.serveKeys
 	m.handlers[StreamTunnel], m.handlers[streamMembers] = m.tunnels.serve, m.serveMembers
+	m.handlers[streamPing] = servePing
 	defer m.forwarder.open()()
 	listener, err := m.transport.Listen(m.listenTLS(), listenConfig(m.isLink))
 	if err != nil {
@@ -241,6 +249,9 @@ func (m *Mesh) Run(ctx context.Context) error {
 	_ = tunnelled.Close()
 	m.tunnels.end()
 	m.wg.Wait()
+	if yielded(ctx) {
+		return context.Cause(ctx)
+	}
 	return nil
 }
 
@@ -259,7 +270,12 @@ func (m *Mesh) startMembership(ctx context.Context, net *gossipNet) (stop func()
 	m.wg.Go(func() { net.receive(m.tunnels.transport) })
 	m.wg.Go(func() { m.join(ctx, ml) })
 	m.wg.Go(func() { m.gossip.broadcastLoop(ctx, ml.UpdateNode) })
-	return func() error { return leave(ml) }, nil
+	return func() error {
+		if yielded(ctx) {
+			return ml.Shutdown()
+		}
+		return leave(ml)
+	}, nil
 }
 
 func (m *Mesh) isLink(c *quic.Conn) bool {

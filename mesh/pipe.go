@@ -85,6 +85,10 @@ func (t *tunnels) read(node string, over *pipe, r io.Reader) {
 			}
 			return
 		}
+		if over != nil && p.notice() == noticeDuplicate {
+			t.m.yield(over.carrier.name)
+			return
+		}
 		if over != nil {
 			t.prefer(over)
 		}

@@ -11,7 +11,7 @@ import (
 
 // siteKinds are the only kinds of streams on a connection to or from a site node. The handler of
 // each one must check what that node sends; see [Mesh.Site].
-var siteKinds = []byte{StreamRaft, StreamSnapshot, StreamRelay, StreamTunnel, StreamHistory, StreamFiles, streamMembers}
+var siteKinds = []byte{StreamRaft, StreamSnapshot, StreamRelay, StreamTunnel, StreamHistory, StreamFiles, streamMembers, streamPing}
 
 // carries reports whether streams of a kind may use the link.
 func (l *link) carries(kind byte) bool { return !l.site || slices.Contains(siteKinds, kind) }

@@ -104,11 +104,7 @@ func (m *Mesh) listenTLS() *tls.Config {
 			case !offersNodeALPN(hello):
 				return clients, nil
 			}
-			if a, ok := hello.Context().Value(attemptKey{}).(*attempt); ok {
-				m.mu.Lock()
-				a.node = true
-				m.mu.Unlock()
-			}
+			m.recordProcess(hello)
 			return nodes, nil
 		},
 	}

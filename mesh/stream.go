@@ -22,12 +22,13 @@ const (
 	streamChosen   byte = 8  // empty; the dialer's first stream, which confirms the link
 	StreamFiles    byte = 9  // HTTP requests for attachments
 	streamMembers  byte = 10 // members' metadata, sent to the stream's opener; see serveMembers
+	streamPing     byte = 11 // empty; see link.ping
 )
 
 // kindNames names the kinds in logs and errors.
 var kindNames = map[byte]string{
 	StreamGossip: "gossip", StreamRaft: "raft", StreamSnapshot: "snapshot", StreamRelay: "relay", StreamKeys: "keys", StreamTunnel: "tunnel",
-	StreamHistory: "history", StreamFiles: "files", streamMembers: "members",
+	StreamHistory: "history", StreamFiles: "files", streamMembers: "members", streamPing: "ping",
 }
 
 func kindName(kind byte) string {

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"crypto/tls"
 	"slices"
 	"sync"
 	"time"
@@ -57,7 +58,12 @@ func (t *tunnels) listen(ctx context.Context) (*quic.Listener, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ctx = ctx
-	return t.transport.Listen(t.m.nodesTLS(ALPNLink, alpnOutbound, alpnJoin), listenConfig(func(*quic.Conn) bool { return true }))
+	config := t.m.nodesTLS(ALPNLink, alpnOutbound, alpnJoin)
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		t.m.recordProcess(hello)
+		return nil, nil
+	}
+	return t.transport.Listen(config, listenConfig(func(*quic.Conn) bool { return true }))
 }
 
 // end prevents new goroutines from joining Run. memberlist keeps dialing briefly after its

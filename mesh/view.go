@@ -133,9 +133,6 @@ func (t *table) alive(id string, m meta, verified bool) {
 		e = &entry{}
 		t.all[id] = e
 	}
-	if m.instance < e.instance && e.State.Here() {
-		return // the newer of two processes with the same ID wins
-	}
 	state := m.state()
 	if m.instance == e.leftInstance {
 		state = Left // this gossip predates the shutdown
