@@ -97,7 +97,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 	a.mesh, err = mesh.New(mesh.Config{
 		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn,
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
-		Peers: a.pki.KnownMembers(), Seeds: cfg.Seeds, Enroll: a.pki.Enroll,
+		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll,
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
 		Version: a.env.Version, Clients: a.door.ServeQUIC, Now: a.env.Now, Log: a.log,
 	})
@@ -161,6 +161,18 @@ func (a *assembly) newSession(c edge.Client, limits relay.Limits) *relay.Session
 		Hub: a.hub, Backend: a.backend(), Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
 		Streams: a.streams, Reserved: a.cluster.Reserved, Defers: a.inbox.Defers, WatchList: a.lists.Watch, Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
 	})
+}
+
+// refusals counts the clients and requests that each limit has refused; see health.Config.Refusals.
+func (a *assembly) refusals() map[string]uint64 {
+	totals, quic, sends := a.door.Stats().Limited, a.mesh.Stats(), a.admission.Stats()
+	totals["handshakes"] = quic.RefusedByLimit + quic.RefusedByQueue
+	totals["send_rate"], totals["sends_in_progress"] = sends.Refused[wire.CodeRateLimited], sends.Refused[wire.CodeOverloaded]
+	totals["storage_quota"], totals["subscribed_rooms"] = sends.OverStored, a.hub.Stats().Full
+	totals["pending_sends"], totals["api_callers"] = a.router.Pending().Stats().Full, a.callers.Refused()
+	a.http.AddRefusals(totals)
+	a.usage.AddRefusals(totals)
+	return totals
 }
 
 // siteOf returns the site in the certificate of another node.

@@ -104,6 +104,12 @@ func (n *Node) openStore() (*consensus.Host, error) {
 	})
 }
 
+// Reload reads the node's certificates, signer keys and content keys again, without closing any
+// connection. Those that are invalid keep their previous versions, and the error names them.
+func (n *Node) Reload(ctx context.Context) error {
+	return errors.Join(n.parts.pki.Reload(), n.parts.keys.Load(ctx))
+}
+
 // Stats returns the node's current statistics.
 func (n *Node) Stats() Stats { return n.parts.status.Stats() }
 

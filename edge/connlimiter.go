@@ -26,6 +26,7 @@ const (
 // at once.
 type connLimiter struct {
 	perSecond, perSecondFrom int
+	refused                  limitCounts
 
 	mu   sync.Mutex
 	all  pacer
@@ -67,9 +68,11 @@ func (e *connLimiter) allow(from netip.Prefix, now time.Time) error {
 	rare := here.ahead(now) < quietAddressBurst*time.Second/time.Duration(e.perSecondFrom)
 	switch {
 	case here.ahead(now) >= burstWindow:
-		return wire.Errorf(wire.CodeOverloaded, "too many new connections from your address: the limit is %d per second", e.perSecondFrom).After(here.retryDelay(now, e.perSecondFrom))
+		err := wire.Errorf(wire.CodeOverloaded, "too many new connections from your address: the limit is %d per second", e.perSecondFrom)
+		return e.refused.count("connect_rate_per_address", err.After(here.retryDelay(now, e.perSecondFrom)))
 	case e.all.ahead(now) >= burstWindow && !rare, e.all.ahead(now) >= 2*burstWindow:
-		return wire.Errorf(wire.CodeOverloaded, "too many new connections to this node: the limit is %d per second", e.perSecond).After(e.all.retryDelay(now, e.perSecond))
+		err := wire.Errorf(wire.CodeOverloaded, "too many new connections to this node: the limit is %d per second", e.perSecond)
+		return e.refused.count("connect_rate", err.After(e.all.retryDelay(now, e.perSecond)))
 	}
 	here.take(now, e.perSecondFrom)
 	e.all.take(now, e.perSecond)

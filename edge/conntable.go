@@ -21,6 +21,7 @@ type connTable struct {
 	sessions        map[session]*connSlot // authenticated connections
 	users           map[user]int          // sessions per user
 	apps            map[string]int
+	refused         limitCounts
 }
 
 // A user identifies a user within an app.
@@ -68,11 +69,11 @@ func (d *Door) acquireSlot(remote net.Addr, via transport, end context.CancelCau
 	defer p.mu.Unlock()
 	switch {
 	case p.open >= d.cfg.Connections:
-		return nil, tooMany(d.cfg.Connections, "the node already has %d connections, which is the limit", p.open)
+		return nil, p.refused.count("connections", tooMany(d.cfg.Connections, "the node already has %d connections, which is the limit", p.open))
 	case (via == overWebSocket || via == overSSE) && d.stats.open[overWebSocket].Load()+d.stats.open[overSSE].Load() >= int64(d.cfg.Sockets):
-		return nil, tooMany(d.cfg.Sockets, "the node's open file limit allows only %d TCP connections", d.cfg.Sockets)
+		return nil, p.refused.count("open_files", tooMany(d.cfg.Sockets, "the node's open file limit allows only %d TCP connections", d.cfg.Sockets))
 	case p.unauthenticated[from] >= d.cfg.PerAddress:
-		return nil, tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.unauthenticated[from])
+		return nil, p.refused.count("connections_per_address", tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.unauthenticated[from]))
 	}
 	p.open++
 	d.stats.open[via].Add(1)
@@ -124,7 +125,7 @@ func (pl *connSlot) bindSession(s session) error {
 		before.end(errResumed)
 		before.countIn(nil)
 	} else if limit := pl.door.cfg.GuestsPerAddress; s.Guest && p.guests[pl.from] >= limit {
-		return tooMany(limit, "too many guests from your address: the limit is %d", limit)
+		return p.refused.count("guests_per_address", tooMany(limit, "too many guests from your address: the limit is %d", limit))
 	} else if err := pl.door.countSession(s.Identity); err != nil {
 		return err
 	}
@@ -143,16 +144,16 @@ func (pl *connSlot) bindSession(s session) error {
 func (d *Door) countSession(id Identity) error {
 	p, u := &d.conns, user{id.App, id.User}
 	if limit := appShareFactor * (d.cfg.Connections - len(p.sessions)); p.apps[id.App] >= limit {
-		return tooMany(p.apps[id.App], "app %q already has %d connections; the node's remaining connections are reserved for other apps", id.App, p.apps[id.App])
+		return p.refused.count("app_share", tooMany(p.apps[id.App], "app %q already has %d connections; the node's remaining connections are reserved for other apps", id.App, p.apps[id.App]))
 	}
 	if d.cfg.Quota != nil {
 		if err := d.cfg.Quota(id.App, p.apps[id.App]); err != nil {
-			return err
+			return p.refused.count("connection_quota", err)
 		}
 	}
 	if !id.ActAs {
 		if p.users[u] >= d.cfg.PerUser {
-			return tooMany(d.cfg.PerUser, "user %q already has %d connections, which is the limit", id.User, p.users[u])
+			return p.refused.count("connections_per_user", tooMany(d.cfg.PerUser, "user %q already has %d connections, which is the limit", id.User, p.users[u]))
 		}
 		p.users[u]++
 	}

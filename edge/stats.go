@@ -31,6 +31,8 @@ type Stats struct {
 	// Refused counts rejected clients, and Ended the sessions that the node ended with an error,
 	// both by error code. Unexpected codes count as internal.
 	Refused, Ended map[string]uint64
+	// Limited counts the clients that a limit refused, by its name, such as "open_files".
+	Limited map[string]uint64
 }
 
 // stats holds a Door's counters.
@@ -56,6 +58,7 @@ func (d *Door) Stats() Stats {
 	return Stats{
 		QUIC: d.stats.open[overQUIC].Load(), WebSocket: d.stats.open[overWebSocket].Load(), WebTransport: d.stats.open[overWebTransport].Load(), ServerSentEvents: d.stats.open[overSSE].Load(),
 		Opened: d.stats.opened.Load(), Resumed: d.stats.resumed.Load(), Refused: d.stats.refused.now(), Ended: d.stats.ended.now(),
+		Limited: sumLimitCounts(&d.conns.refused, &d.limiter.refused),
 	}
 }
 

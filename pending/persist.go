@@ -79,6 +79,7 @@ func (q *Queue) rejectFrom(l *roomQueue, pos uint64) {
 			continue // already removed from the queue
 		}
 		if s := l.at(pos); s != nil && !s.inFlight {
+			q.counts.full++
 			err := errFull
 			if s.maybeCommitted {
 				err = wire.Errorf(wire.CodeUnavailable, "%s", errFull.Message).After(fullRetryDelay)

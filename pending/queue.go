@@ -72,7 +72,7 @@ type Queue struct {
 	counts     counts
 }
 
-type counts struct{ accepted, committed, refused uint64 }
+type counts struct{ accepted, committed, refused, full uint64 }
 
 // Open returns a queue with the sends and rejections found in cfg.Store. [Queue.Run] resumes those
 // sends.
@@ -170,6 +170,7 @@ func (q *Queue) Accept(c room.Command, done func(*wire.Ack, error), later func(*
 		q.handleDuplicate(before, s)
 		return
 	} else if l.persisted > 0 && !q.fits(c.ID.App, s.size) {
+		q.counts.full++
 		q.afterUnlock(func() { done(nil, errFull) })
 		return
 	}

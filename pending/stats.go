@@ -20,13 +20,15 @@ type Stats struct {
 	// Accepted counts the sends that got an "accepted" ack since Open. Committed and Refused count
 	// the accepted sends that were committed or rejected since Open.
 	Accepted, Committed, Refused uint64
+	// Full counts the sends that were not accepted because the queue was full.
+	Full uint64
 }
 
 // Stats returns the queue's current metrics.
 func (q *Queue) Stats() Stats {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	s := Stats{Sends: q.all.sends, Bytes: q.all.bytes, Accepted: q.counts.accepted, Committed: q.counts.committed, Refused: q.counts.refused}
+	s := Stats{Sends: q.all.sends, Bytes: q.all.bytes, Accepted: q.counts.accepted, Committed: q.counts.committed, Refused: q.counts.refused, Full: q.counts.full}
 	for _, l := range q.rooms {
 		if is := l.summary(); is.Sends > 0 && (s.Oldest.IsZero() || is.Oldest.Before(s.Oldest)) {
 			s.Oldest = is.Oldest

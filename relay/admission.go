@@ -32,8 +32,9 @@ type AdmissionConfig struct {
 type Admission struct {
 	cfg AdmissionConfig
 
-	mu   sync.Mutex
-	open appBudget // in-flight sends
+	mu         sync.Mutex
+	open       appBudget // in-flight sends
+	overStored uint64
 	// admitted and refused count sends, the latter by code.
 	admitted uint64
 	refused  map[string]uint64
@@ -106,6 +107,8 @@ type AdmissionStats struct {
 	// error code.
 	Admitted uint64
 	Refused  map[string]uint64
+	// OverStored counts the refusals by QuotaStored.
+	OverStored uint64
 	// Ended counts the admitted sends that have completed. Acks is the latency histogram of the
 	// acknowledged ones.
 	Ended Ended
@@ -131,7 +134,7 @@ func (e *Ended) count(err error) {
 func (a *Admission) Stats() AdmissionStats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return AdmissionStats{Open: a.open.held, Apps: len(a.open.by), Admitted: a.admitted, Refused: maps.Clone(a.refused), Ended: a.ended, Acks: a.acks.Now()}
+	return AdmissionStats{Open: a.open.held, Apps: len(a.open.by), Admitted: a.admitted, Refused: maps.Clone(a.refused), OverStored: a.overStored, Ended: a.ended, Acks: a.acks.Now()}
 }
 
 // refuse counts a send that was not admitted.
@@ -146,6 +149,9 @@ func (a *Admission) refuse(err error) {
 		code = wire.CodeInternal
 	}
 	a.refused[code]++
+	if wire.AsError(err).Quota == QuotaStored {
+		a.overStored++
+	}
 }
 
 // admit counts a user's send to a room as in flight, or returns the limit that it exceeds.

@@ -234,8 +234,10 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 	t := h.topics[id]
 	switch {
 	case t == nil && h.apps.full():
+		h.stats.full.Add(1)
 		return nil, tooManyTopics(h.apps.held, "")
 	case t == nil && client && h.apps.over(id.App):
+		h.stats.full.Add(1)
 		return nil, tooManyTopics(h.apps.by[id.App], " for your app")
 	case t == nil:
 		t = &topic{id: id, hub: h, duty: duty}

@@ -11,7 +11,7 @@ import (
 type stats struct {
 	events, writes, bytes atomic.Uint64
 	hits, misses          atomic.Uint64
-	pages                 atomic.Uint64
+	pages, full           atomic.Uint64
 	readers               atomic.Int64
 	waited, took, lag     times.Counter
 }
@@ -21,6 +21,8 @@ type Stats struct {
 	// Topics is the current number of rooms with subscribers. Followers is the number of
 	// subscriptions, by clients, other nodes and in-process Readers.
 	Topics, Followers int
+	// Full counts the subscriptions that the limit on topics refused.
+	Full uint64
 	// Events counts the events sent to subscribers, Writes the writes that carried them, and Bytes
 	// the total size of those writes.
 	Events, Writes, Bytes uint64
@@ -44,7 +46,7 @@ func (h *Hub) Stats() Stats {
 	topics, followers := len(h.topics), h.subscribers
 	h.mu.Unlock()
 	return Stats{
-		Topics: topics, Followers: followers,
+		Topics: topics, Followers: followers, Full: s.full.Load(),
 		Events: s.events.Load(), Writes: s.writes.Load(), Bytes: s.bytes.Load(),
 		Hits: s.hits.Load(), Misses: s.misses.Load(), Readers: s.readers.Load(), Pages: s.pages.Load(),
 		Waited: s.waited.Now(), Took: s.took.Now(), Lag: s.lag.Now(),

@@ -70,7 +70,7 @@ func TestJoin(t *testing.T) {
 	}
 
 	c.leaves("iad-3")
-	output(t, c.home, "", "node", "revoke", "iad-2", "--data", c.data("fra-1"))
+	output(t, c.home, "", "node", "revoke", "iad-2", "--force", "--data", c.data("fra-1"))
 	for _, id := range []string{"fra-1", "iad-1"} {
 		waitFor(t, "the end of links to the revoked node", func() bool {
 			for _, m := range c.members(id) {

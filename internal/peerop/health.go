@@ -29,6 +29,9 @@ type HealthReport struct {
 	PendingFor   time.Duration `json:"pending_for,omitzero"`
 	Failures     []Failure     `json:"failures,omitempty"`
 	Anomalies    []Anomaly     `json:"anomalies,omitempty"`
+	// Duplicates and Refusals are the processes and the clients that the node has recently refused.
+	Duplicates []Duplicate `json:"duplicates,omitempty"`
+	Refusals   []Refusal   `json:"refusals,omitempty"`
 	// Avoids is the node that this one keeps from leading; see AvoidLeader.
 	Avoids string     `json:"avoids,omitempty"`
 	Files  FileHealth `json:"files,omitzero"`

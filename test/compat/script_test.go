@@ -104,6 +104,9 @@ func (s *scenario) play(name string) (results []result) {
 func (s *scenario) step(line string) (result, error) {
 	r := result{line: line}
 	out, err := s.try(os.Expand(capture.ReplaceAllString(line, ""), func(name string) string { return s.vars[name] }) + " --json")
+	if err != nil && strings.Contains(err.Error(), "was not revoked") { // 0.3.0 has neither the check nor the flag
+		out, err = s.try(line + " --force --json")
+	}
 	if err != nil {
 		return r, err
 	}

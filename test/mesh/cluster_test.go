@@ -78,6 +78,9 @@ type world struct {
 	siteSubnets sync.Map
 	uplinkRTT   time.Duration
 
+	newAddrs sync.Map // see currentAddr
+	ports    int      // see unusedAddr
+
 	nodes map[string]*running
 	lists sync.Mutex // guards changes of nodes against concurrent readers
 	next  int        // the next client's address
@@ -100,6 +103,9 @@ type running struct {
 	node *testNode
 	stop func()
 	done chan error
+
+	setup   *nodeSetup
+	started time.Time
 }
 
 // newWorld returns a cluster with one node for each argument; a region may be repeated.
@@ -213,6 +219,8 @@ func (w *world) start(id string) {
 	if w.other.App != "" {
 		cfg.Apps = append(cfg.Apps, openApp(w.other))
 	}
+	self.Addr = w.currentAddr(self.Addr)
+	listenAt(&cfg, self.Addr)
 	w.configureForSites(&cfg)
 	ok(w.t, os.MkdirAll(cfg.Data, 0o700))
 	log := slog.New(slog.DiscardHandler)
@@ -231,7 +239,7 @@ func (w *world) start(id string) {
 	n, err := newTestNode(setup.Config, setup.Env)
 	ok(w.t, err)
 	ctx, stop := context.WithCancel(w.t.Context())
-	r := &running{node: n, stop: stop, done: make(chan error, 1)}
+	r := &running{node: n, stop: stop, done: make(chan error, 1), setup: setup, started: time.Now()}
 	w.lists.Lock()
 	w.nodes[id] = r
 	w.lists.Unlock()
@@ -339,9 +347,11 @@ func (w *world) clientConfig(key edge.Key, user string, tr *quic.Transport, host
 			return edge.Mint(key, edge.Claims{User: user, ActAs: w.actsAs(user), Expires: time.Now().Add(cmp.Or(w.tokenLife, time.Hour))})
 		},
 		Dial: func(ctx context.Context, addr string, t *tls.Config, q *quic.Config) (*quic.Conn, error) {
-			return tr.Dial(ctx, net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr)), t, q)
+			return tr.Dial(ctx, net.UDPAddrFromAddrPort(netip.MustParseAddrPort(w.currentAddr(addr))), t, q)
 		},
-		DialTCP: func(ctx context.Context, addr string) (net.Conn, error) { return w.net.Dial(ctx, host(), addr) },
+		DialTCP: func(ctx context.Context, addr string) (net.Conn, error) {
+			return w.net.Dial(ctx, host(), w.currentAddr(addr))
+		},
 	}
 }
 

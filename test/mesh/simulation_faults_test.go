@@ -52,6 +52,9 @@ var deeds = map[string]verb{
 	"elect":   {"", elected},
 	"recover": {"", recovered},
 	"whole":   {"", func(l *life, _ []string) func() { l.whole(); return nil }},
+
+	"readdress": {"WHO", readdressed},
+	"clone":     {"WHO", cloned},
 }
 
 // who resolves a WHO argument to node IDs.

@@ -158,7 +158,7 @@ func TestPlansThatAreRefused(t *testing.T) {
 		"": "three nodes or more",
 		"nodes fra moon sin\npeople 4\nlength 20s": `"moon" is none of `,
 		good + "lenght 20s":                        `"lenght" is neither a time`,
-		good + "5s kil leader":                     "there are bomb, cut, ",
+		good + "5s kil leader":                     "there are bomb, clone, cut, ",
 		good + "5s kill":                           "said as: TIME kill WHO [PERCENT] [for TIME]",
 		good + "5s kill fra-9 for 5s":              "leader, follower, all, fra-1, iad-1, sin-1",
 		good + "5s kill leader 400":                "from 0 to 100",

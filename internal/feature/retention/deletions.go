@@ -73,7 +73,7 @@ func (p purgeProgress) remains(state *directory.State, d directory.Deletion) (al
 		}
 	}
 	for _, n := range state.Nodes() {
-		if state.NameIn(n.Region, d) != d.App {
+		if state.NameIn(n.Region, d) != d.App || state.IsRevoked(n.ID) { // a revoked node can never confirm
 			continue
 		}
 		kinds, known := p.nodes[n.ID].Remains[d.Number]

@@ -44,6 +44,7 @@ func (m *Meter) admitDaily(app string, quotas ...dailyQuota) error {
 		if limit := q.limit(limits); limit > 0 && m.usedToday(app, q)/q.scale >= limit {
 			now := m.cfg.Cluster.Now()
 			midnight := now.Truncate(24 * time.Hour).Add(24 * time.Hour)
+			m.overDaily.Add(1)
 			return relay.OverQuota(wire.CodeRateLimited, q.name, limit, "app %q has used its quota of %d %s per day, which resets at 00:00 UTC", app, limit, q.unit).After(midnight.Sub(now))
 		}
 	}

@@ -62,6 +62,7 @@ type Meter struct {
 
 	inputTokens, outputTokens atomic.Uint64 // of all apps, since the node started
 	functions                 functionTotals
+	overStorage, overDaily    atomic.Uint64 // refusals by those quotas
 
 	mu         sync.Mutex
 	accounts   map[string]*account

@@ -19,6 +19,13 @@ var (
 	functionMemory = metric.New("metered_function_mib_milliseconds_total", "Memory multiplied by duration of the functions that this node metered.")
 )
 
+// AddRefusals adds the requests that each kind of quota has refused to totals.
+func (m *Meter) AddRefusals(totals map[string]uint64) {
+	totals["storage_quota"] += m.overStorage.Load()
+	totals["daily_quota"] += m.overDaily.Load()
+	totals["user_limits"] += m.users.refusals.Load()
+}
+
 // maxMetricApps limits the apps in metrics: the first ones by name that have a quota.
 const maxMetricApps = 100
 

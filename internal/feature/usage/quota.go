@@ -86,6 +86,7 @@ func (m *Meter) AdmitFileBytes(app string, more int64) error {
 	limit := m.quota(app).Files
 	total, _ := m.quotas.totalDemand(app)
 	if limit > 0 && total.Files+uint64(more) > limit {
+		m.overStorage.Add(1)
 		return relay.OverQuota(wire.CodeTooMany, relay.QuotaFiles, limit, "app %q stores %d bytes of files; %d more would exceed its quota of %d", app, total.Files, more, limit)
 	}
 	return nil

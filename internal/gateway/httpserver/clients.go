@@ -31,6 +31,14 @@ func (s *Server) ConnectionMetrics(out metric.Sink) {
 	out.Counter(metricEvicted, stats.Evicted)
 }
 
+// AddRefusals adds the connections that each limit has refused to totals.
+func (s *Server) AddRefusals(totals map[string]uint64) {
+	stats := s.limiter.Stats()
+	totals["http_connections"] += stats.RefusedFull
+	totals["connections_per_address"] += stats.RefusedAddress
+	totals["handshakes"] += s.lateHandshakes.Load()
+}
+
 type (
 	connKey      struct{} // the request's *connlimit.Conn
 	forwardedKey struct{} // set if a trusted proxy forwarded the request

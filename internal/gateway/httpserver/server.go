@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/edge"
@@ -113,7 +114,8 @@ type Server struct {
 	cfg            Config
 	routes         http.Handler // set by Open
 	limiter        *connlimit.Limiter
-	untrustedProxy sync.Once // the warning about one
+	untrustedProxy sync.Once     // the warning about one
+	lateHandshakes atomic.Uint64 // those that edge.Handshake refused
 }
 
 // New returns a server that is not running.

@@ -90,7 +90,9 @@ func (s *Server) tlsConfigFor(hello *tls.ClientHelloInfo, resumption, tls12 *tls
 	}
 	storm := false
 	if !connlimit.Find(hello.Conn).HasPriority() { // nor do health probes
-		storm, err = edge.Handshake(hello.Conn)
+		if storm, err = edge.Handshake(hello.Conn); err != nil {
+			s.lateHandshakes.Add(1)
+		}
 	}
 	switch {
 	case !slices.Contains(hello.SupportedVersions, tls.VersionTLS13):

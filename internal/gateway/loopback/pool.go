@@ -54,6 +54,7 @@ type Config struct {
 type Pool struct {
 	cfg      Config
 	capacity int
+	refused  atomic.Uint64
 
 	mu   sync.Mutex
 	open map[edge.Identity]*session
@@ -92,6 +93,9 @@ func (p *Pool) Run(ctx context.Context) error {
 	return nil
 }
 
+// Refused counts the calls for which no session was free.
+func (p *Pool) Refused() uint64 { return p.refused.Load() }
+
 // acquire returns the session of id for one call, and opens it if necessary.
 // The caller must release it.
 func (p *Pool) acquire(id edge.Identity) (*session, error) {
@@ -100,6 +104,7 @@ func (p *Pool) acquire(id edge.Identity) (*session, error) {
 	s := p.open[id]
 	if s == nil || s.calls == 0 {
 		if free := p.capacity - len(p.open) + p.idle.Len(); p.busy[id.App] >= appShare*free {
+			p.refused.Add(1)
 			return nil, wire.Errorf(wire.CodeOverloaded, "%d users of app %q have calls in progress on this node; the remaining sessions are reserved for other apps", p.busy[id.App], id.App).After(time.Second)
 		}
 	}

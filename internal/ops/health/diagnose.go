@@ -34,6 +34,7 @@ var catalog = []kind{
 	{"no_quorum", runbooks + "StarlingLeaderless.md", false},
 	{"no_leader", runbooks + "StarlingLeaderless.md", false},
 	{"site_unrecovered", runbooks + "StarlingSiteOffline.md", false},
+	{"node_duplicate", guide + "cloned-nodes", false},
 	{"key_stolen", guide + "stolen-keys", false},
 	{"site_offline", runbooks + "StarlingSiteOffline.md", false},
 	{"disk_full", runbooks + "StarlingDiskFull.md", false},
@@ -43,6 +44,7 @@ var catalog = []kind{
 	{"restore_unfinished", guide + "unfinished-restores", false},
 	{"content_key_missing", guide + "missing-content-keys", false},
 	{"memory_low", runbooks + "StarlingMemoryShort.md", false},
+	{"limit_reached", guide + "limits-that-refuse-clients", false},
 	{"disk_slow", runbooks + "StarlingDiskSlow.md", false},
 	{"disk_drifting", runbooks + "StarlingDiskDrifting.md", false},
 	{"udp_blocked", guide + "blocked-udp", false},
@@ -71,6 +73,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	downNodes, leaderlessGroups, recoveringReplicas, weakGroups, zoneRisks, pendingSends,
 	diskSpace, diskSpeed, lowMemory, skewedClocks, expiringCertificates, shiftedLeadership,
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
+	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket,
 }

@@ -59,6 +59,7 @@ func (s *Service) report() peerop.HealthReport {
 			r.Replicas = append(r.Replicas, s.describeReplica(status))
 		}
 	}
+	r.Duplicates, r.Refusals = s.duplicates(), s.observeRefusals()
 	ring := s.cfg.Keys.Ring()
 	for _, app := range ring.Apps() {
 		r.ContentKeys[app] = ring.KeyIDs(app, r.Clock)

@@ -48,6 +48,8 @@ type Config struct {
 	LoadAnomalies func() []peerop.Anomaly
 	// LowMemory reports whether the node refuses clients for lack of memory. It may be nil.
 	LowMemory func() bool
+	// Refusals counts the refusals of each limit since the start, by the keys in rules_limits.go.
+	Refusals func() map[string]uint64
 	// ProcessUsage returns the process's CPU time and memory. It may be nil.
 	ProcessUsage func() (cpu time.Duration, memory uint64)
 	// Files is attachment.Service.Health.
@@ -58,8 +60,9 @@ type Config struct {
 
 // Service records the node's signals and diagnoses the cluster.
 type Service struct {
-	cfg     Config
-	history *history
+	cfg      Config
+	history  *history
+	refusals refusals
 }
 
 // New returns a Service and registers its operations.
@@ -89,6 +92,7 @@ func (s *Service) Run(ctx context.Context) error {
 		select {
 		case <-tick.C:
 			s.history.add(s.read())
+			s.observeRefusals()
 		case <-ctx.Done():
 			return nil
 		}

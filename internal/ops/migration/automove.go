@@ -105,7 +105,8 @@ func (a *autoMover) advisedHere(ctx context.Context, id room.ID) bool {
 func (a *autoMover) allRegionsLive() bool {
 	live := liveRegions(a.cfg.Cluster.Nodes())
 	return !slices.ContainsFunc(a.cfg.Cluster.Sites(), func(s geo.Site) bool {
-		return !slices.Contains(live, s.Region) && !a.cfg.Cluster.State().IsSite(s.Region) // a site may be offline for weeks
+		state := a.cfg.Cluster.State()
+		return !slices.Contains(live, s.Region) && !state.IsRevoked(s.Node) && !state.IsSite(s.Region) // a site may be offline for weeks
 	})
 }
 

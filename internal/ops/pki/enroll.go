@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -176,8 +177,9 @@ func (m *Manager) enrollmentResponse(ctx context.Context, authority *identity.Au
 	}
 	state := m.cluster.State()
 	for _, n := range state.Nodes() {
-		if n.ID != node.ID && !state.IsSite(n.Region) && len(response.Seeds) < maxSeeds {
-			response.Seeds = append(response.Seeds, n.Addr)
+		if n.ID != node.ID && !state.IsSite(n.Region) && !state.IsRevoked(n.ID) && len(response.Seeds) < maxSeeds {
+			now, _ := m.cluster.View().Member(n.ID)
+			response.Seeds = append(response.Seeds, cmp.Or(now.Addr, n.Addr))
 		}
 	}
 	if token.Signer {

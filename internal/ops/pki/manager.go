@@ -74,6 +74,8 @@ type Manager struct {
 	log     *slog.Logger
 
 	credentials atomic.Pointer[identity.Credentials]
+	installing  sync.Mutex // serializes renewal and Reload
+	addresses   atomic.Pointer[addressBook]
 	authorities authorities
 	web         webFiles
 	acme        *acmeClient // nil unless ACME is configured
@@ -85,6 +87,7 @@ func New(cfg Config) *Manager {
 	m := &Manager{cfg: cfg, cluster: cfg.Cluster, log: cfg.Log}
 	m.authorities.dir = filepath.Join(cfg.DataDir, SignerFolder)
 	m.web.certFile, m.web.keyFile = cfg.WebCertFile, cfg.WebKeyFile
+	m.addresses.Store(&addressBook{})
 	m.register()
 	cfg.Directory.Watch(dirsync.Watcher{After: func(a dirsync.Applied) { m.updateMesh(a.Old, a.New) }})
 	return m
@@ -100,6 +103,7 @@ func (m *Manager) Load() error {
 		return &configerr.Error{Field: "tls", Problem: err.Error()}
 	}
 	m.credentials.Store(&credentials)
+	m.loadAddresses()
 	if _, err := m.web.load(); err != nil {
 		return err
 	}
@@ -120,6 +124,7 @@ func (m *Manager) Open() error {
 func (m *Manager) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	workers.Go(func() { m.renewPeriodically(ctx) })
+	workers.Go(func() { m.rememberAddresses(ctx) })
 	if m.acme != nil {
 		m.acme.run(ctx, m.log)
 	} else {

@@ -19,9 +19,9 @@ import (
 // errRevoked stops a node that was revoked.
 var errRevoked = wire.Errorf(wire.CodeRevoked, "this node was revoked and other nodes refuse its connections: it can rejoin as a new node, with another id, an empty data folder and a new join token")
 
-// KnownMembers returns the other nodes that are known without gossip: the configured
+// listedMembers returns the other nodes at their first addresses: the configured
 // ones, and those that have joined since.
-func (m *Manager) KnownMembers() (members []mesh.Member) {
+func (m *Manager) listedMembers() (members []mesh.Member) {
 	listed := map[string]bool{m.cluster.Node: true}
 	for _, p := range m.cfg.StaticMembers {
 		if p.ID != m.cluster.Node {
@@ -53,7 +53,7 @@ func (m *Manager) updateMesh(old, state *directory.State) {
 	}
 	admission := mesh.Admission{Nodes: map[string]mesh.Admitted{}, Revoked: map[string]bool{}}
 	for _, n := range state.Nodes() {
-		admission.Nodes[n.ID] = mesh.Admitted{Region: n.Region, Key: decodePublicKey(n.Key), Site: state.IsSite(n.Region), Addr: n.Addr}
+		admission.Nodes[n.ID] = mesh.Admitted{Region: n.Region, Key: decodePublicKey(n.Key), Site: state.IsSite(n.Region), Addr: m.currentAddr(n.ID, n.Addr)}
 	}
 	for _, id := range state.Revoked() {
 		admission.Revoked[id] = true

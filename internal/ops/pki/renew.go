@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -101,7 +100,7 @@ func (m *Manager) reenroll(ctx context.Context, csr []byte) (chain []byte, err e
 	if err != nil {
 		return nil, err
 	}
-	addrs := slices.Clone(m.cfg.Seeds)
+	addrs := m.Seeds()
 	for _, member := range m.KnownMembers() {
 		addrs = append(addrs, member.Addr)
 	}
@@ -130,6 +129,8 @@ func (m *Manager) reenroll(ctx context.Context, csr []byte) (chain []byte, err e
 
 // install starts to use a new certificate, and saves it.
 func (m *Manager) install(chain []byte, key crypto.Signer) error {
+	m.installing.Lock()
+	defer m.installing.Unlock()
 	keyPEM, err := identity.EncodeKey(key)
 	if err != nil {
 		return err

@@ -191,23 +191,31 @@ lost data.`,
 }
 
 func (a *app) nodeRevokeCommand() *cobra.Command {
-	return &cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use: "revoke ID", Short: "Revoke a node's certificate",
 		Long: `Permanently revoke a node's certificate. All other nodes disconnect from the node within
 seconds and reject it from then on. The cluster rebuilds the node's replicas on other
 nodes.
 
-The command reports the groups and files that exist only on this node. To see them
-before you decide, run "edge-node files status".
+Without --force, the command fails if a working group would lose its quorum, or if the
+node has the last copy of a group or a file. To remove a healthy node, use
+"edge-node leave".
 
 To add the machine again, use a new node ID and a new join token.`,
 		Example: "  edge-node node revoke iad-2",
 		Args:    cli.RequireArgs("ID"), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.reportSoleData(cmd.Context(), args[0], false)
+			if force {
+				a.reportSoleData(cmd.Context(), args[0], false)
+			} else if err := a.checkRevoke(cmd.Context(), args[0]); err != nil {
+				return err
+			}
 			return a.showNode(cmd.Context(), admin.RevokeNode.Query(admin.ChangeNodeArgs{ID: rand.Text(), Node: args[0]}))
 		},
 	}
+	cmd.Flags().BoolVar(&force, "force", false, "revoke even if groups lose their quorum or data its last copy")
+	return cmd
 }
 
 // showNode sends a query that returns a node, and prints the node.

@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/trace"
+	"github.com/starling-im/starling/mesh"
 )
 
 func (a *app) runCommand() *cobra.Command {
@@ -37,7 +38,7 @@ The node uses one port number. UDP carries client, node and gossip traffic. TCP 
 /healthz and /metrics over HTTPS, and carries node links if UDP is blocked.
 
 The node logs to standard error, at level info by default. It supports systemd readiness
-and watchdog notifications.`,
+and watchdog notifications. SIGHUP reloads its certificates and keys, but no settings.`,
 		Example: `  edge-node run --config node.yaml
   edge-node run --data ./fra-1
   edge-node run --data ./iad-1 --listen 10.0.0.2:7400 --token-file token
@@ -58,6 +59,8 @@ and watchdog notifications.`,
 
 // run runs the node that the flags of cmd select.
 func (a *app) run(cmd *cobra.Command, path string, join joinOptions) error {
+	hangups, stop := catchHangups()
+	defer stop()
 	l, err := a.resolveConfig(cmd, path, join)
 	if err != nil {
 		return err
@@ -87,7 +90,11 @@ func (a *app) run(cmd *cobra.Command, path string, join joinOptions) error {
 	if doubt := listenWarning(path, l.Config); doubt != "" {
 		log.Warn(doubt)
 	}
-	return RunNode(cmd.Context(), l.Config, bound, log)
+	err = runNode(cmd.Context(), l.Config, bound, log, hangups)
+	if errors.Is(err, mesh.ErrSameNode) {
+		return &RefusedError{err}
+	}
+	return err
 }
 
 // resolveConfig returns the configuration of the node to run. It first creates or joins a
@@ -192,6 +199,10 @@ func inUse(addr string, err error) error {
 
 // RunNode runs a node on its sockets until ctx ends or the node fails.
 func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger) error {
+	return runNode(ctx, cfg, bound, log, nil)
+}
+
+func runNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, hangups <-chan os.Signal) error {
 	admin, err := ListenAdmin(cfg.Data)
 	if err != nil { // for example, the path is too long for a socket
 		log.Warn("cannot open the admin socket; commands cannot reach this node with --data", "err", err)
@@ -233,6 +244,7 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	pacer := new(gcPacer)
 	go pacer.run(ctx, n.Stats)
 	go releaseIdleMemory(ctx, pacer.busy.Load)
+	go reloadOn(ctx, hangups, n, log)
 	go notify(ctx, n, log)
 	return exit.wait(func() error { return n.Run(ctx) })
 }

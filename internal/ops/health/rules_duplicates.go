@@ -1,0 +1,38 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/peerop"
+)
+
+func (s *Service) duplicates() (all []peerop.Duplicate) {
+	for _, d := range s.cfg.Mesh().Duplicates() {
+		all = append(all, peerop.Duplicate{Node: d.Node, Kept: d.Kept, Refused: d.Refused, Ago: time.Since(d.At)})
+	}
+	return all
+}
+
+// duplicateNodes makes one finding for each node whose identity a second process has used.
+func duplicateNodes(c *snapshot) (findings []admin.Finding) {
+	evidence := map[string][]string{}
+	for _, n := range c.reporting() {
+		for _, d := range n.report.Duplicates {
+			if c.node(d.Node) != nil { // not revoked since
+				evidence[d.Node] = append(evidence[d.Node], fmt.Sprintf("%s refused the process at %.64q %s ago, and kept the older one at %.64q", n.ID, d.Refused, span(d.Ago), d.Kept))
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(evidence)) {
+		findings = append(findings, admin.Finding{
+			Code: "node_duplicate", Severity: admin.SeverityWarning, Subject: "node " + id, Evidence: evidence[id], Command: showNode(id),
+			Summary: fmt.Sprintf("Two processes ran as node %s, and the newer one was refused.", id),
+			Cause:   "Its machine or data folder was cloned. Empty the clone's data folder, or it can take over when the original restarts. If you made no copy, revoke the node.",
+		})
+	}
+	return findings
+}
