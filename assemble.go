@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/sitegate"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
@@ -102,6 +103,7 @@ type assembly struct {
 
 	tracer    *tracing.Tracer
 	cluster   *cluster.Cluster
+	space     *space.Monitor
 	peers     *peer.Peers
 	gate      *sitegate.Gate
 	registry  *query.Registry
@@ -222,6 +224,7 @@ func (a *assembly) buildCore() {
 		Survive: cfg.Survive, ReplaceAfter: cfg.grace(), MaxLevel: level, Price: cfg.price, Now: a.env.Now,
 		View: func() *mesh.View { return a.mesh.View() }, SiteCertificate: func() bool { return a.pki.SiteCertificate() },
 	})
+	a.buildSpace()
 	feed := new(struct{ relay.Feed })
 	a.hub = relay.NewHub(relay.HubConfig{Feed: feed, Traced: a.tracer.Wrote})
 	a.admission = relay.NewAdmission(cfg.admission())
@@ -249,7 +252,7 @@ func (a *assembly) buildCore() {
 	})
 	a.keyring = keyring.New(a.secret, cfg.Data, a.cluster.State)
 	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Keyring: a.keyring, Log: a.log}))
-	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log}))
+	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space}))
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
 		Tasks: &a.tasks, Log: a.log, AutoGroups: a.cfg.GroupsPerRegion == 0, SkipRoomLookup: a.hooks.SkipRoomLookup,

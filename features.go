@@ -40,7 +40,10 @@ import (
 // preSendSteps lists the steps that a client's command passes before it is proposed, in order.
 func (a *assembly) preSendSteps() []router.Step {
 	return []router.Step{
-		// First, so that a user over a limit causes no work.
+		// These two come first, so that a refused command causes no work.
+		{Name: "space", Plan: func(c room.Command) (router.Plan, error) {
+			return router.Plan{Command: c}, a.space.AdmitSend(&c, a.router.LikelyGroup)
+		}},
 		a.usage.Users().PreSend(a.router, a.functions.Runs),
 		// Early, so that the other steps treat the copy of a forwarded message like any message.
 		a.forwards.PreSend(),
@@ -110,7 +113,7 @@ func (a *assembly) buildFeatures() error {
 func (a *assembly) buildAttachments() (err error) {
 	a.attachments, err = attachment.New(attachment.Config{
 		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
-		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring,
+		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring, Space: a.space,
 		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, CatchUp: a.directory.CatchUp,
 		Replicas: a.replicas, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/ops/drain"
 )
 
@@ -87,6 +88,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2,
 		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
 		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.env.Now, Log: a.log,
+		Admit: a.space.AdmitReplication,
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)
 			if known && !a.recovery.Salvage(a.tasks.Context(), group) {
@@ -102,6 +104,17 @@ func (n *Node) openStore() (*consensus.Host, error) {
 			}
 		},
 	})
+}
+
+func (a *assembly) buildSpace() {
+	cfg := space.Config{
+		Cluster: a.cluster, Log: a.log, Measure: consensus.Config{FS: a.env.FS, Dir: a.cfg.Data}.DiskSpace,
+		Announce: func(level uint8) { a.mesh.SetDiskLevel(level) }, Store: func() space.Store { return a.replicas.Host() },
+	}
+	if a.env.FS == nil {
+		cfg.BallastDir = a.cfg.Data
+	}
+	a.space = add(a, space.New(cfg))
 }
 
 // Stats returns the node's current statistics.

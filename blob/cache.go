@@ -50,7 +50,7 @@ func (c *Cache) Get(ctx context.Context, name string, fetch func(context.Context
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), fetchWithin)
 		defer cancel()
 		data, err := fetch(ctx, name)
-		if err == nil && c.folder.put(name, data, notDurable) == nil { // a full disk harms no reader
+		if err == nil && c.fits(len(data)) && c.folder.put(name, data, notDurable) == nil { // a full disk harms no reader
 			c.add(cached{name, int64(len(data)), time.Now()})
 		}
 		return data, err
@@ -62,6 +62,21 @@ func (c *Cache) Get(ctx context.Context, name string, fetch func(context.Context
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// SetLimit changes how many bytes the cache may hold, and removes the excess.
+func (c *Cache) SetLimit(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.most = max(bytes, 0); c.size > c.most; {
+		c.drop(c.by.Back())
+	}
+}
+
+func (c *Cache) fits(bytes int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(bytes) <= c.most
 }
 
 // notDurable syncs nothing: a cache begins empty.

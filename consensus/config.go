@@ -170,7 +170,7 @@ type Config struct {
 	// checked every second, and the limit that is reached first applies. The defaults, 32 MiB and
 	// 16 MiB, together fit in a memtable, so most entries are deleted before they reach a table.
 	// For a follower more than 16 MiB behind, a snapshot of a typical group is no slower than the
-	// log.
+	// log. On a small disk the defaults are lower.
 	SnapshotBytes, TrailingBytes uint64
 	// SnapshotInterval is how often SnapshotEvery is checked; default 30 s.
 	SnapshotInterval time.Duration
@@ -183,6 +183,9 @@ type Config struct {
 	Trust Trust
 	// Metered, if set, reports whether traffic to a node is expensive. Its learners get fewer heartbeats.
 	Metered func(node string) bool
+	// Admit, if set, is called before a follower stores entries or a snapshot of the given size. An error
+	// refuses them, and the leader retries.
+	Admit func(group uint32, bytes uint64, snapshot bool) error
 }
 
 func (c Config) withDefaults() Config {
@@ -198,6 +201,9 @@ func (c Config) withDefaults() Config {
 	if c.Trust == nil {
 		c.Trust = fullTrust{}
 	}
+	if c.Admit == nil {
+		c.Admit = func(uint32, uint64, bool) error { return nil }
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -207,8 +213,9 @@ func (c Config) withDefaults() Config {
 	c.Depth = cmp.Or(c.Depth, 1)
 	c.SnapshotEvery = cmp.Or(c.SnapshotEvery, 8192)
 	c.TrailingLogs = cmp.Or(c.TrailingLogs, 2048)
-	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 32<<20)
-	c.TrailingBytes = cmp.Or(c.TrailingBytes, 16<<20)
+	disk := measureDisk(c.FS, c.Dir)
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, limitForDisk(disk, 32<<20, 2))
+	c.TrailingBytes = cmp.Or(c.TrailingBytes, limitForDisk(disk, 16<<20, 2))
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 30*time.Second)
 	return c
 }

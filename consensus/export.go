@@ -34,7 +34,10 @@ func (t *snapshotStore) export(name string) (err error) {
 	defer t.s.longReads.Add(-1)
 	snap := t.s.db.NewSnapshot()
 	defer snap.Close()
-	f, err := t.h.cfg.FS.Create(t.path(name), vfs.WriteCategoryUnspecified)
+	f, err := t.s.disk.space.create(t.path(name), vfs.WriteCategoryUnspecified)
+	if errors.Is(err, errNoSpace) {
+		return err
+	}
 	if err != nil {
 		return t.s.fail(err)
 	}
@@ -45,7 +48,7 @@ func (t *snapshotStore) export(name string) (err error) {
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		_ = t.h.cfg.FS.Remove(t.path(name))
-		if t.h.ctx.Err() != nil {
+		if t.h.ctx.Err() != nil || errors.Is(err, errNoSpace) {
 			return err
 		}
 		return t.s.fail(err)

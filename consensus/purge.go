@@ -70,6 +70,9 @@ func (s *store) purge(ctx context.Context, group uint32) error {
 	if err := pollUntil(ctx, func() (bool, error) { return s.longReads.Load() == 0, s.err() }); err != nil {
 		return err
 	}
+	if !s.disk.space.fits(0) { // each attempt would add tables that cannot be compacted
+		return errNoSpace
+	}
 	pinned := s.db.Metrics().Snapshots.PinnedKeys
 	spans := [][2][]byte{
 		{key(tableLog, group, ""), tableEnd(tableLog, group)}, {key(tableData, group, ""), tableEnd(tableData, group)},
@@ -80,7 +83,7 @@ func (s *store) purge(ctx context.Context, group uint32) error {
 		return err
 	}
 	for _, span := range spans {
-		if err := s.db.Compact(ctx, span[0], span[1], false); err != nil {
+		if err := s.compact(ctx, span[0], span[1]); err != nil {
 			return err
 		}
 	}

@@ -219,6 +219,9 @@ func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
 	if err == nil {
 		resp.Response, cut, err = b.g.filterRequest(d, c)
 	}
+	if err == nil && appends {
+		err = b.g.admitEntries(r)
+	}
 	if err == nil && resp.Response == nil {
 		if appends {
 			c = clampCommit(r)
@@ -346,6 +349,9 @@ func (h *Host) receive(node string, m *wire.RaftMessage, data io.Reader) (any, e
 		return nil, err
 	}
 	defer release()
+	if err := h.cfg.Admit(m.Group, uint64(head.SizeBytes), true); err != nil {
+		return nil, err
+	}
 	hd := header(node)
 	ch := make(chan raft.RPCResponse, 1)
 	resp, err := g.deliver(raft.RPC{RespChan: ch, Reader: io.LimitReader(data, int64(head.SizeBytes)), Command: &raft.InstallSnapshotRequest{

@@ -70,9 +70,7 @@ type Disk struct {
 // Disk returns the current metrics of this node's disk.
 func (h *Host) Disk() Disk {
 	d := Disk{Writes: h.s.stall.took.Now()}
-	if usage, err := h.cfg.FS.GetDiskUsage(h.cfg.Dir); err == nil {
-		d.Free, d.Size = usage.AvailBytes, usage.TotalBytes
-	}
+	d.Free, d.Size = h.cfg.DiskSpace()
 	return d
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/starling-im/starling/internal/core/space/budget"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -93,6 +94,7 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	}
 	broke := make(chan error, 1) // a store breaks only once
 	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: walFS{FS: cfg.FS}}
+	s.disk.space.fs, s.disk.space.dir = cfg.FS, dir
 	s.failed, s.disk.fail = make(chan struct{}), s.fail
 	if cfg.NoSync {
 		s.write = pebble.NoSync
@@ -185,8 +187,7 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 		// One compaction at a time: the cores are for messages.
 		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
 		Logger:                     pebbleLogger{cfg.Log, s.fail},
-		// Pebble would retry immediately and forever.
-		EventListener: &pebble.EventListener{BackgroundError: func(err error) { _ = s.fail(fmt.Errorf("pebble: %w", err)) }},
+		EventListener:              &pebble.EventListener{BackgroundError: s.backgroundError},
 	}
 	o.EventListener.WriteStallBegin = func(info pebble.WriteStallBeginInfo) {
 		cfg.Log.Warn("writes wait for a flush or compaction: the disk or the CPU is overloaded", "reason", info.Reason)
@@ -194,6 +195,7 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
 	}
+	fitToDisk(o, measureDisk(cfg.FS, cfg.Dir))
 	if cfg.FS != vfs.Default {
 		// Tests open hundreds of stores in one process.
 		o.MemTableSize = 4 << 20
@@ -338,7 +340,7 @@ func (s *store) flush() error {
 // error.
 func (s *store) fail(err error) error {
 	err = fmt.Errorf("consensus: storage: %w", err)
-	if s.broken.CompareAndSwap(nil, &err) {
+	if public := budget.HidePaths(err); s.broken.CompareAndSwap(nil, &public) {
 		defer close(s.failed)
 		s.fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 type walFS struct {
 	vfs.FS
 	watermarks atomic.Pointer[watermarkStore]
+	space      spaceGuard
 	reuse      sync.Mutex // held while a WAL file is recycled or a part of it is wiped
 
 	fail         func(error) error // breaks the store
@@ -27,6 +28,9 @@ func (d *walFS) Unwrap() vfs.FS { return d.FS }
 
 // Create creates a file.
 func (d *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == compactionCategory {
+		return d.space.create(name, category)
+	}
 	return d.create(name, func() (vfs.File, error) { return d.FS.Create(name, category) })
 }
 

@@ -33,7 +33,7 @@ type meta struct {
 	signed, signature     []byte   // the encoded fields above, and the node's signature of them
 }
 
-// The flags of a meta. A reader ignores those that it does not know.
+// The flags of a meta. A reader ignores those that it does not know. See also diskLevelShift.
 const (
 	flagDraining byte = 1 << iota
 	flagOutbound

@@ -51,12 +51,14 @@ type Member struct {
 	Parents             []string       // nodes that relay packets to an Outbound member
 	Path                string         // the link's transport: PathUDP, PathTCP or "through NODE"
 	Site                bool           // Region is a site, so the member is trusted only with some apps
+	DiskLevel           uint8          // see Mesh.SetDiskLevel
 }
 
 // View is an immutable snapshot of the cluster's membership, as seen by one node.
 type View struct {
-	Members []Member // sorted by ID; includes the local node
-	next    chan struct{}
+	Members   []Member // sorted by ID; includes the local node
+	DiskLevel uint8    // the highest among the members that are up
+	next      chan struct{}
 }
 
 // Member returns the member with the given ID, and whether it exists.
@@ -112,6 +114,9 @@ func (t *table) publish() {
 			m.Path = l.path()
 			m.Linked, m.RTT, m.MinRTT, m.Jitter = true, s.SmoothedRTT, s.MinRTT, s.MeanDeviation
 		}
+		if m.State.Here() {
+			v.DiskLevel = max(v.DiskLevel, m.DiskLevel)
+		}
 		v.Members = append(v.Members, m)
 	}
 	slices.SortFunc(v.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -144,6 +149,7 @@ func (t *table) alive(id string, m meta, verified bool) {
 		state = Unknown
 	}
 	e.Member = Member{ID: id, Region: m.region, Addr: m.addr, Version: m.version, State: state, Keys: m.keys, Outbound: m.flags&flagOutbound != 0, Parents: m.parents, Coordinate: e.Coordinate}
+	e.DiskLevel = m.flags >> diskLevelShift
 	e.instance, e.since, e.meta, e.unverified = m.instance, time.Now(), m, !verified
 	t.publish()
 }

@@ -183,12 +183,14 @@ groups:
   - name: starling-nodes
     rules:
       - alert: StarlingDiskFull
-        expr: starling_disk_free_bytes / starling_disk_size_bytes < 0.1
+        expr: |
+          starling_disk_free_bytes / starling_disk_size_bytes < 0.1
+          or (starling_disk_free_bytes / starling_disk_size_bytes and starling_disk_space_level > 0)
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: "{{ $value | humanizePercentage }} of the disk is free. The node exits when the disk is full."
+          description: "{{ $value | humanizePercentage }} of the disk is free. The node refuses files and then messages as the disk fills."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskFull.md
       - alert: StarlingDiskSlow
         expr: |

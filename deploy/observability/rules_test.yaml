@@ -147,8 +147,20 @@ tests:
           - exp_labels: {job: ill, instance: a, severity: page}
             exp_annotations:
               summary: The disk of a is nearly full
-              description: 5% of the disk is free. The node exits when the disk is full.
+              description: 5% of the disk is free. The node refuses files and then messages as the disk fills.
               runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskFull.md
+
+  - name: a small disk pages at its first watermark
+    interval: 1m
+    input_series:
+      - {series: 'starling_disk_free_bytes{job="ill", instance="a"}', values: '22x10'}
+      - {series: 'starling_disk_size_bytes{job="ill", instance="a"}', values: '100x10'}
+      - {series: 'starling_disk_space_level{job="ill", instance="a"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StarlingDiskFull", alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{}', value: 1}
 
   - name: the page resolves after the fault ends
     interval: 1m

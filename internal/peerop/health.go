@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/space/budget"
 )
 
 // HealthReport is what a node knows about its own health. Durations are in nanoseconds.
@@ -39,6 +40,8 @@ type DiskHealth struct {
 	// Free and Size are in bytes. Size is 0 if it is unknown.
 	Free uint64 `json:"free"`
 	Size uint64 `json:"size"`
+	// Level says what the node refuses for lack of space.
+	Level budget.Level `json:"level,omitzero"`
 	// FullIn is the predicted time until the disk is full, or 0 if it is not filling.
 	// TrendSpan is the length of the history behind the prediction.
 	FullIn    time.Duration `json:"full_in,omitzero"`

@@ -37,6 +37,7 @@ var deeds = map[string]verb{
 	"flap":    {"WHO", func(l *life, w []string) func() { return l.without(w, flap) }},
 	"noise":   {"NOISE…", noisy},
 	"disk":    {"WHO HARM", damaged},
+	"fill":    {"WHO SPACE", filled},
 	"move":    {"ROOM REGION", moveRoom},
 	"sleep":   {"PERSON", func(l *life, w []string) func() { p := l.person(w); p.bye(); p.sleep(); return p.wake }},
 	"lose":    {"PERSON", outOfReach},

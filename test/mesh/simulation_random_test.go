@@ -112,6 +112,7 @@ func anyPlan(seed uint64, length time.Duration) plan {
 			c.add(ends, "whole", 0)
 		}
 	}
+	c.addFullDisks()
 	c.addFiles()
 	slices.SortStableFunc(c.acts, func(a, b deed) int { return cmp.Compare(a.at, b.at) })
 	return c.plan

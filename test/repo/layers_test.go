@@ -25,7 +25,7 @@ const (
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
-var coreOrder = [...]string{"tracing", "keyring", "cluster", "sitegate", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore", "streams"}
+var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore", "streams"}
 
 // peerFolders hold the packages that may import others of their own folder and layer.
 var peerFolders = []string{"internal/feature", "internal/ops", "internal/gateway"}
@@ -53,6 +53,7 @@ var layers = map[int][]string{
 		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/search/fulltext", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
+		"internal/core/space/budget",
 		"examples/functions", // the templates of "functions init"
 	},
 	layerAdmin:  {"api/admin"},

@@ -30,19 +30,19 @@ var ratchet = map[string]int{}
 // skips are the tests that may skip themselves, as "file:function", with a
 // reason that a user would accept. CI fails on a test that did skip.
 var skips = map[string]string{
-	"cmd/edge-node/browser_linux_test.go:needChromium":              "only a real browser shows which certificates it trusts: Debian's chromium, and certutil of libnss3-tools",
-	"cmd/edge-node/disk_linux_test.go:TestFullDiskEndsItsNodeAlone": "only root may mount a small disk",
-	"cmd/edge-node/fault_disk_linux_test.go:judged.tamper":          "only strace, and root, can make the disk of a process fail",
-	"cmd/edge-node/llama_e2e_test.go:startLlama":                    "the test needs llama.cpp's server and a model file: need_llama in .ci/tools",
-	"cmd/edge-node/netns_linux_test.go:newLAN":                      "only root may make network namespaces, with the tools of Debian's iproute2 and nftables",
-	"deploy/canary/prometheus_test.go:started":                      "only a real Prometheus can evaluate the queries: Debian's package prometheus",
-	"web/e2e/mesh_test.go:startMesh":                                "only a real browser can render the pages: Debian's chromium",
-	"web/e2e/setup_test.go:setUp":                                   "only a real browser shows that it trusts the local CA: Debian's chromium and libnss3-tools",
-	"web/e2e/downscale_test.go:TestSDKDownscalesAvatars":            "only a real browser has a canvas: Debian's chromium",
-	"web/e2e/offline_test.go:TestOfflineSite":                       "only a real browser can render the pages: Debian's chromium",
-	"web/e2e/map_test.go:tryMesh":                                   "only a real browser can render the pages: Debian's chromium",
-	"web/e2e/ways_test.go:ownNetwork":                               "only root may make network namespaces",
-	"cmd/edge-node/sdk_test.go:testTypeScript":                      "the test needs Node, which building the Go program does not; the SDK's dist is committed",
+	"cmd/edge-node/browser_linux_test.go:needChromium":     "only a real browser shows which certificates it trusts: Debian's chromium, and certutil of libnss3-tools",
+	"cmd/edge-node/disk_linux_test.go:startSmallCluster":   "only root may mount a small disk",
+	"cmd/edge-node/fault_disk_linux_test.go:judged.tamper": "only strace, and root, can make the disk of a process fail",
+	"cmd/edge-node/llama_e2e_test.go:startLlama":           "the test needs llama.cpp's server and a model file: need_llama in .ci/tools",
+	"cmd/edge-node/netns_linux_test.go:newLAN":             "only root may make network namespaces, with the tools of Debian's iproute2 and nftables",
+	"deploy/canary/prometheus_test.go:started":             "only a real Prometheus can evaluate the queries: Debian's package prometheus",
+	"web/e2e/mesh_test.go:startMesh":                       "only a real browser can render the pages: Debian's chromium",
+	"web/e2e/setup_test.go:setUp":                          "only a real browser shows that it trusts the local CA: Debian's chromium and libnss3-tools",
+	"web/e2e/downscale_test.go:TestSDKDownscalesAvatars":   "only a real browser has a canvas: Debian's chromium",
+	"web/e2e/offline_test.go:TestOfflineSite":              "only a real browser can render the pages: Debian's chromium",
+	"web/e2e/map_test.go:tryMesh":                          "only a real browser can render the pages: Debian's chromium",
+	"web/e2e/ways_test.go:ownNetwork":                      "only root may make network namespaces",
+	"cmd/edge-node/sdk_test.go:testTypeScript":             "the test needs Node, which building the Go program does not; the SDK's dist is committed",
 }
 
 // skipping are the methods that skip a test, on any receiver.

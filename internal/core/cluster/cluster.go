@@ -73,6 +73,8 @@ type Cluster struct {
 	lost    atomic.Bool
 	apps    appLifecycle
 
+	diskLevel atomic.Uint32 // a budget.Level
+
 	mu       sync.Mutex
 	zones    map[string]string
 	levels   map[string]Advertisement

@@ -63,7 +63,7 @@ func (d *Directory) startDirectoryGroup() {
 func (d *Directory) startGroups() {
 	state := d.cfg.Cluster.State()
 	for _, g := range state.Groups() {
-		assigned := d.cfg.Replicas.Has(g.ID)
+		assigned := d.cfg.Replicas.Assigned(g.ID)
 		if !assigned && !slices.Contains(d.held, g.ID) {
 			continue
 		}

@@ -37,6 +37,7 @@ type Host interface {
 	ProposeTold(id uint32, command []byte, onSubmit func(), done func(result any, err error))
 	Read(id uint32, fn func(consensus.Reader)) error
 	ReadOutlived(id uint32, fn func(consensus.Reader)) error
+	Reclaim(ctx context.Context) error
 	Recover(id uint32, firstCommand func(epoch uint64) (command []byte)) (epoch uint64, err error)
 	Remove(ctx context.Context, id uint32, node string, configIndex uint64) error
 	Scrub(ctx context.Context, id uint32) error
@@ -44,6 +45,7 @@ type Host interface {
 	ServeSnapshot(node string, s consensus.Stream) error
 	Start(cfg consensus.Group) error
 	Status() []consensus.Status
+	StoredBytes() uint64
 	Transfer(ctx context.Context, id uint32, node string) (leader string, err error)
 	Unheard(id uint32) bool
 }

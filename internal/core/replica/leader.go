@@ -60,7 +60,7 @@ func (r *Replicas) Leader(group uint32) (string, error) {
 	if len(voters) == 0 {
 		return "", cluster.NoGroup(group)
 	}
-	if r.Has(group) {
+	if r.Assigned(group) {
 		if leader := r.Host().Leader(group); leader != "" {
 			return leader, nil
 		}
@@ -88,7 +88,7 @@ func (r *Replicas) NotLeader(group uint32) error {
 // does not respond. A node without a replica learns of a new leader only from
 // responses, and an unresponsive leader sends none.
 func (r *Replicas) SeekLeader(ctx context.Context, group uint32) {
-	if r.Has(group) && r.Host().Leader(group) != "" {
+	if r.Assigned(group) && r.Host().Leader(group) != "" {
 		return
 	}
 	silent, err := r.Leader(group)

@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -25,6 +26,7 @@ type Config struct {
 	Hub      *relay.Hub
 	Keys     *Keys
 	Log      *slog.Logger
+	Space    *space.Monitor // may be nil
 }
 
 // Replicas is the set of Raft replicas on this node.
@@ -70,6 +72,13 @@ func (r *Replicas) Read(group uint32, read func(consensus.Reader)) error {
 
 // Has reports whether this node holds a current replica of a group.
 func (r *Replicas) Has(group uint32) bool {
+	return r.Assigned(group) && (!r.cfg.Cluster.ReplicaPaused(r.cfg.Cluster.Node, group) || r.leads(group))
+}
+
+func (r *Replicas) leads(group uint32) bool { return r.Host().Leader(group) == r.cfg.Cluster.Node }
+
+// Assigned is like [Replicas.Has], but includes a replica that is paused for lack of disk space.
+func (r *Replicas) Assigned(group uint32) bool {
 	if group == 0 {
 		return r.Host().Has(0) && r.cfg.Cluster.Listed(0)
 	}
@@ -87,6 +96,15 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 	if err := r.checkApp(group, command); err != nil {
 		done(nil, err)
 		return
+	}
+	if r.cfg.Space != nil {
+		if err := r.cfg.Space.AdmitCommand(group, command); err != nil {
+			if !r.leads(group) { // the leader may have space
+				err = r.NotLeader(group)
+			}
+			done(nil, err)
+			return
+		}
 	}
 	r.Host().ProposeTold(group, command, r.cfg.Tracer.Proposed(command), func(result any, err error) {
 		if err != nil {

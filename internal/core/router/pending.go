@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/space/budget"
 	"github.com/starling-im/starling/pending"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -111,7 +112,7 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 // mayStore reports whether a room's content may be written to this node's disk.
 func (rt *Router) mayStore(id room.ID) bool {
 	g, ok := rt.cfg.Cluster.State().Group(rt.LikelyGroup(id))
-	return ok && g.Allows(rt.cfg.Cluster.Region)
+	return ok && g.Allows(rt.cfg.Cluster.Region) && rt.cfg.Cluster.OwnDiskLevel() < budget.Full
 }
 
 // Watch reports a room's pending sends to notify until stop is called.

@@ -138,7 +138,7 @@ func (u *Upstream) Hop(id room.ID, group uint32, duty geo.Duty) (geo.Hop, error)
 		if self || m.Linked && m.State != mesh.Draining {
 			hop.Alive = append(hop.Alive, site)
 		}
-		if self && local || !self && listed {
+		if self && local || !self && listed && (m.ID == leader || !cl.ReplicaPaused(m.ID, group)) {
 			hop.Replicas = append(hop.Replicas, site)
 		}
 	}

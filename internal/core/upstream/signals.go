@@ -37,7 +37,7 @@ func (u *Upstream) signalRoot(key string, group uint32) string {
 	for _, holders := range [][]string{replicas.Voters, replicas.Learners} {
 		var reachable []string
 		for _, m := range cl.View().Members {
-			if slices.Contains(holders, m.ID) && m.State != mesh.Draining && (m.Linked || m.ID == cl.Node && u.cfg.Replicas.Has(group)) {
+			if slices.Contains(holders, m.ID) && m.State != mesh.Draining && (m.Linked || m.ID == cl.Node && u.cfg.Replicas.Assigned(group)) {
 				reachable = append(reachable, m.ID)
 			}
 		}

@@ -74,7 +74,7 @@ func (s *Service) watchChanges(ctx context.Context) {
 	for backoff.Sleep(ctx, watchInterval); ctx.Err() == nil; backoff.Sleep(ctx, watchInterval) {
 		down, _ := s.bucketState.last()
 		down = down && !s.pingBucket()
-		if now := fmt.Sprint(s.cfg.Cluster.State().Version(), s.cfg.Cluster.Alive(), down); now != placement {
+		if now := fmt.Sprint(s.cfg.Cluster.State().Version(), s.cfg.Cluster.Alive(), down, s.cfg.Cluster.WorstDiskLevel()); now != placement {
 			placement = now
 			s.repairs.wake()
 			s.audits.wake()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -71,6 +72,11 @@ func (s *Service) fetch(ctx context.Context, req fetchRequest) (outcome, error) 
 	}
 	if !s.mayStore(s.local.node, g) || req.Handoff && !slices.Contains(replicasOf(g), s.local.node) {
 		return "", wire.Errorf(wire.CodeStale, "node %s is not a replica of group %d", s.local.node, g.ID)
+	}
+	if !req.Upload && !s.hasSpace(s.local.node) { // an upload in progress may finish
+		if _, err := s.local.files.Intact(ctx, req.id(), req.File); err != nil {
+			return "", space.FilesRefused()
+		}
 	}
 	return s.copyTo(ctx, s.local, req)
 }

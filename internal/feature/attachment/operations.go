@@ -34,6 +34,9 @@ func (s *Service) beginUpload(ctx context.Context, p relay.Peer, a admin.BeginUp
 	if upload.Node, err = s.uploadNode(ctx, id, upload.File); err != nil {
 		return admin.UploadInfo{}, err
 	}
+	if err := s.checkSpace(upload.Node, s.likelyGroup(id), a.Size); err != nil {
+		return admin.UploadInfo{}, err
+	}
 	target, expires := s.files.Upload(upload)
 	return admin.UploadInfo{FileID: upload.File, URL: target, UntilMs: expires.UnixMilli()}, nil
 }

@@ -83,7 +83,7 @@ func (s *Service) uploadNode(ctx context.Context, id room.ID, file string) (stri
 	// A node that has the content need not store it again.
 	for _, node := range []string{s.locate(ctx, id, file).Node, s.local.node, s.firstReplica(g)} {
 		if node != "" && s.mayStore(node, g) {
-			return node, nil
+			return s.withSpace(node, g), nil
 		}
 	}
 	return "", wire.Errorf(wire.CodeUnavailable, "no node that may store the files of room %q is reachable", id.Room).After(copyRetryDelay)

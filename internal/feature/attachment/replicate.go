@@ -47,6 +47,7 @@ func (s *Service) replicate(ctx context.Context, id room.ID, file, replaces stri
 	synced, keyless := map[string]bool{s.local.node: true}, map[string]bool{}
 	running, failures := map[string]bool{}, map[string]int{}
 	redialing := map[string]bool{} // a link that has just broken may be back by the next attempt
+	full := map[string]bool{}      // voters without disk space
 	results := make(chan copyResult, len(replicasOf(g)))
 	start := func() {
 		for _, node := range replicasOf(g) {
@@ -62,6 +63,11 @@ func (s *Service) replicate(ctx context.Context, id room.ID, file, replaces stri
 		select {
 		case r := <-results:
 			running[r.node], synced[r.node], keyless[r.node] = false, r.err == nil, wire.Code(r.err) == wire.CodeKeyMissing
+			if wire.Code(r.err) == wire.CodeTooMany && slices.Contains(g.Replicas().Voters, r.node) {
+				if full[r.node] = true; len(g.Replicas().Voters)-len(full) < majority(g) {
+					return r.err
+				}
+			}
 			if r.err != nil {
 				failures[r.node]++
 				redialing[r.node] = true

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -60,6 +61,7 @@ type Config struct {
 	Closed func() error
 
 	Usage *usage.Meter
+	Space *space.Monitor
 
 	Replicas *replica.Replicas
 	// Revoked returns when a user's tokens were last revoked (edge.Config.Expelled).
@@ -126,6 +128,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s.registerCopies()
+	cfg.Space.OnChange(s.adaptToSpace)
 	s.registerPurge()
 	s.registerUnused()
 	s.registerBackup()

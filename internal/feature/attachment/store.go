@@ -42,7 +42,7 @@ func (s *Service) openStores(shared files.Config) error {
 		s.stores = append(s.stores, st)
 		return st
 	}
-	s.local = open(s.cfg.Cluster.Node, blob.Folder(filepath.Join(s.cfg.DataDir, "files")))
+	s.local = open(s.cfg.Cluster.Node, guardedFolder{blob.Folder(filepath.Join(s.cfg.DataDir, "files")), s.cfg.Space})
 	if s.files = s.local.files; s.cfg.Bucket == "" {
 		return nil
 	}

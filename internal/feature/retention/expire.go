@@ -9,7 +9,6 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
@@ -32,7 +31,7 @@ func (s *Service) runExpiry(ctx context.Context) {
 	lastChecked := map[string]time.Time{}  // by app
 	lastRedacted := map[uint32]time.Time{} // by group
 	for ctx.Err() == nil {
-		backoff.Sleep(ctx, s.scaled(expiryInterval))
+		s.awaitExpiry(ctx)
 		due := dueApps(s.cfg.Cluster.State().Apps(), lastChecked, time.Now())
 		for group := range s.cfg.Replicas.LedAt(directory.LevelChat) {
 			s.scrubIfLittered(ctx, group)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/space/budget"
 )
 
 const (
@@ -30,15 +31,18 @@ func diskSpace(c *snapshot) (findings []admin.Finding) {
 		share := float64(d.Free) / float64(d.Size)
 		f := admin.Finding{
 			Subject: "node " + n.ID, Command: command("apps usage"),
-			Severity: severe(share < criticalFreeShare && d.Free < criticalFreeBytes || d.FullIn > 0 && d.FullIn < criticalFullIn),
+			Severity: severe(d.Level >= budget.NoFiles || share < criticalFreeShare && d.Free < criticalFreeBytes || d.FullIn > 0 && d.FullIn < criticalFullIn),
 			Evidence: []string{fmt.Sprintf("%s of %s are free (%.1f%%)", size(d.Free), size(d.Size), 100*share)},
-			Cause:    "Messages, attachments or other programs use up the disk, and the node exits when it is full. Enlarge it, or shorten retention.",
+			Cause:    "Messages, attachments or other programs use up the disk, so the node will refuse files and then messages. Delete data, shorten retention or enlarge the disk.",
 		}
 		if d.FullIn > 0 {
 			f.Code, f.Summary = "disk_filling", fmt.Sprintf("The disk of %s will be full in about %s.", n.ID, span(d.FullIn))
 			f.Evidence = append(f.Evidence, fmt.Sprintf("free space has fallen steadily for %s, at a rate that leaves %s", span(d.TrendSpan), span(d.FullIn)))
 		}
-		if share < lowFreeShare && d.Free < lowFreeBytes {
+		if d.Level > budget.Normal {
+			f.Evidence = append(f.Evidence, d.Level.Effect(), "that ends when "+size(budget.Disk{Size: d.Size}.ResumesAt(d.Level))+" are free")
+		}
+		if d.Level > budget.Normal || share < lowFreeShare && d.Free < lowFreeBytes {
 			f.Code, f.Summary = "disk_full", fmt.Sprintf("The disk of %s is nearly full.", n.ID)
 		}
 		if f.Code != "" {

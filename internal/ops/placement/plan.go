@@ -67,15 +67,20 @@ func (r *Reconciler) plan(s consensus.Status, nodes []geo.NodeState) plan {
 	want, replacing := r.replacements.apply(s.ID, now, r.Wanted(g, nodes, now))
 	avoided, delay := r.Avoided()
 	want.Voters = orderForAvoidance(avoided, delay, want.Voters, now, unresponsive, r.minRTT)
+	want.Voters = r.orderForSpace(want.Voters, now, unresponsive)
 	step, why := geo.NextStep(now, want)
 	if step.Do == geo.Lead && s.Leader == avoided {
 		why = fmt.Sprintf("%s takes over because %s is degrading", step.Node, avoided)
 	}
-	if step.Do == geo.Lead && slices.Contains(want.Voters, s.Leader) && !r.mayTransfer(s.ID, step.Node) {
+	urgent := step.Do == geo.Lead && r.diskFull(s.Leader)
+	if urgent {
+		why = fmt.Sprintf("%s takes over because the disk of %s is full", step.Node, s.Leader)
+	}
+	if step.Do == geo.Lead && !urgent && slices.Contains(want.Voters, s.Leader) && !r.mayTransfer(s.ID, step.Node) {
 		step, why = geo.Step{}, fmt.Sprintf("%s will become the leader after it has been up for a while", step.Node)
 	}
 	due := r.returnDue(s.ID, step, now, want.Voters, unresponsive)
-	if step.Do == geo.Lead && s.Leader != avoided && awaitsAnswers(due, r.cfg.WritingSince(s.ID)) {
+	if step.Do == geo.Lead && !urgent && s.Leader != avoided && awaitsAnswers(due, r.cfg.WritingSince(s.ID)) {
 		step, why = geo.Step{}, fmt.Sprintf("%s will become the leader after the running answers of bots", step.Node)
 	}
 	p := plan{

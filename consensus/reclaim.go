@@ -1,0 +1,75 @@
+package consensus
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Reclaim frees the disk space of deleted and overwritten data. Unlike Scrub, it keeps the Raft logs, so
+// that no follower comes to need a snapshot. It must return before Close is called.
+func (h *Host) Reclaim(ctx context.Context) error {
+	if err := h.down(); err != nil {
+		return err
+	}
+	if h.s.db.Metrics().Levels[0].Sublevels > maxSublevels/2 { // more flushes would stop all writes
+		return errNoSpace
+	}
+	for _, g := range h.all() {
+		_ = g.fsm.flush() // the replica has stopped, or the next call fails too
+	}
+	if err := h.s.flush(); err != nil {
+		return err
+	}
+	return h.s.compact(ctx, []byte{0}, []byte{0xff})
+}
+
+// StoredBytes returns the size of the store's tables and of the writes that are not in a table yet.
+func (h *Host) StoredBytes() uint64 {
+	if h.down() != nil {
+		return 0
+	}
+	m := h.s.db.Metrics()
+	return m.Table.Local.LiveSize + m.WAL.Size
+}
+
+// compact compacts a span. A compaction frees its input only at its end, so a span that is large for the
+// free space is done in pieces. One that does not fit is skipped, because the others may free space.
+func (s *store) compact(ctx context.Context, from, to []byte) error {
+	ends, err := s.splitSpan(from, to)
+	if err != nil {
+		return err
+	}
+	var skipped error
+	for _, end := range append(ends, to) {
+		if err := s.db.Compact(ctx, from, end, false); errors.Is(err, errNoSpace) {
+			skipped = errNoSpace
+		} else if err != nil {
+			return err
+		}
+		from = end
+	}
+	return skipped
+}
+
+// splitSpan returns the keys that divide a span into pieces of about a quarter of the free space.
+func (s *store) splitSpan(from, to []byte) (keys [][]byte, _ error) {
+	d := measureDisk(s.disk.FS, s.dir)
+	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(from, to))
+	if err != nil || d.Size == 0 {
+		return nil, err
+	}
+	tables := slices.Concat(levels...)
+	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int { return bytes.Compare(a.Largest.UserKey, b.Largest.UserKey) })
+	var size uint64
+	for _, t := range tables {
+		end := t.Largest.UserKey
+		if size += t.Size; size >= max(d.Free, d.Unit())/4 && bytes.Compare(from, end) < 0 && bytes.Compare(end, to) < 0 {
+			keys, from, size = append(keys, end), end, 0
+		}
+	}
+	return keys, nil
+}

@@ -1,0 +1,126 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// retryDelay is the retry_after of a refused message.
+	retryDelay = 2 * time.Second
+	// maxBookkeepingBytes is the largest content that internal rooms accept on full disks. They record
+	// deletions and progress as small messages.
+	maxBookkeepingBytes = 4 << 10
+	// entryCopies is how often an entry can be on the disk: as log and as data, each in the write-ahead
+	// log and in a table.
+	entryCopies = 4
+	// snapshotCopies is the same for a snapshot: the received file and its tables.
+	snapshotCopies = 2
+	// snapshotRetryTimeout is how long a leader may take to offer a refused snapshot again.
+	snapshotRetryTimeout = time.Minute
+)
+
+// messagesRefused is retryable, so that accepted and scheduled messages wait and keep their order.
+func messagesRefused() error {
+	return wire.Errorf(wire.CodeOverloaded, "the server is out of disk space: new messages are refused until an operator frees some").After(retryDelay)
+}
+
+// FilesRefused returns the error for an upload or a copy. Its code is that of an exhausted storage quota.
+func FilesRefused() error {
+	return wire.Errorf(wire.CodeTooMany, "the server has too little disk space for this file: an operator must free some")
+}
+
+// addsContent reports whether full disks refuse a command. Deletion, moderation, membership, read
+// markers and administration go on.
+func addsContent(c *room.Command) bool {
+	switch {
+	case c.ID.App == directory.SystemApp, c.ID.Room == room.ErasedRoom, c.ID.Room == room.StoreRoom:
+		return false
+	case c.Kind == room.Adopt:
+		return true
+	case room.NodesOnly(c.ID.Room):
+		return len(c.Content) > maxBookkeepingBytes
+	case c.Detail != nil && c.Detail.Stream.IsEnd():
+		return false
+	case c.Kind == room.Later: // a cancellation has no content
+		return c.Content != ""
+	}
+	return c.Kind == room.Message || c.Kind == room.Action || c.Kind == room.Edit || c.Kind == room.React || c.Kind == room.Create
+}
+
+// AdmitSend checks a client's command on the node that received it.
+func (m *Monitor) AdmitSend(c *room.Command, groupOf func(room.ID) uint32) error {
+	if cl := m.cfg.Cluster; cl.WorstDiskLevel() >= budget.Full && addsContent(c) && cl.ShortOfSpace(groupOf(c.ID), budget.Full) {
+		return messagesRefused()
+	}
+	return nil
+}
+
+// AdmitCommand checks an encoded command on its group's leader.
+func (m *Monitor) AdmitCommand(group uint32, command []byte) error {
+	cl := m.cfg.Cluster
+	if own := cl.OwnDiskLevel(); own == budget.Critical || own == budget.Full && cl.ShortOfSpace(group, budget.Full) {
+		if c, err := room.DecodeCommand(command); err == nil && addsContent(&c) {
+			return messagesRefused()
+		}
+	}
+	m.count(uint64(len(command)))
+	return nil
+}
+
+var errPaused = errors.New("the replica is paused because its node is out of disk space")
+
+// AdmitReplication is consensus.Config.Admit. At the critical level, a replica that its group needs
+// goes on while the entries fit, because only they can delete data.
+func (m *Monitor) AdmitReplication(group uint32, bytes uint64, snapshot bool) error {
+	if snapshot {
+		return m.admitSnapshot(group, bytes)
+	}
+	if cl := m.cfg.Cluster; cl.OwnDiskLevel() == budget.Critical {
+		if cl.ReplicaPaused(cl.Node, group) || !m.disk.Load().Fits(entryCopies*(m.borrowed.Load()+bytes)) {
+			return errPaused
+		}
+		m.borrowed.Add(bytes)
+	}
+	m.count(bytes)
+	return nil
+}
+
+// refusedSnapshot is the latest snapshot that did not fit.
+type refusedSnapshot struct {
+	needs uint64 // free bytes
+	at    time.Time
+}
+
+// blocks reports whether a replica still waits for space. r may be nil.
+func (r *refusedSnapshot) blocks(d budget.Disk) bool {
+	return r != nil && time.Since(r.at) < snapshotRetryTimeout && !d.Fits(r.needs)
+}
+
+// admitSnapshot also serves paused replicas: after deletions, a snapshot frees their space.
+func (m *Monitor) admitSnapshot(group uint32, bytes uint64) error {
+	d := m.measure()
+	needs := snapshotCopies*min(bytes, d.Size) + d.Unit()/2
+	if d.Fits(needs) {
+		return nil
+	}
+	if !m.refused.Swap(&refusedSnapshot{needs, time.Now()}).blocks(d) {
+		m.cfg.Log.Warn("a replica cannot catch up until its snapshot fits on the disk", "group", group, "needed_bytes", needs, "free_bytes", d.Free)
+	}
+	return fmt.Errorf("the snapshot needs %d bytes of disk space, but %d are free", needs, d.Free)
+}
+
+// AdmitFile checks that this node has space for that many bytes of files.
+func (m *Monitor) AdmitFile(bytes uint64) error {
+	if !m.measure().FitsFile(bytes) {
+		return FilesRefused()
+	}
+	m.count(bytes)
+	return nil
+}

@@ -1,0 +1,38 @@
+package retention
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/space/budget"
+)
+
+const (
+	// urgentExpiryInterval replaces expiryInterval for a group that is short of disk space. A scan adds
+	// urgentPauseFactor times its duration.
+	urgentExpiryInterval = 15 * time.Second
+	urgentPauseFactor    = 4
+)
+
+// awaitExpiry waits until the next regular scan. Meanwhile it scans the groups with a replica that is
+// short of disk space, so that a deleted room or a shorter retention frees space soon.
+func (s *Service) awaitExpiry(ctx context.Context) {
+	c, end := s.cfg.Cluster, time.Now().Add(s.scaled(expiryInterval))
+	short := func(node string) bool { return c.DiskLevel(node) >= budget.NoFiles }
+	for pause := urgentExpiryInterval; ; {
+		backoff.Sleep(ctx, min(pause, time.Until(end)))
+		start := time.Now()
+		if ctx.Err() != nil || !start.Before(end) {
+			return
+		}
+		for group := range s.cfg.Replicas.LedAt(directory.LevelChat) {
+			if r := c.Replicas(group); slices.ContainsFunc(r.Voters, short) || slices.ContainsFunc(r.Learners, short) {
+				s.expireGroup(ctx, group, dueApps(c.State().Apps(), map[string]time.Time{}, start))
+			}
+		}
+		pause = urgentExpiryInterval + urgentPauseFactor*time.Since(start)
+	}
+}
