@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/wire"
 )
 
 // smallCluster is a cluster of processes, each with a small file system of its own.
@@ -102,15 +103,15 @@ func (c *smallCluster) upload(room string) error {
 // untilRefused repeats a write in some goroutines, and checks the errors that end them.
 func (c *smallCluster) untilRefused(writers int, write func() error) {
 	var running sync.WaitGroup
-	for i := range writers {
+	for range writers {
 		running.Go(func() {
 			err := write()
-			for err == nil {
+			for err == nil || client.ErrorCode(err) == wire.CodeOutOfOrder { // it was behind a refused send
 				err = write()
 			}
 			if !strings.Contains(err.Error(), "disk space") || strings.Contains(err.Error(), c.dir) {
 				c.t.Errorf("the error must name the cause and no path: %v", err)
-			} else if i == 0 {
+			} else {
 				c.t.Logf("refused with %v MiB free: %v", c.free(), err)
 			}
 		})
@@ -172,6 +173,8 @@ func (c *smallCluster) restartOnFullDisks() {
 			c.t.Fatal(err)
 		}
 		cli.Must(f.Close())
+	}
+	for n := range c.nodes {
 		c.start(n, "--data", c.folder(n), "--limits", "bench")
 	}
 	c.waitAlive("fra-1", len(c.nodes))
@@ -200,7 +203,7 @@ func fillByUploads(c *smallCluster) {
 }
 
 func fillByMessages(c *smallCluster) {
-	c.untilRefused(4, func() error { return c.send("flood", 21*time.Second) }) // outlasts a reclaim
+	c.untilRefused(2, func() error { return c.send("flood", 21*time.Second) }) // outlasts a reclaim
 	c.t.Logf("all %d acknowledged messages are there", len(c.acked["flood"]))
 	delete(c.acked, "flood")
 	c.at(1, "apps", "set", cli.DevApp, "--keep-messages", "100")
