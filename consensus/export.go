@@ -34,7 +34,7 @@ func (t *snapshotStore) export(name string) (err error) {
 	defer t.s.longReads.Add(-1)
 	snap := t.s.db.NewSnapshot()
 	defer snap.Close()
-	f, err := t.s.disk.space.create(t.path(name), vfs.WriteCategoryUnspecified)
+	f, err := t.s.disk.space.create(t.path(name), vfs.WriteCategoryUnspecified, t.s.disk.space.floor())
 	if errors.Is(err, errNoSpace) {
 		return err
 	}

@@ -74,6 +74,8 @@ type spaceGuard struct {
 	fs      vfs.FS
 	dir     string
 	refused atomic.Bool // since the last compaction waited
+
+	compactionFloor atomic.Uint64 // 0 until the compaction creates a file
 }
 
 // fits reports whether bytes leave space for two memtables.
@@ -82,19 +84,35 @@ func (g *spaceGuard) fits(bytes uint64) bool {
 	return d.Fits(bytes + 2*limitForDisk(d, memTable, 4))
 }
 
-// create creates a file whose writes fail with errNoSpace before the disk is full.
-func (g *spaceGuard) create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if category == compactionCategory && g.refused.Swap(false) {
+// floor returns the bytes that a job which begins now must leave free: two memtables, but at most half of
+// what is free, or a nearly full disk could never drop its deleted data.
+func (g *spaceGuard) floor() uint64 {
+	d := measureDisk(g.fs, g.dir)
+	return max(spaceCheckBytes, min(2*limitForDisk(d, memTable, 4), d.Free/2))
+}
+
+// beginCompaction is a Pebble event. Compactions run one at a time.
+func (g *spaceGuard) beginCompaction(pebble.CompactionInfo) { g.compactionFloor.Store(0) }
+
+// createTable creates an output file of the running compaction.
+func (g *spaceGuard) createTable(name string) (vfs.File, error) {
+	if g.refused.Swap(false) {
 		time.Sleep(compactionRetryDelay)
 	}
-	if !g.fits(0) {
+	g.compactionFloor.CompareAndSwap(0, g.floor())
+	return g.create(name, compactionCategory, g.compactionFloor.Load())
+}
+
+// create creates a file whose writes fail with errNoSpace once only floor bytes are free.
+func (g *spaceGuard) create(name string, category vfs.DiskWriteCategory, floor uint64) (vfs.File, error) {
+	if !measureDisk(g.fs, g.dir).Fits(floor) {
 		return nil, g.soften(syscall.ENOSPC)
 	}
 	f, err := g.fs.Create(name, category)
 	if err != nil {
 		return nil, g.soften(err)
 	}
-	return &optionalFile{File: f, guard: g}, nil
+	return &optionalFile{File: f, guard: g, floor: floor}, nil
 }
 
 // soften replaces ENOSPC with errNoSpace.
@@ -110,13 +128,14 @@ func (g *spaceGuard) soften(err error) error {
 type optionalFile struct {
 	vfs.File
 	guard     *spaceGuard
+	floor     uint64
 	unchecked int
 }
 
 // Write appends to the file if there is space.
 func (f *optionalFile) Write(p []byte) (int, error) {
 	if f.unchecked += len(p); f.unchecked >= spaceCheckBytes {
-		if f.unchecked = 0; !f.guard.fits(uint64(len(p))) {
+		if f.unchecked = 0; !measureDisk(f.guard.fs, f.guard.dir).Fits(f.floor + uint64(len(p))) {
 			return 0, f.guard.soften(syscall.ENOSPC)
 		}
 	}

@@ -19,7 +19,7 @@ func TestCompactionWaitsForSpace(t *testing.T) {
 			}
 		}
 		disk := simdisk.New(1)
-		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: 1 << 20}))
+		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: 100 << 10}))
 		s, err := openStore(Config{Dir: "data", FS: disk}.withDefaults(), func(err error) { t.Error(err) })
 		check(err)
 		defer func() { check(s.close()) }()
@@ -35,7 +35,7 @@ func TestCompactionWaitsForSpace(t *testing.T) {
 		if err := s.compact(t.Context(), from, to); !errors.Is(err, errNoSpace) {
 			t.Errorf("a compaction without space: %v", err)
 		}
-		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: 3 << 20}))
+		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: 1 << 20}))
 		if keys, err := s.splitSpan(from, to); len(keys) < 2 {
 			t.Errorf("the span is split at %d keys, %v", len(keys), err)
 		}

@@ -187,7 +187,7 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 		// One compaction at a time: the cores are for messages.
 		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
 		Logger:                     pebbleLogger{cfg.Log, s.fail},
-		EventListener:              &pebble.EventListener{BackgroundError: s.backgroundError},
+		EventListener:              &pebble.EventListener{BackgroundError: s.backgroundError, CompactionBegin: s.disk.space.beginCompaction},
 	}
 	o.EventListener.WriteStallBegin = func(info pebble.WriteStallBeginInfo) {
 		cfg.Log.Warn("writes wait for a flush or compaction: the disk or the CPU is overloaded", "reason", info.Reason)

@@ -29,7 +29,7 @@ func (d *walFS) Unwrap() vfs.FS { return d.FS }
 // Create creates a file.
 func (d *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if category == compactionCategory {
-		return d.space.create(name, category)
+		return d.space.createTable(name)
 	}
 	return d.create(name, func() (vfs.File, error) { return d.FS.Create(name, category) })
 }

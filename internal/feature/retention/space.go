@@ -5,9 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/room"
 )
 
 const (
@@ -31,8 +33,21 @@ func (s *Service) awaitExpiry(ctx context.Context) {
 		for group := range s.cfg.Replicas.LedAt(directory.LevelChat) {
 			if r := c.Replicas(group); slices.ContainsFunc(r.Voters, short) || slices.ContainsFunc(r.Learners, short) {
 				s.expireGroup(ctx, group, dueApps(c.State().Apps(), map[string]time.Time{}, start))
+				s.scrubForPaused(ctx, group)
 			}
 		}
 		pause = urgentExpiryInterval + urgentPauseFactor*time.Since(start)
+	}
+}
+
+// scrubForPaused orders a pending scrub at once if a replica is paused. That truncates the log, so the
+// replica gets a snapshot without the removed data.
+func (s *Service) scrubForPaused(ctx context.Context, group uint32) {
+	r, pending := s.cfg.Cluster.Replicas(group), false
+	if slices.ContainsFunc(slices.Concat(r.Voters, r.Learners), func(node string) bool { return s.cfg.Cluster.ReplicaPaused(node, group) }) {
+		_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { pending = room.Litter(r) != 0 })
+	}
+	if pending {
+		_ = s.proposeScrub(ctx, group) // the next scan retries
 	}
 }
