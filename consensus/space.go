@@ -73,7 +73,8 @@ func fitToDisk(o *pebble.Options, d budget.Disk) {
 type spaceGuard struct {
 	fs      vfs.FS
 	dir     string
-	refused atomic.Bool // since the last compaction waited
+	failed  <-chan struct{} // of the store
+	refused atomic.Bool     // since the last compaction waited
 
 	compactionFloor atomic.Uint64 // 0 until the compaction creates a file
 }
@@ -97,7 +98,10 @@ func (g *spaceGuard) beginCompaction(pebble.CompactionInfo) { g.compactionFloor.
 // createTable creates an output file of the running compaction.
 func (g *spaceGuard) createTable(name string) (vfs.File, error) {
 	if g.refused.Swap(false) {
-		time.Sleep(compactionRetryDelay)
+		select {
+		case <-time.After(compactionRetryDelay):
+		case <-g.failed:
+		}
 	}
 	g.compactionFloor.CompareAndSwap(0, g.floor())
 	return g.create(name, compactionCategory, g.compactionFloor.Load())

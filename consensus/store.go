@@ -94,8 +94,8 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	}
 	broke := make(chan error, 1) // a store breaks only once
 	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: walFS{FS: cfg.FS}}
-	s.disk.space.fs, s.disk.space.dir = cfg.FS, dir
 	s.failed, s.disk.fail = make(chan struct{}), s.fail
+	s.disk.space = spaceGuard{fs: cfg.FS, dir: dir, failed: s.failed}
 	if cfg.NoSync {
 		s.write = pebble.NoSync
 	}

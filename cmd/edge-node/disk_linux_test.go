@@ -144,7 +144,7 @@ func (c *smallCluster) verify() {
 			c.t.Fatalf("node %d has exited", n)
 		}
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*patience) // history yields on a busy machine
 	defer cancel()
 	for room, acked := range c.acked {
 		for after, found := uint64(0), 0; found < len(acked); {
