@@ -67,6 +67,9 @@ func TestFullDisksRefuseFilesAndThenMessages(t *testing.T) {
 		}
 
 		w.leaveSpace("", ids...)
+		if len(settled) == 0 {
+			t.Fatal("the accepted send still waits")
+		}
 		ok(t, <-settled)
 		w.sendLabeled(alice, "lobby", "late")
 	})
