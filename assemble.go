@@ -59,6 +59,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/rotation"
 	"github.com/starling-im/starling/internal/ops/site"
 	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/ops/timesync"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testkit/testhook"
@@ -134,6 +135,7 @@ type assembly struct {
 	local       *localstore.Store
 
 	pki      *pki.Manager
+	timeSync *timesync.Service
 	rotation *rotation.Service
 	predict  *predict.Service
 	recovery *recovery.Service
@@ -156,13 +158,14 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	a.outbound = a.newOutboundClient()
 	a.checkAddress = hook.NewCaller(networks(cfg.HookNetworks), env.Transport, nil, nil).CheckAddress
 	a.buildCore()
+	a.buildTimeSync()
 	a.buildSandbox()
 	a.buildPKI() // its directory watcher admits nodes, and must run first
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
 	a.buildOps()
-	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.keyring.Load, a.pki.Load, a.buildListeners} {
+	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.keyring.Load, a.pki.Load, a.timeSync.Load, a.buildListeners} {
 		if err := load(); err != nil {
 			return nil, err
 		}
@@ -219,7 +222,7 @@ func (a *assembly) buildCore() {
 	a.tracer = tracing.New(cfg.Node, cfg.Region)
 	a.cluster = cluster.New(cluster.Config{
 		Node: cfg.Node, Region: cfg.Region, Zone: cfg.Zone, Version: a.env.Version, Regions: cfg.regions(), DirectoryVoters: cfg.directoryVoters(),
-		Survive: cfg.Survive, ReplaceAfter: cfg.grace(), MaxLevel: level, Price: cfg.price, Now: a.env.Now,
+		Survive: cfg.Survive, ReplaceAfter: cfg.grace(), MaxLevel: level, Price: cfg.price, Clock: a.newClock(),
 		View: func() *mesh.View { return a.mesh.View() }, SiteCertificate: func() bool { return a.pki.SiteCertificate() },
 	})
 	feed := new(struct{ relay.Feed })
@@ -238,7 +241,7 @@ func (a *assembly) buildCore() {
 		},
 		Host:            func() peer.RaftHost { <-a.ready; return a.replicas.Host() },
 		OnAggregate:     func(node string, agg *wire.Aggregate) { a.signals.HearParent(node, agg) },
-		OnConnect:       func(ctx context.Context, node string) { a.directory.Introduce(ctx, node) },
+		OnConnect:       func(ctx context.Context, node string) { a.timeSync.Linked(); a.directory.Introduce(ctx, node) },
 		OnEventsWritten: a.hooks.OnEventsWritten, NoHistorySessions: a.hooks.NoHistorySessions,
 	}))
 	a.registry = query.New(query.Config{

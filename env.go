@@ -55,6 +55,7 @@ type Env struct {
 	// FS holds the data. If nil, the operating system's file system is used.
 	FS consensus.FS
 	// Now reads the wall clock, and defaults to time.Now. No timeout depends on it.
+	// The node does not follow a large jump until other nodes or an operator confirm it.
 	Now     func() time.Time
 	Log     *slog.Logger
 	Version string

@@ -157,7 +157,7 @@ func (a *assembly) buildBots() {
 func (a *assembly) buildPush() {
 	settings := setup.New(setup.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: a.checkAddress})
 	a.pushSender = provider.NewSender(provider.Config{
-		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Now,
+		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Clock.Latest,
 		NewTransport: func() http.RoundTripper {
 			client := a.newOutboundClient()
 			hook.SetIdleTimeout(client, provider.IdleTimeout)
@@ -194,6 +194,6 @@ func (a *assembly) buildConversations() {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Peers: a.peers,
 		Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
 		Users: a.usage.Users(),
-		Scan:  scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending},
+		Scan:  scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
 	}))
 }

@@ -35,7 +35,7 @@ func (a *assembly) buildListeners() error {
 	a.cluster.OnAppEnded(a.signals.EndApp)
 	a.runs = append(a.runs, func(ctx context.Context) error { a.signals.Run(ctx); return nil })
 	a.door = edge.New(edge.Config{
-		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, AppSecrets: a.keyring.App, GuestSecret: a.keyring.Guests, Now: a.env.Now, Log: a.log,
+		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, AppSecrets: a.keyring.App, GuestSecret: a.keyring.Guests, Now: a.cluster.Clock.Latest, Log: a.log,
 		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(), Sockets: a.env.Files / 2,
 		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, IssuerByClaims: a.tenants.IssuerByClaims,
@@ -44,7 +44,7 @@ func (a *assembly) buildListeners() error {
 		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
 	})
-	shortLived := &identity.ShortLived{Secrets: a.keyring.Transport, Now: a.env.Now}
+	shortLived := &identity.ShortLived{Secrets: a.keyring.Transport, Now: a.cluster.Clock.Latest}
 	if err := a.buildMesh(shortLived); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (a *assembly) buildListeners() error {
 		API:     api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
 		MCP:     mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Authenticate: a.door.Authenticate, Caller: a.callers.Caller}),
 		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse, Avatars: a.profiles, Functions: a.functions.Handler(),
-		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
+		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs,
 	}))
@@ -99,7 +99,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
 		Peers: a.pki.KnownMembers(), Seeds: cfg.Seeds, Enroll: a.pki.Enroll,
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
-		Version: a.env.Version, Clients: a.door.ServeQUIC, Now: a.env.Now, Log: a.log,
+		Version: a.env.Version, Clients: a.door.ServeQUIC, Clock: a.systemClock, Now: a.cluster.Clock.Latest, Log: a.log,
 	})
 	if err != nil {
 		return err

@@ -28,6 +28,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/revocation.md":      func(*testing.T, *document) {}, // no commands
 	"docs/guide/erasure.md":         func(*testing.T, *document) {}, // no commands
 	"docs/guide/attachments.md":     sendFiles,
+	"docs/guide/clocks.md":          func(*testing.T, *document) {}, // no commands
 	"docs/guide/cluster.md":         firstCluster,
 	"docs/guide/cluster-secret.md":  func(*testing.T, *document) {}, // no commands; test/compat rotates the secret
 	"docs/guide/functions.md":       deployFunctions,

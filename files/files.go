@@ -80,7 +80,9 @@ type Config struct {
 	TrackUploads func() bool
 
 	Now func() time.Time
-	Log *slog.Logger
+	// Earliest replaces Now for deletions by age. It must not be ahead of the true time; nil means Now.
+	Earliest func() time.Time
+	Log      *slog.Logger
 
 	// AppID returns the ID of the app that now has a name. Files and URLs belong to the name and the
 	// ID together. If it is nil, all IDs are empty.
@@ -147,6 +149,9 @@ func New(cfg Config) *Files {
 	if cfg.NameKey == nil {
 		key := deriveKey(cfg.Secret)
 		cfg.NameKey = func() []byte { return key }
+	}
+	if cfg.Earliest == nil {
+		cfg.Earliest = cfg.Now
 	}
 	if cfg.URLSecrets == nil {
 		cfg.URLSecrets = func(string) [][]byte { return [][]byte{cfg.Secret} }

@@ -182,7 +182,7 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 // before searching the room, because the message may arrive in between.
 func (f *Files) awaitsMessage(ctx context.Context, r Record, u Upload) bool {
 	switch {
-	case u.Said || f.cfg.Now().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge:
+	case u.Said || f.cfg.Earliest().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge:
 		return false
 	case !f.expired(u.Since, false):
 		return true
@@ -263,7 +263,7 @@ func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []
 		folder := f.folderOf(l.Name)
 		hashed, _, _ := strings.Cut(folder, "/")
 		app, ok := t.apps[hashed]
-		abandoned := !t.unreadable[hashed] && f.cfg.Now().Sub(newest[path.Dir(l.Name)]) > UploadLife+time.Hour
+		abandoned := !t.unreadable[hashed] && f.cfg.Earliest().Sub(newest[path.Dir(l.Name)]) > UploadLife+time.Hour
 		if !ok || !t.used[folder] && (gone[folder] || abandoned) {
 			unused = append(unused, l)
 			continue

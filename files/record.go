@@ -189,7 +189,7 @@ func (f *Files) track(ctx context.Context, r Record, u Upload) (_ Upload, sent b
 
 // expired reports whether an upload without a message has waited long enough for one.
 func (f *Files) expired(since int64, sent bool) bool {
-	age := f.cfg.Now().Sub(time.UnixMilli(since))
+	age := f.cfg.Earliest().Sub(time.UnixMilli(since))
 	return age > UploadLife || sent && age > uploadGracePeriod
 }
 

@@ -28,7 +28,7 @@ send    -      own   app     app       -     Publish:join Publish:leave Publish:
                                              Publish:follow_thread Publish:read_thread
 manage  -      own   app     app       -     Create Publish:pin Publish:invite Publish:kick Publish:ban Publish:mute Publish:appoint Publish:set Publish:delete
 manage  -      -     -       all       all   Copy Parts
-manage  -      -     -       all       -     Admin:local Admin:log Admin:debug Admin:region
+manage  -      -     -       all       -     Admin:local Admin:log Admin:debug Admin:region Admin:clock
 -       -      -     -       -         all   Propose Compression Aggregate
 -       -      -     -       -         -     Publish:create Publish:news Publish:enter Publish:expire Publish:record Publish:thread_update
 `

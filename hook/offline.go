@@ -131,16 +131,16 @@ func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.I
 	if hasThreads {
 		recipient.UnreadReplies = threads.ThreadBadge(group, inbox)
 	}
-	encode := alerts(recipient)
+	encode := alerts(recipient, c.caller.now().UnixMilli())
 	return func(e *room.Event) []byte {
-		if isQuiet(time.Now()) || isQuiet(time.UnixMilli(e.TS)) {
+		if isQuiet(c.caller.now()) || isQuiet(time.UnixMilli(e.TS)) {
 			return nil
 		}
 		if hasThreads && e.Detail != nil && e.Detail.ThreadState != nil {
 			if threads.Muted(group, inbox, e.Detail.ThreadState.Room) { // a mute does not replace the thread's event
 				return nil
 			}
-			return encodeReply(ctx, threads, inbox, after, e, recipient)
+			return c.encodeReply(ctx, threads, inbox, after, e, recipient)
 		}
 		e = withPendingAlert(e, after)
 		body := encode(e)
@@ -177,8 +177,7 @@ func withPendingAlert(e *room.Event, delivered uint64) *room.Event {
 
 // alerts returns an encoder for the inbox events of an offline user. The encoder returns nil for
 // events that need no notification.
-func alerts(recipient data) func(*room.Event) []byte {
-	now := time.Now().UnixMilli()
+func alerts(recipient data, now int64) func(*room.Event) []byte {
 	return func(e *room.Event) []byte {
 		d := e.Detail
 		if e.Kind != room.News || d == nil || d.Conversation == nil || d.Silent || d.Conversation.Quiet(now) || now-e.TS >= OfflineFor.Milliseconds() {

@@ -23,9 +23,9 @@ type ThreadSource interface {
 
 // encodeReply encodes the offline event for an inbox event about a thread. It returns nil unless the
 // thread has alerted after the inbox event delivered. payload has the recipient's badge and devices.
-func encodeReply(ctx context.Context, source ThreadSource, inbox room.ID, delivered uint64, e *room.Event, payload data) []byte {
+func (c *Courier) encodeReply(ctx context.Context, source ThreadSource, inbox room.ID, delivered uint64, e *room.Event, payload data) []byte {
 	t := e.Detail.ThreadState
-	if t.Alerted <= delivered || time.Since(time.UnixMilli(e.TS)) >= OfflineFor {
+	if t.Alerted <= delivered || c.caller.now().Sub(time.UnixMilli(e.TS)) >= OfflineFor {
 		return nil
 	}
 	for _, seq := range slices.Backward(t.Alerts) {

@@ -152,7 +152,7 @@ func (c *Cache) KeyFor(url, kid, alg string) (crypto.PublicKey, error) {
 		return nil, errFetching(comeAgain)
 	}
 	now := time.Now()
-	old := now.Sub(s.fetched) >= c.cfg.Life
+	old := now.Sub(s.fetched).Abs() >= c.cfg.Life // a clock that was reset must not extend its life
 	if key, named := s.keys.find(kid, alg); !old && (key != nil || named || kid == "") {
 		if !named { // no unknown kid will reveal that the issuer has replaced its key
 			c.fetchBy(s, s.began.Add(unnamedRefreshInterval))

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -101,6 +102,8 @@ type Question struct {
 	Region string
 	// transport, if set, is an existing QUIC transport to use instead of Conn.
 	transport *quic.Transport
+	// now, if set, replaces the system clock.
+	now time.Time
 }
 
 // EnrollAgain is like [Enroll], but uses this node's socket, cluster name and root. It lets a node
@@ -108,7 +111,7 @@ type Question struct {
 func (m *Mesh) EnrollAgain(ctx context.Context, addr string, request []byte) ([]byte, error) {
 	q := Question{
 		Addr: addr, Cluster: m.cfg.Cluster, Pin: identity.PinOf(m.cfg.Credentials.Root), Request: request,
-		DialTCP: m.cfg.DialTCP, Region: m.cfg.Region, transport: m.transport,
+		DialTCP: m.cfg.DialTCP, Region: m.cfg.Region, transport: m.transport, now: m.cfg.Now(),
 	}
 	if m.cfg.TCPOnly {
 		q.transport = nil
@@ -145,7 +148,7 @@ func (q Question) tls() *tls.Config {
 		MinVersion: tls.VersionTLS13, NextProtos: []string{alpnEnroll}, ServerName: identity.ServerName(q.Cluster),
 		InsecureSkipVerify: true, // VerifyConnection verifies against the pinned root
 		VerifyConnection: func(s tls.ConnectionState) error {
-			name, err := identity.Verify(s.PeerCertificates, q.Cluster, q.Pin, time.Now())
+			name, err := identity.Verify(s.PeerCertificates, q.Cluster, q.Pin, cmp.Or(q.now, time.Now()))
 			if err == nil && name.Site && name.Region != q.Region {
 				return fmt.Errorf("%w: %s admits only nodes of the site %q; join through another node", ErrOtherRegion, name.Node, name.Region)
 			}

@@ -71,7 +71,9 @@ type Config struct {
 	Refused func(remote net.Addr, err error)
 	// Now is the clock for checking certificate expiry; nil means time.Now.
 	Now func() time.Time
-	Log *slog.Logger
+	// Clock, if set, answers probes with the system clock, and a word for any doubt about it.
+	Clock func() (system time.Time, doubt string)
+	Log   *slog.Logger
 }
 
 func (c Config) check() error {

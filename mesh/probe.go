@@ -40,6 +40,8 @@ type Probed struct {
 	Region  string `json:"region"`
 	Seen    string `json:"seen"` // the prober's address, as seen by the node
 	Time    int64  `json:"time"` // the node's clock, in Unix nanoseconds
+	// Doubt is set if the node distrusts that clock.
+	Doubt string `json:"doubt,omitempty"`
 	// RTT is the round-trip time of the fastest exchange. Clock is how far the node's clock is
 	// ahead of the local one, estimated from that exchange (RFC 5905, section 8).
 	RTT   time.Duration `json:"-"`
@@ -133,7 +135,11 @@ func (m *Mesh) answerProbe(s io.ReadWriter, seen net.Addr) {
 		if _, err := io.ReadFull(s, question[:]); err != nil {
 			return
 		}
-		line, err := json.Marshal(Probed{Cluster: m.cfg.Cluster, Node: m.cfg.Node, Region: m.cfg.Region, Seen: seen.String(), Time: time.Now().UnixNano()})
+		now, doubt := time.Now(), ""
+		if m.cfg.Clock != nil {
+			now, doubt = m.cfg.Clock()
+		}
+		line, err := json.Marshal(Probed{Cluster: m.cfg.Cluster, Node: m.cfg.Node, Region: m.cfg.Region, Seen: seen.String(), Time: now.UnixNano(), Doubt: doubt})
 		if err != nil {
 			return
 		}

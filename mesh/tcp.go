@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"net"
 	"slices"
+	"time"
 )
 
 // TCPProtocols lists the ALPN protocols that the mesh serves on the TCP port: tunnels, enrollment
@@ -31,7 +32,7 @@ func (m *Mesh) carrierTLS(remote net.Addr) *tls.Config {
 	config := m.nodesTLS(alpnCarrier)
 	config.ClientAuth = tls.RequestClientCert // verified below
 	config.VerifyConnection = func(s tls.ConnectionState) error {
-		err := m.verifyChain(s)
+		err := m.verifyChain(s, "", m.cfg.Now())
 		if err != nil {
 			m.reportRejection(remote, err)
 		}
@@ -41,7 +42,7 @@ func (m *Mesh) carrierTLS(remote net.Addr) *tls.Config {
 }
 
 // verifyChain verifies the chain as RequireAndVerifyClientCert would, then calls verify.
-func (m *Mesh) verifyChain(s tls.ConnectionState) error {
+func (m *Mesh) verifyChain(s tls.ConnectionState, expected string, now time.Time) error {
 	if len(s.PeerCertificates) == 0 {
 		return ErrNoCertificate
 	}
@@ -51,13 +52,13 @@ func (m *Mesh) verifyChain(s tls.ConnectionState) error {
 	}
 	var err error
 	s.VerifiedChains, err = s.PeerCertificates[0].Verify(x509.VerifyOptions{
-		Roots: m.cfg.Credentials.Roots, Intermediates: intermediates, CurrentTime: m.cfg.Now(),
+		Roots: m.cfg.Credentials.Roots, Intermediates: intermediates, CurrentTime: now,
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	if err != nil {
 		return wrapRejection(err)
 	}
-	return m.verify(s, "")
+	return m.verify(s, expected)
 }
 
 // ServeTCP serves a connection of one of TCPProtocols until it ends, and closes it.

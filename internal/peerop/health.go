@@ -15,6 +15,8 @@ type HealthReport struct {
 	Links        []LinkHealth        `json:"links,omitempty"`
 	Replicas     []ReplicaHealth     `json:"replicas,omitempty"`
 	Certificates []CertificateHealth `json:"certificates,omitempty"`
+	// UnconfirmedTime is the time that the node uses while it doubts Clock.
+	UnconfirmedTime time.Time `json:"unconfirmed_time,omitzero"`
 	// Signs lists the regions whose certificates the node signs.
 	Signs []string `json:"signs,omitempty"`
 	// ContentKeys lists the IDs of the node's active content keys, by app.

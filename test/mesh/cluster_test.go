@@ -223,7 +223,7 @@ func (w *world) start(id string) {
 		log = slog.New(w.log)
 	}
 	setup := &nodeSetup{Config: cfg, Env: starling.Env{Conn: w.net.Conn(self.Addr), HTTP: w.net.Listen(self.Addr), FS: w.disks[id], Now: w.clocks[id].now, Log: log, Version: "sim" + w.releases[id]}}
-	setup.Env.Hooks = &setup.Hooks
+	setup.Env.Hooks, setup.ReadClocks = &setup.Hooks, w.clocks[id].read
 	setup.InitialLevelOnly, setup.Config.MaxFeatureLevel = w.releases[id] != "", w.maxFeatureLevel
 	if w.before != nil {
 		w.before(setup)

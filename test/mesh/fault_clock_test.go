@@ -14,20 +14,28 @@ type wallClock struct {
 	ahead time.Duration // the offset at the time since
 	since time.Time
 	drift float64 // seconds gained per second
+	// skipped is the part of ahead that counts as time that has really passed.
+	skipped time.Duration
 }
 
 // now returns the clock's time. A nil clock returns the true time.
 func (c *wallClock) now() time.Time {
+	now, _ := c.read()
+	return now
+}
+
+// read also returns the machine's monotonic clock.
+func (c *wallClock) read() (system, monotonic time.Time) {
 	now := time.Now()
 	if c == nil {
-		return now
+		return now, now
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ahead == 0 && c.drift == 0 {
-		return now
+		return now, now
 	}
-	return now.Round(0).Add(c.ahead + time.Duration(c.drift*float64(now.Sub(c.since))))
+	return now.Round(0).Add(c.ahead + time.Duration(c.drift*float64(now.Sub(c.since)))), now.Add(c.skipped)
 }
 
 // skip moves the wall clocks of all nodes forward, without the cost of simulating that time.
@@ -36,6 +44,7 @@ func (w *world) skip(d time.Duration) {
 	for _, c := range w.clocks {
 		c.mu.Lock()
 		c.ahead += d
+		c.skipped += d
 		c.mu.Unlock()
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/testkit/oracle"
@@ -90,6 +91,9 @@ func (n *testNode) ContentsOf(t *testing.T, id room.ID) (contents []string) {
 
 // Directory returns the node's copy of the directory.
 func (n *testNode) Directory() *directory.State { return n.parts.Cluster.State() }
+
+// Clock returns the node's source of time.
+func (n *testNode) Clock() *clock.Source { return n.parts.Cluster.Clock }
 
 // FirstRoot returns the initial voters of the directory group.
 func (n *testNode) FirstRoot() []string { return n.parts.Cluster.InitialDirectoryVoters() }

@@ -38,6 +38,7 @@ var deeds = map[string]verb{
 	"noise":   {"NOISE…", noisy},
 	"disk":    {"WHO HARM", damaged},
 	"move":    {"ROOM REGION", moveRoom},
+	"skew":    {"NODE DAYS", skewed},
 	"sleep":   {"PERSON", func(l *life, w []string) func() { p := l.person(w); p.bye(); p.sleep(); return p.wake }},
 	"lose":    {"PERSON", outOfReach},
 	"roam":    {"PERSON NODE", roamed},

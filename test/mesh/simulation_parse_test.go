@@ -36,6 +36,7 @@ var kinds = map[string]func(p plan, word string) string{
 	"ROOM":   func(p plan, word string) string { return oneOf(word, slices.Concat(p.rooms(), p.groups, p.albums)) },
 	"GROUP":  func(p plan, word string) string { return oneOf(word, p.groups) },
 	"HARM":   func(_ plan, word string) string { return oneOf(word, []string{"truncate", "tear", "flip", "empty"}) },
+	"DAYS":   checkDays,
 	"PERSON": func(p plan, word string) string {
 		if i, err := strconv.Atoi(strings.TrimPrefix(word, "u")); err != nil || i < 0 || i >= p.people || word[0] != 'u' {
 			return fmt.Sprintf("nobody is called %q: there are u0 to u%d", word, p.people-1)

@@ -113,6 +113,7 @@ func anyPlan(seed uint64, length time.Duration) plan {
 		}
 	}
 	c.addFiles()
+	c.addClockJumps()
 	slices.SortStableFunc(c.acts, func(a, b deed) int { return cmp.Compare(a.at, b.at) })
 	return c.plan
 }

@@ -42,6 +42,7 @@ type life struct {
 	did      map[string]int
 	logs     []line
 	wholes   int
+	timed    []timedMessage
 	uploads  uploadLog
 	calms    atomic.Int64 // end of the activity burst, relative to the start
 }
@@ -196,6 +197,7 @@ func (l *life) talkAll() {
 		l.wonder(r)
 	}
 	l.uploadFiles()
+	l.sendTimed()
 }
 
 // settled waits for all sends to finish and ends the test if they do not.
@@ -264,6 +266,7 @@ func (l *life) whole() {
 	l.inboxes(tallies)
 	l.even()
 	l.checkFiles()
+	l.checkTimed()
 	time.Sleep(time.Until(healed.Add(headWithin + time.Second))) // background work is due by then
 	l.rec.Add(oracle.Whole{From: healed.UnixNano(), Until: time.Now().UnixNano(), Ends: headWithin, Reaches: headWithin})
 	if *worldSeed != 0 { // nothing else runs in this process; about ten goroutines per node are transient

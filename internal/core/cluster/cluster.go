@@ -22,6 +22,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 )
@@ -54,8 +55,9 @@ type Config struct {
 	Price func(geo.Site) float64
 	// View returns the current gossip membership.
 	View func() *mesh.View
-	// Now reads the wall clock.
-	Now func() time.Time
+	// Clock is the node's time. If it is nil, Now is used without checks.
+	Clock *clock.Source
+	Now   func() time.Time
 	// SiteCertificate, if set, reports whether this node has the certificate of a site node.
 	SiteCertificate func() bool
 }
@@ -65,6 +67,8 @@ type Cluster struct {
 	Node, Region, Version string
 	// Started is when this node was created.
 	Started time.Time
+	// Clock is the node's time. Use it, and not Now, to delete, fire or check credentials.
+	Clock *clock.Source
 
 	cfg     Config
 	current atomic.Pointer[Copy]
@@ -96,12 +100,15 @@ func New(cfg Config) *Cluster {
 		zones: map[string]string{cfg.Node: cfg.Zone}, observed: map[string]observation{},
 		levels: map[string]Advertisement{cfg.Node: {Level: cfg.MaxLevel, Held: cfg.MaxLevel < directory.MaxLevel, Version: cfg.Version}},
 	}
+	if c.Clock = cfg.Clock; c.Clock == nil {
+		c.Clock = clock.Trusting(cfg.Now)
+	}
 	c.current.Store(&Copy{State: directory.New(geo.Rank)})
 	return c
 }
 
-// Now reads the wall clock. It can be set, so do not use it to measure durations.
-func (c *Cluster) Now() time.Time { return c.cfg.Now() }
+// Now returns the node's time. It can be corrected, so do not use it to measure durations.
+func (c *Cluster) Now() time.Time { return c.Clock.Now() }
 
 // View returns the current gossip membership.
 func (c *Cluster) View() *mesh.View { return c.cfg.View() }

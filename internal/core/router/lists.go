@@ -1,8 +1,6 @@
 package router
 
 import (
-	"time"
-
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
@@ -37,7 +35,7 @@ func (rt *Router) checkDefaultLevel(c *room.Command) error {
 
 // readEntries serves History.Entries. The page's LastSeq is set if no entry follows. That page also
 // has the thread counts of all rooms, and the user's default level as Conversation.Notify.
-func readEntries(page *wire.Page, r room.Reader, inbox room.ID, after uint64, maxBytes int) [][]byte {
+func (rt *Router) readEntries(page *wire.Page, r room.Reader, inbox room.ID, after uint64, maxBytes int) [][]byte {
 	events, more := room.Entries(r, inbox, after, maxBytes)
 	if more {
 		return events
@@ -47,7 +45,7 @@ func readEntries(page *wire.Page, r room.Reader, inbox room.ID, after uint64, ma
 		page.Threads.Threads = append(page.Threads.Threads, &wire.ThreadState{Room: name, RoomUnreadReplies: n.Replies, RoomUnreadThreads: n.Threads})
 	}
 	if len(page.Threads.Threads) > 0 {
-		page.UnreadReplies = room.ThreadBadge(r, replica.DecodeEvent, inbox, time.Now().UnixMilli())
+		page.UnreadReplies = room.ThreadBadge(r, replica.DecodeEvent, inbox, rt.cfg.Cluster.Now().UnixMilli())
 	}
 	if level, ok := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordNotifications, room.DefaultNotifyRecord); ok {
 		page.Conversation = &wire.Conversation{Notify: level.Type}

@@ -43,7 +43,7 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 			return
 		}
 		if h.Entries {
-			encoded = readEntries(page, r, id, h.AfterSeq, maxBytes)
+			encoded = rt.readEntries(page, r, id, h.AfterSeq, maxBytes)
 			return
 		}
 		limit := int(min(cmp.Or(h.Limit, wire.PageEvents), wire.PageEvents))
@@ -55,7 +55,7 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 			h.AfterSeq = room.Before(r, replica.DecodeEvent, id, h.FromMs-1)
 		}
 		if h.Folded {
-			readFolded(page, r, dec.Decode, id, h, limit, maxBytes)
+			rt.readFolded(page, r, dec.Decode, id, h, limit, maxBytes)
 			return
 		}
 		if encoded = room.Read(r, id, h.AfterSeq, limit, maxBytes); h.AfterSeq < floor {
@@ -162,20 +162,20 @@ func readLastSeen(r consensus.Reader, decode replica.Decoder, inbox room.ID) *wi
 }
 
 // readFolded fills a page with the current state of the messages in a room or thread.
-func readFolded(page *wire.Page, r consensus.Reader, decode replica.Decoder, id room.ID, h *wire.History, limit, maxBytes int) {
+func (rt *Router) readFolded(page *wire.Page, r consensus.Reader, decode replica.Decoder, id room.ID, h *wire.History, limit, maxBytes int) {
 	messages, first, last := room.History(r, decode, id, room.Range{
 		After: max(h.AfterSeq, page.CutSeq), Before: h.BeforeSeq, Newest: h.Newest, Thread: h.Thread,
-		Reader: h.User, Now: time.Now().UnixMilli(), Limit: limit, Bytes: maxBytes, Hidden: h.Hidden, Pinned: h.Pinned,
+		Reader: h.User, Now: rt.cfg.Cluster.Now().UnixMilli(), Limit: limit, Bytes: maxBytes, Hidden: h.Hidden, Pinned: h.Pinned,
 	})
 	page.FirstSeq, page.LastSeq = first, last
 	if private, _ := room.Private(id.Room, ""); private && h.Newest && h.BeforeSeq == 0 {
-		page.UnreadMessages = room.Badge(r, id, time.Now().UnixMilli())
+		page.UnreadMessages = room.Badge(r, id, rt.cfg.Cluster.Now().UnixMilli())
 	}
 	for i := range messages {
 		page.Events = append(page.Events, wire.SaidOf(&messages[i]))
 		fillPreview(page.Events[i].Detail.GetConversation())
 	}
-	addThreadCounts(page, r, id, h)
+	rt.addThreadCounts(page, r, id, h)
 	page.HasMore = page.LastSeq < page.HeadSeq
 	FitPage(page, h.Newest, maxBytes) // edits and reactions add to the size
 }

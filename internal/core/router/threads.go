@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
@@ -81,13 +80,13 @@ func readThreads(r consensus.Reader, inbox room.ID, h *wire.History) *wire.Threa
 
 // addThreadCounts gives a folded page of an inbox the present counts of unread replies. The stored
 // ones date from each conversation's last event.
-func addThreadCounts(page *wire.Page, r consensus.Reader, id room.ID, h *wire.History) {
+func (rt *Router) addThreadCounts(page *wire.Page, r consensus.Reader, id room.ID, h *wire.History) {
 	if private, _ := room.Private(id.Room, ""); !private {
 		return
 	}
 	some := room.ThreadCountsOf(r, id, "").Threads > 0
 	if some && h.Newest && h.BeforeSeq == 0 {
-		page.UnreadReplies = room.ThreadBadge(r, replica.DecodeEvent, id, time.Now().UnixMilli())
+		page.UnreadReplies = room.ThreadBadge(r, replica.DecodeEvent, id, rt.cfg.Cluster.Now().UnixMilli())
 	}
 	for _, e := range page.Events {
 		if c := e.Detail.GetConversation(); c != nil && e.Kind != wire.Kind_KIND_LATER && (some || c.UnreadThreads > 0) {

@@ -119,7 +119,7 @@ func New(cfg Config) (*Service, error) {
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
 		MayCache: func(id room.ID) bool { return s.likelyGroup(id).Allows(cfg.Cluster.Region) },
 		Seal:     cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
-		May: s.checkAccess, Admit: cfg.Usage.AdmitFileBytes, AdmitPart: s.admitPart, Find: s.findReference, Now: cfg.Cluster.Now, Log: cfg.Log,
+		May: s.checkAccess, Admit: cfg.Usage.AdmitFileBytes, AdmitPart: s.admitPart, Find: s.findReference, Now: cfg.Cluster.Clock.Latest, Earliest: cfg.Cluster.Clock.Earliest, Log: cfg.Log,
 		FindUpload: s.findUpload, TrackUploads: s.tracksUploads, AppID: s.appID, Apps: s.appNames, CheckApps: s.checkDirectory, Authorize: s.authorizeURL,
 	})
 	if err != nil {

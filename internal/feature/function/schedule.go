@@ -58,7 +58,9 @@ func (s *Service) runSchedules(ctx context.Context) {
 		if backoff.Sleep(ctx, now.Truncate(scheduleInterval).Add(scheduleInterval).Sub(now)); ctx.Err() != nil {
 			return
 		}
-		timers = s.startTicks(ctx, timers, &running)
+		if _, confirmed := s.cfg.Cluster.Clock.Confirmed(); confirmed {
+			timers = s.startTicks(ctx, timers, &running)
+		}
 	}
 }
 

@@ -101,7 +101,7 @@ func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.His
 // refreshConversations updates the stale entries of an inbox page from their rooms,
 // and drops those of deleted rooms. If outdated is set, any entry may be stale.
 func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wire.History, page *wire.Page, outdated bool) {
-	stored := badgeOf(page.Events)
+	stored := s.badgeOf(page.Events)
 	if s.cfg.Lists.Enabled() {
 		s.cfg.Lists.Refresh(ctx, inbox, page, func(e *wire.Event) bool { return outdated || needsRefresh(e) })
 	} else {
@@ -109,7 +109,7 @@ func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wi
 	}
 	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return e.Detail.GetConversation().GetDeleted() })
 	if h.Newest && h.BeforeSeq == 0 { // only the first page has the badge
-		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + badgeOf(page.Events)
+		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + s.badgeOf(page.Events)
 	}
 }
 
@@ -140,8 +140,8 @@ func (s *Service) refreshOneByOne(ctx context.Context, inbox room.ID, page *wire
 }
 
 // badgeOf returns what the entries of an inbox page contribute to the badge.
-func badgeOf(entries []*wire.Event) (unread uint64) {
-	now := time.Now().UnixMilli()
+func (s *Service) badgeOf(entries []*wire.Event) (unread uint64) {
+	now := s.cfg.Cluster.Now().UnixMilli()
 	for _, e := range entries {
 		if c := e.Detail.GetConversation(); c != nil && !c.Archived && c.MutedUntilMs <= now {
 			unread += c.UnreadMessages

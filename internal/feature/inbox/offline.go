@@ -72,7 +72,7 @@ func (s *Service) offlineList(ctx context.Context, inbox room.ID, user string, h
 	if err != nil {
 		page = &wire.Page{FirstSeq: 1}
 	}
-	stored := badgeOf(page.Events)
+	stored := s.badgeOf(page.Events)
 	if h.BeforeSeq == 0 {
 		added = s.missingEntries(reads, inbox, user, page, h.Pinned)
 	}
@@ -83,7 +83,7 @@ func (s *Service) offlineList(ctx context.Context, inbox room.ID, user string, h
 	}
 	page.Events, added = slices.DeleteFunc(page.Events, unlisted), slices.DeleteFunc(added, unlisted)
 	if h.BeforeSeq == 0 {
-		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + badgeOf(page.Events) + badgeOf(added)
+		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + s.badgeOf(page.Events) + s.badgeOf(added)
 	}
 	slices.SortStableFunc(added, func(a, b *wire.Event) int { return cmp.Compare(a.TsMs, b.TsMs) })
 	router.FitPage(page, true, maxBytes/2)

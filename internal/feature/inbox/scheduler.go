@@ -94,11 +94,15 @@ func (s *scheduler) poll(ctx context.Context, group uint32) {
 
 // listDue returns the next due messages of a group, and the cursor of the next scan.
 func (s *scheduler) listDue(group uint32) (due []room.Due, cursor []byte) {
+	now, confirmed := s.cfg.Cluster.Clock.Confirmed()
+	if !confirmed {
+		return nil, nil
+	}
 	s.mu.Lock()
 	after := s.cursors[group]
 	s.mu.Unlock()
 	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) {
-		due, cursor = room.ListDue(r, replica.DecodeEvent, after, s.cfg.Cluster.Now().UnixMilli(), scheduleBatchSize, s.isDeferred)
+		due, cursor = room.ListDue(r, replica.DecodeEvent, after, now.UnixMilli(), scheduleBatchSize, s.isDeferred)
 	})
 	return due, cursor
 }
@@ -120,6 +124,8 @@ func (s *scheduler) process(ctx context.Context, group uint32, d *room.Due) {
 	var err error
 	if d.Event.Kind == room.Later {
 		err = s.send(ctx, d)
+	} else if d.Event.TS > s.cfg.Cluster.Clock.Cutoff(time.Duration(d.Event.Detail.TTL)*time.Second).UnixMilli() {
+		return // its timestamp may be too early; poll has deferred it
 	}
 	if err == nil {
 		err = s.remove(ctx, group, d)

@@ -139,7 +139,7 @@ func (s *Service) remove(ctx context.Context, _ relay.Peer, a admin.RemoveKnowle
 		return result, err
 	}
 	c.mu.RLock()
-	garbage := c.state.garbage(s.cfg.Cluster.Now())
+	garbage := c.state.garbage(s.cfg.Cluster.Clock.Cutoff(0))
 	ranges, result, err := c.state.planRemove(a)
 	c.mu.RUnlock()
 	if err == nil {

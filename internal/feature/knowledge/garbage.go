@@ -92,7 +92,7 @@ func (b *base) documentsOf(sources []string) (docs map[*document]bool, missing [
 // collect deletes the garbage of a copy, whoever left it.
 func (s *Service) collect(ctx context.Context, c *appCopy) {
 	c.mu.RLock()
-	ranges := c.state.garbage(s.cfg.Cluster.Now())
+	ranges := c.state.garbage(s.cfg.Cluster.Clock.Cutoff(0))
 	c.mu.RUnlock()
 	if err := s.recall(ctx, c, ranges); err != nil {
 		s.cfg.Log.Warn("cannot delete replaced records of a knowledge base; the app's next write deletes them", "app", c.app, "err", err)

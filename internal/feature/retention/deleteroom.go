@@ -34,7 +34,7 @@ func (s *Service) removeDeleted(ctx context.Context, group uint32, info room.Inf
 	}
 	ready := false
 	err = s.cfg.Replicas.Read(group, func(r consensus.Reader) {
-		ready = room.Removable(r, info, s.cfg.Cluster.Now().Add(-webhookGracePeriod).UnixMilli())
+		ready = room.Removable(r, info, s.cfg.Cluster.Clock.Cutoff(webhookGracePeriod).UnixMilli())
 	})
 	if err != nil || !ready {
 		return false, err

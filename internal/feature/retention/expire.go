@@ -34,6 +34,9 @@ func (s *Service) runExpiry(ctx context.Context) {
 	for ctx.Err() == nil {
 		backoff.Sleep(ctx, s.scaled(expiryInterval))
 		due := dueApps(s.cfg.Cluster.State().Apps(), lastChecked, time.Now())
+		if _, confirmed := s.cfg.Cluster.Clock.Confirmed(); !confirmed {
+			clear(lastChecked) // this scan expires nothing by age
+		}
 		for group := range s.cfg.Replicas.LedAt(directory.LevelChat) {
 			s.scrubIfLittered(ctx, group)
 			s.expireGroup(ctx, group, due)
@@ -114,7 +117,7 @@ func (s *Service) lastExpirable(r consensus.Reader, info room.Info, due bool) ui
 	}
 	keep := room.Keeping{Messages: messages}
 	if seconds > 0 {
-		keep.Since = s.cfg.Cluster.Now().UnixMilli() - int64(seconds)*1000
+		keep.Since = s.cfg.Cluster.Clock.Cutoff(time.Duration(seconds) * time.Second).UnixMilli()
 	}
 	return s.cfg.Rooms.ExpiryLimit(r, info, room.Expirable(r, replica.DecodeEvent, info, keep))
 }

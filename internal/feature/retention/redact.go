@@ -38,7 +38,7 @@ func (s *Service) redactCopies(ctx context.Context, group uint32, info room.Info
 	app, _ := s.cfg.Cluster.State().App(info.ID.App)
 	switch {
 	case info.ID.Room == rooms.ReportsRoom:
-		return s.redact(ctx, group, info, func([]byte) bool { return true }, rooms.DropQuotes(s.cfg.Cluster.Now(), erased))
+		return s.redact(ctx, group, info, func([]byte) bool { return true }, rooms.DropQuotes(s.cfg.Cluster.Clock.Cutoff(0), erased))
 	case app.StoreVersion == "" && info.State.Stay == 0, info.State.Access == room.Inbox, room.NodesOnly(info.ID.Room):
 		return 0, nil // no bot has written here
 	}

@@ -92,7 +92,7 @@ func (s *Service) issueToken(_ context.Context, p relay.Peer, a admin.AppTokenAr
 		return admin.AppTokenInfo{}, wire.Errorf(wire.CodeConflict, "cannot sign the token: app %q needs a key that has all scopes; create one", a.App)
 	}
 	key := edge.Key{ID: app.Keys[i].ID, App: a.App, Secret: app.Keys[i].Secret}
-	expires := s.cfg.Cluster.Now().Add(wire.TokenLife)
+	expires := s.cfg.Cluster.Clock.Latest().Add(wire.TokenLife)
 	token, err := edge.Mint(key, edge.Claims{User: query.CallerName(p), ActAs: "*", Expires: expires})
 	return admin.AppTokenInfo{Token: token, Expires: expires.UnixMilli()}, err
 }

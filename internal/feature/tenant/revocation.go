@@ -116,7 +116,7 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 // revoke has all reachable nodes enforce a new revocation, and returns it with the number of sessions
 // that they closed.
 func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool) (r peerop.SessionRevocation, closed int) {
-	now := s.cfg.Cluster.Now()
+	now := s.cfg.Cluster.Clock.Latest()
 	life := s.cfg.TokenLife
 	if app == directory.SystemApp {
 		life = max(life, systemRevocationLife)

@@ -142,7 +142,7 @@ func (m *Meter) save() {
 
 // expire deletes counters older than retentionDays, and late ones of deleted apps.
 func (m *Meter) expire() {
-	first := m.cfg.Cluster.Now().UTC().AddDate(0, 0, -retentionDays).Format(time.DateOnly)
+	first := m.cfg.Cluster.Clock.Cutoff(0).UTC().AddDate(0, 0, -retentionDays).Format(time.DateOnly)
 	// After a failure, the next start loads and expires them again.
 	_ = m.deleteDays(func(k peerop.UsageKey) bool { return k.Day < first || m.cfg.Cluster.State().Deleted(k.App) })
 }

@@ -73,7 +73,7 @@ type Service struct {
 // New returns a Service. It registers its operations and a commit observer.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
-	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.Usage.CountHookCall)
+	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Clock.Latest, cfg.Usage.CountHookCall)
 	s.caller.UseProxy(cfg.Proxy)
 	s.caller.OnOutcome(func(app, name, failure string) { cfg.Failures.Record(failures.Webhook, app, name, failure) })
 	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)

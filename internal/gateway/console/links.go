@@ -74,7 +74,7 @@ func (c *Console) createLink(_ context.Context, p relay.Peer, a admin.ConsoleLin
 	if err := checkName(a.Name); err != nil {
 		return info, err
 	}
-	now := c.cfg.Cluster.Now()
+	now := c.cfg.Cluster.Clock.Latest()
 	s := session{ID: rand.Text(), Name: a.Name, App: a.App, Lacks: uint8(p.Lacks), OperatorKeys: c.keysOf(directory.SystemApp), Created: now.UnixMilli()}
 	// Checked after keysOf, or a link could outlive a key that was deleted during this request.
 	state := c.cfg.Cluster.State()
@@ -126,7 +126,7 @@ func (c *Console) redeem(ctx context.Context, code string) (session, error) {
 
 // redeemLocal handles peerop.RedeemConsoleLink.
 func (c *Console) redeemLocal(_ context.Context, _ relay.Peer, a peerop.RedeemConsoleLinkArgs) (session, error) {
-	s, ok := c.links.take(a.Secret, c.cfg.Cluster.Now())
+	s, ok := c.links.take(a.Secret, c.cfg.Cluster.Clock.Latest())
 	if !ok {
 		return session{}, wire.Errorf(wire.CodeNotFound, "unknown console link")
 	}

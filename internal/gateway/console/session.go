@@ -100,7 +100,7 @@ func (c *Console) keysOf(name string) []uint32 {
 
 // valid reports whether a session has neither expired nor been revoked.
 func (c *Console) valid(s session) bool {
-	now, created := c.cfg.Cluster.Now(), time.UnixMilli(s.Created)
+	now, created := c.cfg.Cluster.Clock.Latest(), time.UnixMilli(s.Created)
 	if now.Sub(created) > sessionLifetime || now.Sub(time.UnixMilli(s.Renewed)) > c.cfg.IdleTimeout {
 		return false
 	}
@@ -148,7 +148,7 @@ func (c *Console) authenticate(w http.ResponseWriter, r *http.Request) (session,
 		return session{}, errNoSession
 	}
 	s, err := c.decode(cookie.Value)
-	if now := c.cfg.Cluster.Now(); err == nil && now.Sub(time.UnixMilli(s.Renewed)) > renewInterval {
+	if now := c.cfg.Cluster.Clock.Latest(); err == nil && now.Sub(time.UnixMilli(s.Renewed)) > renewInterval {
 		s.Renewed = now.UnixMilli()
 		setCookie(w, c.encode(s), 0)
 	}
@@ -165,7 +165,7 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	s.OperatorKeys, s.AppKeys = s.OperatorKeys[:min(len(s.OperatorKeys), maxKeys)], s.AppKeys[:min(len(s.AppKeys), maxKeys)]
-	if s.Renewed = c.cfg.Cluster.Now().UnixMilli(); !c.valid(s) {
+	if s.Renewed = c.cfg.Cluster.Clock.Latest().UnixMilli(); !c.valid(s) {
 		return errInvalidLink
 	}
 	c.cfg.Registry.Audit(userOf(s.Name), "console sign-in", nil, r.RemoteAddr, s.App)

@@ -38,6 +38,9 @@ func (s *Server) serveAdmin(ctx context.Context) {
 	mux.HandleFunc("GET /v1/log", audited("log", s.cfg.ServeLog))
 	mux.HandleFunc("GET /v1/debug/{part}", audited("debug", s.cfg.ServeDebug))
 	mux.HandleFunc("PUT /v1/region", audited("region", s.cfg.ServeRegion))
+	clock := audited("clock", s.cfg.ServeClock)
+	mux.HandleFunc("GET /v1/clock", clock)
+	mux.HandleFunc("PUT /v1/clock", clock)
 	mux.HandleFunc("GET /healthz", s.serveHealth)
 	server := &http.Server{Handler: mux, MaxHeaderBytes: maxHeaderBytes, ReadTimeout: readTimeout, IdleTimeout: idleTimeout}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })

@@ -93,6 +93,8 @@ type Config struct {
 	// ServeDebug is status.Reporter.ServeDebug.
 	ServeDebug http.HandlerFunc
 
+	// ServeClock shows and confirms the node's time.
+	ServeClock http.HandlerFunc
 	// ServeRegion is pki.Manager.ServeRegion.
 	ServeRegion http.HandlerFunc
 	// RootCertificate is pki.Manager.Root.

@@ -193,7 +193,7 @@ func (d *Drainer) start(user string, window time.Duration, force bool) error {
 		return nil
 	}
 	if groups := d.dependentGroups(); len(groups) > 0 && !d.forced {
-		if d.cluster.Now().Sub(d.cluster.Started) < startupGrace {
+		if time.Since(d.cluster.Started) < startupGrace {
 			return wire.Errorf(wire.CodeStale, "%s has just started and does not yet know which other voters of groups %v are reachable", d.cluster.Node, groups).After(startupRetryDelay)
 		}
 		return wire.Errorf(wire.CodeConflict, "the rooms of groups %v would be unavailable without %s: the other reachable voters are not a quorum; wait for the missing voters, add a node to the region, or force the drain", groups, d.cluster.Node)

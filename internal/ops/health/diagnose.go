@@ -39,6 +39,7 @@ var catalog = []kind{
 	{"disk_full", runbooks + "StarlingDiskFull.md", false},
 	{"disk_filling", runbooks + "StarlingDiskFilling.md", false},
 	{"clock_skew", runbooks + "StarlingClockOff.md", false},
+	{"clock_unconfirmed", runbooks + "StarlingClockOff.md", false},
 	{"certificate_expiring", runbooks + "StarlingCertificateEnds.md", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
 	{"content_key_missing", guide + "missing-content-keys", false},
@@ -70,6 +71,7 @@ var catalog = []kind{
 var rules = []func(*snapshot) []admin.Finding{
 	downNodes, leaderlessGroups, recoveringReplicas, weakGroups, zoneRisks, pendingSends,
 	diskSpace, diskSpeed, lowMemory, skewedClocks, expiringCertificates, shiftedLeadership,
+	unconfirmedClocks,
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	missingKeys, stolenKeys, unfinishedRestores, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket,

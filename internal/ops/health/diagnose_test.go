@@ -171,6 +171,7 @@ var diagnoses = []struct {
 		c.each(func(n *node) { n.offset, n.report.Certificates = -90*day, certificate(c, "web", day, 60*day) })
 		c.now, c.node("a").offset = c.now.Add(90*day), 0
 	}},
+	{"an unconfirmed time", "critical clock_unconfirmed: node a", func(c *snapshot) { c.node("a").report.UnconfirmedTime = c.now.Add(-8 * day) }},
 	{"no key anywhere", "critical content_key_missing: app shop", func(c *snapshot) { c.apps[0].sealed = true }},
 	{"the key of a stolen site", "critical key_stolen: app shop", func(c *snapshot) { c.apps[0].stolenKeys = []string{"shop-1"} }},
 	{"an interrupted restore", "warning restore_unfinished: app shop", func(c *snapshot) { c.apps[0].restoring = "20260131T120000.000Z" }},

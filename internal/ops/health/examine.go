@@ -60,7 +60,7 @@ type app struct {
 // examine collects the reports of all nodes, and adds this node's copy of the directory.
 func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	cluster := s.cfg.Cluster
-	c := &snapshot{self: cluster.Node, now: cluster.Now(), atSite: cluster.AtSite()}
+	c := &snapshot{self: cluster.Node, now: cluster.Clock.Status().System, atSite: cluster.AtSite()}
 	omitted := func(region string) bool {
 		return c.atSite && region != cluster.Region || !withSites && cluster.State().IsSite(region)
 	}

@@ -45,9 +45,9 @@ func (s *Service) read() reading {
 
 // report describes this node. It does not touch the disk, which may be the problem.
 func (s *Service) report() peerop.HealthReport {
-	c := s.cfg.Cluster
+	now := s.cfg.Cluster.Clock.Status()
 	r := peerop.HealthReport{
-		Clock: c.Now(), Disk: s.history.disk(), Links: s.links(), Certificates: s.cfg.Certificates(), Signs: s.cfg.Signs(),
+		Clock: now.System, Disk: s.history.disk(), Links: s.links(), Certificates: s.cfg.Certificates(), Signs: s.cfg.Signs(),
 		ContentKeys: map[string][]string{}, Settings: s.cfg.Settings, Proxied: s.cfg.Proxied,
 		LowMemory: s.cfg.LowMemory != nil && s.cfg.LowMemory(), Anomalies: s.anomalies(),
 		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(),
@@ -59,9 +59,12 @@ func (s *Service) report() peerop.HealthReport {
 			r.Replicas = append(r.Replicas, s.describeReplica(status))
 		}
 	}
+	if now.Doubtful() {
+		r.UnconfirmedTime = now.Time
+	}
 	ring := s.cfg.Keys.Ring()
 	for _, app := range ring.Apps() {
-		r.ContentKeys[app] = ring.KeyIDs(app, r.Clock)
+		r.ContentKeys[app] = ring.KeyIDs(app, now.Time)
 	}
 	if queue := s.cfg.Pending().Stats(); !queue.Oldest.IsZero() {
 		r.PendingSends, r.PendingFor = queue.Sends, time.Since(queue.Oldest)

@@ -61,11 +61,11 @@ func skewedClocks(c *snapshot) (findings []admin.Finding) {
 				fmt.Sprintf("it showed %s when the cluster's median was %s", n.report.Clock.UTC().Format(time.RFC3339), n.report.Clock.Add(-skew).UTC().Format(time.RFC3339)),
 				"uncertainty of the measurement: " + span(margin),
 			},
-			Cause: "Time synchronization (NTP) does not work on that machine. From 30 s on, the node refuses valid tokens.",
+			Cause: "Time synchronization (NTP) does not work on that machine. From 30 s on, the node may refuse valid tokens.",
 		}
 		if n.Site {
 			f.Severity = choose(skew.Abs() < criticalSkew, admin.SeverityInfo, severe(skew.Abs() >= edge.SiteClockSkew))
-			f.Cause = "Time synchronization (NTP) does not work at the site, so its messages have wrong times. Beyond 5 minutes, it refuses valid tokens."
+			f.Cause = "Time synchronization (NTP) does not work at the site. Without its uplink, its messages may have wrong times, and beyond 5 minutes it may refuse valid tokens."
 		}
 		if len(nodes) == 2 {
 			f.Cause += " With only two nodes to compare, the wrong clock may be that of " + c.self + "."

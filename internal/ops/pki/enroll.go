@@ -69,6 +69,9 @@ func (m *Manager) enrollAsSigner(ctx context.Context, req admin.Enrollment) ([]b
 	if req.Renew {
 		return m.renewExpired(req)
 	}
+	if _, err := m.signingTime(); err != nil { // the token may have expired
+		return nil, err
+	}
 	token, err := m.verifyToken(req)
 	if err != nil {
 		return nil, err

@@ -163,7 +163,7 @@ var (
 
 // Collect reports the certificate metrics.
 func (m *Manager) Collect(out metric.Sink) {
-	out.Gauge(metricCertificateLeft, time.Until(m.CertificateExpiry()).Seconds(), "tls.cert")
+	out.Gauge(metricCertificateLeft, m.CertificateExpiry().Sub(m.cluster.Clock.Latest()).Seconds(), "tls.cert")
 	if web := m.WebCertificate(""); web != nil {
 		out.Gauge(metricCertificateLeft, time.Until(web.Leaf.NotAfter).Seconds(), "web.cert")
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -39,8 +40,12 @@ const (
 func (m *Manager) renewPeriodically(ctx context.Context) {
 	var warned time.Time
 	for ctx.Err() == nil {
+		now := m.awaitConfirmedTime(ctx)
+		if ctx.Err() != nil {
+			return
+		}
 		leaf := m.Credentials().Cert.Leaf
-		if due := identity.RenewAt(leaf).Sub(m.cluster.Now()); due > 0 {
+		if due := identity.RenewAt(leaf).Sub(now); due > 0 && validAt(leaf, now) {
 			backoff.Sleep(ctx, min(due, clockCheckInterval))
 			continue
 		}
@@ -51,6 +56,9 @@ func (m *Manager) renewPeriodically(ctx context.Context) {
 		}
 		if err != nil && ctx.Err() == nil {
 			remaining := leaf.NotAfter.Sub(m.cluster.Now())
+			if now.Before(leaf.NotBefore) {
+				remaining = 0
+			}
 			if time.Since(warned) >= renewWarnInterval {
 				warned = time.Now()
 				m.log.Warn("cannot renew the node certificate yet; retrying", "expires", leaf.NotAfter, "err", err)
@@ -87,7 +95,7 @@ func (m *Manager) requestCertificate(ctx context.Context, csr []byte) (chain []b
 	chain, err = trySigners(m.connectedSigners(), func(signer string) ([]byte, error) {
 		return query.Call(ctx, m.cfg.Registry, signer, peerop.Sign, args)
 	})
-	if err != nil && !m.cluster.Now().Before(m.CertificateExpiry()) {
+	if err != nil && !validAt(m.Credentials().Cert.Leaf, m.cluster.Now()) {
 		return m.reenroll(ctx, csr)
 	}
 	return chain, err
@@ -128,15 +136,22 @@ func (m *Manager) reenroll(ctx context.Context, csr []byte) (chain []byte, err e
 	return nil, err
 }
 
+func keyPair(chain []byte, key crypto.Signer) (tls.Certificate, error) {
+	keyPEM, err := identity.EncodeKey(key)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(chain, keyPEM)
+}
+
 // install starts to use a new certificate, and saves it.
 func (m *Manager) install(chain []byte, key crypto.Signer) error {
-	keyPEM, err := identity.EncodeKey(key)
+	cert, err := keyPair(chain, key)
 	if err != nil {
 		return err
 	}
-	cert, err := tls.X509KeyPair(chain, keyPEM)
-	if err != nil {
-		return err
+	if !validAt(cert.Leaf, m.cluster.Now()) {
+		return fmt.Errorf("the new certificate is valid only from %v until %v: check the signer's clock", cert.Leaf.NotBefore, cert.Leaf.NotAfter)
 	}
 	if err := m.cfg.Mesh().Renew(cert); err != nil {
 		return err

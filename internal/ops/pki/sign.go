@@ -27,8 +27,12 @@ func (m *Manager) sign(id string, csr []byte) (chain []byte, err error) {
 	if registered := decodePublicKey(node.Key); registered != nil && !registered.Equal(key) {
 		return nil, wire.Errorf(wire.CodeForbidden, "node %q is registered with another key", id)
 	}
+	now, err := m.signingTime()
+	if err != nil {
+		return nil, err
+	}
 	life, _ := time.ParseDuration(m.cfg.CertLife) // validated with the configuration
-	chain, err = authority.Sign(identity.Request{Node: id, Region: node.Region, Hosts: certificateHosts(node.Addr), Key: key, Life: life}, m.cluster.Now())
+	chain, err = authority.Sign(identity.Request{Node: id, Region: node.Region, Hosts: certificateHosts(node.Addr), Key: key, Life: life}, now)
 	if err != nil {
 		return nil, err
 	}

@@ -135,7 +135,7 @@ func (s *Service) Run(ctx context.Context) error {
 		s.sample(ctx)
 		s.repair(ctx)
 		s.updateModels()
-		if time.Since(expired) >= expireInterval {
+		if _, confirmed := s.cluster.Clock.Confirmed(); confirmed && time.Since(expired) >= expireInterval {
 			expired = time.Now()
 			s.expire(ctx, s.slot())
 		}

@@ -46,7 +46,7 @@ func (s *Service) work(ctx context.Context) (wait time.Duration, unfinished bool
 }
 
 func (s *Service) graceLeft(state directory.SecretState) time.Duration {
-	return time.UnixMilli(state.GraceEnd).Sub(s.cfg.Cluster.Now())
+	return time.UnixMilli(state.GraceEnd).Sub(s.cfg.Cluster.Clock.Cutoff(0))
 }
 
 // stepDue reports whether the directory's leader has something to do.

@@ -4,6 +4,7 @@ package testhook
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/internal/core/appstore"
@@ -40,6 +41,9 @@ type Hooks struct {
 
 	// OnAggregate is called for each presence or typing aggregate sent to another node.
 	OnAggregate func(node string, about relay.Subject)
+
+	// ReadClocks replaces Env.Now and the monotonic clock that reveals its jumps.
+	ReadClocks func() (system, monotonic time.Time)
 
 	// ScanSpeedup divides the intervals of the retention and purge scans. 0 means 1.
 	ScanSpeedup int

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/textfile"
 )
 
@@ -257,6 +258,7 @@ func (p *Plan) Identify() error {
 		if err := home.WriteFile(filepath.Join(dir, "node.crt"), chain); err != nil {
 			return err
 		}
+		_ = os.Remove(filepath.Join(dir, clock.File)) // a dev cluster is often off for days, and trusts the clock
 		if n.Key, err = nodecmd.PublicKey(key); err != nil {
 			return err
 		}

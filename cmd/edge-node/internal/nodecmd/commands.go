@@ -13,5 +13,5 @@ type app struct{ *cli.App }
 // Commands returns the top-level commands of this package.
 func Commands(shared *cli.App) []*cobra.Command {
 	a := &app{shared}
-	return []*cobra.Command{a.setupCommand(), a.clusterCommand(), a.joinTokenCommand(), a.sitesCommand(), a.podCommand(), a.contextCommand(), a.runCommand(), a.healthCommand(), a.drainCommand(), a.leaveCommand(), a.configCommand(), a.nodeCommand(), a.keysCommand(), a.secretCommand(), a.debugCommand()}
+	return []*cobra.Command{a.setupCommand(), a.clusterCommand(), a.joinTokenCommand(), a.sitesCommand(), a.podCommand(), a.contextCommand(), a.runCommand(), a.healthCommand(), a.drainCommand(), a.leaveCommand(), a.configCommand(), a.clockCommand(), a.nodeCommand(), a.keysCommand(), a.secretCommand(), a.debugCommand()}
 }

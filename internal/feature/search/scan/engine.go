@@ -43,6 +43,8 @@ type Config struct {
 	PageBlocks int
 	// Sending reports whether sends of this node wait for their acks. It may be nil.
 	Sending func() bool
+	// Now decides which TTLs have passed; nil means time.Now.
+	Now func() time.Time
 }
 
 // Replica is the data of one group.
@@ -77,6 +79,9 @@ type Engine struct {
 // New returns an Engine with an empty cache.
 func New(cfg Config) *Engine {
 	cfg.PageBlocks = cmp.Or(cfg.PageBlocks, pageBlocks)
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
 	p := newPacer()
 	p.sending = cfg.Sending
 	return &Engine{cfg: cfg, pacer: p, cache: newCache(cmp.Or(cfg.CacheBytes, DefaultCacheBytes))}

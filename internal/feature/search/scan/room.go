@@ -2,7 +2,6 @@ package scan
 
 import (
 	"sort"
-	"time"
 
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -168,7 +167,7 @@ func (j *job) matchBlock(s *roomScan, in *blockReader) (finished bool) {
 			continue
 		}
 		// The code of folded pages has the last word on what the reader sees.
-		view := room.Range{Reader: j.req.Reader, Now: time.Now().UnixMilli(), Hidden: s.hidden}
+		view := room.Range{Reader: j.req.Reader, Now: j.engine.cfg.Now().UnixMilli(), Hidden: s.hidden}
 		if said, ok := room.Folded(in.r, in.decrypter.Decode, s.id, p.Seq, view); ok && !said.Gone {
 			j.addHit(j.hitOf(s.id.Room, &said))
 		}

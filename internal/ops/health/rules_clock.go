@@ -1,0 +1,27 @@
+package health
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+)
+
+func unconfirmedClocks(c *snapshot) (findings []admin.Finding) {
+	for _, n := range c.reporting() {
+		used, system := n.report.UnconfirmedTime, n.report.Clock
+		if used.IsZero() {
+			continue
+		}
+		findings = append(findings, admin.Finding{
+			Code: "clock_unconfirmed", Severity: admin.SeverityCritical, Subject: "node " + n.ID, Command: command("clock", "--data", "DIR"),
+			Summary: fmt.Sprintf("The clock of %s has jumped %s %s, so expiry and schedules wait.", n.ID, span(system.Sub(used)), choose(system.After(used), "ahead", "back")),
+			Evidence: []string{
+				"its system clock shows " + system.UTC().Format(time.RFC3339),
+				"new messages get the time " + used.UTC().Format(time.RFC3339),
+			},
+			Cause: `The machine was off for over a day, or its clock is wrong, and no other node can tell which. Correct the clock, or run "edge-node clock confirm" on that machine.`,
+		})
+	}
+	return findings
+}
