@@ -112,6 +112,14 @@ func (c *Courier) lookUpPresence(ctx context.Context, app string, inboxes []*roo
 	}
 }
 
+// now returns the time to compare events with: that of the source, if it has a method Now.
+func (c *Courier) now() time.Time {
+	if clock, ok := c.source.(interface{ Now() time.Time }); ok {
+		return clock.Now()
+	}
+	return time.Now()
+}
+
 // offlineEncoder returns the encoder for an inbox's events after a seq.
 func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.ID, after uint64) (_ func(*room.Event) []byte, err error) {
 	var devices []Device
@@ -131,9 +139,9 @@ func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.I
 	if hasThreads {
 		recipient.UnreadReplies = threads.ThreadBadge(group, inbox)
 	}
-	encode := alerts(recipient, c.caller.now().UnixMilli())
+	encode := alerts(recipient, c.now().UnixMilli())
 	return func(e *room.Event) []byte {
-		if isQuiet(c.caller.now()) || isQuiet(time.UnixMilli(e.TS)) {
+		if isQuiet(c.now()) || isQuiet(time.UnixMilli(e.TS)) {
 			return nil
 		}
 		if hasThreads && e.Detail != nil && e.Detail.ThreadState != nil {

@@ -25,7 +25,7 @@ type ThreadSource interface {
 // thread has alerted after the inbox event delivered. payload has the recipient's badge and devices.
 func (c *Courier) encodeReply(ctx context.Context, source ThreadSource, inbox room.ID, delivered uint64, e *room.Event, payload data) []byte {
 	t := e.Detail.ThreadState
-	if t.Alerted <= delivered || c.caller.now().Sub(time.UnixMilli(e.TS)) >= OfflineFor {
+	if t.Alerted <= delivered || c.now().Sub(time.UnixMilli(e.TS)) >= OfflineFor {
 		return nil
 	}
 	for _, seq := range slices.Backward(t.Alerts) {

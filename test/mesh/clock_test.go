@@ -54,7 +54,7 @@ func withClocks(t *testing.T, test func(w *clockWorld), shapes ...string) {
 					w.box, w.room = w.addSite("plant", 1, "demo")[0], "plant/line"
 				}
 				w.publish("pia", client.Message{Room: w.room, Content: "first"})
-				w.publish("backend", keepFor(w.room, 7*oneDay))
+				w.publish(stewardName, keepFor(w.room, 7*oneDay))
 				test(w)
 			})
 		})

@@ -156,7 +156,7 @@ func (s *Source) confirm(offset time.Duration) {
 		offset, s.stepped = 0, false
 	}
 	now, step := s.system.Add(offset), offset-s.offset
-	if step > 0 && s.used && (step > Tolerance || !s.confirmed) {
+	if step > time.Second && s.used && (step > Tolerance || !s.confirmed) {
 		s.addLag(lag{From: s.since, Until: now, By: step})
 	}
 	if step.Abs() > Tolerance {

@@ -49,3 +49,6 @@ func (s source) Reply(ctx context.Context, inbox room.ID, thread *room.ThreadSta
 	}
 	return reply, true
 }
+
+// Now returns the time by which events are too old for an alert.
+func (s source) Now() time.Time { return s.cfg.Cluster.Now() }

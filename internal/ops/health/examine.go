@@ -116,7 +116,7 @@ func (s *Service) expectedNodes(c *snapshot) (nodes []*node) {
 }
 
 func (s *Service) fetchReport(ctx context.Context, n *node) {
-	sent, started := s.cfg.Cluster.Now(), time.Now()
+	sent, started := s.cfg.Cluster.Clock.Status().System, time.Now()
 	report, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Health, admin.NoArgs{})
 	if err != nil {
 		n.older = wire.Code(err) == wire.CodeNotFound
