@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/ops/drain"
+	"github.com/starling-im/starling/internal/ops/timesync"
 )
 
 // Node is one member of the cluster. Use New, then Run.
@@ -110,3 +112,23 @@ func (n *Node) Stats() Stats { return n.parts.status.Stats() }
 // Check verifies the in-memory invariants of all components. An error is a bug,
 // and names each component at fault. It is cheap enough for a node under load.
 func (n *Node) Check() error { return n.parts.status.Check() }
+
+func (a *assembly) newClock() *clock.Source {
+	if a.hooks.ReadClocks != nil {
+		return clock.New(a.hooks.ReadClocks)
+	}
+	return clock.New(func() (system, monotonic time.Time) { return a.env.Now(), time.Now() })
+}
+
+func (a *assembly) buildTimeSync() {
+	a.timeSync = add(a, timesync.New(timesync.Config{
+		Cluster: a.cluster, Log: a.log, Mesh: a.getMesh, DataDir: a.cfg.Data, NoSync: a.cfg.NoSync || a.env.FS != nil,
+		Founded: func() time.Time { return a.pki.Root().NotBefore },
+	}))
+}
+
+// systemClock is what this node answers when another asks for its clock.
+func (a *assembly) systemClock() (time.Time, string) {
+	now, doubt := a.cluster.Clock.System()
+	return now, string(doubt)
+}

@@ -18,6 +18,16 @@ func (d *Door) clockSkew() time.Duration {
 	return wire.ClockSkew
 }
 
+// mayBeValid reports whether a token that has expired at now fits the node's other possible time better.
+// It is refused too, but its client must not give up.
+func (d *Door) mayBeValid(expires, now time.Time) bool {
+	if d.cfg.Earliest == nil {
+		return false
+	}
+	left := expires.Sub(d.cfg.Earliest())
+	return left > 0 && left < max(now.Sub(expires), 2*d.cfg.TokenLife)
+}
+
 // noteIssued records the issue time of an accepted token, unless it is beyond the tolerated skew.
 func (d *Door) noteIssued(at time.Time) {
 	if at.Sub(d.cfg.Now()) <= d.clockSkew() {

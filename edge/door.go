@@ -90,7 +90,9 @@ type Config struct {
 	OnProfileClaims func(Identity, ProfileClaims)
 	// Now is the clock for token expiry (default time.Now).
 	Now func() time.Time
-	Log *slog.Logger
+	// Earliest, if set, is before Now while the node does not know which of the two is right.
+	Earliest func() time.Time
+	Log      *slog.Logger
 	// App looks up an app. If it is nil, apps are never deleted.
 	App func(name string) (a App, ok bool)
 	// Fingerprint returns the Identity.Signer for the secret of a key. It may be nil.

@@ -209,6 +209,9 @@ func (d *Door) parse(token string, c jwt.Claims, find func(kid string) (any, err
 		return errMalformed(token, err)
 	case errors.Is(err, jwt.ErrTokenExpired):
 		until, _ := c.GetExpirationTime()
+		if d.mayBeValid(until.Time, now) {
+			return wire.Errorf(wire.CodeUnavailable, "node %s cannot check the token, because its clock has jumped to %s: retry, or use another node", d.cfg.Node, formatTime(now))
+		}
 		return wire.Errorf(wire.CodeTokenExpired, "the token expired at %s, and the time is now %s: get a new token", formatTime(until.Time), formatTime(now))
 	case errors.Is(err, jwt.ErrTokenNotValidYet):
 		from, _ := c.GetNotBefore()

@@ -112,9 +112,9 @@ func (w *clockWorld) expectMessages(want ...string) (last time.Time) {
 	return last
 }
 
-func (w *clockWorld) expectExpired(token string) {
+func (w *clockWorld) expectTokenRefused(token, code string) {
 	w.t.Helper()
-	if f := w.signIn(token); f.GetError().GetCode() != wire.CodeTokenExpired {
+	if f := w.signIn(token); f.GetError().GetCode() != code {
 		w.t.Errorf("an expired token gets %v", f)
 	}
 }
@@ -146,7 +146,7 @@ func TestClockResetKeepsSignIn(t *testing.T) {
 		expired := tokenFor(w.t, w.key, -time.Minute)
 		w.reboot(time.Until(time.Unix(600, 0)))
 		w.expectConfirmed(len(w.peers) > 1)
-		w.expectExpired(expired)
+		w.expectTokenRefused(expired, wire.CodeTokenExpired)
 		w.sendThrough(w.box, w.room, "during")
 		w.setClock(w.box, 0)
 		time.Sleep(afterScan)
@@ -176,9 +176,9 @@ func TestClockAfterAMonthOff(t *testing.T) {
 		w.stopAll()
 		time.Sleep(31 * oneDay) // the certificates expire too
 		w.startEach()
-		w.expectExpired(old)
 		want := []string{"scheduled"}
 		if len(w.peers) == 1 {
+			w.expectTokenRefused(old, wire.CodeUnavailable)
 			w.publish("pia", client.Message{Room: w.room, Content: "during", Detail: &client.Detail{TTL: time.Hour}})
 			w.reboot(0)
 			w.expectConfirmed(false)
@@ -190,6 +190,7 @@ func TestClockAfterAMonthOff(t *testing.T) {
 		}
 		time.Sleep(2 * afterScan)
 		w.expectConfirmed(true)
+		w.expectTokenRefused(old, wire.CodeTokenExpired)
 		w.expectMessages(want...)
 	}, "single", "three", "site")
 }
