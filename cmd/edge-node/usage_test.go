@@ -47,7 +47,7 @@ func TestPagePortIsChecked(t *testing.T) {
 
 // TestEveryNounHasList covers each command with subcommands, so a new noun needs a list too.
 func TestEveryNounHasList(t *testing.T) {
-	notCollections := map[string]bool{"bench": true, "cluster": true, "completion": true, "config": true, "console": true, "debug": true, "forecast": true, "pod": true, "secret": true}
+	notCollections := map[string]bool{"bench": true, "clock": true, "cluster": true, "completion": true, "config": true, "console": true, "debug": true, "forecast": true, "pod": true, "secret": true}
 	var visit func(*cobra.Command)
 	visit = func(parent *cobra.Command) {
 		seen := map[string]bool{}
