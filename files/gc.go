@@ -184,7 +184,7 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 // before searching the room, because the message may arrive in between.
 func (f *Files) awaitsMessage(ctx context.Context, r Record, u Upload) bool {
 	switch {
-	case u.Said || f.cfg.Now().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge:
+	case u.Said || f.cfg.Earliest().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge:
 		return false
 	case !f.expired(u.Since, false):
 		return true
@@ -268,7 +268,7 @@ func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []
 		if t.lost[hashed] || !ok && t.used[folder] { // the next pass decides about an app that has just ended
 			continue
 		}
-		abandoned := !t.unreadable[hashed] && f.cfg.Now().Sub(newest[folder]) > abandonedAge
+		abandoned := !t.unreadable[hashed] && f.cfg.Earliest().Sub(newest[folder]) > abandonedAge
 		if !ok || !t.used[folder] && (gone[folder] || abandoned) {
 			unused = append(unused, l)
 			continue

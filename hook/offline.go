@@ -112,6 +112,14 @@ func (c *Courier) lookUpPresence(ctx context.Context, app string, inboxes []*roo
 	}
 }
 
+// now returns the time to compare events with: that of the source, if it has a method Now.
+func (c *Courier) now() time.Time {
+	if clock, ok := c.source.(interface{ Now() time.Time }); ok {
+		return clock.Now()
+	}
+	return time.Now()
+}
+
 // offlineEncoder returns the encoder for an inbox's events after a seq.
 func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.ID, after uint64) (_ func(*room.Event) []byte, err error) {
 	var devices []Device
@@ -131,16 +139,16 @@ func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.I
 	if hasThreads {
 		recipient.UnreadReplies = threads.ThreadBadge(group, inbox)
 	}
-	encode := alerts(recipient)
+	encode := alerts(recipient, c.now().UnixMilli())
 	return func(e *room.Event) []byte {
-		if isQuiet(time.Now()) || isQuiet(time.UnixMilli(e.TS)) {
+		if isQuiet(c.now()) || isQuiet(time.UnixMilli(e.TS)) {
 			return nil
 		}
 		if hasThreads && e.Detail != nil && e.Detail.ThreadState != nil {
 			if threads.Muted(group, inbox, e.Detail.ThreadState.Room) { // a mute does not replace the thread's event
 				return nil
 			}
-			return encodeReply(ctx, threads, inbox, after, e, recipient)
+			return c.encodeReply(ctx, threads, inbox, after, e, recipient)
 		}
 		e = withPendingAlert(e, after)
 		body := encode(e)
@@ -177,8 +185,7 @@ func withPendingAlert(e *room.Event, delivered uint64) *room.Event {
 
 // alerts returns an encoder for the inbox events of an offline user. The encoder returns nil for
 // events that need no notification.
-func alerts(recipient data) func(*room.Event) []byte {
-	now := time.Now().UnixMilli()
+func alerts(recipient data, now int64) func(*room.Event) []byte {
 	return func(e *room.Event) []byte {
 		d := e.Detail
 		if e.Kind != room.News || d == nil || d.Conversation == nil || d.Silent || d.Conversation.Quiet(now) || now-e.TS >= OfflineFor.Milliseconds() {

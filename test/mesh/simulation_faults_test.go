@@ -39,6 +39,7 @@ var deeds = map[string]verb{
 	"disk":    {"WHO HARM", damaged},
 	"fill":    {"WHO SPACE", filled},
 	"move":    {"ROOM REGION", moveRoom},
+	"skew":    {"NODE DAYS", skewed},
 	"sleep":   {"PERSON", func(l *life, w []string) func() { p := l.person(w); p.bye(); p.sleep(); return p.wake }},
 	"lose":    {"PERSON", outOfReach},
 	"roam":    {"PERSON NODE", roamed},
