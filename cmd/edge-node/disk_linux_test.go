@@ -253,3 +253,31 @@ func TestFullDiskHarmsNoOtherNode(t *testing.T) {
 		return c.send("lobby", patience)
 	})
 }
+
+// Another program takes every free byte during sends. The node refuses them or exits, and loses nothing.
+func TestDiskFillsDuringSends(t *testing.T) {
+	t.Parallel()
+	c := startSmallCluster(t, "50m")
+	f, err := os.Create(c.filler(1))
+	cli.Must(err)
+	ctx, stop := context.WithCancel(t.Context())
+	var filling sync.WaitGroup
+	for sent := 0; err == nil; sent++ {
+		if err = c.send("lobby", 5*time.Second); sent == 20 {
+			filling.Go(func() {
+				for block := make([]byte, 64<<20); ctx.Err() == nil; passes(ctx, 10*time.Millisecond) {
+					_, _ = f.Write(block) // it ends with ENOSPC
+				}
+			})
+		}
+	}
+	stop()
+	filling.Wait()
+	if t.Logf("the sends end with %v", err); c.free()[0] > 8 {
+		t.Fatalf("%v MiB are free", c.free())
+	}
+	c.kill(1)
+	cli.Must(errors.Join(f.Close(), os.Remove(f.Name())))
+	c.start(1, "--data", c.folder(1), "--limits", "bench")
+	c.resumes("sends after a restart", func() error { return c.send("lobby", 5*time.Second) })
+}

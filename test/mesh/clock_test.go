@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/identity"
@@ -236,4 +237,63 @@ func TestClockHealsAFutureCertificate(t *testing.T) {
 			w.sendThrough(p.ID, w.room, "healed")
 		}
 	}, "single", "three")
+}
+
+func TestClockThatResumedIsOutvoted(t *testing.T) {
+	withClocks(t, func(w *clockWorld) {
+		time.Sleep(time.Second)
+		w.stopAll()
+		time.Sleep(6 * oneDay)
+		w.setClock(w.box, -6*oneDay)
+		w.startEach()
+		w.setClock(w.box, 0)
+		time.Sleep(afterScan)
+		for _, p := range w.peers {
+			w.box = p.ID
+			w.expectConfirmed(true)
+		}
+	}, "three")
+}
+
+func TestClockWaitsForSilentPeers(t *testing.T) {
+	withClocks(t, func(w *clockWorld) {
+		w.kill("fra-1", 0)
+		w.reboot(12 * time.Hour)
+		for _, want := range []bool{false, true} {
+			if _, confirmed := w.nodes[w.box].node.Clock().Confirmed(); confirmed != want {
+				w.t.Errorf("confirmed: %v, want %v", confirmed, want)
+			}
+			time.Sleep(3 * time.Minute)
+		}
+	}, "site")
+}
+
+func TestClockAheadKeepsRevocations(t *testing.T) {
+	withClocks(t, func(w *clockWorld) {
+		token := tokenFor(w.t, w.key, 30*time.Minute)
+		for i, user := range []string{"mallory", "bob"} {
+			w.reboot(time.Duration(i) * 8 * oneDay)
+			_, err := w.first().Asked(w.t.Context(), pushBackend, admin.DisconnectUser.Query(admin.ConnectionsArgs{User: user}))
+			ok(w.t, err)
+		}
+		w.setClock(w.box, 0)
+		time.Sleep(afterScan)
+		if list := w.first().Directory().Revocations("demo"); len(list) != 2 || list[1].Before > list[0].Until || w.signIn(token).GetError() == nil {
+			w.t.Errorf("the revocations are %+v", list)
+		}
+	}, "single")
+}
+
+func TestClockInDoubtEndsASecretsGrace(t *testing.T) {
+	withClocks(t, func(w *clockWorld) {
+		w.reboot(3 * oneDay)
+		old := w.guestResumeToken()
+		w.expectResumes("the current secret", old, true)
+		w.rotateSecret(2 * time.Minute)
+		w.expectResumes("the replaced secret", old, false)
+		time.Sleep(3 * time.Minute)
+		if state := w.first().Directory().Secret(); state.Previous != "" {
+			w.t.Errorf("the secret is not retired: %+v", state)
+		}
+	}, "single")
 }

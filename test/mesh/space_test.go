@@ -117,3 +117,23 @@ func TestOneFullDiskStopsNobody(t *testing.T) {
 		}
 	})
 }
+
+func TestReplicaServesNoReadsUntilItCatchesUp(t *testing.T) {
+	inDoctorWorld(t, func(w *world) {
+		w.startAll()
+		alice := w.dial("alice", 0)
+		defer alice.Close()
+		seq := say(w.t, alice, client.Message{Room: "lobby", Content: "deleted"})
+		w.leaveSpace("critical", "fra-1")
+		say(w.t, alice, client.Message{Room: "lobby", Kind: client.KindRecall, Detail: &client.Detail{Target: seq}})
+		time.Sleep(time.Second)
+		w.kill("fra-2", 0)
+		w.kill("fra-3", 0)
+		w.leaveSpace("", "fra-1")
+		ctx, cancel := context.WithTimeout(w.t.Context(), 20*time.Second)
+		defer cancel()
+		if page, err := alice.History(ctx, "lobby", 0, 0); err == nil {
+			w.t.Errorf("the stale replica serves %+v", page.Events)
+		}
+	})
+}

@@ -23,12 +23,15 @@ const (
 	maxUnwitnessedJump = 24 * time.Hour
 	// assumedDowntime is added for credentials if the system clock was reset while the node was off.
 	assumedDowntime = 5 * time.Minute
+	// witnessTimeout is how long a node with silent peers waits before it accepts a small jump.
+	witnessTimeout = 3 * time.Minute
 )
 
 // Source is a node's time. It is safe for concurrent use.
 type Source struct {
-	read   func() (system, monotonic time.Time)
-	jumped chan struct{}
+	read      func() (system, monotonic time.Time)
+	jumped    chan struct{}
+	suspended func() time.Duration // the total time that the machine has slept
 
 	mu                sync.Mutex
 	system, monotonic time.Time     // the last readings
@@ -39,12 +42,21 @@ type Source struct {
 	restored          time.Time // the node's time at the start
 	used              bool      // events may have been stamped since then
 	lags              []lag
+
+	slept     time.Duration // the last result of suspended
+	unchecked bool          // no other node has supported the time since the start
+	source    Vote          // the best vote for the confirmed time
+	disputed  time.Duration // how far ahead a single node claims the time to be
+	waitUntil time.Time     // on the monotonic clock; see AwaitsWitness
+	guessed   time.Time     // of a start without a stored time, until someone supports it
+	founded   time.Time
 }
 
 // New returns a source that trusts the present system clock. read returns that clock, and one that
 // cannot be set.
 func New(read func() (system, monotonic time.Time)) *Source {
 	s := &Source{read: read, jumped: make(chan struct{}, 1), confirmed: true}
+	s.suspended, s.slept = suspended, suspended()
 	s.system, s.monotonic = read()
 	s.system = s.system.Round(0)
 	s.since, s.restored = s.system, s.system
@@ -63,7 +75,16 @@ func Trusting(now func() time.Time) *Source {
 func (s *Source) advance() time.Time {
 	system, monotonic := s.read()
 	system = system.Round(0)
-	if step := system.Sub(s.system) - monotonic.Sub(s.monotonic); step.Abs() > Tolerance {
+	step := system.Sub(s.system) - monotonic.Sub(s.monotonic)
+	if step > Tolerance { // the monotonic clock stops during a suspend
+		slept := s.suspended()
+		if slept-s.slept > Tolerance {
+			step -= min(step, slept-s.slept)
+		}
+		s.slept = slept
+	}
+	if step.Abs() > Tolerance {
+		s.waitUntil = monotonic.Add(witnessTimeout)
 		s.offset -= step
 		s.confirmed, s.stepped = false, true
 		select {
@@ -101,6 +122,8 @@ func (s *Source) Latest() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch now := s.advance(); {
+	case s.disputed > 0:
+		return later(s.system, now.Add(s.disputed))
 	case !s.confirmed && s.offset < 0:
 		return s.system
 	case !s.confirmed && !s.stepped && s.offset > maxUnwitnessedJump:
@@ -148,6 +171,7 @@ func (s *Source) ConfirmSystem() {
 	defer s.mu.Unlock()
 	s.advance()
 	s.confirm(0)
+	s.unchecked, s.guessed = false, time.Time{}
 }
 
 // confirm sets the node's time to the system clock plus offset. s.mu must be held.
@@ -162,7 +186,7 @@ func (s *Source) confirm(offset time.Duration) {
 	if step.Abs() > Tolerance {
 		s.since = now
 	}
-	s.offset, s.confirmed = offset, true
+	s.offset, s.confirmed, s.disputed = offset, true, 0
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -41,6 +41,11 @@ func TestDecide(t *testing.T) {
 		{"a small gap is outvoted", time.Hour, true, []Vote{{Ahead: -time.Hour}, {Ahead: -time.Hour}}, true, 0},
 		{"one peer moves no good clock", 0, false, []Vote{{Ahead: 8 * day}}, true, 0},
 		{"the uplink outranks the site", 0, false, []Vote{{}, {Ahead: day, Uplink: true}}, true, day},
+		{"two gaps outrank a clock that just started", 8 * day, true, []Vote{gap, {Doubt: Unchecked}}, true, 8 * day},
+		{"a resumed clock yields to two gaps", 0, true, []Vote{gap, gap}, true, 8 * day},
+		{"one uplink moves no site far", 0, false, []Vote{{Ahead: 8 * day, Uplink: true}}, false, 0},
+		{"two uplinks do", 0, false, []Vote{{Ahead: 8 * day, Uplink: true}, {Ahead: 8 * day, Uplink: true}}, true, 8 * day},
+		{"one uplink sets a reset clock", -9000 * day, true, []Vote{{Ahead: 8 * day, Uplink: true}}, true, 8 * day},
 		{"an unknown doubt", 8 * day, true, []Vote{{Doubt: "new"}}, false, 0},
 	} {
 		m := &machine{now: start}
@@ -92,5 +97,73 @@ func TestRestoreBadState(t *testing.T) {
 	}
 	if err := s.Restore([]byte(`{"v":2}`), start); err == nil || errors.Is(err, ErrDamaged) {
 		t.Errorf("a newer format: %v", err)
+	}
+}
+
+// boot starts a node with the state of previous, which may be nil.
+func (m *machine) boot(t *testing.T, previous *Source, ahead time.Duration) *Source {
+	var stored []byte
+	if previous != nil {
+		stored, _ = previous.Encode()
+	}
+	m.ahead = ahead
+	s := New(m.read)
+	if err := s.Restore(stored, start.Add(-100*day)); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestOutvotedClock(t *testing.T) {
+	gap := Vote{Ahead: 8 * day, Doubt: LongGap}
+	for name, c := range map[string]struct {
+		first     Vote
+		then      []Vote
+		confirmed bool
+		moves     time.Duration
+	}{
+		"a third node starts":       {Vote{Doubt: Unchecked}, []Vote{{Doubt: Unchecked}, gap}, true, 8 * day},
+		"the winner is corrected":   {Vote{}, []Vote{{Ahead: 8 * day, Doubt: Suspect}}, false, 0},
+		"the winner is down":        {Vote{}, nil, true, 0},
+		"only a wrong peer is left": {Vote{}, []Vote{gap}, false, 0},
+		"the uplink is cut":         {Vote{Doubt: Unchecked, Uplink: true}, []Vote{gap}, true, 0},
+	} {
+		m := &machine{now: start}
+		s := m.boot(t, New(m.read), 8*day)
+		s.Decide(s.Status(), []Vote{c.first})
+		s.Decide(s.Status(), c.then)
+		if now, confirmed := s.Confirmed(); confirmed != c.confirmed || now.Sub(start) != c.moves {
+			t.Errorf("%s: the time moves by %v, confirmed: %v", name, now.Sub(start), confirmed)
+		}
+	}
+}
+
+func TestFirstTimeYieldsToACorrection(t *testing.T) {
+	for _, c := range []struct {
+		after, to time.Duration
+		votes     []Vote
+		yields    bool
+	}{{time.Hour, 0, nil, true}, {2 * day, 0, nil, false}, {time.Hour, -200 * day, nil, false}, {time.Hour, 0, []Vote{{}}, false}} {
+		m := &machine{now: start}
+		s := m.boot(t, nil, 25*day)
+		s.Decide(s.Status(), c.votes)
+		m.now = m.now.Add(c.after)
+		for _, s := range []*Source{s, m.boot(t, s, c.to)} {
+			if s.Decide(s.Status(), nil); s.Status().Confirmed != c.yields || s.Latest().Equal(m.now) != c.yields {
+				t.Errorf("%+v: %+v", c, s.Status())
+			}
+		}
+	}
+}
+
+func TestSuspendIsNoJump(t *testing.T) {
+	m := &machine{now: start}
+	s := New(m.read)
+	s.slept, s.suspended = 0, func() time.Duration { return 3 * day }
+	for _, want := range []bool{true, false} { // the second step is a jump
+		m.ahead += 3 * day
+		if now, confirmed := s.Confirmed(); confirmed != want || now.Sub(start) != 3*day {
+			t.Errorf("%v ahead: %+v", m.ahead, s.Status())
+		}
 	}
 }

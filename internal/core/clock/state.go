@@ -26,6 +26,8 @@ type state struct {
 	// Since is set while the time is in doubt: timestamps from then on may be behind.
 	Since time.Time `json:"since,omitzero"`
 	Lags  []lag     `json:"lags,omitempty"`
+	// Guessed is the time of the first start, until another node or an operator supports it.
+	Guessed time.Time `json:"guessed,omitzero"`
 }
 
 // Encode returns what Restore needs after a restart.
@@ -33,7 +35,7 @@ func (s *Source) Encode() ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.advance()
-	stored := state{Version: stateVersion, Time: now.UTC(), Stepped: s.stepped, Lags: s.lags}
+	stored := state{Version: stateVersion, Time: now.UTC(), Stepped: s.stepped, Lags: s.lags, Guessed: s.guessed}
 	if !s.confirmed && s.offset != 0 {
 		stored.Since = s.since
 	}
@@ -56,8 +58,11 @@ func (s *Source) Restore(data []byte, founded time.Time) (err error) {
 	}
 	first := data == nil || damaged
 	if first {
-		stored = state{Time: later(s.system, founded)}
+		stored = state{Time: later(s.system, founded), Guessed: s.system}
+	} else {
+		s.waitUntil = s.monotonic.Add(witnessTimeout)
 	}
+	s.unchecked, s.guessed, s.founded = true, stored.Guessed, founded
 	gap := s.system.Sub(stored.Time)
 	s.offset, s.stepped, s.lags, s.since = -gap, stored.Stepped, stored.Lags, stored.Time
 	if s.confirmed, s.used = false, !stored.Since.IsZero(); s.used {

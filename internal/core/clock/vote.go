@@ -11,6 +11,9 @@ type Doubt string
 const (
 	// NoDoubt means that the clock is plausible. Releases that check nothing also report it.
 	NoDoubt Doubt = ""
+	// Unchecked means that the clock is plausible, but no node has agreed with it since the start.
+	// A machine without a battery may have resumed its clock where it stopped.
+	Unchecked Doubt = "unchecked"
 	// LongGap means that the node was off for long, or started with its clock far ahead.
 	LongGap Doubt = "gap"
 	// Suspect means that the clock went far back, jumped far while the node ran, or was outvoted.
@@ -27,9 +30,13 @@ type Vote struct {
 	Uplink bool
 }
 
+func (v Vote) plausible() bool { return v.Doubt == NoDoubt || v.Doubt == Unchecked }
+
+func (v Vote) near(other Vote) bool { return (v.Ahead - other.Ahead).Abs() <= Tolerance }
+
 // Agrees reports whether both clocks are plausible and show the same time.
 func (v Vote) Agrees(other Vote) bool {
-	return v.Doubt == NoDoubt && other.Doubt == NoDoubt && (v.Ahead-other.Ahead).Abs() <= Tolerance
+	return v.plausible() && other.plausible() && v.near(other)
 }
 
 // System returns the system clock, and what speaks against it.
@@ -42,12 +49,36 @@ func (s *Source) System() (time.Time, Doubt) {
 
 func (s *Source) doubt() Doubt {
 	switch {
+	case s.offset.Abs() <= maxUnwitnessedJump && s.unchecked:
+		return Unchecked
 	case s.offset.Abs() <= maxUnwitnessedJump:
 		return NoDoubt
-	case s.offset < 0 && !s.stepped && !s.confirmed:
+	case s.offset < 0 && !s.stepped && (s.unchecked || s.source.Doubt == Unchecked && !s.source.Uplink):
 		return LongGap
 	}
 	return Suspect
+}
+
+// AwaitsWitness reports whether it is too early to accept a jump or downtime just because no peer answers.
+func (s *Source) AwaitsWitness() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advance()
+	return !s.confirmed && s.acceptableAlone() && s.monotonic.Before(s.waitUntil)
+}
+
+// acceptableAlone reports whether the system clock needs no witness: it is near the node's time, or was
+// set back soon after a first start, whose time came from the same clock.
+func (s *Source) acceptableAlone() bool {
+	return s.offset.Abs() <= maxUnwitnessedJump ||
+		s.offset > 0 && s.system.After(s.founded) && s.system.Add(s.offset).Sub(s.guessed) <= maxUnwitnessedJump
+}
+
+// needsSecondWitness reports whether a vote is far from both times of this node. A node whose clock was
+// reset has nothing to set against a later time.
+func (s *Source) needsSecondWitness(v Vote) bool {
+	reset := !s.confirmed && !s.stepped && s.offset > maxUnwitnessedJump
+	return min(v.Ahead.Abs(), (v.Ahead+s.offset).Abs()) > maxUnwitnessedJump && (!reset || v.Ahead < 0)
 }
 
 // Decide confirms the time that this node's clock and the votes of others support, if any. The
@@ -63,10 +94,17 @@ func (s *Source) Decide(asked Status, others []Vote) (witnessed bool) {
 	winners := elect(own, others)
 	witnessed = slices.ContainsFunc(winners, func(v Vote) bool { return slices.Contains(others, v) })
 	switch {
+	case witnessed && len(winners) == 1 && s.needsSecondWitness(winners[0]):
+		witnessed, s.confirmed = false, false
+		s.disputed, s.waitUntil = winners[0].Ahead, s.monotonic.Add(witnessTimeout)
 	case witnessed:
 		s.confirm(s.offset + winners[0].Ahead)
-	case !s.confirmed && own.Doubt == NoDoubt:
+		s.source = winners[max(0, slices.IndexFunc(winners, func(v Vote) bool { return v.Doubt == NoDoubt }))]
+		s.unchecked, s.guessed = false, time.Time{}
+	case !s.confirmed && s.acceptableAlone():
 		s.confirm(0)
+	case s.confirmed && !own.plausible() && slices.ContainsFunc(others, func(v Vote) bool { return v.near(own) && v.Uplink == s.source.Uplink }):
+		s.confirmed = false // the clocks that outvoted this one may have been corrected
 	case !s.confirmed && len(others) > 0: // they may stamp events from a stored time that is older than ours
 		s.since = earlier(s.since, s.restored.Add(-SaveInterval-Tolerance))
 	}
@@ -79,16 +117,13 @@ func elect(own Vote, others []Vote) []Vote {
 	only := func(keep func(Vote) bool) []Vote {
 		return slices.DeleteFunc(append([]Vote{own}, others...), func(v Vote) bool { return !keep(v) })
 	}
-	if votes := only(func(v Vote) bool { return v.Doubt == NoDoubt && v.Uplink }); len(votes) > 0 {
-		return majority(votes)
-	}
-	if votes := only(func(v Vote) bool { return v.Doubt == NoDoubt }); len(votes) > 0 {
-		return majority(votes)
-	}
-	if winners := majority(only(func(v Vote) bool { return v.Doubt == LongGap })); len(winners) > 1 {
+	uplink := slices.ContainsFunc(others, func(v Vote) bool { return v.Uplink && v.plausible() })
+	votes := only(func(v Vote) bool { return (v.Uplink || !uplink) && (v.plausible() || v.Doubt == LongGap) })
+	// Clocks with a long gap count unless a checked clock contradicts them.
+	if winners := majority(votes); len(winners) > 1 && !slices.ContainsFunc(votes, func(v Vote) bool { return v.Doubt == NoDoubt && !v.near(winners[0]) }) {
 		return winners
 	}
-	return nil
+	return majority(slices.DeleteFunc(votes, func(v Vote) bool { return !v.plausible() }))
 }
 
 // majority returns more than half of the votes if they agree, and else those for this node's time.

@@ -31,8 +31,9 @@ type Ring struct {
 	dataDir   string
 	directory func() *directory.State
 	// standIn signs while the node lacks the current secret, so that it never uses a retired one.
-	standIn   peerop.Secret
-	observers []func()
+	standIn      peerop.Secret
+	observers    []func()
+	graceInDoubt func(end int64) bool // may be nil
 
 	mu      sync.Mutex // serializes changes
 	content atomic.Pointer[content]
@@ -72,6 +73,18 @@ func derive(secret []byte, purpose string, names ...string) []byte {
 
 // OnChange registers a function that is called after the keys have changed. Call it before the node runs.
 func (r *Ring) OnChange(fn func()) { r.observers = append(r.observers, fn) }
+
+// SuspendGraceIf registers a function that reports whether a grace period may have ended, although the
+// secret cannot be retired yet. Its tokens and URLs are then refused. Call it before the node runs.
+func (r *Ring) SuspendGraceIf(fn func(end int64) bool) { r.graceInDoubt = fn }
+
+// previous returns the ID of the replaced secret if its signatures are accepted.
+func (r *Ring) previous(c *content) string {
+	if c.State.Previous != "" && r.graceInDoubt != nil && r.graceInDoubt(c.State.GraceEnd) {
+		return ""
+	}
+	return c.State.Previous
+}
 
 // State returns the IDs of the secrets that this node accepts.
 func (r *Ring) State() directory.SecretState { return r.content.Load().State }
@@ -116,14 +129,14 @@ func (r *Ring) Transport() [][]byte {
 // App returns the secrets for an app's resume tokens and avatar URLs.
 func (r *Ring) App(app string) [][]byte {
 	c := r.content.Load()
-	return r.keys(c, r.signingKey(app), c.State.Current, c.State.Next, c.State.Previous)
+	return r.keys(c, r.signingKey(app), c.State.Current, c.State.Next, r.previous(c))
 }
 
 // FileURLs is like [Ring.App] for file URLs. The initial secret gets no grace period, because its
 // URL key is also the key for object names, which sites receive.
 func (r *Ring) FileURLs(app string) [][]byte {
 	c := r.content.Load()
-	previous := c.State.Previous
+	previous := r.previous(c)
 	if previous == directory.InitialSecret {
 		previous = ""
 	}

@@ -72,7 +72,12 @@ func (r *Replicas) Read(group uint32, read func(consensus.Reader)) error {
 
 // Has reports whether this node holds a current replica of a group.
 func (r *Replicas) Has(group uint32) bool {
-	return r.Assigned(group) && (!r.cfg.Cluster.ReplicaPaused(r.cfg.Cluster.Node, group) || r.leads(group))
+	return r.Assigned(group) && (!r.stale(group) || r.leads(group))
+}
+
+// stale reports whether a replica misses entries for lack of disk space.
+func (r *Replicas) stale(group uint32) bool {
+	return r.cfg.Cluster.ReplicaPaused(r.cfg.Cluster.Node, group) || r.cfg.Space != nil && r.cfg.Space.Behind(group, r.Host().Fresh)
 }
 
 func (r *Replicas) leads(group uint32) bool { return r.Host().Leader(group) == r.cfg.Cluster.Node }

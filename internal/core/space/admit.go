@@ -78,7 +78,12 @@ var errPaused = errors.New("the replica is paused because its node is out of dis
 
 // AdmitReplication is consensus.Config.Admit. At the critical level, a replica that its group needs
 // goes on while the entries fit, because only they can delete data.
-func (m *Monitor) AdmitReplication(group uint32, bytes uint64, snapshot bool) error {
+func (m *Monitor) AdmitReplication(group uint32, bytes uint64, snapshot bool) (err error) {
+	defer func() {
+		if err != nil && group != 0 {
+			m.missed.Store(group, time.Now())
+		}
+	}()
 	if snapshot {
 		return m.admitSnapshot(group, bytes)
 	}
@@ -90,6 +95,17 @@ func (m *Monitor) AdmitReplication(group uint32, bytes uint64, snapshot bool) er
 	}
 	m.count(bytes)
 	return nil
+}
+
+// Behind reports whether a replica has refused data, and has not caught up since. fresh is
+// consensus.Host.Fresh.
+func (m *Monitor) Behind(group uint32, fresh func(uint32) time.Time) bool {
+	at, missed := m.missed.Load(group)
+	if missed && fresh(group).After(at.(time.Time)) {
+		m.missed.CompareAndDelete(group, at)
+		return false
+	}
+	return missed
 }
 
 // refusedSnapshot is the latest snapshot that did not fit.

@@ -63,6 +63,7 @@ type Monitor struct {
 	unmeasured atomic.Uint64 // bytes admitted since the last measurement
 	borrowed   atomic.Uint64 // bytes replicated at the critical level since the last reclaim
 	refused    atomic.Pointer[refusedSnapshot]
+	missed     sync.Map // group to the time.Time of the last refused replication
 }
 
 // New returns a Monitor. If the disk is too full to open the store, it deletes the ballast, so call it

@@ -186,8 +186,32 @@ func (s *Service) revocationStored(e directory.Expelled) {
 	}
 }
 
+// storeRevocation stores r. The directory then drops the revocations that end before r's time, which may
+// be wrong. So an unconfirmed node stores a time that drops none, and keeps r pending.
 func (s *Service) storeRevocation(ctx context.Context, r peerop.SessionRevocation) error {
-	return s.cfg.Directory.Change(ctx, r.ID, r.By, directory.Change{Expel: r.Expelled})
+	e, state := r.Expelled, s.cfg.Cluster.State()
+	now, confirmed := s.cfg.Cluster.Clock.Confirmed()
+	if !confirmed {
+		for _, other := range state.Revocations(e.App) {
+			if other.User != e.User && other.Until >= now.UnixMilli() {
+				e.Before = min(e.Before, other.Until)
+			}
+		}
+	} else if e.Before > now.Add(2*edge.SiteClockSkew).UnixMilli() { // the clock was ahead
+		e.Before = now.UnixMilli()
+	}
+	if e == r.Expelled {
+		return s.cfg.Directory.Change(ctx, r.ID, r.By, directory.Change{Expel: e})
+	}
+	if !state.Knows(e) {
+		if err := s.cfg.Directory.Change(ctx, rand.Text(), r.By, directory.Change{Expel: e}); err != nil {
+			return err
+		}
+	}
+	if confirmed {
+		s.pending.remove(r.Expelled)
+	}
+	return nil
 }
 
 // retryRevocations stores pending revocations in the directory until ctx ends.

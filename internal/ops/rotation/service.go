@@ -79,6 +79,7 @@ func New(cfg Config) *Service {
 			cfg.Log.Error("cannot save the key ring", "err", err)
 		}
 	}})
+	cfg.Keyring.SuspendGraceIf(s.graceInDoubt)
 	return s
 }
 

@@ -46,7 +46,13 @@ func (s *Service) work(ctx context.Context) (wait time.Duration, unfinished bool
 }
 
 func (s *Service) graceLeft(state directory.SecretState) time.Duration {
-	return time.UnixMilli(state.GraceEnd).Sub(s.cfg.Cluster.Clock.Cutoff(0))
+	return time.UnixMilli(state.GraceEnd).Sub(s.cfg.Cluster.Clock.Now())
+}
+
+// graceInDoubt reports whether the time is unconfirmed and may be after end, in Unix milliseconds.
+func (s *Service) graceInDoubt(end int64) bool {
+	source := s.cfg.Cluster.Clock
+	return !source.Status().Confirmed && source.Latest().UnixMilli() > end
 }
 
 // stepDue reports whether the directory's leader has something to do.

@@ -104,7 +104,8 @@ func (s *Service) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		witnessed := s.clock.Decide(asked, votes)
+		waits := len(votes) == 0 && s.clock.AwaitsWitness() && len(s.witnesses()) > 0
+		witnessed := !waits && s.clock.Decide(asked, votes)
 		if linked = s.linked; witnessed {
 			linked = nil
 		}
@@ -148,6 +149,8 @@ func (s *Service) logStatus() {
 		warning = `the time is unconfirmed, so expiry and schedules wait: correct the system clock, or run "edge-node clock confirm" if it is right`
 	case status.Overridden():
 		warning = "the system clock is wrong, so this node uses the time of other nodes: correct the system clock"
+	case !status.Confirmed:
+		warning = "other nodes do not answer or have a different time, so expiry and schedules wait"
 	case s.warning != "":
 		s.cfg.Log.Info("the system clock is confirmed")
 	}
