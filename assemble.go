@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/sitegate"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
@@ -59,6 +60,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/rotation"
 	"github.com/starling-im/starling/internal/ops/site"
 	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/ops/timesync"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testkit/testhook"
@@ -102,6 +104,7 @@ type assembly struct {
 
 	tracer    *tracing.Tracer
 	cluster   *cluster.Cluster
+	space     *space.Monitor
 	peers     *peer.Peers
 	gate      *sitegate.Gate
 	registry  *query.Registry
@@ -134,6 +137,7 @@ type assembly struct {
 	local       *localstore.Store
 
 	pki      *pki.Manager
+	timeSync *timesync.Service
 	rotation *rotation.Service
 	predict  *predict.Service
 	recovery *recovery.Service
@@ -156,13 +160,14 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	a.outbound = a.newOutboundClient()
 	a.checkAddress = hook.NewCaller(networks(cfg.HookNetworks), env.Transport, nil, nil).CheckAddress
 	a.buildCore()
+	a.buildTimeSync()
 	a.buildSandbox()
 	a.buildPKI() // its directory watcher admits nodes, and must run first
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
 	a.buildOps()
-	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.keyring.Load, a.pki.Load, a.buildListeners} {
+	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.keyring.Load, a.pki.Load, a.timeSync.Load, a.buildListeners} {
 		if err := load(); err != nil {
 			return nil, err
 		}
@@ -219,9 +224,10 @@ func (a *assembly) buildCore() {
 	a.tracer = tracing.New(cfg.Node, cfg.Region)
 	a.cluster = cluster.New(cluster.Config{
 		Node: cfg.Node, Region: cfg.Region, Zone: cfg.Zone, Version: a.env.Version, Regions: cfg.regions(), DirectoryVoters: cfg.directoryVoters(),
-		Survive: cfg.Survive, ReplaceAfter: cfg.grace(), MaxLevel: level, Price: cfg.price, Now: a.env.Now,
+		Survive: cfg.Survive, ReplaceAfter: cfg.grace(), MaxLevel: level, Price: cfg.price, Clock: a.newClock(),
 		View: func() *mesh.View { return a.mesh.View() }, SiteCertificate: func() bool { return a.pki.SiteCertificate() },
 	})
+	a.buildSpace()
 	feed := new(struct{ relay.Feed })
 	a.hub = relay.NewHub(relay.HubConfig{Feed: feed, Traced: a.tracer.Wrote})
 	a.admission = relay.NewAdmission(cfg.admission())
@@ -238,7 +244,7 @@ func (a *assembly) buildCore() {
 		},
 		Host:            func() peer.RaftHost { <-a.ready; return a.replicas.Host() },
 		OnAggregate:     func(node string, agg *wire.Aggregate) { a.signals.HearParent(node, agg) },
-		OnConnect:       func(ctx context.Context, node string) { a.directory.Introduce(ctx, node) },
+		OnConnect:       func(ctx context.Context, node string) { a.timeSync.Linked(); a.directory.Introduce(ctx, node) },
 		OnEventsWritten: a.hooks.OnEventsWritten, NoHistorySessions: a.hooks.NoHistorySessions,
 	}))
 	a.registry = query.New(query.Config{
@@ -249,7 +255,7 @@ func (a *assembly) buildCore() {
 	})
 	a.keyring = keyring.New(a.secret, cfg.Data, a.cluster.State)
 	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Keyring: a.keyring, Log: a.log}))
-	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log}))
+	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space}))
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
 		Tasks: &a.tasks, Log: a.log, AutoGroups: a.cfg.GroupsPerRegion == 0, SkipRoomLookup: a.hooks.SkipRoomLookup,
@@ -366,6 +372,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
 		Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
+		Refusals: a.refusals,
 		LoadAnomalies: func() (list []peerop.Anomaly) {
 			for _, x := range a.predict.Anomalies() {
 				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})

@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/clock"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/ops/drain"
+	"github.com/starling-im/starling/internal/ops/timesync"
 )
 
 // Node is one member of the cluster. Use New, then Run.
@@ -86,7 +89,8 @@ func (n *Node) openStore() (*consensus.Host, error) {
 		Node: a.cfg.Node, Dir: a.cfg.Data, FS: a.env.FS, NoSync: a.cfg.NoSync, Files: min(a.env.Files/8, 1000),
 		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2,
 		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
-		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.env.Now, Log: a.log,
+		Admit: a.space.AdmitReplication,
+		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.cluster.Clock.Stamp, Log: a.log,
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)
 			if known && !a.recovery.Salvage(a.tasks.Context(), group) {
@@ -104,9 +108,46 @@ func (n *Node) openStore() (*consensus.Host, error) {
 	})
 }
 
+// Reload reads the node's certificates, signer keys and content keys again, without closing any
+// connection. Those that are invalid keep their previous versions, and the error names them.
+func (n *Node) Reload(ctx context.Context) error {
+	return errors.Join(n.parts.pki.Reload(), n.parts.keys.Load(ctx))
+}
+
+func (a *assembly) buildSpace() {
+	cfg := space.Config{
+		Cluster: a.cluster, Log: a.log, Measure: consensus.Config{FS: a.env.FS, Dir: a.cfg.Data}.DiskSpace,
+		Announce: func(level uint8) { a.mesh.SetDiskLevel(level) }, Store: func() space.Store { return a.replicas.Host() },
+	}
+	if a.env.FS == nil {
+		cfg.BallastDir = a.cfg.Data
+	}
+	a.space = add(a, space.New(cfg))
+}
+
 // Stats returns the node's current statistics.
 func (n *Node) Stats() Stats { return n.parts.status.Stats() }
 
 // Check verifies the in-memory invariants of all components. An error is a bug,
 // and names each component at fault. It is cheap enough for a node under load.
 func (n *Node) Check() error { return n.parts.status.Check() }
+
+func (a *assembly) newClock() *clock.Source {
+	if a.hooks.ReadClocks != nil {
+		return clock.New(a.hooks.ReadClocks)
+	}
+	return clock.New(func() (system, monotonic time.Time) { return a.env.Now(), time.Now() })
+}
+
+func (a *assembly) buildTimeSync() {
+	a.timeSync = add(a, timesync.New(timesync.Config{
+		Cluster: a.cluster, Log: a.log, Mesh: a.getMesh, DataDir: a.cfg.Data, NoSync: a.cfg.NoSync || a.env.FS != nil,
+		Founded: func() time.Time { return a.pki.Root().NotBefore },
+	}))
+}
+
+// systemClock is what this node answers when another asks for its clock.
+func (a *assembly) systemClock() (time.Time, string) {
+	now, doubt := a.cluster.Clock.System()
+	return now, string(doubt)
+}

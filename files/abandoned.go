@@ -23,7 +23,7 @@ func (f *Files) noteWrite(folder string) {
 func (f *Files) recentWrites(recorded map[string]bool) map[string]time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	recent, now := map[string]time.Time{}, f.cfg.Now()
+	recent, now := map[string]time.Time{}, f.cfg.Earliest()
 	maps.DeleteFunc(f.written, func(folder string, at time.Time) bool { return recorded[folder] || now.Sub(at) > abandonedAge })
 	maps.Copy(recent, f.written)
 	return recent

@@ -80,7 +80,9 @@ type Config struct {
 	TrackUploads func() bool
 
 	Now func() time.Time
-	Log *slog.Logger
+	// Earliest replaces Now for deletions by age. It must not be ahead of the true time; nil means Now.
+	Earliest func() time.Time
+	Log      *slog.Logger
 
 	// AppID returns the ID of the app that now has a name. Files and URLs belong to the name and the
 	// ID together. If it is nil, all IDs are empty.
@@ -89,6 +91,9 @@ type Config struct {
 	Apps func() []string
 	// CheckApps, if set, returns an error unless Apps is current. Tidy then keeps what it has listed.
 	CheckApps func(context.Context) error
+	// DeletedApps, if set, returns the deleted apps. If only is true, Apps may have lost some, and Tidy
+	// keeps the files of apps that are in neither list.
+	DeletedApps func() (apps []DeletedApp, only bool)
 	// Authorize, if not nil, returns an error if a URL has lost its authority. It is called when a
 	// request begins, and every second while the request runs.
 	Authorize func(ctx context.Context, l Signed, upload bool) error
@@ -148,6 +153,9 @@ func New(cfg Config) *Files {
 	if cfg.NameKey == nil {
 		key := deriveKey(cfg.Secret)
 		cfg.NameKey = func() []byte { return key }
+	}
+	if cfg.Earliest == nil {
+		cfg.Earliest = cfg.Now
 	}
 	if cfg.URLSecrets == nil {
 		cfg.URLSecrets = func(string) [][]byte { return [][]byte{cfg.Secret} }

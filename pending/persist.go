@@ -79,6 +79,7 @@ func (q *Queue) rejectFrom(l *roomQueue, pos uint64) {
 			continue // already removed from the queue
 		}
 		if s := l.at(pos); s != nil && !s.inFlight {
+			q.counts.full++
 			err := errFull
 			if s.maybeCommitted {
 				err = wire.Errorf(wire.CodeUnavailable, "%s", errFull.Message).After(fullRetryDelay)
@@ -281,6 +282,7 @@ func (q *Queue) load() error {
 		s := &send{
 			key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: q.payload(&c),
 			since: since, number: q.last, stored: true,
+			maybeCommitted: true, // attempts are not recorded, and any of them may have outlived the process
 		}
 		l.push(s)
 		l.persisted++

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/space/budget"
 )
 
 // HealthReport is what a node knows about its own health. Durations are in nanoseconds.
@@ -15,6 +16,8 @@ type HealthReport struct {
 	Links        []LinkHealth        `json:"links,omitempty"`
 	Replicas     []ReplicaHealth     `json:"replicas,omitempty"`
 	Certificates []CertificateHealth `json:"certificates,omitempty"`
+	// UnconfirmedTime is the time that the node uses while it doubts Clock.
+	UnconfirmedTime time.Time `json:"unconfirmed_time,omitzero"`
 	// Signs lists the regions whose certificates the node signs.
 	Signs []string `json:"signs,omitempty"`
 	// ContentKeys lists the IDs of the node's active content keys, by app.
@@ -29,6 +32,9 @@ type HealthReport struct {
 	PendingFor   time.Duration `json:"pending_for,omitzero"`
 	Failures     []Failure     `json:"failures,omitempty"`
 	Anomalies    []Anomaly     `json:"anomalies,omitempty"`
+	// Duplicates and Refusals are the processes and the clients that the node has recently refused.
+	Duplicates []Duplicate `json:"duplicates,omitempty"`
+	Refusals   []Refusal   `json:"refusals,omitempty"`
 	// Avoids is the node that this one keeps from leading; see AvoidLeader.
 	Avoids string     `json:"avoids,omitempty"`
 	Files  FileHealth `json:"files,omitzero"`
@@ -39,6 +45,8 @@ type DiskHealth struct {
 	// Free and Size are in bytes. Size is 0 if it is unknown.
 	Free uint64 `json:"free"`
 	Size uint64 `json:"size"`
+	// Level says what the node refuses for lack of space.
+	Level budget.Level `json:"level,omitzero"`
 	// FullIn is the predicted time until the disk is full, or 0 if it is not filling.
 	// TrendSpan is the length of the history behind the prediction.
 	FullIn    time.Duration `json:"full_in,omitzero"`

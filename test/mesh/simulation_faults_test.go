@@ -37,7 +37,9 @@ var deeds = map[string]verb{
 	"flap":    {"WHO", func(l *life, w []string) func() { return l.without(w, flap) }},
 	"noise":   {"NOISE…", noisy},
 	"disk":    {"WHO HARM", damaged},
+	"fill":    {"WHO SPACE", filled},
 	"move":    {"ROOM REGION", moveRoom},
+	"skew":    {"NODE DAYS", skewed},
 	"sleep":   {"PERSON", func(l *life, w []string) func() { p := l.person(w); p.bye(); p.sleep(); return p.wake }},
 	"lose":    {"PERSON", outOfReach},
 	"roam":    {"PERSON NODE", roamed},
@@ -52,6 +54,9 @@ var deeds = map[string]verb{
 	"elect":   {"", elected},
 	"recover": {"", recovered},
 	"whole":   {"", func(l *life, _ []string) func() { l.whole(); return nil }},
+
+	"readdress": {"WHO", readdressed},
+	"clone":     {"WHO", cloned},
 }
 
 // who resolves a WHO argument to node IDs.

@@ -36,6 +36,8 @@ var kinds = map[string]func(p plan, word string) string{
 	"ROOM":   func(p plan, word string) string { return oneOf(word, slices.Concat(p.rooms(), p.groups, p.albums)) },
 	"GROUP":  func(p plan, word string) string { return oneOf(word, p.groups) },
 	"HARM":   func(_ plan, word string) string { return oneOf(word, []string{"truncate", "tear", "flip", "empty"}) },
+	"SPACE":  func(_ plan, word string) string { return oneOf(word, slices.Sorted(maps.Keys(shortages))) },
+	"DAYS":   checkDays,
 	"PERSON": func(p plan, word string) string {
 		if i, err := strconv.Atoi(strings.TrimPrefix(word, "u")); err != nil || i < 0 || i >= p.people || word[0] != 'u' {
 			return fmt.Sprintf("nobody is called %q: there are u0 to u%d", word, p.people-1)
@@ -158,7 +160,7 @@ func TestPlansThatAreRefused(t *testing.T) {
 		"": "three nodes or more",
 		"nodes fra moon sin\npeople 4\nlength 20s": `"moon" is none of `,
 		good + "lenght 20s":                        `"lenght" is neither a time`,
-		good + "5s kil leader":                     "there are bomb, cut, ",
+		good + "5s kil leader":                     "there are bomb, clone, cut, ",
 		good + "5s kill":                           "said as: TIME kill WHO [PERCENT] [for TIME]",
 		good + "5s kill fra-9 for 5s":              "leader, follower, all, fra-1, iad-1, sin-1",
 		good + "5s kill leader 400":                "from 0 to 100",

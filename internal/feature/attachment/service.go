@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -60,6 +61,7 @@ type Config struct {
 	Closed func() error
 
 	Usage *usage.Meter
+	Space *space.Monitor
 
 	Replicas *replica.Replicas
 	// Revoked returns when a user's tokens were last revoked (edge.Config.Expelled).
@@ -115,17 +117,18 @@ func New(cfg Config) (*Service, error) {
 	err = s.openStores(files.Config{
 		NameKey: cfg.Keyring.ObjectNames, URLSecrets: cfg.Keyring.FileURLs, Rotated: func() bool { return cfg.Keyring.State().Version > 0 },
 		Cache: s.cache, Far: s.source, Pass: s.proxy,
-		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited,
+		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, DeletedApps: s.deletedApps,
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
 		MayCache: func(id room.ID) bool { return s.likelyGroup(id).Allows(cfg.Cluster.Region) },
 		Seal:     cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
-		May: s.checkAccess, Admit: cfg.Usage.AdmitFileBytes, AdmitPart: s.admitPart, Find: s.findReference, Now: cfg.Cluster.Now, Log: cfg.Log,
+		May: s.checkAccess, Admit: cfg.Usage.AdmitFileBytes, AdmitPart: s.admitPart, Find: s.findReference, Now: cfg.Cluster.Clock.Latest, Earliest: cfg.Cluster.Clock.Earliest, Log: cfg.Log,
 		FindUpload: s.findUpload, TrackUploads: s.tracksUploads, AppID: s.appID, Apps: s.appNames, CheckApps: s.checkDirectory, Authorize: s.authorizeURL,
 	})
 	if err != nil {
 		return nil, err
 	}
 	s.registerCopies()
+	cfg.Space.OnChange(s.adaptToSpace)
 	s.registerPurge()
 	s.registerUnused()
 	s.registerBackup()

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/edge"
@@ -93,6 +94,8 @@ type Config struct {
 	// ServeDebug is status.Reporter.ServeDebug.
 	ServeDebug http.HandlerFunc
 
+	// ServeClock shows and confirms the node's time.
+	ServeClock http.HandlerFunc
 	// ServeRegion is pki.Manager.ServeRegion.
 	ServeRegion http.HandlerFunc
 	// RootCertificate is pki.Manager.Root.
@@ -113,7 +116,8 @@ type Server struct {
 	cfg            Config
 	routes         http.Handler // set by Open
 	limiter        *connlimit.Limiter
-	untrustedProxy sync.Once // the warning about one
+	untrustedProxy sync.Once     // the warning about one
+	lateHandshakes atomic.Uint64 // those that edge.Handshake refused
 }
 
 // New returns a server that is not running.

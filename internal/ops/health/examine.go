@@ -60,7 +60,7 @@ type app struct {
 // examine collects the reports of all nodes, and adds this node's copy of the directory.
 func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	cluster := s.cfg.Cluster
-	c := &snapshot{self: cluster.Node, now: cluster.Now(), atSite: cluster.AtSite()}
+	c := &snapshot{self: cluster.Node, now: cluster.Clock.Status().System, atSite: cluster.AtSite()}
 	omitted := func(region string) bool {
 		return c.atSite && region != cluster.Region || !withSites && cluster.State().IsSite(region)
 	}
@@ -116,7 +116,7 @@ func (s *Service) expectedNodes(c *snapshot) (nodes []*node) {
 }
 
 func (s *Service) fetchReport(ctx context.Context, n *node) {
-	sent, started := s.cfg.Cluster.Now(), time.Now()
+	sent, started := s.cfg.Cluster.Clock.Status().System, time.Now()
 	report, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Health, admin.NoArgs{})
 	if err != nil {
 		n.older = wire.Code(err) == wire.CodeNotFound
