@@ -52,7 +52,7 @@ func (s *Service) report() peerop.HealthReport {
 		LowMemory: s.cfg.LowMemory != nil && s.cfg.LowMemory(), Anomalies: s.anomalies(),
 		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(),
 	}
-	r.Disk.Level = c.OwnDiskLevel()
+	r.Disk.Level = s.cfg.Cluster.OwnDiskLevel()
 	r.Avoids, _ = s.cfg.Avoided()
 	for _, status := range s.cfg.Replicas.Host().Status() {
 		r.Disk.Stalled = r.Disk.Stalled || status.State == "stalled"
