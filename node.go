@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/ops/drain"
+	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/timesync"
 )
 
@@ -51,6 +52,9 @@ func (n *Node) Run(ctx context.Context) error {
 	if a.env.HTTP != nil {
 		defer a.env.HTTP.Close()
 	}
+	if err := pki.CheckNotRefused(a.cfg.Data); err != nil {
+		return err
+	}
 	a.tasks.Start(ctx)
 	host, err := n.openStore()
 	if err != nil {
@@ -78,7 +82,7 @@ func (n *Node) Run(ctx context.Context) error {
 	a.tasks.Wait()
 	err = host.Close()
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) && !errors.Is(cause, drain.ErrDrained) {
-		return cause
+		return pki.RecordRefusal(a.cfg.Data, cause)
 	}
 	return err
 }

@@ -152,7 +152,7 @@ func (m *Mesh) yield(by identity.Name) {
 	if by.Site && by.Region != m.cfg.Region {
 		return
 	}
-	m.stop(fmt.Errorf("%w: %s reports that an older process runs as node %s; if this machine is a clone, empty its data folder and join with a new token; to move the node here, stop the other process first",
+	m.stop(fmt.Errorf("%w: %s reports that an older process runs as node %s",
 		ErrSameNode, by.Node, m.cfg.Node))
 }
 

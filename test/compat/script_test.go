@@ -104,7 +104,8 @@ func (s *scenario) play(name string) (results []result) {
 func (s *scenario) step(line string) (result, error) {
 	r := result{line: line}
 	out, err := s.try(os.Expand(capture.ReplaceAllString(line, ""), func(name string) string { return s.vars[name] }) + " --json")
-	if err != nil && strings.Contains(err.Error(), "was not revoked") { // 0.3.0 has neither the check nor the flag
+	// iad-1 is its region's only node. 0.3.0 has neither the check nor the flag.
+	if err != nil && line == "node revoke iad-1" && (strings.Contains(err.Error(), "it has the only replica of") || strings.Contains(err.Error(), "would have no quorum without it")) {
 		out, err = s.try(line + " --force --json")
 	}
 	if err != nil {

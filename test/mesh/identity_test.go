@@ -3,6 +3,7 @@ package mesh_test
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -114,4 +115,28 @@ func TestReloadReplacesOnlyValidFiles(t *testing.T) {
 		}
 		w.expectSendThrough("fra-1")
 	})
+}
+
+// A supervisor restarts a refused clone while the original is down.
+func TestRefusedCloneStaysStopped(t *testing.T) {
+	inDoctorWorld(t, func(w *world) {
+		w.startAll()
+		time.Sleep(10 * time.Second)
+		restartClone := w.expectCloneRefused("fra-3", w.unusedAddr("fra-3"))
+		w.stop("fra-3")
+		restartClone()
+		w.start("fra-3")
+		w.expectSendThrough("fra-3")
+	})
+}
+
+func TestSimulationRefusesClones(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "plan")
+	ok(t, os.WriteFile(file, []byte("nodes fra iad sin\npeople 2\nlength 40s\n20s clone leader\n"), 0o600))
+	p, err := readPlan(file)
+	ok(t, err)
+	if found, did := live(t, p); len(found) > 0 || did["refused clones"] != 1 {
+		t.Errorf("violations: %v; outcomes: %v", found, did)
+	}
 }

@@ -40,8 +40,9 @@ func listenAt(cfg *starling.Config, addr string) {
 	cfg.Peers[slices.IndexFunc(cfg.Peers, func(p starling.Peer) bool { return p.ID == cfg.Node })].Addr = addr
 }
 
-// expectCloneRefused starts a copy of a running node at addr. It must stop by itself.
-func (w *world) expectCloneRefused(id, addr string) {
+// expectCloneRefused starts a copy of a running node at addr. It must stop by itself, also
+// after each call of restart.
+func (w *world) expectCloneRefused(id, addr string) (restart func()) {
 	w.t.Helper()
 	original := w.nodes[id].setup
 	cfg, env := original.Config, original.Env
@@ -53,14 +54,19 @@ func (w *world) expectCloneRefused(id, addr string) {
 			ok(w.t, os.WriteFile(filepath.Join(cfg.Data, filepath.Base(name)), content, 0o600))
 		}
 	}
-	env.Conn, env.HTTP, env.FS, env.Hooks = w.net.Conn(addr), nil, w.disks[id].Copy(), &testhook.Hooks{}
-	clone, err := starling.New(cfg, env)
-	ok(w.t, err)
-	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
-	defer cancel()
-	if err := clone.Run(ctx); !errors.Is(err, mesh.ErrSameNode) {
-		w.t.Errorf("the clone of %s ended with %v", id, err)
+	env.HTTP, env.FS = nil, w.disks[id].Copy()
+	restart = func() {
+		env.Conn, env.Hooks = w.net.Conn(addr), &testhook.Hooks{}
+		clone, err := starling.New(cfg, env)
+		ok(w.t, err)
+		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+		defer cancel()
+		if err := clone.Run(ctx); !errors.Is(err, mesh.ErrSameNode) {
+			w.t.Errorf("the clone of %s ended with %v", id, err)
+		}
 	}
+	restart()
+	return restart
 }
 
 // readdress WHO: nodes lose power, and restart at once at new addresses.

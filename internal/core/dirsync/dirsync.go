@@ -257,8 +257,12 @@ func (d *Directory) apply(ctx context.Context, current cluster.Copy, event []byt
 	current.Seq, current.State = e.Seq, applied.New
 	if e.Seq <= j.to {
 		d.skip(j, e.Seq, applied)
+		// An epoch is the time of its recovery, and reuses the seqs of lost changes.
+		if e.Seq > d.cfg.Cluster.Copy().Seq || uint64(e.TsMs) >= current.Epoch {
+			j.recordNew(applied, e.ClientMsgId)
+		}
 	}
-	if e.Seq == j.to && j.replaced && !j.resubmitted {
+	if e.Seq == j.to && j.replaced && j.rounds < maxResubmitRounds {
 		if err := d.resubmit(ctx, j, current.State); err != nil {
 			return current, err
 		}

@@ -20,19 +20,18 @@ type jump struct {
 	replaced bool
 	// unseen are the apps that end or begin in skipped changes that are new to this node.
 	unseen appChanges
-	// deleted are the apps that skipped changes delete without a record, as below directory.LevelLifecycle.
+	// deleted are the apps that changes new to this node delete. Below directory.LevelLifecycle there is no other record.
 	deleted []cluster.EndedApp
 	// regained are the apps that skipped changes have resubmitted.
 	regained []string
-	// resubmitted means that Directory.resubmit has run.
-	resubmitted bool
+	// createdAfter has, for each app that such changes create, the last deletion known to precede it.
+	createdAfter map[string]uint64
+	// rounds counts the calls of Directory.resubmit.
+	rounds int
 }
 
 // skip records a change that does not become visible by itself.
 func (d *Directory) skip(j *jump, seq uint64, a Applied) {
-	if app, ok := a.Old.App(a.Change.DeleteApp); ok {
-		j.deleted = append(j.deleted, cluster.EndedApp{Name: app.Name, ID: app.ID})
-	}
 	if a.Recovery && !slices.Contains(j.regained, a.Change.App()) {
 		j.regained = append(j.regained, a.Change.App())
 	}

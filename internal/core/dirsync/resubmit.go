@@ -1,8 +1,11 @@
 package dirsync
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
+	"math"
 	"slices"
 
 	"github.com/starling-im/starling/directory"
@@ -14,20 +17,46 @@ import (
 // A node whose copy has them submits them again before it gives up that copy. They therefore never
 // end on that node, and a crash in between loses nothing. Site nodes are not trusted with this.
 
-// resubmittedPrefix begins the ID of such a change.
-const resubmittedPrefix = "resubmitted/"
+const (
+	// resubmittedPrefix begins the ID of such a change. The last deletion in the node's copy follows.
+	resubmittedPrefix = "resubmitted/"
+	// maxResubmitRounds limits how often a node compares again, since concurrent changes can defeat its own.
+	maxResubmitRounds = 8
+)
+
+// recordNew records a skipped change that the node's copy does not reflect.
+func (j *jump) recordNew(a Applied, id string) {
+	if app, ok := a.Old.App(a.Change.DeleteApp); ok {
+		j.deleted = append(j.deleted, cluster.EndedApp{Name: app.Name, ID: app.ID})
+	}
+	name := a.Change.App()
+	_, existed := a.Old.App(name)
+	if _, exists := a.New.App(name); existed || !exists {
+		return
+	}
+	var after uint64
+	if _, err := fmt.Sscanf(id, resubmittedPrefix+"%d/", &after); err != nil {
+		after = math.MaxUint64 // an operator has created or restored it
+	}
+	if j.createdAfter == nil {
+		j.createdAfter = map[string]uint64{}
+	}
+	j.createdAfter[name] = after
+}
 
 // resubmit submits what the recovered directory has lost, and extends the jump to include it.
 func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.State) error {
-	j.resubmitted = true
-	for _, changes := range j.lostChanges(d.cfg.Cluster.State(), recovered) {
+	j.rounds++
+	old := d.cfg.Cluster.State()
+	for _, changes := range slices.Concat(j.lostDeletions(old, recovered), lostKeyDeletions(old, recovered), j.lostChanges(old, recovered)) {
 		for _, change := range changes {
-			c, err := stampedCommand(resubmittedPrefix+rand.Text(), directory.SystemApp, change, recovered.LastDeletionOf(change.App()))
+			id, app := fmt.Sprintf("%s%d/%s", resubmittedPrefix, old.LastDeletion(), rand.Text()), cmp.Or(change.App(), change.EndApp.App)
+			c, err := stampedCommand(id, directory.SystemApp, change, recovered.LastDeletionOf(change.App()))
 			if err == nil {
 				recovered, err = recovered.Apply(change)
 			}
 			if err != nil {
-				d.cfg.Log.Error("cannot bring back an app or group that the recovery of the directory has lost; its rooms are unreachable", "app", change.App(), "groups", change.AddGroups, "err", err)
+				d.cfg.Log.Error("cannot repeat a change that the recovery of the directory has lost", "app", app, "groups", change.AddGroups, "err", err)
 				break
 			}
 			attempt, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
@@ -36,7 +65,7 @@ func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.
 			if err != nil {
 				return wire.AsError(err)
 			}
-			d.cfg.Log.Warn("resubmitted a change that the recovery of the directory had lost", "app", change.App(), "groups", change.AddGroups)
+			d.cfg.Log.Warn("resubmitted a change that the recovery of the directory had lost", "app", app, "groups", change.AddGroups)
 			j.to = max(j.to, ack.Seq)
 		}
 	}

@@ -21,15 +21,23 @@ func (s *Service) deletedApps() (apps []files.DeletedApp, only bool) {
 	return apps, current.Recovered()
 }
 
-// checkAbsence returns an error if a room that was not found may be in the group of a lost placement.
+// checkAbsence returns an error unless every group denies having a room that was not found. A lost
+// placement may have put it anywhere.
 func (s *Service) checkAbsence(ctx context.Context, id room.ID) error {
 	current := s.cfg.Cluster.Copy()
 	if !current.Recovered() {
 		return nil
 	}
-	loc, err := s.cfg.Router.Probe(ctx, s.cfg.Router.LikelyGroup(id), id, true)
-	if loc.Exists || loc.Placement > current.State.Placement() {
-		return wire.Errorf(wire.CodeStale, "room %q has not been located since the directory was recovered", id.Room).After(cluster.RetryDelay)
+	for _, g := range current.State.Groups() {
+		if !current.State.Serves(g.Region, id.App) {
+			continue
+		}
+		if !s.cfg.Router.GroupCutOff(g.ID) {
+			if loc, err := s.cfg.Router.Probe(ctx, g.ID, id, true); err == nil && !loc.Exists && loc.Placement <= current.State.Placement() {
+				continue
+			}
+		}
+		return wire.Errorf(wire.CodeStale, "room %q may be in group %d since the directory was recovered", id.Room, g.ID).After(cluster.RetryDelay)
 	}
-	return err
+	return nil
 }

@@ -31,7 +31,7 @@ func duplicateNodes(c *snapshot) (findings []admin.Finding) {
 		findings = append(findings, admin.Finding{
 			Code: "node_duplicate", Severity: admin.SeverityWarning, Subject: "node " + id, Evidence: evidence[id], Command: showNode(id),
 			Summary: fmt.Sprintf("Two processes ran as node %s, and the newer one was refused.", id),
-			Cause:   "Its machine or data folder was cloned. Empty the clone's data folder, or it can take over when the original restarts. If you made no copy, revoke the node.",
+			Cause:   "Its machine or data folder was cloned. The refused process stays stopped. Check that it is the clone, and move its data folder aside. If you made no copy, revoke the node.",
 		})
 	}
 	return findings
