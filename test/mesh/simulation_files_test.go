@@ -65,11 +65,12 @@ func (l *life) uploadFile(r reader, album string) {
 	log.files = append(log.files, f)
 	log.mu.Unlock()
 
-	stop := l.watchQuorum(r.node, room.ID{App: r.app, Room: album})
+	serving, _ := r.c.Node() // not r.node, if that has drained
+	stop := l.watchQuorum(r.c, room.ID{App: r.app, Room: album})
 	file, err := r.c.Upload(ctx, album, f.label, "", bytes.NewReader(labeled(f.label)), nil)
 	replicated := stop() && err == nil
 	if copies := l.holdersOf(f.label); replicated && len(copies) < 2 {
-		l.t.Errorf("seed %d: %s acknowledged %s with copies on %v", l.seed, r.node, f.label, copies)
+		l.t.Errorf("seed %d: %s acknowledged %s with copies on %v", l.seed, serving, f.label, copies)
 	}
 	if err == nil {
 		_, err = r.c.Publish(ctx, file.Message(album))
@@ -79,15 +80,16 @@ func (l *life) uploadFile(r reader, album string) {
 	f.id, f.replicated, f.sent = file.ID, replicated, err == nil
 }
 
-// watchQuorum returns a function that reports whether a node has reached a majority of a room's
-// voters all the time since, with no file deleted by a fault.
-func (l *life) watchQuorum(node string, id room.ID) (stop func() bool) {
+// watchQuorum returns a function that reports whether a client's node has reached a majority of a
+// room's voters all the time since, with no file deleted by a fault.
+func (l *life) watchQuorum(c *client.Client, id room.ID) (stop func() bool) {
 	ctx, cancel := context.WithCancel(l.t.Context())
 	always, faults := make(chan bool), l.uploads.faults.Load()
 	go func() {
 		held := true
 		for last := false; !last; rest(ctx, 10*time.Millisecond) {
 			last = ctx.Err() != nil // the loss of a voter can be what ends the upload
+			node, _ := c.Node()
 			l.lists.Lock()
 			r := l.nodes[node]
 			l.lists.Unlock()
