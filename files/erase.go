@@ -108,13 +108,12 @@ func (f *Files) without(ctx context.Context, r Record, user string) (Record, err
 	}
 	var kept []Upload
 	for _, u := range r.uploads() {
-		awaited := u.User != user && f.awaitsMessage(ctx, r, u)
-		u, sent, err := f.track(ctx, r, u)
+		u, sent, waits, err := f.trackWaiting(ctx, r, u, func(u Upload) bool { return u.User != user })
 		if err != nil {
 			return r, err
 		}
 		// The user's own message still exists only in a room under hold.
-		if sent || !u.Said && awaited {
+		if sent || waits {
 			kept = append(kept, u)
 		}
 	}

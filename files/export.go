@@ -20,12 +20,11 @@ func (f *Files) Portable(ctx context.Context, r Record, keepUnsent func(Upload) 
 	}
 	var kept []Upload
 	for _, u := range r.uploads() {
-		awaited := keepUnsent(u) && f.awaitsMessage(ctx, r, u)
-		u, sent, err := f.track(ctx, r, u)
+		u, sent, waits, err := f.trackWaiting(ctx, r, u, keepUnsent)
 		if err != nil {
 			return out, ignoreNotExist(err)
 		}
-		if sent || !u.Said && awaited {
+		if u.Said = sent; sent || waits {
 			kept = append(kept, u)
 		}
 	}

@@ -115,8 +115,8 @@ type Config struct {
 	// StillSent reports whether the message after Record.After refers to the file. It spares Tidy a
 	// call of Find, and may use stale data.
 	StillSent func(Record) bool
-	// Awaited reports whether a user's message with the file may be waiting outside its room. An
-	// upload that was never sent then outlives UploadLife. It may be nil.
+	// Awaited reports whether a user's message with the file may be waiting outside its room. The
+	// user's upload then does not expire. Record.Said describes that upload. It may be nil.
 	Awaited func(ctx context.Context, r Record, user string) bool
 
 	// NameKey, if set, returns the key for object names, instead of the one derived from Secret.

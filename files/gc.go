@@ -19,7 +19,7 @@ import (
 // file may be in flight when an earlier one is deleted.
 const uploadGracePeriod = 10 * time.Minute
 
-// maxAwaitedAge limits how long Config.Awaited keeps an upload. No message is scheduled that far ahead.
+// maxAwaitedAge is the age from which Config.Awaited is told that an upload has had its message.
 const maxAwaitedAge = 368 * 24 * time.Hour
 
 // gcPass is one garbage collection pass over a store.
@@ -163,7 +163,6 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 	if r.Said && len(r.Uploads) < 2 && f.cfg.StillSent != nil && f.cfg.StillSent(r) {
 		return r, nil
 	}
-	awaited := !r.Said && slices.ContainsFunc(r.uploads(), func(u Upload) bool { return f.awaitsMessage(ctx, r, u) })
 	found, err := f.cfg.Find(ctx, r)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -175,21 +174,48 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 		return f.dropExpired(ctx, r, found)
 	default:
 		r.After, r.Said = found.Upto, r.Said || found.Gone
-		r.Leaving = f.expired(r.Since, r.Said) && (r.Said || !awaited)
+		if f.expired(r.Since, r.Said) {
+			r.Leaving, err = f.unneeded(ctx, r)
+		}
+		return r, err
 	}
 	return r, nil
 }
 
-// awaitsMessage reports whether an upload that was never sent may still get its message. Call it
-// before searching the room, because the message may arrive in between.
+// unneeded reports whether no message is on its way for a file that its room does not refer to.
+func (f *Files) unneeded(ctx context.Context, r Record) (_ bool, err error) {
+	for _, u := range r.uploads() {
+		if len(r.Uploads) > 1 {
+			u, _, err = f.track(ctx, r, u)
+		}
+		if err != nil || f.awaitsMessage(ctx, r, u) {
+			return false, err
+		}
+	}
+	found, err := f.cfg.Find(ctx, r) // a waiting message may have arrived since the first search
+	return err == nil && found.Seq == 0, err
+}
+
+// awaitsMessage reports whether an upload without a message in its room may still get one. If not,
+// search the room again, because the message may have arrived in between.
 func (f *Files) awaitsMessage(ctx context.Context, r Record, u Upload) bool {
-	switch {
-	case u.Said || f.cfg.Earliest().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge:
-		return false
-	case !f.expired(u.Since, false):
+	renamed := func(later Upload) bool { return later.User == u.User && later.Since >= u.Since && later.Said }
+	r.Said = u.Said || r.Said && len(r.Uploads) < 2 || slices.ContainsFunc(r.Uploads, renamed)
+	if !r.Said && !f.expired(u.Since, false) {
 		return true
 	}
+	r.Said = r.Said || f.cfg.Earliest().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge
 	return f.cfg.Awaited != nil && f.cfg.Awaited(ctx, r, u.User)
+}
+
+// trackWaiting is track that also looks for a message on its way, if mayWait allows that.
+func (f *Files) trackWaiting(ctx context.Context, r Record, u Upload, mayWait func(Upload) bool) (_ Upload, sent, waits bool, err error) {
+	if u, sent, err = f.track(ctx, r, u); err == nil && !sent && mayWait(u) {
+		if waits = f.awaitsMessage(ctx, r, u); !waits {
+			u, sent, err = f.track(ctx, r, u)
+		}
+	}
+	return u, sent, waits, err
 }
 
 // dropExpired removes the uploads without a message from the record of a file that is in use.
@@ -199,11 +225,11 @@ func (f *Files) dropExpired(ctx context.Context, r Record, found Found) (Record,
 	}
 	var kept []Upload
 	for _, u := range r.Uploads {
-		u, sent, err := f.track(ctx, r, u)
+		u, sent, waits, err := f.trackWaiting(ctx, r, u, func(u Upload) bool { return f.expired(u.Since, u.Said) })
 		if err != nil {
 			return r, err
 		}
-		if sent || !f.expired(u.Since, u.Said) {
+		if sent || waits || !f.expired(u.Since, u.Said) {
 			kept = append(kept, u)
 		}
 	}

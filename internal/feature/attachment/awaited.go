@@ -54,7 +54,7 @@ func (o *outages) recent(id room.ID) bool {
 // awaited is files.Config.Awaited.
 func (s *Service) awaited(ctx context.Context, r files.Record, user string) bool {
 	id := refOf(r).id()
-	if queue := s.cfg.Router.Pending(); s.outages.recent(id) || queue == nil || queue.Waits(id) {
+	if queue := s.cfg.Router.Pending(); !r.Said && s.outages.recent(id) || queue == nil || queue.Waits(id) {
 		return true
 	}
 	scheduled, err := s.isScheduled(ctx, r, user)
