@@ -166,7 +166,7 @@ func (f *Files) merge(ctx context.Context, name string, r, other Record, replace
 	}
 	slices.SortStableFunc(uploads, func(a, b Upload) int { return cmp.Compare(a.Since, b.Since) })
 	r = f.withUploads(r, uploads)
-	err = f.write(ctx, r)
+	err = f.announce(ctx, r)
 	for i := 0; i < len(r.Uploads) && err == nil; i++ {
 		err = f.cfg.Store.Put(ctx, f.indexEntry(r.App, r.Uploads[i].User, name), nil)
 	}
@@ -204,8 +204,8 @@ func (f *Files) checkParts(ctx context.Context, r Record) error {
 	return nil
 }
 
-// Release deletes this store's copy of a room's file, which the caller has verified elsewhere. It
-// fails if the record no longer equals r.
+// Release deletes this store's copy of a room's file, which is Leaving or which the caller has
+// verified elsewhere. It fails if the record no longer equals r.
 func (f *Files) Release(ctx context.Context, r Record) error {
 	marked := r
 	marked.Leaving = true
@@ -213,7 +213,7 @@ func (f *Files) Release(ctx context.Context, r Record) error {
 		return ignoreNotExist(err)
 	}
 	if err := f.deleteFile(ctx, marked); err != nil {
-		return err
+		return f.summarize([]error{err})
 	}
 	if !f.Has(ctx, r.App, r.File) {
 		f.Count(r, false)

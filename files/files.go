@@ -118,6 +118,10 @@ type Config struct {
 	// Awaited reports whether a user's message with the file may be waiting outside its room. The
 	// user's upload then does not expire. Record.Said describes that upload. It may be nil.
 	Awaited func(ctx context.Context, r Record, user string) bool
+	// Changed is called when a record has gained an upload or a copy, or is Leaving. It must not block.
+	Changed func(Record)
+	// MayServe returns an error if a stored file must not be downloaded with a URL.
+	MayServe func(context.Context, Signed, Record) error
 
 	// NameKey, if set, returns the key for object names, instead of the one derived from Secret.
 	NameKey func() []byte
@@ -305,6 +309,15 @@ func (f *Files) write(ctx context.Context, r Record) error {
 		return err
 	}
 	return f.replace(ctx, r.App, name, text)
+}
+
+// announce is write for the changes that Config.Changed reports.
+func (f *Files) announce(ctx context.Context, r Record) error {
+	err := f.write(ctx, r)
+	if err == nil && f.cfg.Changed != nil {
+		f.cfg.Changed(r)
+	}
+	return err
 }
 
 // put stores a new object in a folder of parts.

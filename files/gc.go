@@ -10,23 +10,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/starling-im/starling/blob"
 )
-
-// uploadGracePeriod is the minimum time that a file is kept after an upload. A new message with the
-// file may be in flight when an earlier one is deleted.
-const uploadGracePeriod = 10 * time.Minute
-
-// maxAwaitedAge is the age from which Config.Awaited is told that an upload has had its message.
-const maxAwaitedAge = 368 * 24 * time.Hour
 
 // gcPass is one garbage collection pass over a store.
 type gcPass struct {
 	files *Files
 	apps  map[string]string // app names, by hash
 	lost  map[string]bool   // by hash; see spareLostApps
+	visit func(Record)      // see Sweep
 
 	mu      sync.Mutex
 	used    map[string]bool // folders of parts that must stay
@@ -43,8 +36,12 @@ type gcPass struct {
 //
 // apps must list all existing apps: the files of any other app are deleted. A failure does not stop
 // the pass: the error counts the failures, and the next pass retries them.
-func (f *Files) Tidy(ctx context.Context, apps []string) error {
-	t := &gcPass{files: f, apps: f.appsByHash(apps), used: map[string]bool{}, entries: map[string]bool{}, unreadable: map[string]bool{}}
+func (f *Files) Tidy(ctx context.Context, apps []string) error { return f.Sweep(ctx, apps, nil) }
+
+// Sweep is Tidy for a caller that decides when to Review and Release the files of the given apps.
+// It passes their records to visit, concurrently, including those that are Leaving.
+func (f *Files) Sweep(ctx context.Context, apps []string, visit func(Record)) error {
+	t := &gcPass{files: f, visit: visit, apps: f.appsByHash(apps), used: map[string]bool{}, entries: map[string]bool{}, unreadable: map[string]bool{}}
 	// The index is listed first, so that the records of all listed entries are listed too.
 	index, indexErr := f.cfg.Store.List(ctx, f.index())
 	records, err := f.cfg.Store.List(ctx, f.records())
@@ -115,22 +112,11 @@ func (t *gcPass) visitRecord(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the record %s of app %s: %w", name, app, err)
 	}
-	if r.Leaving {
-		return nil
+	if t.visit != nil {
+		defer t.visit(r)
+		return f.renew(ctx, r, sealed)
 	}
-	var renewErr error
-	if f.cfg.Old(app, sealed) {
-		renewErr = ignoreNotExist(f.reencryptFile(ctx, r, name))
-	}
-	next, err := f.checkReferences(ctx, r)
-	if err != nil {
-		f.cfg.Log.Debug("cannot check whether a file is in use", "app", app, "room", r.Room, "err", err)
-		return renewErr // keep the file
-	}
-	if renewErr != nil && !next.Leaving { // a new record would hide that parts have the old key
-		return renewErr
-	}
-	if err = f.update(ctx, r, next); errors.Is(err, errChanged) {
+	if _, err = f.review(ctx, r, sealed); errors.Is(err, errChanged) || errors.Is(err, errUndecided) {
 		return nil
 	}
 	return ignoreNotExist(err)
@@ -143,7 +129,7 @@ func (t *gcPass) mark(name string, r Record, err error) {
 	switch {
 	case err != nil:
 		t.unreadable[appOf(name)], t.unreadable[fileOf(name)] = true, true
-	case r.Leaving:
+	case r.Leaving && t.visit == nil:
 		t.leaving = append(t.leaving, r)
 	default:
 		t.used[r.Folder] = true
@@ -155,88 +141,6 @@ func (t *gcPass) keepEntries(r Record) {
 	for _, u := range r.uploads() {
 		t.entries[t.files.indexEntry(r.App, u.User, t.files.record(r.App, r.Room, r.File))] = true
 	}
-}
-
-// checkReferences searches for a message that refers to a file. It returns the record without
-// expired uploads, or marked as Leaving if the file has expired.
-func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
-	if r.Said && len(r.Uploads) < 2 && f.cfg.StillSent != nil && f.cfg.StillSent(r) {
-		return r, nil
-	}
-	found, err := f.cfg.Find(ctx, r)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		r.Leaving = true
-	case err != nil:
-		return r, err
-	case found.Seq > 0:
-		r.After, r.Said = found.Seq-1, true
-		return f.dropExpired(ctx, r, found)
-	default:
-		r.After, r.Said = found.Upto, r.Said || found.Gone
-		if f.expired(r.Since, r.Said) {
-			r.Leaving, err = f.unneeded(ctx, r)
-		}
-		return r, err
-	}
-	return r, nil
-}
-
-// unneeded reports whether no message is on its way for a file that its room does not refer to.
-func (f *Files) unneeded(ctx context.Context, r Record) (_ bool, err error) {
-	for _, u := range r.uploads() {
-		if len(r.Uploads) > 1 {
-			u, _, err = f.track(ctx, r, u)
-		}
-		if err != nil || f.awaitsMessage(ctx, r, u) {
-			return false, err
-		}
-	}
-	found, err := f.cfg.Find(ctx, r) // a waiting message may have arrived since the first search
-	return err == nil && found.Seq == 0, err
-}
-
-// awaitsMessage reports whether an upload without a message in its room may still get one. If not,
-// search the room again, because the message may have arrived in between.
-func (f *Files) awaitsMessage(ctx context.Context, r Record, u Upload) bool {
-	renamed := func(later Upload) bool { return later.User == u.User && later.Since >= u.Since && later.Said }
-	r.Said = u.Said || r.Said && len(r.Uploads) < 2 || slices.ContainsFunc(r.Uploads, renamed)
-	if !r.Said && !f.expired(u.Since, false) {
-		return true
-	}
-	r.Said = r.Said || f.cfg.Earliest().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge
-	return f.cfg.Awaited != nil && f.cfg.Awaited(ctx, r, u.User)
-}
-
-// trackWaiting is track that also looks for a message on its way, if mayWait allows that.
-func (f *Files) trackWaiting(ctx context.Context, r Record, u Upload, mayWait func(Upload) bool) (_ Upload, sent, waits bool, err error) {
-	if u, sent, err = f.track(ctx, r, u); err == nil && !sent && mayWait(u) {
-		if waits = f.awaitsMessage(ctx, r, u); !waits {
-			u, sent, err = f.track(ctx, r, u)
-		}
-	}
-	return u, sent, waits, err
-}
-
-// dropExpired removes the uploads without a message from the record of a file that is in use.
-func (f *Files) dropExpired(ctx context.Context, r Record, found Found) (Record, error) {
-	if len(r.Uploads) < 2 {
-		return r, nil
-	}
-	var kept []Upload
-	for _, u := range r.Uploads {
-		u, sent, waits, err := f.trackWaiting(ctx, r, u, func(u Upload) bool { return f.expired(u.Since, u.Said) })
-		if err != nil {
-			return r, err
-		}
-		if sent || waits || !f.expired(u.Since, u.Said) {
-			kept = append(kept, u)
-		}
-	}
-	if len(kept) == 0 {
-		kept = []Upload{uploadOf(r, found)}
-	}
-	return f.withUploads(r, kept), nil
 }
 
 // deleteUnused deletes the parts that no record needs, and then the records that are

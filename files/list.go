@@ -70,9 +70,16 @@ func (f *Files) List(ctx context.Context, app, after string, limit int) (page []
 	return page, more, ctx.Err()
 }
 
-// Unused reports whether no message refers to a file.
+// Unused reports whether no message refers to a file, including those that wait outside its room.
 func (f *Files) Unused(ctx context.Context, r Record) (bool, error) {
+	r.Said = true // an upload alone is no reason to keep it
 	found, err := f.cfg.Find(ctx, r)
+	if err == nil && found.Seq == 0 && f.cfg.Awaited != nil {
+		if slices.ContainsFunc(r.uploads(), func(u Upload) bool { return f.cfg.Awaited(ctx, r, u.User) }) {
+			return false, ctx.Err()
+		}
+		found, err = f.cfg.Find(ctx, r)
+	}
 	return err == nil && found.Seq == 0 || errors.Is(err, fs.ErrNotExist), ignoreNotExist(err)
 }
 
@@ -84,7 +91,7 @@ func (f *Files) DeleteUnused(ctx context.Context, id room.ID, file string) (bool
 		return false, ignoreNotExist(err)
 	}
 	if unused, err := f.Unused(ctx, r); !unused {
-		return false, cmp.Or[error](err, wire.Errorf(wire.CodeConflict, "a message in room %q refers to file %s: delete the message instead", id.Room, file))
+		return false, cmp.Or[error](err, wire.Errorf(wire.CodeConflict, "a sent or waiting message in room %q refers to file %s: delete the message instead", id.Room, file))
 	}
 	marked := r
 	marked.Leaving = true

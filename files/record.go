@@ -109,7 +109,7 @@ func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replace
 			}
 		}
 	}
-	if err := f.write(ctx, f.withUploads(r, append(uploads, u))); err != nil || !f.tracksUploads() {
+	if err := f.announce(ctx, f.withUploads(r, append(uploads, u))); err != nil || !f.tracksUploads() {
 		return err
 	}
 	return f.cfg.Store.Put(ctx, f.indexEntry(l.App, l.User, name), nil)
@@ -149,7 +149,11 @@ func (f *Files) update(ctx context.Context, old, next Record) error {
 	if reflect.DeepEqual(old, next) {
 		return nil
 	}
-	return f.ifUnchanged(ctx, old, func(string) error { return f.write(ctx, next) })
+	write := f.write
+	if next.Leaving {
+		write = f.announce
+	}
+	return f.ifUnchanged(ctx, old, func(string) error { return write(ctx, next) })
 }
 
 // Describe returns a record with the name and type that a user should see: those of

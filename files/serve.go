@@ -219,6 +219,9 @@ func (f *Files) continueUpload(r *http.Request, l Signed, body io.Reader) (offse
 // serveDownload serves a file or its thumbnail.
 func (f *Files) serveDownload(w http.ResponseWriter, r *http.Request, l Signed, thumb bool) error {
 	copies, err := f.openDownload(r.Context(), l.Node, room.ID{App: l.App, Room: l.Room}, l.File)
+	if err == nil && f.cfg.MayServe != nil {
+		err = f.cfg.MayServe(r.Context(), l, copies.copy.record)
+	}
 	if err != nil {
 		return err
 	}

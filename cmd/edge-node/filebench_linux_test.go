@@ -4,16 +4,21 @@ package main
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/wire"
 )
 
 // numberedFile is the content of a file that differs from all others, and takes no memory.
@@ -86,10 +91,101 @@ func BenchmarkFilesInTransit(b *testing.B) {
 					passes(b.Context(), time.Second)
 				}
 			}
-			cli.Must(program(b, m.home, "apps", "create", "other").Run()) // a change of the directory starts a repair
 			awaitObjects(1)
 			measure("repair", func() { awaitObjects(objectsIn(folder + ".lost")) })
 		})
+	}
+}
+
+// BenchmarkSendsBesideTransfers alternates five times between sends alone, and sends beside a client
+// that uploads as fast as it can. It reports the medians of the rounds.
+func BenchmarkSendsBesideTransfers(b *testing.B) {
+	const rounds, sends, fileMiB = 5, 500, 16
+	m, _, uploader := startFileBench(b)
+	sender := m.enterRoom(b, 1, "bob", "quiet").Client
+	p99 := func() float64 {
+		var took []time.Duration
+		for ; len(took) < sends; passes(b.Context(), 10*time.Millisecond) {
+			took = append(took, timeSend(b, sender, "hello"))
+		}
+		return quantileMicros(took, 0.99) / 1000
+	}
+	results, n := map[string][]float64{}, 0
+	for range rounds {
+		alone := p99()
+		var stop atomic.Bool
+		var uploaded atomic.Int64
+		var uploads sync.WaitGroup
+		start := time.Now()
+		uploads.Go(func() {
+			for ; !stop.Load() && !b.Failed(); n++ {
+				sendNumberedFile(b, uploader, "lobby", n, fileMiB<<20)
+				uploaded.Add(fileMiB)
+			}
+		})
+		beside := p99()
+		round := map[string]float64{"alone-p99-ms": alone, "beside-p99-ms": beside, "ratio": beside / alone, "MiB/s": float64(uploaded.Load()) / time.Since(start).Seconds()}
+		stop.Store(true)
+		uploads.Wait()
+		passes(b.Context(), 2*time.Second) // the last copy
+		b.Log(round)
+		for unit, value := range round {
+			results[unit] = append(results[unit], value)
+		}
+	}
+	for unit, values := range results {
+		slices.Sort(values)
+		b.ReportMetric(values[rounds/2], unit)
+	}
+}
+
+// BenchmarkFileAmongReferences times an upload with its message, and a deletion until the file is
+// refused, on one node whose room has many references to 1,000 files. The audit must complete.
+func BenchmarkFileAmongReferences(b *testing.B) {
+	const distinct, senders, samples = 1000, 50, 200
+	m := startMesh(b, b.TempDir(), b.TempDir(), "--regions", "fra", "--nodes", "1", "--limits", "bench", "--log-level", "error")
+	alice, bob := m.enterRoom(b, 0, "alice", "quiet").Client, m.enterRoom(b, 0, "bob", "quiet").Client
+	publish := func(m client.Message) uint64 {
+		ack, err := alice.Publish(b.Context(), m)
+		cli.Must(err)
+		return ack.Seq
+	}
+	var stored []client.File
+	for n := range distinct {
+		stored = append(stored, sendNumberedFile(b, alice, "lobby", n, 100))
+	}
+	references := distinct
+	for _, n := range []int{100_000, 1_000_000} {
+		for references < n {
+			var sends sync.WaitGroup
+			for range senders {
+				attachments := stored[references%distinct:][:10]
+				references += len(attachments)
+				sends.Go(func() { publish(client.Message{Room: "lobby", Detail: &client.Detail{Attachments: attachments}}) })
+			}
+			sends.Wait()
+		}
+		passes(b.Context(), 10*time.Second)
+		var status admin.FileStatusInfo
+		out, err := program(b, m.home, "files", "status", "--json").Output()
+		if err != nil || json.Unmarshal(out, &status) != nil || status.Files != distinct || len(status.Unchecked) > 0 {
+			b.Fatalf("the audit returned %s, %v", out, err)
+		}
+		var uploads, deletions []time.Duration
+		for i := range samples {
+			start := time.Now()
+			f, err := alice.Upload(b.Context(), "lobby", "file", "", io.NewSectionReader(numberedFile(n+i), 0, 100), nil)
+			cli.Must(err)
+			seq := publish(f.Message("lobby"))
+			uploads, start = append(uploads, time.Since(start)), time.Now()
+			publish(client.Message{Room: "lobby", Kind: client.KindRecall, Detail: &client.Detail{Target: seq}})
+			if _, err := bob.Download(b.Context(), "lobby", f.ID, io.Discard, nil); wire.Code(err) != wire.CodeNotFound {
+				b.Fatalf("the download of a deleted file returned %v", err)
+			}
+			deletions = append(deletions, time.Since(start))
+		}
+		b.ReportMetric(quantileMicros(uploads, 0.5)/1000, fmt.Sprint("upload-ms-at-", n))
+		b.ReportMetric(quantileMicros(deletions, 0.5)/1000, fmt.Sprint("deletion-ms-at-", n))
 	}
 }
 

@@ -30,6 +30,17 @@ type FileReference struct {
 	Stored bool `json:"stored,omitzero"`
 	// Latest lists the newest messages that have had the file as an attachment.
 	Latest []uint64 `json:"latest,omitempty"`
+	// Mentions is absent if the node cannot give all of them.
+	Mentions *FileMentions `json:"mentions,omitempty"`
+}
+
+// FileMentions lists the events of a room, up to Head, that may refer to a file.
+type FileMentions struct {
+	Epoch uint64 `json:"epoch"`
+	Head  uint64 `json:"head"`
+	// Seqs includes deleted events, except for those up to Forgotten.
+	Seqs      []uint64 `json:"seqs,omitempty"`
+	Forgotten uint64   `json:"forgotten,omitzero"`
 }
 
 var (

@@ -102,7 +102,7 @@ func TestFileCopiesAreNotRevived(t *testing.T) {
 		w.startAll()
 		alice := w.dial("alice", 0)
 		defer closeAll(alice)
-		w.sendLabeled(alice, "lobby", "sent")
+		sent, _ := w.sendLabeled(alice, "lobby", "sent")
 		w.putLabeled(w.beginLabeled(alice, "draft"), "draft")
 		w.awaitHolders("draft", "fra-1", "iad-1", "sin-1")
 		w.stop("sin-1")
@@ -116,6 +116,11 @@ func TestFileCopiesAreNotRevived(t *testing.T) {
 			if got := w.holdersOf(label); !slices.Equal(got, []string{"sin-1"}) {
 				t.Errorf("after the erasure and a repair, %q is on %v", label, got)
 			}
+		}
+		for i := range w.peers {
+			bob := w.dial("bob", i)
+			w.expectNoFile(bob, "lobby", sent.ID, wire.CodeNotFound, "has no file")
+			closeAll(bob)
 		}
 		w.skip(11 * time.Minute)
 		w.awaitHolders("sent")

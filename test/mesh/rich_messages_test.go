@@ -163,7 +163,7 @@ func TestAttachmentsKeepTheirFiles(t *testing.T) {
 			}
 		}
 		expect("lobby", false, private)
-		// A deletion shortens the wait for a message that refers to an upload from a day to minutes.
+		// An unrelated deletion changes nothing.
 		say(t, alice, recalling(dm, say(t, alice, client.Message{Room: dm, Content: "oops"})))
 		w.awaitFileCleanup()
 		expect(dm, true, a, b, cover)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // repairWithin is how long after the end of all faults a file may lack copies.
@@ -28,13 +29,26 @@ type uploadLog struct {
 
 type simulatedFile struct {
 	room, id, label string
-	replicated      bool // its room was reachable throughout the upload
-	sent            bool // its message was acknowledged
+	replicated      bool      // its room was reachable throughout the upload
+	sent            bool      // its message was acknowledged
+	waits           bool      // its message was scheduled, or accepted as a pending send
+	forwarded       bool      // to forwardsRoom
+	prompt          bool      // it was deleted right after its upload, and no forward was attempted
+	deleted         time.Time // when the deletion of its message was acknowledged
 }
 
-// addFiles adds a room for files, which moves once in each chapter.
+const (
+	forwardsRoom = "forwards"
+	// refusedWithin is how long an uploader may open a deleted file, and releasedWithin how long a
+	// store may keep it.
+	refusedWithin, releasedWithin = 70 * time.Second, 11 * time.Minute
+)
+
+// addFiles adds a room for files, which moves once in each chapter. Even seeds have a bucket.
 func (c *chances) addFiles() {
-	c.albums = []string{"album"}
+	if c.albums = []string{"album"}; c.seed%2 == 0 {
+		c.bucket = c.regions[0]
+	}
 	for begins := time.Duration(0); begins+2*time.Minute < c.length; begins += chapter {
 		c.add(begins+90*time.Second, "move album "+c.pick(c.regions...), 0)
 	}
@@ -62,6 +76,7 @@ func (l *life) uploadFile(r reader, album string) {
 	log := &l.uploads
 	log.mu.Lock()
 	f := &simulatedFile{room: album, label: fmt.Sprint("file ", len(log.files))}
+	use, began := len(log.files), time.Now()
 	log.files = append(log.files, f)
 	log.mu.Unlock()
 
@@ -69,15 +84,48 @@ func (l *life) uploadFile(r reader, album string) {
 	stop := l.watchQuorum(r.c, room.ID{App: r.app, Room: album})
 	file, err := r.c.Upload(ctx, album, f.label, "", bytes.NewReader(labeled(f.label)), nil)
 	replicated := stop() && err == nil
-	if copies := l.holdersOf(f.label); replicated && len(copies) < 2 {
+	if copies := l.holdersOf(f.label); replicated && len(copies) < 2 && !slices.Contains(copies, "bucket") {
 		l.t.Errorf("seed %d: %s acknowledged %s with copies on %v", l.seed, serving, f.label, copies)
 	}
+	result := simulatedFile{room: album, id: file.ID, label: f.label, replicated: replicated}
 	if err == nil {
-		_, err = r.c.Publish(ctx, file.Message(album))
+		result.use(ctx, r.c, file.Message(album), use, began)
 	}
 	log.mu.Lock()
 	defer log.mu.Unlock()
-	f.id, f.replicated, f.sent = file.ID, replicated, err == nil
+	*f = result
+}
+
+// use sends a file in the nth of six ways, and records the outcomes that are certain.
+func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Message, n int, uploaded time.Time) {
+	var ack client.Ack
+	publish := func(m client.Message) bool {
+		var err error
+		ack, err = c.Publish(ctx, m)
+		return err == nil
+	}
+	switch n % 6 {
+	case 0, 3:
+		f.sent = publish(m)
+	case 1: // a deleted text must not take the file along
+		f.waits = publish(client.Later("reader", m, time.Now().Add(chapter+3*time.Minute)))
+		if publish(client.Message{Room: f.room, Content: "typo"}) {
+			publish(recalling(f.room, ack.Seq))
+		}
+	case 2:
+		m.Level = client.LevelAccepted
+		f.waits = publish(m)
+		f.sent = f.waits && ack.Seq > 0
+	case 4, 5:
+		if publish(m) {
+			seq := ack.Seq
+			f.forwarded = n%6 == 5 && publish(client.Forwarding(f.room, seq, forwardsRoom))
+			if publish(recalling(f.room, seq)) {
+				f.deleted = time.Now()
+			}
+		}
+	}
+	f.prompt = n%6 == 4 && time.Since(uploaded) < 5*time.Second
 }
 
 // watchQuorum returns a function that reports whether a client's node has reached a majority of a
@@ -118,22 +166,37 @@ func (l *life) damageFiles(node string, wipe bool) {
 	}
 }
 
-// checkFiles requires that the new files can be downloaded, and that every replica of a room gets an
-// intact copy of each of the room's files.
+// checkFiles requires that the file of each sent, waiting or forwarded message opens, and that no node
+// serves that of a deleted one. The stores must then gain and lose their copies accordingly.
 func (l *life) checkFiles() {
 	log := &l.uploads // nothing uploads now
 	readers := slices.DeleteFunc(slices.Clone(l.readers), func(r reader) bool { return r.app != l.key.App })
 	var downloads sync.WaitGroup
-	for i, f := range log.files[log.checked:] {
-		if f.sent {
+	for i, f := range log.files {
+		c, file := readers[(i+l.wholes)%len(readers)].c, client.File{ID: f.id, Name: f.label}
+		if f.sent || f.waits {
 			l.did["files"]++
-			downloads.Go(func() { l.expectFile(readers[i%len(readers)].c, f.room, client.File{ID: f.id, Name: f.label}) })
+			downloads.Go(func() { l.expectFile(c, f.room, file) })
+		}
+		if f.forwarded {
+			l.did["forwarded files"]++
+			downloads.Go(func() { l.expectFile(c, forwardsRoom, file) })
+		}
+		if f.deletedFor(refusedWithin) {
+			l.did["deleted files"]++
+			for _, r := range readers {
+				downloads.Go(func() { l.expectNoFile(r.c, f.room, f.id, wire.CodeNotFound, "has no file") })
+			}
+		}
+		if i%8 == 7 { // a session limits its concurrent requests
+			downloads.Wait()
 		}
 	}
 	downloads.Wait()
 	log.checked = len(log.files)
+	released := slices.DeleteFunc(slices.Clone(log.files), func(f *simulatedFile) bool { return !f.prompt || !f.deletedFor(releasedWithin) })
 	for deadline := time.Now().Add(repairWithin); ; time.Sleep(5 * time.Second) {
-		lacking := l.lackingCopies()
+		lacking := append(l.lackingCopies(), l.surplusCopies(released)...)
 		if len(lacking) == 0 {
 			return
 		}
@@ -144,12 +207,29 @@ func (l *life) checkFiles() {
 	}
 }
 
+func (f *simulatedFile) deletedFor(d time.Duration) bool {
+	return !f.deleted.IsZero() && time.Since(f.deleted) > d
+}
+
+func (l *life) surplusCopies(released []*simulatedFile) (surplus []string) {
+	for _, store := range append(l.running(), "bucket") {
+		has := l.labeledParts(store)
+		for _, f := range released {
+			if has[f.label] != "" {
+				surplus = append(surplus, store+" keeps "+f.label)
+			}
+		}
+	}
+	return surplus
+}
+
 func (l *life) lackingCopies() (lacking []string) {
+	inBucket := l.labeledParts("bucket")
 	for _, album := range l.plan.albums {
 		for _, node := range l.replicasOfRoom(album) {
 			has := l.labeledParts(node)
 			for _, f := range l.uploads.files {
-				if f.sent && f.room == album && has[f.label] == "" {
+				if (f.sent || f.waits) && f.room == album && has[f.label]+inBucket[f.label] == "" {
 					lacking = append(lacking, node+" lacks "+f.label)
 				}
 			}

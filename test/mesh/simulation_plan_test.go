@@ -26,6 +26,7 @@ type plan struct {
 	people int
 	groups []string // members-only rooms of each app; initially all users are members
 	albums []string // rooms of the first app that receive files
+	bucket string   // the region of the bucket for files, if there is one
 	length time.Duration
 	acts   []deed
 }
@@ -56,6 +57,9 @@ func (p plan) String() string {
 	if len(p.albums) > 0 {
 		fmt.Fprintf(&b, "files %s\n", strings.Join(p.albums, " "))
 	}
+	if p.bucket != "" {
+		fmt.Fprintf(&b, "bucket %s\n", p.bucket)
+	}
 	for _, d := range p.acts {
 		fmt.Fprintf(&b, "%v %v\n", d.at, d)
 	}
@@ -83,6 +87,8 @@ func parsePlan(text string) (p plan, err error) {
 			p.groups = words[1:]
 		case "files":
 			p.albums = words[1:]
+		case "bucket":
+			p.bucket = words[1]
 		case "length":
 			p.length, err = time.ParseDuration(words[1])
 		default:
@@ -103,7 +109,7 @@ func parsePlan(text string) (p plan, err error) {
 
 func parseDeed(words []string) (d deed, err error) {
 	if d.at, err = time.ParseDuration(words[0]); err != nil {
-		return d, fmt.Errorf("%q is neither a time, such as 10.5s, nor seed, nodes, people, groups, files or length", words[0])
+		return d, fmt.Errorf("%q is neither a time, such as 10.5s, nor seed, nodes, people, groups, files, bucket or length", words[0])
 	}
 	d.words = words[1:]
 	if n := len(words); n > 3 && words[n-2] == "for" {

@@ -104,6 +104,11 @@ func newLife(t *testing.T, p plan, rec *oracle.Recorder, did map[string]int) *li
 	_, _ = rand.Read(secret)
 	l.other = edge.Key{ID: "acme-1", App: "acme", Secret: secret}
 	l.before = func(n *nodeSetup) { n.SnapshotEvery = 100 }
+	if others := l.before; p.bucket != "" {
+		l.useBucket(p.bucket)
+		addBucket := l.before
+		l.before = func(n *nodeSetup) { others(n); addBucket(n) }
+	}
 	for _, n := range l.peers {
 		l.start(n.ID)
 	}

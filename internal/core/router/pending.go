@@ -30,7 +30,7 @@ const (
 // Open loads the sends that this node has accepted and not yet committed.
 func (rt *Router) Open() (err error) {
 	rt.pending, err = pending.Open(pending.Config{
-		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.Publish, Log: rt.cfg.Log,
+		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.publishPending, Log: rt.cfg.Log,
 		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt, Check: rt.checkPending,
 	})
 	if err != nil {
@@ -38,6 +38,20 @@ func (rt *Router) Open() (err error) {
 	}
 	return nil
 }
+
+// Stored is the Caller of a pending message that was read from the disk, without its session.
+type Stored struct{}
+
+func (rt *Router) publishPending(c room.Command, generation uint64, done Done) {
+	if c.Caller == nil && slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind) {
+		c.Caller = Stored{}
+	}
+	rt.Publish(c, generation, done)
+}
+
+// NeverStore keeps the commands that need their session from becoming pending sends. It must be
+// called before the node runs.
+func (rt *Router) NeverStore(needsSession func(room.Command) bool) { rt.needsSession = needsSession }
 
 // CheckPendingWith registers a check of stored sends; see pending.Config.Check. It must be called
 // before the node runs.
@@ -100,7 +114,7 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		return
 	}
 	// A forward reads its source with the session's rights, which a stored command does not have.
-	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || c.Detail != nil && c.Detail.Forward != nil {
+	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || c.Detail != nil && c.Detail.Forward != nil || rt.needsSession != nil && rt.needsSession(c) {
 		rt.Submit(c, generation, done)
 		return
 	}

@@ -72,6 +72,7 @@ type Router struct {
 	prefetching map[room.ID]bool // lookups started by Cached
 
 	pendingChecks []pendingCheck
+	needsSession  func(room.Command) bool
 }
 
 // New returns a router and registers its operations.

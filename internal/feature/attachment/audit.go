@@ -20,6 +20,10 @@ const (
 	stateMissing     = "missing"
 )
 
+// maxDirectAudit is the size of an index up to which an audit on request looks at each copy. Digests
+// show a vanished file only after the next sweep.
+const maxDirectAudit = 4096
+
 // A groupAudit counts the copies of the attachments in the messages of one group. Unlike a repair,
 // it starts from the messages, and so finds the files that no store has.
 type groupAudit struct {
@@ -29,6 +33,8 @@ type groupAudit struct {
 	survey *surveyor
 	// listBucket returns the files that the bucket had when it was first called.
 	listBucket func() (func(room.ID, string) bool, error)
+	// digests holds those of the nodes asked so far, with nil for a failure. If it is nil, none are used.
+	digests map[string]*digestAnswer
 
 	status admin.FileStatusInfo
 	marks  []uint64  // of the files that are known to have been stored
@@ -43,23 +49,21 @@ type auditItem struct {
 
 // audit checks the groups that this node leads. It also returns the lost and the unreachable files.
 func (s *Service) audit(ctx context.Context) (result peerop.FileAudit, absent []fileRef) {
-	led, survey := s.cfg.Replicas.Led(), s.newSurveyor()
-	for group, x := range s.indexes.Range {
-		if led[group.(uint32)] != x.(*referenceIndex).term {
-			s.indexes.Delete(group)
-		}
-	}
+	survey, requested := s.newSurveyor(), s.auditRequested.Swap(false)
 	listBucket := sync.OnceValues(func() (func(room.ID, string) bool, error) {
 		if !s.bucketUp() {
 			return nil, errBucketDown
 		}
 		return s.bucket.files.Index(ctx)
 	})
-	for id, term := range led {
-		index, _ := s.indexes.LoadOrStore(id, &referenceIndex{group: id, term: term, messages: map[fileRef][]uint64{}, unread: map[room.ID]unreadEvents{}})
-		a := &groupAudit{Service: s, index: index.(*referenceIndex), survey: survey, listBucket: listBucket}
+	for id, index := range s.ledIndexes() {
+		a := &groupAudit{Service: s, index: index, survey: survey, listBucket: listBucket}
 		a.group, _ = s.cfg.Cluster.State().Group(id)
-		if a.run(ctx) {
+		complete := s.updateIndex(ctx, index)
+		if !requested || index.size.Load() > maxDirectAudit {
+			a.digests = map[string]*digestAnswer{}
+		}
+		if a.run(ctx, complete) {
 			result.Groups = append(result.Groups, id)
 		}
 		addStatus(&result.Status, a.status)
@@ -73,12 +77,20 @@ func (s *Service) audit(ctx context.Context) (result peerop.FileAudit, absent []
 	return result, absent
 }
 
-func (a *groupAudit) run(ctx context.Context) (complete bool) {
-	refs, complete := a.updateIndex(ctx, a.index)
-	for batch := range slices.Chunk(refs, surveyBatch) {
-		if a.check(ctx, batch); ctx.Err() != nil {
+func (a *groupAudit) run(ctx context.Context, complete bool) bool {
+	var batch []auditItem
+	for ref, seq := range a.index.attachments {
+		batch = append(batch, auditItem{newSurveyed(question{ref, a.group.ID, a.markOf(ref, seq)}), seq})
+		if len(batch) == surveyBatch {
+			a.check(ctx, batch)
+			batch = batch[:0]
+		}
+		if ctx.Err() != nil {
 			return false
 		}
+	}
+	if a.check(ctx, batch); ctx.Err() != nil {
+		return false
 	}
 	if !complete { // keep the marks of the files that were not read
 		a.marks = slices.Compact(slices.Sorted(slices.Values(append(a.marks, a.seen.load(a.group.ID)...))))
@@ -90,36 +102,64 @@ func (a *groupAudit) run(ctx context.Context) (complete bool) {
 }
 
 // check asks the room's replicas, and then all nodes about the files with fewer than two copies.
-func (a *groupAudit) check(ctx context.Context, batch []fileRef) {
+func (a *groupAudit) check(ctx context.Context, batch []auditItem) {
 	var items []auditItem
-	for _, ref := range batch {
-		seq := a.firstMessage(a.index, ref)
-		if seq == 0 {
-			continue
-		}
-		item := auditItem{newSurveyed(question{ref, a.group.ID, a.markOf(ref, seq)}), seq}
-		if has, err := a.listBucket(); err == nil && has(ref.id(), ref.File) {
+	replicas := replicasOf(a.group)
+	for _, item := range batch {
+		if has, err := a.listBucket(); err == nil && has(item.id(), item.File) {
 			a.count(item, admin.FileStatusInfo{InBucket: 1}, true)
 			continue
 		}
 		items = append(items, item)
-		a.survey.ask(item.surveyed, replicasOf(a.group)...)
+		a.ask(ctx, item, replicas)
 	}
 	a.survey.flush(ctx)
 	members := a.members()
 	for _, item := range items {
 		if len(item.intact()) < 2 {
-			a.survey.ask(item.surveyed, members...)
+			a.ask(ctx, item, members)
 		}
 	}
 	a.survey.flush(ctx)
 	for _, item := range items {
 		if holders := item.intact(); len(holders) > 0 {
 			a.countCopies(item, holders)
-		} else if a.firstMessage(a.index, item.fileRef) == item.seq { // and not deleted meanwhile
+		} else if sent, err := a.refersTo(a.group.ID, item.fileRef, item.seq); sent || err != nil { // and not deleted meanwhile
 			a.countAbsent(ctx, item, a.cfg.Cluster.Serving(members, item.App))
 		}
 	}
+}
+
+// ask finds out which nodes have a file. If this node has it, so has each node with the same digest
+// of its range, and no node whose range is empty. Only the others get a question.
+func (a *groupAudit) ask(ctx context.Context, item auditItem, nodes []string) {
+	h, group, _ := a.inventory.get(item.fileRef)
+	if a.digests == nil || h.hash == 0 || group != a.group.ID || a.digest(ctx, a.local.node) == nil {
+		a.survey.ask(item.surveyed, nodes...)
+		return
+	}
+	part := parseContentID(item.File)[0]
+	own := a.digest(ctx, a.local.node).Ranges[part].Held
+	for _, node := range nodes {
+		if !a.cfg.Cluster.Serves(node, item.App) {
+			continue
+		}
+		if d := a.digest(ctx, node); d != nil && own != 0 && (d.Ranges[part].Held == own || d.Ranges[part].Held == 0) {
+			item.nodes[node] = holding{Intact: d.Ranges[part].Held == own}
+		} else {
+			a.survey.ask(item.surveyed, node)
+		}
+	}
+}
+
+func (a *groupAudit) digest(ctx context.Context, node string) *digestAnswer {
+	if _, asked := a.digests[node]; !asked {
+		a.digests[node] = nil
+		if d, err := a.digestOf(ctx, node, a.group.ID); err == nil {
+			a.digests[node] = &d
+		}
+	}
+	return a.digests[node]
 }
 
 // intact returns the nodes with an intact copy.

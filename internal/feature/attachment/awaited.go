@@ -1,11 +1,17 @@
 package attachment
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -51,18 +57,84 @@ func (o *outages) recent(id room.ID) bool {
 	return one || all
 }
 
-// awaited is files.Config.Awaited.
+// awaited is files.Config.Awaited. An upload that was never sent also stays while its message may be
+// waiting where this node cannot see it.
 func (s *Service) awaited(ctx context.Context, r files.Record, user string) bool {
-	id := refOf(r).id()
-	if queue := s.cfg.Router.Pending(); !r.Said && s.outages.recent(id) || queue == nil || queue.Waits(id) {
+	ref := refOf(r)
+	if !r.Said && s.outages.recent(ref.id()) {
 		return true
 	}
-	scheduled, err := s.isScheduled(ctx, r, user)
-	return scheduled || err != nil && wire.Code(err) != wire.CodeNotFound && wire.Code(err) != wire.CodeDeleted
+	waits, silent, err := s.findWaiting(ctx, ref, user)
+	if silent && !r.Said {
+		s.outages.add(ref.id())
+		return true
+	}
+	return waits || err != nil
+}
+
+// A waitingQuestion asks a node whether it has a pending send with a file or, if Scheduler is set,
+// whether that user has scheduled one.
+type waitingQuestion struct {
+	fileRef
+	Scheduler string `json:"scheduler,omitempty"`
+}
+
+// findWaiting reports whether a message with a file is pending on a node, or scheduled by a user. It
+// asks in the order in which a message passes these places. silent means that a node is offline.
+func (s *Service) findWaiting(ctx context.Context, ref fileRef, user string) (waits, silent bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	c := s.cfg.Cluster
+	nodes := c.Serving(s.members(), ref.App)
+	answers, errs := make([]bool, len(nodes)), make([]error, len(nodes))
+	var calls sync.WaitGroup
+	for i, node := range nodes {
+		if c.Reachable(node) {
+			calls.Go(func() {
+				answers[i], errs[i] = callNode(ctx, s, node, waitingPath, s.answerWaiting, waitingQuestion{fileRef: ref})
+			})
+		} else if !c.AtSite() || !c.BeyondUplink(node) { // a site is not linked to all nodes
+			silent = true
+		}
+	}
+	if calls.Wait(); slices.Contains(answers, true) {
+		return true, silent, nil
+	}
+	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, errOlderNode) })
+	q := waitingQuestion{ref, user}
+	if waits, err = s.answerWaiting(ctx, q); wire.Code(err) == wire.CodeRegion { // the inbox must not be read from here
+		node := s.firstReplica(s.likelyGroup(room.ID{App: ref.App, Room: room.InboxID(user)}))
+		waits, err = callNode(ctx, s, node, waitingPath, s.answerWaiting, q)
+	}
+	return waits, silent, cmp.Or(append(errs, err)...)
+}
+
+// answerWaiting handles a waitingQuestion.
+func (s *Service) answerWaiting(ctx context.Context, q waitingQuestion) (bool, error) {
+	if q.Scheduler != "" {
+		scheduled, err := s.isScheduled(ctx, q.fileRef, q.Scheduler)
+		if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeDeleted {
+			err = nil
+		}
+		return scheduled, err
+	}
+	queue := s.cfg.Router.Pending()
+	if queue == nil {
+		return false, wire.Errorf(wire.CodeUnavailable, "node %s is starting", s.local.node)
+	}
+	hasFile := func(c room.Command) bool {
+		return destination(&c) == q.id() && len(namesOf(&room.Event{Type: c.Type, Content: c.Content, Detail: c.Detail}, q.File)) > 0
+	}
+	for _, r := range queue.Rooms() {
+		if (r.ID == q.id() || r.ID.App == q.App && strings.HasPrefix(r.ID.Room, inboxPrefix)) && slices.ContainsFunc(queue.Stored(r.ID, math.MaxInt), hasFile) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // isScheduled reports whether a user has scheduled a message with a file for the file's room.
-func (s *Service) isScheduled(ctx context.Context, r files.Record, user string) (bool, error) {
+func (s *Service) isScheduled(ctx context.Context, r fileRef, user string) (bool, error) {
 	inbox := room.ID{App: r.App, Room: room.InboxID(user)}
 	for before := uint64(0); ; {
 		h := &wire.History{BeforeSeq: before, Newest: true, Folded: true, Linearizable: true, Limit: wire.PageEvents}

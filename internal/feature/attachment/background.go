@@ -3,9 +3,9 @@ package attachment
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
-	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/backoff"
 )
 
@@ -35,6 +35,15 @@ func (t trigger) wake() {
 	}
 }
 
+// wait returns after a call of wake, after d, or when ctx ends.
+func (t trigger) wait(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-t:
+	case <-time.After(d):
+	}
+}
+
 // repeat calls pass until ctx ends. After a pass that leaves work, the next one comes sooner.
 func (t trigger) repeat(ctx context.Context, least func() time.Duration, pass func() (done bool)) {
 	for pause, retries := minPassInterval, 0; ; {
@@ -57,8 +66,8 @@ func (t trigger) repeat(ctx context.Context, least func() time.Duration, pass fu
 	}
 }
 
-// leastIdlePause returns the shortest pause after a complete pass. A pass names every file to the
-// other replicas, which is expensive on the uplink of a site.
+// leastIdlePause returns the shortest pause after a complete pass. It is long where a pass uses the
+// uplink of a site.
 func (s *Service) leastIdlePause() time.Duration {
 	for _, g := range s.cfg.Cluster.State().Groups() {
 		if s.spansUplink(g) && s.cfg.Cluster.Listed(g.ID) {
@@ -68,15 +77,27 @@ func (s *Service) leastIdlePause() time.Duration {
 	return minPassInterval
 }
 
-// watchChanges starts a repair and an audit when nodes, replicas or the bucket's state change.
+// watchChanges starts a comparison and an audit when nodes, replicas or the bucket's state change.
 func (s *Service) watchChanges(ctx context.Context) {
 	var placement, leadership string
+	var tidied time.Time
 	for backoff.Sleep(ctx, watchInterval); ctx.Err() == nil; backoff.Sleep(ctx, watchInterval) {
-		down, _ := s.bucketState.last()
-		down = down && !s.pingBucket()
-		if now := fmt.Sprint(s.cfg.Cluster.State().Version(), s.cfg.Cluster.Alive(), down, s.cfg.Cluster.WorstDiskLevel()); now != placement {
+		if time.Since(tidied) >= minPassInterval {
+			tidied = time.Now()
+			s.cache.Tidy()
+			s.outages.beginPass(s.cfg.Cluster.Now())
+		}
+		s.spotCheck(ctx)
+		if down, _ := s.bucketState.last(); down {
+			s.pingBucket()
+		}
+		if now := s.placement(); now != placement {
 			placement = now
-			s.repairs.wake()
+			for _, st := range s.stores {
+				st.reviews.retryNow()
+				st.repairs.retryNow()
+			}
+			s.comparisons.wake()
 			s.audits.wake()
 		}
 		if now := fmt.Sprint(s.cfg.Replicas.Led()); now != leadership {
@@ -86,34 +107,23 @@ func (s *Service) watchChanges(ctx context.Context) {
 	}
 }
 
-// keepRepairing runs repair passes until ctx ends.
-func (s *Service) keepRepairing(ctx context.Context) {
-	healthy := time.Now()
-	s.repairs.repeat(ctx, s.leastIdlePause, func() bool {
-		start := time.Now()
-		err := s.repairAll(ctx)
-		s.repairTime.Store(int64(time.Since(start)))
-		if err == nil {
-			healthy = time.Now()
-		} else if time.Since(healthy) > maxPassInterval && ctx.Err() == nil { // short failures are routine
-			healthy = time.Now()
-			s.cfg.Log.Warn("the repair of attachments keeps failing", "err", err)
-		} else {
-			s.cfg.Log.Debug("the repair of attachments is incomplete", "err", err)
-		}
-		return err == nil
-	})
-}
-
 // keepVerifying reads the files in this node's folder until ctx ends, to find damage before the other
 // copies fail too.
 func (s *Service) keepVerifying(ctx context.Context) {
 	pace := func(bytes int) { backoff.Sleep(ctx, time.Duration(max(bytes, minVerifyBytes))*time.Second/verifyRate) }
 	for backoff.Sleep(ctx, verifyDelay); ctx.Err() == nil; backoff.Sleep(ctx, verifyInterval) {
-		_ = s.local.files.Walk(ctx, s.appNames(), func(batch []files.Record) { // Tidy reports unreadable records
-			for i := 0; i < len(batch) && ctx.Err() == nil; i++ {
-				s.verify(ctx, batch[i], pace)
+		for _, listed := s.inventory.digest(0); listed == 0 && ctx.Err() == nil; _, listed = s.inventory.digest(0) {
+			backoff.Sleep(ctx, verifyDelay)
+		}
+		for _, part := range rand.Perm(256) { // so that interrupted rounds still cover all files
+			for _, ref := range s.inventory.list(func(_ uint32, file contentID) bool { return int(file[0]) == part }) {
+				if ctx.Err() != nil {
+					return
+				}
+				if r, err := s.files.Record(ctx, s.local.node, ref.id(), ref.File); err == nil { // a sweep reports unreadable records
+					s.verify(ctx, r, pace)
+				}
 			}
-		})
+		}
 	}
 }

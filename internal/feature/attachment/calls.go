@@ -17,9 +17,12 @@ import (
 // The calls about copies are JSON over the file streams and not operations, so that they have the
 // low priority of the content, and may take as long as a transfer.
 const (
-	surveyPath = "/copies/v1/survey"
-	fetchPath  = "/copies/v1/fetch"
-	verifyPath = "/copies/v1/verify"
+	surveyPath  = "/copies/v1/survey"
+	fetchPath   = "/copies/v1/fetch"
+	verifyPath  = "/copies/v1/verify"
+	digestPath  = "/copies/v1/digest"
+	noticePath  = "/copies/v1/notice"
+	waitingPath = "/copies/v1/waiting"
 	// maxCallBytes limits a request and its response.
 	maxCallBytes = 4 << 20
 )
@@ -44,6 +47,9 @@ func (s *Service) peerMux() http.Handler {
 	handleCall(mux, surveyPath, s.answerSurvey)
 	handleCall(mux, fetchPath, s.fetch)
 	handleCall(mux, verifyPath, s.verifyNow)
+	handleCall(mux, digestPath, s.answerDigest)
+	handleCall(mux, noticePath, s.takeNotice)
+	handleCall(mux, waitingPath, s.answerWaiting)
 	return mux
 }
 
@@ -93,7 +99,7 @@ func callNode[A, R any](ctx context.Context, s *Service, node, path string, loca
 	switch resp.StatusCode {
 	case http.StatusOK:
 		err = readJSON(resp.Body, &result)
-	case http.StatusNotFound:
+	case http.StatusNotFound, http.StatusForbidden: // the latter is how a site is told of an unknown path
 		err = errOlderNode
 	default:
 		refusal := new(wire.Error)

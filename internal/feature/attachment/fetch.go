@@ -1,6 +1,7 @@
 package attachment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -26,7 +27,7 @@ type fetchRequest struct {
 	fileRef
 	From string `json:"from"` // a node, or "" for the bucket
 	// Upload is set for an upload in progress, which no message can refer to yet. Otherwise the
-	// receiver copies only what the room's committed messages refer to, and with Unsent also the
+	// receiver copies only what sent or waiting messages refer to, and with Unsent also the
 	// recent uploads that await their message.
 	Upload bool `json:"upload,omitzero"`
 	Unsent bool `json:"unsent,omitzero"`
@@ -118,9 +119,17 @@ func (s *Service) copyTo(ctx context.Context, to *store, req fetchRequest) (outc
 
 // referencedPart returns a record with the uploads that the room's leader confirms.
 func (s *Service) referencedPart(ctx context.Context, r files.Record, unsent bool) (files.Record, error) {
-	r, err := s.files.Portable(ctx, r, func(files.Upload) bool { return unsent })
+	var doubt error
+	r, err := s.files.Portable(ctx, r, func(u files.Upload) bool {
+		if unsent {
+			return true
+		}
+		waits, _, err := s.findWaiting(ctx, refOf(r), u.User)
+		doubt = cmp.Or(doubt, err)
+		return waits
+	})
 	if err == nil && len(r.Uploads) == 0 {
-		err = errUnreferenced
+		err = cmp.Or(doubt, errUnreferenced)
 	}
 	return r, err
 }
@@ -151,7 +160,7 @@ func (s *Service) verifyNow(ctx context.Context, ref fileRef) (none struct{}, _ 
 	if err == nil {
 		s.verify(ctx, r, nil)
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		s.repairs.wake()
+		s.noteDamage(ref)
 	}
 	return none, nil
 }
@@ -165,6 +174,11 @@ func (s *Service) verify(ctx context.Context, r files.Record, pace func(bytes in
 	if _, now := s.local.files.Intact(ctx, refOf(r).id(), r.File); errors.Is(now, files.ErrDamaged) { // and not just deleted
 		s.damagedCopies.Add(1)
 		s.cfg.Log.Warn("an attachment on this node's disk is damaged; it will be replaced if another copy exists", "app", r.App, "err", err)
-		s.repairs.wake()
+		s.noteDamage(refOf(r))
 	}
+}
+
+func (s *Service) noteDamage(ref fileRef) {
+	s.inventory.edit(ref, func(h *heldFile) { h.hash = 0 })
+	s.local.repairs.add(ref, 0)
 }

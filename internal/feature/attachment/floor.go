@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/starling-im/starling/files"
-	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -62,7 +61,7 @@ func (s *Service) visibleRecord(ctx context.Context, r files.Record, reader stri
 func (s *Service) findShare(ctx context.Context, r files.Record, reader string, floor uint64) (files.Upload, error) {
 	id := room.ID{App: r.App, Room: r.Room}
 	// Without the leader, the nearest replica is searched.
-	index, unreachable := query.CallLeader(ctx, s.cfg.Registry, s.cfg.Router.LikelyGroup(id), peerop.FindFileReference, peerop.LocateFileArgs{App: r.App, Room: r.Room, FileID: r.File})
+	index, unreachable := s.lookUp(ctx, refOf(r))
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roomReadTimeout)
 	defer cancel()
 	var reads []*wire.History

@@ -36,7 +36,7 @@ func (s *Service) PreSend() router.Step { return router.Step{Name: "attachment",
 
 func (s *Service) plan(c room.Command) (router.Plan, error) {
 	var link router.WaitFunc
-	if sender := senderOf(&c); sender.Peer != nil && c.ID.Room != room.InboxID(c.User) {
+	if sender := senderOf(&c); sender.Peer != nil && destination(&c).Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
 		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" {
 			// A backend reads every room, and may be quoting a user's text. Only a file
@@ -50,23 +50,48 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	return router.Plan{Command: c, Wait: link}, nil
 }
 
+// destination returns the room in which a command's message appears.
+func destination(c *room.Command) room.ID {
+	if c.Kind == room.Later && c.Detail != nil && c.Detail.Conversation != nil {
+		return room.ID{App: c.ID.App, Room: c.Detail.Conversation.Room}
+	}
+	return c.ID
+}
+
+// needsSession reports whether a command may forward a file with other rights than its user's own.
+// Those are the only ones that a stored command has.
+func (s *Service) needsSession(c room.Command) bool {
+	p := senderOf(&c).Peer
+	if p == nil || p.Reader() == c.User && !p.Guest && p.Rooms == "" && p.Lacks&(grant.Read|grant.Send) == 0 {
+		return false
+	}
+	to := destination(&c)
+	return slices.ContainsFunc(references(c.Type, c.Content, c.Detail), func(r reference) bool { return !s.inventory.has(fileRef{to.App, to.Room, r.ID}) })
+}
+
 // senderOf returns the session that sent a command, if any, and the source if it is a forward.
 func senderOf(c *room.Command) router.Forwarder {
 	if p, ok := c.Caller.(*relay.Peer); ok {
 		return router.Forwarder{Peer: p}
 	}
+	if _, ok := c.Caller.(router.Stored); ok { // see needsSession
+		return router.Forwarder{Peer: &relay.Peer{App: c.ID.App, User: c.User}}
+	}
 	forwarder, _ := c.Caller.(router.Forwarder)
 	return forwarder
 }
 
-// linkAll returns only errors after which the sender retries. A message with a file
-// that the sender cannot read is sent like any other text, and grants no access.
+// linkAll refuses a message whose file exists but cannot be given to its room now. A message with a
+// file that the sender cannot read is sent like any other text, and grants no access.
 func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []reference) error {
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), forwardTimeout)
 	defer cancel()
+	c.ID = destination(&c)
 	for _, ref := range refs {
 		if err := s.link(ctx, *sender.Peer, sender.Source, c, ref); isTransient(err) {
 			return wire.Errorf(wire.CodeUnavailable, "cannot forward file %s now: %v", ref.ID, err).After(time.Second)
+		} else if err != nil && ref.explicit && (c.Kind == room.Later || wire.Code(err) == wire.CodeUnavailable) {
+			return &wire.Error{Code: wire.Code(err), Message: "cannot attach file " + ref.ID + ": " + wire.AsError(err).Message}
 		}
 	}
 	return nil
@@ -98,31 +123,52 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 			if args.Source = c.ID.Room; p.User != args.User && from == "" {
 				args.Replaces = p.User
 			}
-			_ = s.linkAt(ctx, p, loc.Node, args) // the file opens without it
-			return nil
+			return ifScheduled(c, s.linkAt(ctx, p, loc.Node, args))
 		case wire.Code(err) != wire.CodeNotFound:
-			return nil
+			return ifScheduled(c, err)
 		}
 		// The file is below the sender's floor, so it must come from another room.
 	}
 	p = user
 	if from != "" {
 		// The author chose the file's ID, so it must not reach a file that only the forwarder can read.
-		loc := s.locate(ctx, room.ID{App: c.ID.App, Room: from}, ref.ID)
-		if args.Source = from; loc.Record == nil {
-			return nil
+		node, _, err := s.locateRecord(ctx, room.ID{App: c.ID.App, Room: from}, ref.ID)
+		if args.Source = from; err != nil {
+			return err
 		}
 		if err := s.checkMayOpen(ctx, p, room.ID{App: c.ID.App, Room: from}, ref.ID); err != nil {
 			return err
 		}
-		return s.linkAt(ctx, p, loc.Node, args)
+		return s.linkAt(ctx, p, node, args)
 	}
 	source, err := s.findSource(ctx, p, ref.ID)
 	if source.Room == "" {
+		if err == nil && ref.explicit && s.hidesFiles(c.ID.App) {
+			err = wire.Errorf(wire.CodeUnavailable, "the nodes or the bucket that may have it are unreachable").After(time.Second)
+		}
 		return err
 	}
 	args.Source = source.Room
 	return s.linkAt(ctx, p, source.Node, args)
+}
+
+// ifScheduled returns the error of adding an uploader to a file that the room has. Only a scheduled
+// message depends on that: it is found through the inboxes of the uploaders.
+func ifScheduled(c room.Command, err error) error {
+	if c.Kind != room.Later {
+		return nil
+	}
+	return err
+}
+
+// hidesFiles reports whether an outage may cover all copies of one of an app's files.
+func (s *Service) hidesFiles(app string) bool {
+	c := s.cfg.Cluster
+	return s.bucket != nil && !s.bucketUp() || slices.ContainsFunc(c.GroupsOf(app), func(id uint32) bool {
+		g, _ := c.State().Group(id)
+		otherSite := c.AtSite() && s.spansUplink(g) && g.Region != c.Region // never linked to this one
+		return !otherSite && s.cfg.Router.GroupCutOff(id) && !slices.ContainsFunc(replicasOf(g), c.Reachable)
+	})
 }
 
 // findSource returns a room from which a peer could download a file, or the zero value.
@@ -131,7 +177,7 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string) (_ 
 	rooms := query.Gather(ctx, s.cfg.Registry, peerop.FileRooms, args)
 	if s.bucketUp() {
 		shared, err := roomsInStore(ctx, s.bucket, args)
-		if rooms = append(shared, rooms...); err != nil { // a bucket outage must not stop messages
+		if rooms = append(shared, rooms...); err != nil {
 			s.cfg.Log.Warn("cannot look up a forwarded file in the bucket", "app", p.App, "err", err)
 		}
 	}

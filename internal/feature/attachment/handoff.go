@@ -1,6 +1,7 @@
 package attachment
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/starling-im/starling/files"
@@ -17,7 +18,8 @@ func (s *Service) HandOff(ctx context.Context) error {
 	if s.replicated() {
 		pass := s.newRepairPass(s.local)
 		pass.leaving = true
-		return pass.run(ctx)
+		err := s.files.Walk(ctx, s.appNames(), func(batch []files.Record) { pass.visit(ctx, batch) })
+		return cmp.Or(err, pass.err())
 	}
 	return s.files.Each(ctx, s.appNames(), func(r files.Record, objects []string) error {
 		target, err := s.handoffTarget(room.ID{App: r.App, Room: r.Room})

@@ -2,17 +2,16 @@ package attachment
 
 import (
 	"bytes"
-	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/files"
-	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -21,67 +20,164 @@ import (
 )
 
 const (
-	// maxIndexedReferences limits the attachments that are audited in one group.
-	maxIndexedReferences = 500_000
+	// maxIndexedReferences limits the mentions and rooms in the index of one group.
+	maxIndexedReferences = 4_000_000
 	// A scan of messages pauses for scanPause after each scanBurst.
 	scanBurst, scanPause = 20 * time.Millisecond, 180 * time.Millisecond
 )
 
-// A referenceIndex lists the attachments in the messages of a group, in the memory of its leader.
-// The leader reads the group once per term, and after that only new events.
-type referenceIndex struct {
-	group uint32
-	term  uint64
+var errIndexFull = errors.New("the index of files is full")
 
-	mu       sync.Mutex
-	messages map[fileRef][]uint64 // sorted seqs
-	size     int                  // of all lists
-	unread   map[room.ID]unreadEvents
-	scanned  bool // each room has been read, or is in unread
-	overflow bool
+// A referenceIndex lists the files in the messages of a group, in the memory of its leader. The
+// leader reads the group once per term, and after that only new events.
+type referenceIndex struct {
+	group   uint32
+	term    uint64
+	size    atomic.Int64
+	scanned atomic.Bool   // each room has been read, or is in unread
+	reading chan struct{} // held by readUnread
+
+	mu      sync.Mutex
+	rooms   map[room.ID]*roomIndex // those that mention files, or were asked about one
+	unread  map[room.ID]uint64     // rooms with events after this seq that may not be indexed
+	changed map[fileRef]bool       // see notifyStores
 }
 
-// unreadEvents says that a room has events after a seq that are not indexed.
-type unreadEvents struct{ after, changes uint64 }
+func newReferenceIndex(group uint32, term uint64) *referenceIndex {
+	return &referenceIndex{group: group, term: term, reading: make(chan struct{}, 1), rooms: map[room.ID]*roomIndex{}, unread: map[room.ID]uint64{}, changed: map[fileRef]bool{}}
+}
+
+func (x *referenceIndex) full() bool { return x.size.Load() >= maxIndexedReferences }
 
 func (x *referenceIndex) markUnread(id room.ID, after uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	u, ok := x.unread[id]
-	if ok {
-		after = min(after, u.after)
+	if earlier, ok := x.unread[id]; !ok || after < earlier {
+		x.unread[id] = after
 	}
-	x.unread[id] = unreadEvents{after, u.changes + 1}
 }
 
-func (x *referenceIndex) add(ref fileRef, seq uint64) {
+func (x *referenceIndex) markChanged(id room.ID, changed []contentID) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	i, found := slices.BinarySearch(x.messages[ref], seq)
-	if x.overflow = x.overflow || x.size >= maxIndexedReferences; !found && !x.overflow {
-		x.messages[ref], x.size = slices.Insert(x.messages[ref], i, seq), x.size+1
+	for _, file := range changed[:min(len(changed), maxNotices-len(x.changed))] {
+		x.changed[file.in(id)] = true
 	}
 }
 
-// first returns the first indexed message with a file, after removing the one with the seq deleted.
-func (x *referenceIndex) first(ref fileRef, deleted uint64) uint64 {
+// room returns the index of a room, or nil.
+func (x *referenceIndex) room(id room.ID) *roomIndex {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if seqs := x.messages[ref]; len(seqs) > 0 && seqs[0] == deleted {
-		x.messages[ref], x.size = seqs[1:], x.size-1
-	}
-	if seqs := x.messages[ref]; len(seqs) > 0 {
-		return seqs[0]
-	}
-	delete(x.messages, ref)
-	return 0
+	return x.rooms[id]
 }
 
-// indexOf returns the index of a group, or nil.
-func (s *Service) indexOf(group uint32) *referenceIndex {
-	value, _ := s.indexes.Load(group)
-	x, _ := value.(*referenceIndex)
-	return x
+// open returns the index of a room, which starts anew in each epoch. Epoch 0 removes it.
+func (x *referenceIndex) open(id room.ID, epoch uint64) *roomIndex {
+	x.mu.Lock()
+	old := x.rooms[id]
+	if epoch == 0 {
+		delete(x.rooms, id)
+	} else if old == nil || old.epoch != epoch {
+		x.rooms[id] = newRoomIndex(epoch)
+		x.size.Add(1)
+	}
+	r := x.rooms[id]
+	x.mu.Unlock()
+	if old != nil && old != r {
+		old.mu.Lock()
+		defer old.mu.Unlock()
+		x.size.Add(-int64(old.size) - 1)
+		x.markChanged(id, slices.Collect(maps.Keys(old.byFile)))
+	}
+	return r
+}
+
+// apply indexes the next event of a room, whose lock the caller holds. It reports a change.
+func (x *referenceIndex) apply(id room.ID, r *roomIndex, e *room.Event, removed func(seq uint64) bool) bool {
+	before := r.size
+	changed := r.add(e)
+	if deletesMessages(e) {
+		changed = append(changed, r.prune(e.Detail, removed)...)
+	}
+	if x.size.Add(int64(r.size - before)); len(changed) > 0 && r.current {
+		x.markChanged(id, changed)
+	}
+	return len(changed) > 0
+}
+
+// observe handles a committed event without blocking, and reports whether it leaves work.
+func (x *referenceIndex) observe(p room.Published) bool {
+	r := x.room(p.ID)
+	if r == nil && !bytes.Contains(p.Data, []byte(fileKey)) && bytes.IndexByte(p.Data, room.SealedMark) < 0 {
+		return false
+	}
+	e, err := replica.DecodeEvent(p.Data)
+	texts := textsOf(&e)
+	plain := err == nil && !slices.ContainsFunc(texts[:], func(text string) bool { return strings.IndexByte(text, room.SealedMark) >= 0 })
+	if plain && r == nil && !hasReferences(e) {
+		return false
+	}
+	if plain && r != nil && !deletesMessages(&e) && e.Kind != room.Delete && !x.full() && r.mu.TryLock() {
+		defer r.mu.Unlock()
+		if r.head+1 == e.Seq {
+			return x.apply(p.ID, r, &e, nil)
+		}
+	}
+	x.markUnread(p.ID, p.Seq-1)
+	return true
+}
+
+func hasReferences(e room.Event) bool { return len(references(e.Type, e.Content, e.Detail)) > 0 }
+
+// attachments yields each attached file with its first message.
+func (x *referenceIndex) attachments(yield func(fileRef, uint64) bool) {
+	x.mu.Lock()
+	rooms := maps.Clone(x.rooms)
+	x.mu.Unlock()
+	for id, r := range rooms {
+		var first []fileMention
+		r.mu.Lock()
+		for file, all := range r.byFile {
+			if i := slices.IndexFunc(all, func(m mention) bool { return m.explicit }); i >= 0 {
+				first = append(first, fileMention{file, all[i].seq})
+			}
+		}
+		r.mu.Unlock()
+		for _, m := range first {
+			if !yield(m.file.in(id), m.seq) {
+				return
+			}
+		}
+	}
+}
+
+// ledIndexes returns the index of each group that this node leads, and drops all others.
+func (s *Service) ledIndexes() map[uint32]*referenceIndex {
+	led, indexes := s.cfg.Replicas.Led(), map[uint32]*referenceIndex{}
+	for group, x := range s.indexes.Range {
+		if led[group.(uint32)] != x.(*referenceIndex).term {
+			s.indexes.CompareAndDelete(group, x)
+		}
+	}
+	for group, term := range led {
+		x, _ := s.indexes.LoadOrStore(group, newReferenceIndex(group, term))
+		indexes[group] = x.(*referenceIndex)
+	}
+	return indexes
+}
+
+// indexesApp reports whether an index has a room of an app.
+func (s *Service) indexesApp(app string) (found bool) {
+	for _, value := range s.indexes.Range {
+		x := value.(*referenceIndex)
+		x.mu.Lock()
+		for id := range x.rooms {
+			found = found || id.App == app
+		}
+		x.mu.Unlock()
+	}
+	return found
 }
 
 // hasAttachments excludes the rooms that only quote messages.
@@ -92,132 +188,22 @@ func hasAttachments(id room.ID) bool {
 var inboxPrefix = room.InboxID("")
 
 func (s *Service) observer() replica.Observer {
-	changed := func(group uint32, id room.ID, after uint64) {
-		if x := s.indexOf(group); x != nil && hasAttachments(id) {
-			x.markUnread(id, after)
-		}
-	}
 	return replica.Observer{
 		Event: func(group uint32, e room.Published) {
-			if bytes.Contains(e.Data, []byte(fileKey)) || bytes.IndexByte(e.Data, room.SealedMark) >= 0 {
-				changed(group, e.ID, e.Seq-1)
+			s.pacer.noteEvent()
+			if x, ok := s.indexes.Load(group); ok && hasAttachments(e.ID) && x.(*referenceIndex).observe(e) {
+				s.indexing.wake()
 			}
 		},
-		Moved: func(group uint32, id room.ID) { changed(group, id, 0); s.repairs.wake() },
-	}
-}
-
-// updateIndex reads what the index lacks. It returns the files, and whether those are all.
-func (s *Service) updateIndex(ctx context.Context, x *referenceIndex) (_ []fileRef, complete bool) {
-	rested := time.Now()
-	pace := func() {
-		if time.Since(rested) > scanBurst {
-			backoff.Sleep(ctx, scanPause)
-			rested = time.Now()
-		}
-	}
-	x.mu.Lock()
-	scanned, unread := x.scanned, slices.Collect(maps.Keys(x.unread))
-	x.mu.Unlock()
-	complete = true
-	for _, id := range unread {
-		complete = s.readUnread(ctx, x, id, pace) == nil && complete
-	}
-	scanned = scanned || nil == s.cfg.Replicas.ScanRooms(ctx, x.group, replica.Scan{}, func(rooms []room.Info) (bool, error) {
-		for _, r := range rooms {
-			if hasAttachments(r.ID) {
-				x.markUnread(r.ID, 0)
-				complete = s.readUnread(ctx, x, r.ID, pace) == nil && complete
+		Moved: func(group uint32, id room.ID) {
+			if x, ok := s.indexes.Load(group); ok && hasAttachments(id) {
+				x.(*referenceIndex).markUnread(id, 0)
 			}
-		}
-		return true, nil
-	})
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.scanned = scanned
-	return slices.Collect(maps.Keys(x.messages)), complete && scanned && !x.overflow
-}
-
-// readUnread indexes the unread events of a room.
-func (s *Service) readUnread(ctx context.Context, x *referenceIndex, id room.ID, pace func()) error {
-	x.mu.Lock()
-	u, ok := x.unread[id]
-	x.mu.Unlock()
-	for after := u.after; ok; pace() {
-		last, err := s.readMentions(x.group, id, after, wire.PageEvents, func(e *room.Event) {
-			for _, ref := range references(e.Type, e.Content, e.Detail) {
-				if ref.explicit {
-					x.add(fileRef{id.App, id.Room, strings.Clone(ref.ID)}, e.Seq)
-				}
-			}
-		})
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return err
-		}
-		after, ok = last, last > after
+			s.moved.Store(id, true)
+			s.indexing.wake()
+		},
+		Reset: func(group uint32) { s.indexes.Delete(group) },
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.unread[id] == u {
-		delete(x.unread, id)
-	}
-	return nil
-}
-
-// readMentions reads up to limit events from the local replica, and calls visit for those that may
-// refer to a file. It returns the seq of the last event read.
-func (s *Service) readMentions(group uint32, id room.ID, after uint64, limit int, visit func(*room.Event)) (last uint64, _ error) {
-	var events [][]byte
-	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
-		if state, ok := room.Load(r, id); ok && !state.Deleted {
-			events = room.Read(r, id, after, limit, wire.PageBytes)
-		}
-	})
-	if _, exists := s.cfg.Cluster.State().App(id.App); err != nil || !exists {
-		return 0, err
-	}
-	if events, err = s.cfg.Keys.Decrypter(id).All(events); err != nil {
-		return 0, err
-	}
-	for i, b := range events {
-		if i < len(events)-1 && !bytes.Contains(b, []byte(fileKey)) {
-			continue
-		}
-		e, err := replica.DecodeEvent(b)
-		if err != nil {
-			return 0, err
-		}
-		if last = e.Seq; e.Removed == "" {
-			visit(&e)
-		}
-	}
-	return last, nil
-}
-
-// refersTo reports whether a message in the local replica refers to a file.
-func (s *Service) refersTo(group uint32, ref fileRef, seq uint64) (yes bool, err error) {
-	_, err = s.readMentions(group, ref.id(), seq-1, 1, func(e *room.Event) { yes = e.Seq == seq && len(namesOf(e, ref.File)) > 0 })
-	return yes, err
-}
-
-// stillSent is files.Config.StillSent.
-func (s *Service) stillSent(r files.Record) bool {
-	group := s.cfg.Router.LikelyGroup(refOf(r).id())
-	if !s.cfg.Replicas.Has(group) {
-		return false
-	}
-	yes, _ := s.refersTo(group, refOf(r), r.After+1) // after a failure, the leader is asked
-	return yes
-}
-
-// firstMessage returns the first message that still has an attachment, or 0.
-func (s *Service) firstMessage(x *referenceIndex, ref fileRef) uint64 {
-	for seq := x.first(ref, 0); seq > 0; seq = x.first(ref, seq) {
-		if yes, err := s.refersTo(x.group, ref, seq); yes || err != nil {
-			return seq
-		}
-	}
-	return 0
 }
 
 // findFileReference handles peerop.FindFileReference.
@@ -226,22 +212,33 @@ func (s *Service) findFileReference(ctx context.Context, _ relay.Peer, a peerop.
 	defer cancel()
 	ref := fileRef{a.App, a.Room, a.FileID}
 	g, err := s.groupOf(ctx, ref.id())
-	x := s.indexOf(g.ID)
-	if err != nil || x == nil || s.cfg.Replicas.Led()[g.ID] != x.term {
+	x := s.ledIndexes()[g.ID]
+	if err != nil || x == nil {
 		if leader := s.cfg.Replicas.Host().Leader(g.ID); leader != s.local.node {
 			moved := wire.Errorf(wire.CodeNotLeader, "node %s does not lead group %d", s.local.node, g.ID)
 			moved.Node, err = leader, moved
 		}
 		return found, err
 	}
-	if err := s.readUnread(ctx, x, ref.id(), func() {}); err != nil {
-		return found, err
+	r, err := s.catchUp(ctx, x, ref.id(), func() {})
+	if s.indexing.wake(); r == nil {
+		found.Known = err == nil
+		return found, nil
 	}
-	x.mu.Lock()
-	found.Known = x.scanned && !x.overflow
-	found.Latest = slices.Clone(x.messages[ref][max(0, len(x.messages[ref])-maxLatestReferences):])
-	x.mu.Unlock()
-	found.Seq = s.firstMessage(x, ref)
-	found.Stored = found.Seq > 0 && s.seen.has(g.ID, s.markOf(ref, found.Seq))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	file := parseContentID(ref.File)
+	found.Known, found.Mentions = true, r.mentions(file)
+	if seqs := r.attachments(file); len(seqs) > 0 {
+		found.Seq, found.Latest = seqs[0], seqs[max(0, len(seqs)-maxLatestReferences):]
+		found.Stored = s.seen.has(g.ID, s.markOf(ref, found.Seq))
+	}
 	return found, nil
+}
+
+// lookUp asks the index of a room's leader about a file.
+func (s *Service) lookUp(ctx context.Context, ref fileRef) (peerop.FileReference, error) {
+	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+	defer cancel()
+	return query.CallLeader(ctx, s.cfg.Registry, s.cfg.Router.LikelyGroup(ref.id()), peerop.FindFileReference, peerop.LocateFileArgs{App: ref.App, Room: ref.Room, FileID: ref.File})
 }

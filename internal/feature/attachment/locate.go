@@ -148,10 +148,7 @@ func (s *Service) explainAbsence(ctx context.Context, id room.ID, file string, f
 		}
 	}
 	slices.Sort(silent)
-	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
-	defer cancel()
-	// After a failure the reference is not Known.
-	ref, _ := query.CallLeader(ctx, s.cfg.Registry, s.cfg.Router.LikelyGroup(id), peerop.FindFileReference, peerop.LocateFileArgs{App: id.App, Room: id.Room, FileID: file})
+	ref, _ := s.lookUp(ctx, fileRef{id.App, id.Room, file}) // after a failure it is not Known
 	switch {
 	case len(silent) > 0 && (damaged || bucketDown || ref.Seq > 0 || !ref.Known):
 		return wire.Errorf(wire.CodeUnavailable, "file %s is unreachable: cannot read from %s, which may have it", file, strings.Join(silent, ", ")).After(time.Second)

@@ -39,8 +39,8 @@ func (p *repairPass) moveToReplicas(ctx context.Context, item repairItem) error 
 		}
 		req.Count = i == 0 && (!local || accountant(item.nodes) == self)
 		result, err := p.requestFetch(ctx, node, req)
-		if result == fetchUnreferenced && excluded && local && p.cfg.Cluster.Clock.Earliest().Sub(time.UnixMilli(item.record.Since)) > sendGrace {
-			break // Tidy may not be able to read the room from this region
+		if result == fetchUnreferenced && excluded && local && p.age(item.record.Since) > sendGrace {
+			break // a review may not be able to read the room from this region
 		}
 		if failed = cmp.Or(failed, err); err == nil && result != fetchStored {
 			return nil

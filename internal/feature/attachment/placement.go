@@ -2,6 +2,7 @@ package attachment
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/starling-im/starling/directory"
@@ -52,6 +53,25 @@ func (s *Service) spansUplink(g directory.Group) bool {
 // region is not declared, those with any residency rule stay on the nodes.
 func (s *Service) migrates(g directory.Group) bool {
 	return s.bucket != nil && !s.bucketExcluded(g) && (s.cfg.BucketRegion != "" || len(g.Allow)+len(g.Forbid) == 0)
+}
+
+// misplaced reports whether the files of a group should leave one of this node's stores.
+func (s *Service) misplaced(st *store, g directory.Group) bool {
+	if st == s.bucket {
+		return s.bucketExcluded(g)
+	}
+	return s.migrates(g) || !slices.Contains(replicasOf(g), st.node)
+}
+
+// placement describes all that decides where files belong and whether they can get there.
+func (s *Service) placement() string {
+	c := s.cfg.Cluster
+	down, _ := s.bucketState.last()
+	text := fmt.Append(nil, c.State().Placement(), s.replicated(), s.members(), c.Alive(), down, c.WorstDiskLevel())
+	for _, g := range c.State().Groups() {
+		text = fmt.Append(text, g.ID, replicasOf(g), g.Allow, g.Forbid, s.spansUplink(g))
+	}
+	return string(text)
 }
 
 // mayStore reports whether a node's disk may hold the files of a group.

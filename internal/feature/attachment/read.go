@@ -2,10 +2,16 @@ package attachment
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
 
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // File is an attachment that a reader may download.
@@ -23,6 +29,9 @@ func (s *Service) Find(ctx context.Context, p relay.Peer, roomID, fileID string)
 		return File{}, err
 	}
 	node, r, err := s.locateRecord(ctx, id, fileID)
+	if err == nil {
+		err = s.checkInUse(ctx, r, p.User)
+	}
 	if err != nil {
 		return File{}, err
 	}
@@ -32,6 +41,51 @@ func (s *Service) Find(ctx context.Context, p relay.Peer, roomID, fileID string)
 		return File{}, err
 	}
 	return File{s.files.Describe(ctx, r, p.User), node, s.files}, nil
+}
+
+const (
+	// ownUploadTime is how long a user can open their upload without a check of its messages.
+	ownUploadTime = time.Minute
+	// useCheckTimeout limits that check.
+	useCheckTimeout = 5 * time.Second
+)
+
+// checkInUse refuses a file that is still stored although its last message is deleted. If the room
+// cannot be asked, the file opens.
+func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) error {
+	id := refOf(r).id()
+	if u, own := r.UploadedBy(user, 0); own && s.age(u.Since) < ownUploadTime || s.stillSent(r) || s.cfg.Router.RoomCutOff(id) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, useCheckTimeout)
+	defer cancel()
+	// The nearest replica is enough to allow a download.
+	page, _ := s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: r.After, Limit: firstPageEvents}, wire.PageBytes)
+	if slices.ContainsFunc(page.GetEvents(), func(e *wire.Event) bool { return len(namesOf(new(e.Room()), r.File)) > 0 }) {
+		return nil
+	}
+	if _, err := s.referencedPart(ctx, r, true); errors.Is(err, errUnreferenced) && !s.usedElsewhere(ctx, r) {
+		return errNoFile(id, r.File)
+	}
+	return nil
+}
+
+// usedElsewhere reports whether another store has a later upload of a file that is in use.
+func (s *Service) usedElsewhere(ctx context.Context, r files.Record) bool {
+	return slices.ContainsFunc(s.locations(ctx, refOf(r).id(), r.File, true), func(l peerop.FileLocation) bool {
+		var other files.Record
+		if json.Unmarshal(l.Record, &other) != nil || other.Since <= r.Since {
+			return false
+		}
+		_, err := s.referencedPart(ctx, other, true)
+		return !errors.Is(err, errUnreferenced)
+	})
+}
+
+// mayServe is files.Config.MayServe.
+func (s *Service) mayServe(ctx context.Context, l files.Signed, r files.Record) error {
+	g, _ := s.openGrant(l) // the URL of an earlier release names no user
+	return s.checkInUse(ctx, r, g.User)
 }
 
 // Content returns the whole file. The caller checks its Size first.

@@ -1,16 +1,12 @@
 package attachment
 
 import (
-	"context"
 	"encoding/json"
-	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/room"
-	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -97,51 +93,4 @@ func authorOf(sender string, d *room.Detail) string {
 		return d.Forward.User
 	}
 	return sender
-}
-
-// findReference searches a room for a message that refers to a file. It is files.Config.Find.
-func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
-	return s.search(ctx, r, files.Upload{User: r.User, After: r.After}, func(string, string) bool { return true })
-}
-
-// findUpload searches a room for the message of one upload. It is files.Config.FindUpload.
-func (s *Service) findUpload(ctx context.Context, r files.Record, u files.Upload) (files.Found, error) {
-	return s.search(ctx, r, u, func(user, name string) bool { return user == u.User && (name == "" || name == u.Name) })
-}
-
-// search returns the first message after u.After that refers to a file and that match accepts.
-func (s *Service) search(ctx context.Context, r files.Record, u files.Upload, match func(user, name string) bool) (files.Found, error) {
-	id := room.ID{App: r.App, Room: r.Room}
-	found := files.Found{Upto: u.After}
-	for {
-		page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: found.Upto, Linearizable: true}, wire.PageBytes)
-		if err == nil && page.HeadSeq == 0 {
-			err = s.checkAbsence(ctx, id)
-		}
-		if wire.Code(err) == wire.CodeDeleted {
-			err = fs.ErrNotExist
-		} else if err != nil && wire.AsError(err).Retryable {
-			s.outages.add(id)
-		}
-		if err != nil {
-			return found, err
-		}
-		for _, stored := range page.Events {
-			e := stored.Room()
-			author := authorOf(e.User, e.Detail)
-			if found.Upto = e.Seq; e.Removed != "" {
-				found.Gone = found.Gone || author == u.User && e.Seq > u.Head
-				continue
-			}
-			for _, name := range namesOf(&e, r.File) {
-				if match(author, name) {
-					found.Seq, found.User, found.Name = e.Seq, author, name
-					return found, nil
-				}
-			}
-		}
-		if len(page.Events) == 0 || !page.HasMore {
-			return found, nil
-		}
-	}
 }

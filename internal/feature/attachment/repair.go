@@ -13,12 +13,13 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // maxConcurrentRepairs limits the files that a node repairs or moves at once.
 const maxConcurrentRepairs = 4
 
-// A repairPass brings each file of one store to where its room needs it.
+// A repairPass brings files of one store to where their rooms need them.
 type repairPass struct {
 	*Service
 	from    *store
@@ -28,9 +29,9 @@ type repairPass struct {
 	bucketReady bool
 	findGroup   func(context.Context, room.ID) (directory.Group, error)
 
-	mu       sync.Mutex
-	failures int
-	first    error
+	mu     sync.Mutex
+	failed []fileRef
+	first  error
 }
 
 // A repairItem is one file of a repairPass.
@@ -38,18 +39,6 @@ type repairItem struct {
 	surveyed
 	record files.Record
 	group  directory.Group
-}
-
-// repairAll runs a pass over the folder, and one over the bucket if a residency rule excludes it.
-func (s *Service) repairAll(ctx context.Context) error {
-	if !s.replicated() {
-		return nil
-	}
-	err := s.newRepairPass(s.local).run(ctx)
-	if s.bucket != nil && s.tends(s.bucket) && slices.ContainsFunc(s.cfg.Cluster.State().Groups(), s.bucketExcluded) && s.bucketUp() {
-		err = errors.Join(err, s.newRepairPass(s.bucket).run(ctx))
-	}
-	return err
 }
 
 func (s *Service) newRepairPass(from *store) *repairPass {
@@ -65,21 +54,32 @@ func (s *Service) newRepairPass(from *store) *repairPass {
 	return &repairPass{Service: s, from: from, survey: s.newSurveyor(), findGroup: findGroup}
 }
 
-// run returns an error if a copy has failed.
-func (p *repairPass) run(ctx context.Context) error {
-	p.fail(p.from.files.Walk(ctx, p.appNames(), func(batch []files.Record) { p.visit(ctx, batch) }))
-	if p.failures > 0 {
-		return fmt.Errorf("cannot copy %d of this node's files; the first: %w", p.failures, p.first)
+// err returns an error if a copy has failed.
+func (p *repairPass) err() error {
+	if len(p.failed) > 0 {
+		return fmt.Errorf("cannot copy %d of this node's files; the first: %w", len(p.failed), p.first)
 	}
 	return nil
 }
 
-func (p *repairPass) fail(err error) {
+func (p *repairPass) fail(ref fileRef, err error) {
 	if err != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.failures, p.first = p.failures+1, cmp.Or(p.first, err)
+		p.failed, p.first = append(p.failed, ref), cmp.Or(p.first, err)
 	}
+}
+
+// load returns the records of the files that the store still has.
+func (p *repairPass) load(ctx context.Context, refs []fileRef) (batch []files.Record) {
+	for i := 0; i < len(refs) && ctx.Err() == nil; i++ {
+		if r, err := p.from.files.Record(ctx, p.from.node, refs[i].id(), refs[i].File); err == nil {
+			batch = append(batch, r)
+		} else if wire.Code(err) != wire.CodeNotFound {
+			p.fail(refs[i], err)
+		}
+	}
+	return batch
 }
 
 func (p *repairPass) visit(ctx context.Context, batch []files.Record) {
@@ -91,7 +91,7 @@ func (p *repairPass) visit(ctx context.Context, batch []files.Record) {
 	var repairs errgroup.Group
 	repairs.SetLimit(maxConcurrentRepairs)
 	for _, item := range items {
-		repairs.Go(func() error { p.fail(p.repairFile(ctx, item)); return nil })
+		repairs.Go(func() error { p.fail(item.fileRef, p.repairFile(ctx, item)); return nil })
 	}
 	_ = repairs.Wait() // fail has the errors
 }
@@ -105,10 +105,11 @@ func (p *repairPass) place(ctx context.Context, batch []files.Record) (items []r
 		if !known {
 			var err error
 			g, err = p.findGroup(ctx, id)
-			if p.fail(err); err != nil {
+			if p.fail(refOf(r), err); err != nil {
 				continue
 			}
 			groups[id] = g
+			p.inventory.setGroup(id, g.ID)
 		}
 		items = append(items, repairItem{newSurveyed(question{fileRef: refOf(r)}), r, g})
 	}
@@ -149,6 +150,17 @@ func accountant(nodes map[string]holding) (best string) {
 	return best
 }
 
+// account sets whether this node counts a file. If the accountant is about to hand the file off, it
+// looks again later.
+func (p *repairPass) account(item repairItem) {
+	node, self := accountant(item.nodes), p.local.node
+	p.local.files.Count(item.record, node == self)
+	p.inventory.edit(item.fileRef, func(h *heldFile) { h.counted = node == self })
+	if !p.leaving && node != self && item.record.Said && item.nodes[node].Intact && !slices.Contains(replicasOf(item.group), node) {
+		p.fail(item.fileRef, errPlacementChanged)
+	}
+}
+
 func (p *repairPass) repairFile(ctx context.Context, item repairItem) error {
 	self := p.local.node
 	if p.from == p.bucket {
@@ -164,14 +176,14 @@ func (p *repairPass) repairFile(ctx context.Context, item repairItem) error {
 	if !own.Intact && !own.Damaged { // deleted meanwhile
 		return nil
 	}
-	p.local.files.Count(item.record, accountant(item.nodes) == self)
+	p.account(item)
 	if p.bucketReady && p.migrates(item.group) && p.mayStore(self, item.group) {
 		moved, err := p.moveToBucket(ctx, item)
 		if moved {
 			return err
 		}
 		if !p.leaving { // the file still needs its copies on nodes
-			p.fail(err)
+			p.fail(item.fileRef, err)
 		}
 	}
 	switch {
@@ -187,6 +199,9 @@ func (p *repairPass) repairFile(ctx context.Context, item repairItem) error {
 func (p *repairPass) fillReplicas(ctx context.Context, item repairItem) (failed error) {
 	for _, node := range replicasOf(item.group) {
 		h, answered := item.nodes[node]
+		if !answered && p.cfg.Cluster.Reachable(node) && p.cfg.Cluster.Serves(node, item.App) {
+			failed = cmp.Or(failed, fmt.Errorf("node %s cannot say whether it has a copy", node))
+		}
 		if !answered || h.Intact && h.Since >= item.record.Since || node == p.local.node {
 			continue
 		}

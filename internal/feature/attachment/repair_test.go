@@ -2,7 +2,6 @@ package attachment
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"net"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 )
@@ -29,9 +29,9 @@ func TestAccountant(t *testing.T) {
 	}
 }
 
-// startReplicas connects the voters of a group by pipes, and returns the first. They share one
-// folder, so each has every file.
-func startReplicas(b *testing.B, g directory.Group) *Service {
+// startReplicas connects the voters of a group by pipes, and returns them by name. Their folders are
+// empty, and their inventories complete.
+func startReplicas(b testing.TB, g directory.Group) map[string]*Service {
 	view, folder, services := new(mesh.View), b.TempDir(), map[string]*Service{}
 	initial := directory.Init{Apps: []directory.App{{Name: "demo", Homes: []string{g.Region}}}, Groups: []directory.Group{g}}
 	for _, node := range g.Voters {
@@ -56,31 +56,90 @@ func startReplicas(b *testing.B, g directory.Group) *Service {
 			running.Go(func() { services[node].transport.accept(b.Context(), server) })
 			return client, nil
 		})
+		s.cfg.Keyring, s.seen.groups = keyring.New(nil, folder, s.cfg.Cluster.State), map[uint32][]uint64{g.ID: nil}
+		s.inventory.rebuild(func() {})
 		services[node] = s
 		running.Go(func() { s.transport.serve(b.Context(), s.peerMux()) })
 	}
-	return services[g.Voters[0]]
+	return services
 }
 
-// BenchmarkRepairPass times one node's pass over files that all three replicas have, including the
-// work of the other two. It leaves out the lookup of each room's group, which is one local read.
-func BenchmarkRepairPass(b *testing.B) {
-	g := directory.Group{ID: 1, Region: "fra", Voters: []string{"a", "b", "c"}}
-	s, stored := startReplicas(b, g), 0
-	for _, n := range []int{10_000, 100_000} {
-		b.Run(fmt.Sprint(n, "files"), func(b *testing.B) {
-			for ; stored < n; stored++ {
-				content := fmt.Append(nil, stored)
-				r := files.Record{App: "demo", Room: fmt.Sprint("room", stored/100), File: fmt.Sprintf("%x", sha256.Sum256(content)), Size: int64(len(content)), Uploads: []files.Upload{{User: "alice"}}}
-				if _, err := s.files.Import(b.Context(), r, 0, content); err != nil {
-					b.Fatal(err)
+var threeVoters = directory.Group{ID: 1, Region: "fra", Voters: []string{"a", "b", "c"}}
+
+// holdFile enters the nth file of a room into the inventories of nodes. Node a has the original.
+func holdFile(services map[string]*Service, n int, nodes ...string) fileRef {
+	r := files.Record{App: "demo", Room: "lobby", File: numberedID(n)}
+	for _, node := range nodes {
+		if r.Folder = "copy-1/parts"; node == "a" {
+			r.Folder = "upload/parts"
+		}
+		services[node].inventory.put(r, threeVoters.ID, true)
+	}
+	return refOf(r)
+}
+
+func TestComparisonQueuesOnlyWhatDiffers(t *testing.T) {
+	services := startReplicas(t, threeVoters)
+	c := comparison{Service: services["a"]}
+	queued := func() map[fileRef]job {
+		c.run(t.Context())
+		c.run(t.Context())
+		due, _ := c.local.repairs.take()
+		return due
+	}
+	for n := range 1000 {
+		holdFile(services, n, "a", "b", "c")
+	}
+	if n := len(queued()); n != 0 {
+		t.Errorf("equal replicas: %d files are queued", n)
+	}
+	lacking := holdFile(services, 1000, "a", "b")
+	if due := queued(); due[lacking] == (job{}) || len(due) > 20 {
+		t.Errorf("one copy is lacking: got %v", due)
+	}
+	for n := range 1000 {
+		holdFile(services, 2000+n, "a", "b", "c")
+	}
+	if n := len(queued()); n != 0 {
+		t.Errorf("the same difference: %d files are queued again", n)
+	}
+	services["c"].inventory.rebuild(func() {})
+	if n := len(queued()); n != 2001 {
+		t.Errorf("an emptied folder: %d files are queued", n)
+	}
+}
+
+// BenchmarkReferences times the work that could grow with the number of files: an audit, and the
+// index and the three inventories for one upload and its deletion. All files are distinct, are in one
+// room, and exist only in memory.
+func BenchmarkReferences(b *testing.B) {
+	services, x, id := startReplicas(b, threeVoters), newReferenceIndex(threeVoters.ID, 1), room.ID{App: "demo", Room: "lobby"}
+	s, r := services["a"], x.open(id, 1)
+	upload := func() fileRef {
+		ref := holdFile(services, int(r.head), threeVoters.Voters...)
+		x.apply(id, r, attaching(r.head+1, ref.File), nil)
+		return ref
+	}
+	for _, n := range []int{100_000, 1_000_000} {
+		for r.size < n {
+			upload()
+		}
+		b.Run(fmt.Sprint(n, "/audit"), func(b *testing.B) {
+			for b.Loop() {
+				a := &groupAudit{Service: s, group: threeVoters, index: x, survey: s.newSurveyor(), digests: map[string]*digestAnswer{}}
+				a.listBucket = func() (func(room.ID, string) bool, error) { return nil, errBucketDown }
+				if !a.run(b.Context(), !x.full()) || a.status.Files != n || a.status.UnderReplicated > 0 || len(a.survey.settings) > 0 {
+					b.Fatalf("got %+v, with questions to %v", a.status, a.survey.settings)
 				}
 			}
+		})
+		b.Run(fmt.Sprint(n, "/upload-and-deletion"), func(b *testing.B) {
 			for b.Loop() {
-				p := s.newRepairPass(s.local)
-				p.findGroup = func(context.Context, room.ID) (directory.Group, error) { return g, nil }
-				if err := p.run(b.Context()); err != nil || len(p.survey.failed) > 0 || len(p.survey.settings) != len(g.Voters) {
-					b.Fatal(err, p.survey.failed)
+				ref := upload()
+				x.apply(id, r, &room.Event{Seq: r.head + 1, Kind: room.Recall, Detail: &room.Detail{Target: r.head}}, func(uint64) bool { return true })
+				r.mentions(parseContentID(ref.File))
+				for _, s := range services {
+					s.inventory.remove(ref)
 				}
 			}
 		})

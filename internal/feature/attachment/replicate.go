@@ -110,8 +110,8 @@ func (s *Service) copyUpload(node string, req fetchRequest) error {
 	if err == nil && result != fetchStored {
 		err = files.ErrDamaged
 	}
-	if err != nil && s.leastIdlePause() > minPassInterval {
-		s.repairs.wake()
+	if err != nil {
+		s.local.repairs.add(req.fileRef, watchInterval)
 	}
 	return err
 }

@@ -91,15 +91,21 @@ type Service struct {
 	handedOff     map[handoffKey]bool
 	purges        chan appIdentity
 
-	bucketState     bucketState
-	fetchSlots      semaphores // by node
-	contentLocks    semaphores // by app and file
-	verifying       sync.Map   // see suspect
-	repairs, audits trigger
-	indexes         sync.Map // *referenceIndex by group
-	seen            seenMarks
-	outages         outages
-	report          atomic.Pointer[auditReport]
+	bucketState    bucketState
+	fetchSlots     semaphores // by node
+	contentLocks   semaphores // by app and file
+	verifying      sync.Map   // see suspect
+	pacer          pacer
+	inventory      inventory
+	digests        sync.Map // digestAnswer by replicaKey
+	moved          sync.Map // the rooms that have entered or left a local replica
+	auditRequested atomic.Bool
+	indexes        sync.Map // *referenceIndex by group
+	seen           seenMarks
+	outages        outages
+	report         atomic.Pointer[auditReport]
+
+	indexing, comparisons, audits trigger
 
 	copies, copyFailures, damagedCopies atomic.Uint64
 	repairTime                          atomic.Int64 // of the latest pass
@@ -117,7 +123,7 @@ func New(cfg Config) (*Service, error) {
 	err = s.openStores(files.Config{
 		NameKey: cfg.Keyring.ObjectNames, URLSecrets: cfg.Keyring.FileURLs, Rotated: func() bool { return cfg.Keyring.State().Version > 0 },
 		Cache: s.cache, Far: s.source, Pass: s.proxy,
-		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, DeletedApps: s.deletedApps,
+		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, MayServe: s.mayServe, DeletedApps: s.deletedApps,
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
 		MayCache: func(id room.ID) bool { return s.likelyGroup(id).Allows(cfg.Cluster.Region) },
 		Seal:     cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
@@ -129,6 +135,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	s.registerCopies()
 	cfg.Space.OnChange(s.adaptToSpace)
+	cfg.Router.NeverStore(s.needsSession)
 	s.registerPurge()
 	s.registerUnused()
 	s.registerBackup()
@@ -144,14 +151,15 @@ func New(cfg Config) (*Service, error) {
 }
 
 func (s *Service) registerCopies() {
-	s.repairs, s.audits = make(trigger, 1), make(trigger, 1)
+	s.indexing, s.comparisons, s.audits = make(trigger, 1), make(trigger, 1), make(trigger, 1)
 	s.seen.folder, s.seen.groups = blob.Folder(filepath.Join(s.cfg.DataDir, "files.seen")), map[uint32][]uint64{}
 	s.report.Store(&auditReport{started: time.Now(), replaced: make(chan struct{})})
 	s.cfg.Replicas.Observe(s.observer())
 	// The observer may have missed the first events of a new app with the same name.
 	s.cfg.Cluster.OnAppEnded(func(app string) {
-		if s.cfg.Cluster.State().LastDeletionOf(app) > 0 { // it is also called for every new app
+		if s.cfg.Cluster.State().LastDeletionOf(app) > 0 || s.indexesApp(app) { // it is also called for every new app
 			s.indexes.Clear()
+			s.audits.wake()
 		}
 	})
 	query.Handle(s.cfg.Registry, admin.FileStatus, s.fileStatus)
@@ -167,19 +175,26 @@ func (s *Service) Run(ctx context.Context) error {
 	for s.checkNames() != nil && ctx.Err() == nil {
 		backoff.Sleep(ctx, time.Second)
 	}
-	for _, run := range []func(context.Context){s.watchChanges, s.keepRepairing, s.keepAuditing, s.keepVerifying} {
+	s.outages.add(room.ID{}) // the node was off
+	for _, run := range []func(context.Context){s.watchChanges, s.keepIndexing, s.keepComparing, s.keepAuditing, s.keepVerifying} {
 		wg.Go(func() { run(ctx) })
 	}
 	wg.Go(func() { s.purgeApps(ctx) })
 	for _, st := range s.stores {
-		wg.Go(func() { s.collectGarbage(ctx, st) })
+		for _, run := range []func(context.Context, *store){s.keepSweeping, s.keepReviewing, s.keepRepairing} {
+			wg.Go(func() { run(ctx, st) })
+		}
 	}
 	wg.Wait()
 	return nil
 }
 
 // ServeHTTP serves the uploads and downloads of clients below files.Path.
-func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.files.ServeHTTP(w, r) }
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	paced := *r
+	paced.Body = pacedBody{r.Body, &s.pacer}
+	s.files.ServeHTTP(w, &paced)
+}
 
 // Refuse writes an error as an HTTP response.
 func (s *Service) Refuse(w http.ResponseWriter, err error) { s.files.Refuse(w, err) }
@@ -197,7 +212,7 @@ func (s *Service) StoredBytes() map[string]int64 {
 
 // HandleStream serves a stream that another node has opened, until it closes.
 func (s *Service) HandleStream(ctx context.Context, node string, stream *mesh.Stream) {
-	var conn net.Conn = streamConn{stream}
+	var conn net.Conn = pacedConn{streamConn{stream}, &s.pacer}
 	if site := s.cfg.Site(node); site != "" && site != s.cfg.Cluster.Region {
 		conn = siteConn{conn, site}
 	}

@@ -69,6 +69,9 @@ func (s *Service) confineSites(trusted http.Handler) http.Handler {
 	})
 	handleCall(mux, fetchPath, ofOwnApp(s, s.fetch))
 	handleCall(mux, verifyPath, ofOwnApp(s, s.verifyNow))
+	handleCall(mux, noticePath, ofOwnApp(s, s.takeNotice))
+	handleCall(mux, waitingPath, ofOwnApp(s, s.answerWaiting))
+	handleCall(mux, digestPath, s.answerDigest) // it checks the group
 	handleCall(mux, surveyPath, func(ctx context.Context, questions []question) (surveyAnswer, error) {
 		if slices.ContainsFunc(questions, func(q question) bool { return s.checkSender(ctx, q.App) != nil }) {
 			return surveyAnswer{}, errOtherApp

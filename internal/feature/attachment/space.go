@@ -54,7 +54,7 @@ func (s *Service) adaptToSpace(level budget.Level) {
 		s.cache.SetLimit(0)
 	}
 	if level < budget.NoFiles {
-		s.repairs.wake()
+		s.comparisons.wake()
 	}
 }
 

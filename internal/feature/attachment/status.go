@@ -46,6 +46,7 @@ func (s *Service) auditNow(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (p
 	defer cancel()
 	asked, old := time.Now(), s.report.Load()
 	report := old
+	s.auditRequested.Store(true)
 	for s.audits.wake(); (report == old || report.started.Before(asked)) && ctx.Err() == nil; report = s.report.Load() {
 		select {
 		case <-report.replaced:
@@ -151,4 +152,16 @@ func (s *Service) collectCopies(sink metric.Sink) {
 	sink.Counter(fileCopies, s.copyFailures.Load(), "failed")
 	sink.Counter(damagedCopies, s.damagedCopies.Load())
 	sink.Gauge(repairDuration, time.Duration(s.repairTime.Load()).Seconds())
+}
+
+var cleanupFailures = metric.New("file_cleanup_failures_total", "Failed attempts to read, update or delete stored objects during the cleanup of attachments.")
+
+// Collect reports the metrics of attachments.
+func (s *Service) Collect(sink metric.Sink) {
+	var failures uint64
+	for _, st := range s.stores {
+		failures += st.files.CleanupFailures()
+	}
+	sink.Counter(cleanupFailures, failures)
+	s.collectCopies(sink)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -28,6 +29,12 @@ type store struct {
 	node    string // "" for the bucket
 	objects blob.Store
 	files   *files.Files
+
+	reviews, repairs *workQueue // see reconcile
+	sweeps           trigger
+	marked           sync.Map     // time.Time by fileRef; see releaseMarked
+	written          sync.Map     // *files.Record by fileRef; see confirmWrite
+	warned           atomic.Int64 // the minute of the latest warning about a failed deletion
 }
 
 // openStores creates the stores from the settings that they share.
@@ -38,7 +45,9 @@ func (s *Service) openStores(shared files.Config) error {
 		if node != "" {
 			cfg.Route, cfg.Replicate = s.routeUpload, s.replicateUpload
 		}
-		st := &store{node, objects, files.New(cfg)}
+		st := &store{node: node, objects: objects, reviews: newWorkQueue(), repairs: newWorkQueue(), sweeps: make(trigger, 1)}
+		cfg.Changed = func(r files.Record) { s.recordChanged(st, r) }
+		st.files = files.New(cfg)
 		s.stores = append(s.stores, st)
 		return st
 	}

@@ -69,8 +69,8 @@ func (a *app) pruneFilesCommand() *cobra.Command {
 		Long: `Delete the files that "edge-node files unused" lists, without waiting for them to expire.
 Requires operator credentials. The next cleanup frees their share of the app's quota.
 
-A file is uploaded before its message is sent. If you delete the file of a draft, of a scheduled
-message or of a send that waits at an offline site, that message gets a broken attachment.`,
+A file is uploaded before its message is sent. If you delete the file of a draft, or of a send
+that waits on an unreachable node, that message gets a broken attachment.`,
 		Example: "  edge-node files prune demo\n  edge-node files prune demo --uploader mallory --older-than 0s",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var deleted, bytes int64

@@ -1,0 +1,149 @@
+package attachment
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// newScanPacer returns a function that limits a scan to a tenth of a core.
+func newScanPacer(ctx context.Context) func() {
+	rested := time.Now()
+	return func() {
+		if time.Since(rested) > scanBurst {
+			backoff.Sleep(ctx, scanPause)
+			rested = time.Now()
+		}
+	}
+}
+
+// updateIndex reads what the index lacks, and reports whether it is complete.
+func (s *Service) updateIndex(ctx context.Context, x *referenceIndex) bool {
+	pace := newScanPacer(ctx)
+	x.scanned.Store(x.scanned.Load() || nil == s.cfg.Replicas.ScanRooms(ctx, x.group, replica.Scan{}, func(rooms []room.Info) (bool, error) {
+		for _, r := range rooms {
+			if hasAttachments(r.ID) && s.readRoom(ctx, x, r.ID, 0, pace) != nil {
+				x.markUnread(r.ID, 0)
+			}
+		}
+		return true, nil
+	}))
+	return s.readUnread(ctx, x) && x.scanned.Load()
+}
+
+// readUnread reads the rooms that have changed, and reports whether it could read all.
+func (s *Service) readUnread(ctx context.Context, x *referenceIndex) (complete bool) {
+	select {
+	case x.reading <- struct{}{}:
+		defer func() { <-x.reading }()
+	case <-ctx.Done():
+		return false
+	}
+	x.mu.Lock()
+	unread, pace := x.unread, newScanPacer(ctx)
+	x.unread, complete = map[room.ID]uint64{}, true
+	x.mu.Unlock()
+	for id, after := range unread {
+		if s.readRoom(ctx, x, id, after, pace) != nil {
+			x.markUnread(id, after)
+			complete = false
+		}
+	}
+	return complete
+}
+
+// readRoom updates the index of a room. It creates one if an event after a seq refers to a file.
+func (s *Service) readRoom(ctx context.Context, x *referenceIndex, id room.ID, after uint64, pace func()) error {
+	for pace(); x.room(id) == nil; pace() {
+		page, err := s.readReplica(x.group, id, after, wire.PageEvents)
+		if err = cmp.Or(err, ctx.Err()); err != nil || len(page.events) == 0 {
+			return err
+		}
+		if after = page.events[len(page.events)-1].Seq; slices.ContainsFunc(page.events, hasReferences) {
+			break
+		}
+	}
+	_, err := s.catchUp(ctx, x, id, pace)
+	return err
+}
+
+// catchUp returns the index of a room with all events so far, or nil if the group lacks the room.
+func (s *Service) catchUp(ctx context.Context, x *referenceIndex, id room.ID, pace func()) (*roomIndex, error) {
+	now, err := s.readReplica(x.group, id, 0, 0)
+	if err == nil && now.epoch != 0 && x.full() {
+		err = errIndexFull
+	}
+	if err != nil {
+		return nil, err
+	}
+	removed := func(seq uint64) bool {
+		page, err := s.readReplica(x.group, id, seq-1, 1)
+		return err == nil && len(page.events) == 1 && (page.events[0].Seq > seq || page.events[0].Removed != "")
+	}
+	r := x.open(id, now.epoch)
+	for done := r == nil; !done; pace() {
+		r.mu.Lock()
+		page, err := s.readReplica(x.group, id, r.head, wire.PageEvents)
+		if err == nil && (page.epoch != r.epoch || page.head < r.head || x.full()) {
+			err = errPlacementChanged
+		}
+		for i := 0; i < len(page.events) && err == nil; i++ {
+			x.apply(id, r, &page.events[i], removed)
+		}
+		done = err == nil && (r.head >= now.head || len(page.events) == 0)
+		r.current = r.current || done
+		r.mu.Unlock()
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// A replicaPage is part of a room in the local replica. It is zero for a missing or deleted room.
+type replicaPage struct {
+	epoch, head uint64
+	events      []room.Event
+}
+
+func (s *Service) readReplica(group uint32, id room.ID, after uint64, limit int) (page replicaPage, _ error) {
+	var events [][]byte
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		if state, ok := room.Load(r, id); ok && !state.Deleted {
+			page.epoch, page.head, events = room.Epoch(r, id), state.Head, room.Read(r, id, after, limit, wire.PageBytes)
+		}
+	})
+	if _, exists := s.cfg.Cluster.State().App(id.App); err != nil || !exists {
+		return replicaPage{}, err
+	}
+	events, err = s.cfg.Keys.Decrypter(id).All(events)
+	page.events = make([]room.Event, len(events))
+	for i := 0; i < len(events) && err == nil; i++ {
+		page.events[i], err = replica.DecodeEvent(events[i])
+	}
+	return page, err
+}
+
+// refersTo reports whether a message in the local replica refers to a file.
+func (s *Service) refersTo(group uint32, ref fileRef, seq uint64) (bool, error) {
+	page, err := s.readReplica(group, ref.id(), seq-1, 1)
+	return err == nil && len(page.events) == 1 && page.events[0].Seq == seq && len(namesOf(&page.events[0], ref.File)) > 0, err
+}
+
+// stillSent is files.Config.StillSent.
+func (s *Service) stillSent(r files.Record) bool {
+	group := s.cfg.Router.LikelyGroup(refOf(r).id())
+	if !s.cfg.Replicas.Has(group) {
+		return false
+	}
+	yes, _ := s.refersTo(group, refOf(r), r.After+1) // after a failure, the leader is asked
+	return yes
+}

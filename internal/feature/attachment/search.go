@@ -1,0 +1,144 @@
+package attachment
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"slices"
+
+	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// firstPageEvents is how many events a search reads before it asks the index.
+const firstPageEvents = 8
+
+// A deleted message has lost its content, and a new leader's index does not know which files it had.
+// Such a message of the uploader stops downloads, which the next message with the file undoes. It leads
+// to the file's release only if it was sent within promptSend of the upload, before any review.
+const promptSend = 2 * uploadDelay
+
+// releaseKey marks the context of a search whose result may release a file.
+type releaseKey struct{}
+
+// findReference searches a room for a message that refers to a file. It is files.Config.Find.
+func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
+	uploads := r.AllUploads()
+	newest := files.Upload{User: r.User, Since: r.Since, Head: uploads[len(uploads)-1].Head, After: r.After, Said: r.Said}
+	q := &search{service: s, file: refOf(r), upload: newest, anyMessage: true}
+	err := q.run(ctx)
+	return q.found, err
+}
+
+// findUpload searches a room for the message of one upload. It is files.Config.FindUpload.
+func (s *Service) findUpload(ctx context.Context, r files.Record, u files.Upload) (files.Found, error) {
+	q := &search{service: s, file: refOf(r), upload: u}
+	err := q.run(ctx)
+	return q.found, err
+}
+
+// A search looks for a message with a file. The index only tells it which events it can skip: the
+// result comes from linearizable reads, and without an index it reads all events after the upload.
+type search struct {
+	service    *Service
+	file       fileRef
+	upload     files.Upload
+	anyMessage bool // and not only the uploader's
+
+	found    files.Found
+	deleted  []room.Event // the uploader's deleted messages that weigh has yet to see
+	doubtful uint64       // the first of them that may have had the file, and was ignored
+}
+
+// weigh decides whether a deleted message had the file.
+func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
+	for _, e := range q.deleted {
+		switch {
+		case slices.Contains(index.Seqs, e.Seq):
+			q.found.Gone = true
+		case e.Seq > index.Forgotten && e.Seq <= index.Head:
+		case q.upload.Said || ctx.Value(releaseKey{}) == nil || e.TS <= q.upload.Since+promptSend.Milliseconds():
+			q.found.Gone = true
+		default:
+			q.doubtful = cmp.Or(q.doubtful, e.Seq)
+		}
+	}
+	q.deleted = nil
+}
+
+func (q *search) run(ctx context.Context) error {
+	q.found.Upto = q.upload.After
+	page, err := q.advance(ctx, firstPageEvents)
+	if err != nil || q.found.Seq > 0 || page.HeadSeq == 0 {
+		return err
+	}
+	ref, _ := q.service.lookUp(ctx, q.file) // a failure leaves no Mentions
+	index := ref.Mentions
+	if index == nil || index.Epoch != page.Epoch {
+		index = &peerop.FileMentions{}
+	}
+	for _, seq := range index.Seqs {
+		// An earlier message counts too: the upload may repair its file, or the room has lost events.
+		if seq > q.found.Upto || q.anyMessage && seq <= q.upload.After {
+			if _, err := q.read(ctx, seq-1, 1); err != nil || q.found.Seq > 0 {
+				return err
+			}
+		}
+	}
+	for {
+		if q.weigh(ctx, index); len(page.Events) == 0 || !page.HasMore {
+			if q.doubtful > 0 && !q.found.Gone {
+				q.found.Upto = q.doubtful - 1 // later searches must see it too
+			}
+			return nil
+		}
+		if q.upload.Said || q.found.Gone || q.doubtful > 0 || q.found.Upto >= index.Forgotten {
+			q.found.Upto = max(q.found.Upto, index.Head)
+		}
+		if page, err = q.advance(ctx, wire.PageEvents); err != nil || q.found.Seq > 0 {
+			return err
+		}
+	}
+}
+
+// advance reads the next events.
+func (q *search) advance(ctx context.Context, limit uint32) (*wire.Page, error) {
+	page, err := q.read(ctx, q.found.Upto, limit)
+	if err == nil && len(page.Events) > 0 {
+		q.found.Upto = page.Events[len(page.Events)-1].Seq
+	}
+	return page, err
+}
+
+// read examines up to limit events after a seq.
+func (q *search) read(ctx context.Context, after uint64, limit uint32) (*wire.Page, error) {
+	s, id, u := q.service, q.file.id(), q.upload
+	page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: after, Limit: limit, Linearizable: true}, wire.PageBytes)
+	if err == nil && page.HeadSeq == 0 {
+		err = s.checkAbsence(ctx, id)
+	}
+	if wire.Code(err) == wire.CodeDeleted {
+		err = fs.ErrNotExist
+	} else if err != nil && wire.AsError(err).Retryable {
+		s.outages.add(id)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, stored := range page.Events {
+		e := stored.Room()
+		author := authorOf(e.User, e.Detail)
+		if e.Removed != "" && author == u.User && e.Seq > u.Head {
+			q.deleted = append(q.deleted, e)
+		}
+		for _, name := range namesOf(&e, q.file.File) {
+			if q.anyMessage || author == u.User && (name == "" || name == u.Name) {
+				q.found.Seq, q.found.User, q.found.Name = e.Seq, author, name
+				return page, nil
+			}
+		}
+	}
+	return page, nil
+}
