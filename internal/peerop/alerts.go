@@ -47,6 +47,10 @@ type NoticeMessage struct {
 	Thread uint64 `json:"thread,omitzero"`
 	// Everyone is as in room.Detail, in a room that is too large to store that mention in inboxes.
 	Everyone room.Role `json:"everyone,omitzero"`
+	// OnlyInThread marks a reply that the room does not show. Involved names the users whom it may
+	// have made follow the thread.
+	OnlyInThread bool     `json:"only_in_thread,omitzero"`
+	Involved     []string `json:"involved,omitempty"`
 	// Event has sent, completed or deleted the message at TS, in Unix milliseconds.
 	Event uint64 `json:"event"`
 	TS    int64  `json:"ts"`

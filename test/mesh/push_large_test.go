@@ -25,7 +25,7 @@ func (w *pushWorld) group(name string, members ...string) {
 func (w *pushWorld) largeGroup(name string, members ...string) {
 	w.t.Helper()
 	for i := range room.KeptMembers {
-		members = append(members, fmt.Sprint("user", i))
+		members = append(members, fmt.Sprint("member", i))
 	}
 	w.group(name, members...)
 }
@@ -155,12 +155,37 @@ func TestPushInAHugeRoom(t *testing.T) {
 		if list := conversations(t, w.server, "bob"); !strings.Contains(list, `"two", 2 unread, 1 for them`) {
 			t.Errorf("bob's list is %s", list)
 		}
+
+		root := w.as("zoe", client.Message{Room: "town", Content: "root"})
+		reply := func(text string, everyone client.Role) uint64 {
+			return w.as("alice", client.Message{Room: "town", Content: text, Detail: &client.Detail{Thread: root, Everyone: everyone}})
+		}
+		time.Sleep(2 * time.Minute) // the updates for the joins precede those for the thread
+		bystander := w.device(uuidOf(0), push.FCM)
+		w.setNotify(uuidOf(0), "town", client.NotifyAll)
+		first := reply("all", client.RoleMember)
+		w.expect("a mention in a thread", pushSettles, selective, "alice: all (3)")
+		w.expect("a new follower is notified once", pushSettles, eager, "alice: all (2)")
+		w.expect("the level none", 0, silent)
+		reply("staff", client.RoleModerator)
+		w.expect("only the replies that mention a member", pushSettles, bystander, "alice: all (3)")
+		w.recall("town", first)
+		w.expect("the reply is deleted", pushSettles, selective, "quiet alice: two (3)")
+		reply("again", client.RoleMember)
+		w.restart("iad-1")
+		w.as("zoe", client.Message{Room: "town", Kind: client.KindRecall, Detail: &client.Detail{Target: root}})
+		w.expect("the root is deleted after a restart", pushSettles, selective, "alice: again (3)", "clear (2)")
+
+		root = w.post("town", "another root")
 		w.as("", client.Message{Room: "town", Kind: client.KindAppoint, Detail: &client.Detail{Subject: "bob", Role: client.RoleModerator}})
 		time.Sleep(time.Minute)
 		w.alert()
 		w.as("alice", client.Message{Room: "town", Content: "three", Detail: &client.Detail{Everyone: client.RoleModerator}})
 		time.Sleep(10 * time.Minute)
 		webhook.expect(t, "three")
+		reply("four", client.RoleModerator)
+		time.Sleep(2 * time.Minute)
+		webhook.expect(t, "four")
 	})
 }
 

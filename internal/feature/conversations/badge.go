@@ -78,6 +78,8 @@ type Unread struct {
 	Badge uint64 // without muted and archived conversations
 	// Rooms lists the conversations that have any, or could not be read.
 	Rooms []string
+	// Stale reports that a room was counted without its Recent.Deletion.
+	Stale bool
 }
 
 // Badge returns the unread messages of all conversations that are neither muted nor archived.
@@ -135,6 +137,9 @@ func (t *tally) sum(recent []Recent, unknown []string, now int64) Unread {
 		}
 	}
 	for _, news := range recent {
+		if r := t.rooms[news.Room]; r != nil && r.head < news.Deletion {
+			total.Stale = true
+		}
 		for _, seq := range news.Unread {
 			if r := t.rooms[news.Room]; r != nil && seq > max(r.head, r.stored.Detail.Conversation.ReadSeq) {
 				add(news.Room, 1, r.stored.Detail.Conversation)

@@ -47,7 +47,7 @@ func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutPro
 		if how.Upto = min(state.Head, p.seq+audienceEvents); how.Upto <= p.seq || state.Deleted || state.Access == room.Open {
 			return
 		}
-		if what = activityOf(r, key.ID, p.seq, how); len(what.authors) > 0 || what.deletes {
+		if what = activityOf(r, key.ID, state.Members, p.seq, how); len(what.authors) > 0 || what.deletes {
 			what.level = room.DefaultLevel(r, f.cfg.Keys.Decrypter(key.ID).Decode, room.Info{ID: key.ID, State: state})
 			members, how.To = membersAfter(r, key.ID, p.page)
 		}
@@ -81,12 +81,13 @@ func (a activity) alerts(user string) bool {
 	return len(a.authors) > 1 || len(a.authors) == 1 && !a.authors[user]
 }
 
-func activityOf(r room.Reader, id room.ID, after uint64, how *room.Telling) activity {
+func activityOf(r room.Reader, id room.ID, members uint32, after uint64, how *room.Telling) activity {
 	a := activity{authors: map[string]bool{}}
 	room.Visit(r, id, after, int(how.Upto-after), func(b []byte) {
 		e, _ := replica.DecodeEvent(b) // room.Tell reports damage
 		d := cmp.Or(e.Detail, &room.Detail{})
-		message := e.Kind <= room.Action && !d.Silent && !d.Imported() && !d.Stream.IsOpen() && (d.Thread == 0 || d.AlsoInRoom)
+		forMembers := d.Thread == 0 || d.AlsoInRoom || d.Everyone != 0 && members > room.CalledMembers
+		message := e.Kind <= room.Action && !d.Silent && !d.Imported() && !d.Stream.IsOpen() && forMembers
 		if (message || d.Stream.IsEnd()) && e.TS >= how.Old {
 			a.authors[e.User] = true
 			if d.Everyone != 0 {

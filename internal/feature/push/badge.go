@@ -26,6 +26,14 @@ type recount struct {
 	counted, raised bool
 }
 
+// deletion is a room's event that may lower the badge. The room's cursor stays before it until
+// all devices are recounted, or it expires.
+type deletion struct {
+	room    string
+	event   uint64
+	expires time.Time
+}
+
 // noteRecount makes the devices that can get a silent push check their badge.
 func (st *inboxState) noteRecount(inbox *snapshot, now time.Time) {
 	for _, d := range inbox.devices {
@@ -39,7 +47,8 @@ func (st *inboxState) noteRecount(inbox *snapshot, now time.Time) {
 	}
 }
 
-// wrongBadge reports whether a device needs a push for its badge alone. If not, its recount ends.
+// wrongBadge reports whether a device needs a push for its badge alone. If not, its recount ends,
+// unless the count lacks a deletion.
 func (s *Service) wrongBadge(ctx context.Context, st *inboxState, inbox *snapshot, d device) (wrong bool) {
 	ds := st.devices[d.name]
 	switch r := ds.recount; {
@@ -54,6 +63,9 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, inbox *snapsho
 			})
 		}
 		wrong = badge < *ds.badge || r.raised && badge > *ds.badge
+		if inbox.unread.Stale && len(st.deletions) > 0 {
+			return wrong
+		}
 	}
 	if !wrong {
 		ds.recount = recount{}
@@ -64,7 +76,7 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, inbox *snapsho
 // unread counts the user's messages, once for each visit.
 func (s *Service) unread(ctx context.Context, st *inboxState, inbox *snapshot) *conversations.Unread {
 	if inbox.unread == nil {
-		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, inbox.head, append(st.recent(), inbox.deletions...))
+		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, inbox.head, st.recent())
 		inbox.unread = &unread
 	}
 	return inbox.unread
@@ -77,7 +89,14 @@ func (s *Service) hasUnread(ctx context.Context, st *inboxState, inbox *snapshot
 // recent returns what the badge must count although this node's replicas may lack it.
 func (st *inboxState) recent() (recent []conversations.Recent) {
 	for name, o := range st.active {
-		recent = append(recent, conversations.Recent{Room: name, Unread: o.alerts(), Deletion: o.deletion})
+		unread := o.alerts()
+		if o.last.OnlyInThread && o.last.Seq == lastOf(unread) {
+			unread = unread[:len(unread)-1]
+		}
+		recent = append(recent, conversations.Recent{Room: name, Unread: unread, Deletion: o.deletion})
+	}
+	for _, d := range st.deletions {
+		recent = append(recent, conversations.Recent{Room: d.room, Deletion: d.event})
 	}
 	return recent
 }

@@ -35,10 +35,11 @@ type inboxState struct {
 	paced     time.Time     // the end of the pause after the last delivery to any device
 	started   chan struct{} // closed when that delivery has ended
 
-	overlays map[string]*overlay // by room
-	active   map[string]*activeOverlay
-	versions uint64 // counts the changes of overlays
-	scanned  uint64 // they have the inbox's events up to this one
+	overlays  map[string]*overlay // by room
+	active    map[string]*activeOverlay
+	versions  uint64     // counts the changes of overlays
+	scanned   uint64     // they have the inbox's events up to this one
+	deletions []deletion // oldest first
 	// sure reports that the user has had nothing unread, so that overlays have all notifications.
 	sure bool
 }
@@ -62,7 +63,7 @@ func newInboxState(key consumer.Key) *inboxState {
 // reset forgets what was sent.
 func (st *inboxState) reset() {
 	st.alerts, st.devices, st.overlays, st.active = alerts{}, map[string]*deviceState{}, map[string]*overlay{}, map[string]*activeOverlay{}
-	st.delivered, st.scanned, st.sure = 0, 0, false
+	st.delivered, st.scanned, st.sure, st.deletions = 0, 0, false, nil
 }
 
 // collect follows the user's registrations, and applies the results of finished deliveries.

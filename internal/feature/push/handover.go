@@ -95,10 +95,14 @@ func hasDevice(r room.Reader, inbox room.ID) bool {
 
 // ignores reports whether a user has kept a room's default of mentions, and so needs no visit.
 func ignores(r room.Reader, inbox room.ID, n *peerop.Notice) bool {
-	if n.Level == room.NotifyAll || slices.ContainsFunc(n.Messages, func(m peerop.NoticeMessage) bool { return m.Everyone != 0 }) {
+	everyone := func(m peerop.NoticeMessage) bool { return m.Everyone != 0 }
+	if n.Level == room.NotifyAll || slices.ContainsFunc(n.Messages, everyone) || slices.ContainsFunc(n.Deleted, everyone) {
 		return false
 	}
 	c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, n.Room)
+	if len(n.Deleted) > 0 && len(c.Alerts) > 0 { // the badge of a mention has counted other messages too
+		return false
+	}
 	level, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordNotifications, room.DefaultNotifyRecord)
 	return cmp.Or(c.Notify, level.Type) != room.NotifyAll
 }

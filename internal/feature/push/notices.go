@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -21,6 +20,7 @@ type userNotice struct {
 	receipt
 	entry             room.Conversation
 	wanted            bool // the user's level is "all"
+	audible           bool // it is not "none", and the conversation is not muted
 	messages, deleted []peerop.NoticeMessage
 }
 
@@ -36,10 +36,13 @@ func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from recei
 	if c.Epoch < n.epoch && seemsRead && time.Since(n.received) < entryTimeout { // the room is correcting the position
 		return n, false
 	}
-	irrelevant := func(m peerop.NoticeMessage) bool { return m.Event <= n.finished || m.Seq <= c.Read || m.User == user }
+	irrelevant := func(m peerop.NoticeMessage) bool {
+		return m.Event <= n.finished || m.Seq <= c.Read || m.User == user || m.OnlyInThread && !n.mentionedBy(m)
+	}
 	n.deleted = slices.DeleteFunc(slices.Clone(n.notice.Deleted), irrelevant)
 	level := cmp.Or(own.preferences.level, n.notice.Level)
-	if n.wanted = c.Notifies(0, level); cmp.Or(c.Notify, level) == room.NotifyNone || c.Quiet(now) {
+	n.wanted, n.audible = c.Notifies(0, level), cmp.Or(c.Notify, level) != room.NotifyNone && !c.Quiet(now)
+	if !n.audible {
 		return n, true
 	}
 	for _, m := range n.notice.Messages {
@@ -50,6 +53,9 @@ func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from recei
 		if !skip && m.Thread != 0 && n.notice.Members > room.KeptMembers { // there the thread alerts its followers
 			thread, _ := room.ThreadOf(r, replica.DecodeEvent, inbox, c.Room, m.Thread)
 			skip = thread.Following
+			if !skip && slices.Contains(m.Involved, user) && now-m.TS < entryTimeout.Milliseconds() { // the follow may be on its way
+				return n, false
+			}
 		}
 		if !skip {
 			n.messages = append(n.messages, m)
@@ -86,20 +92,20 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 	alerts := o.merged(c, raised)
 	rings := slices.Contains(alerts, last.Seq) && (last.Seq == lastOf(alerts) || last.Event > lastOf(alerts)) // the latter ends a stream
 	inDoubt := o.unsure && n.wanted && !c.Quiet(deleted.TS) && deleted.Seq > max(lastOf(alerts), n.remaining(ownerOf(st.key.ID)))
+	inDoubt = inDoubt || o.unsure && n.audible && !n.wanted && n.mentionedBy(deleted) && deleted.Seq > lastOf(alerts)
 	if rings && o.unsure { // the new notification replaces any other
 		othersUnread := last.Count > c.ReadCount+uint64(len(c.Own))+1
 		o.unsure, o.shown = false, o.shown || othersUnread || wall.Sub(time.UnixMilli(last.TS)) > freshFor
 	}
 	o.head, o.deleted, o.shown = max(o.head, n.head), newest(o.deleted), o.shown || inDoubt
 	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt)
+	if deleted.Seq != 0 && !c.Quiet(deleted.TS) { // no other push may follow, or its badge may lack the deletion
+		inbox.lowered, inbox.unread = cmp.Or(inbox.lowered, inbox.head+1), nil
+		inbox.recount.counted = inbox.recount.counted || a == nil && (o.shown || o.unsure && n.wanted)
+		st.deletions = append(st.deletions, deletion{c.Room, o.deletion, time.Now().Add(storeAfter)})
+	}
 	switch {
 	case a == nil:
-		if deleted.Seq != 0 && !c.Quiet(deleted.TS) { // the notification stays, so no other push corrects the badge
-			inbox.lowered = cmp.Or(inbox.lowered, inbox.head+1)
-			inbox.recount.counted = inbox.recount.counted || o.shown || o.unsure && n.wanted
-			inbox.deletions = append(inbox.deletions, conversations.Recent{Room: c.Room, Deletion: o.deletion})
-			inbox.unread = nil
-		}
 		return
 	case rings:
 		a.last, a.roomEvent, a.removal = last, last.Event, false

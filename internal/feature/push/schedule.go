@@ -137,11 +137,16 @@ func (m *memory) confirm(st *inboxState, applied []receipt, now time.Time) {
 		if r.notice != nil || r.finished >= r.head {
 			continue
 		}
+		finished := r.head
 		if o := st.active[name]; o != nil && o.roomEvent != 0 {
-			r.finished = max(r.finished, o.roomEvent-1)
-		} else {
-			r.finished = r.head
+			finished = o.roomEvent - 1
 		}
+		for _, d := range st.deletions {
+			if d.room == name {
+				finished = min(finished, d.event-1)
+			}
+		}
+		r.finished = max(r.finished, finished)
 		st.receipts[name] = r
 	}
 }

@@ -43,6 +43,11 @@ func (s *Service) settle(st *inboxState, inbox *snapshot, result *consumer.Resul
 			result.Delivered = min(result.Delivered, o.inboxEvent-1)
 		}
 	}
+	recounting := slices.ContainsFunc(inbox.devices, func(d device) bool { return st.devices[d.name].recount.event != 0 })
+	st.deletions = slices.DeleteFunc(st.deletions, func(d deletion) bool { return !recounting || !now.Before(d.expires) })
+	if len(st.deletions) > 0 {
+		visitAt(result, st.deletions[0].expires)
+	}
 	if inbox.unlisted {
 		visitAt(result, now.Add(collectInterval))
 	}

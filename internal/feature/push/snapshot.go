@@ -20,14 +20,13 @@ type snapshot struct {
 	preferences preferences
 
 	// These are set from feature level 4.
-	derived   bool
-	updates   []entryUpdate
-	lowered   uint64 // see readUpdates
-	notices   []userNotice
-	unlisted  bool // another notice waits for its entry
-	recount   recount
-	deletions []conversations.Recent // that change only the badge
-	unread    *conversations.Unread  // nil until it is needed
+	derived  bool
+	updates  []entryUpdate
+	lowered  uint64 // see readUpdates
+	notices  []userNotice
+	unlisted bool // another notice waits for its entry
+	recount  recount
+	unread   *conversations.Unread // nil until it is needed
 }
 
 func (s *Service) readInbox(st *inboxState, settings setup.Settings, enabled bool, notices []receipt) (*snapshot, error) {

@@ -57,7 +57,7 @@ func (a *announcer) describe(b builder, group uint32, state room.State) {
 		return
 	}
 	for _, e := range slices.Backward(b.events(b.Head-min(b.Head, recentEvents), b.Head)) {
-		if rings(&e) && (len(b.Remaining) == 0 || len(b.Remaining) == 1 && b.Remaining[0].User != e.User) {
+		if rings(&e) && inRoom(e.Detail) && (len(b.Remaining) == 0 || len(b.Remaining) == 1 && b.Remaining[0].User != e.User) {
 			b.Remaining = append(b.Remaining, messageOf(&e, &e))
 		}
 	}
@@ -91,7 +91,7 @@ func (b builder) addEvents(upto uint64) {
 			b.addMessage(&e, &e)
 		case d.Stream.IsEnd() && d.Stream.State != room.StreamCancelled && e.Removed == "":
 			for _, opened := range b.events(d.Target-1, d.Target) {
-				if !opened.Detail.Silent && inRoom(opened.Detail) {
+				if !opened.Detail.Silent {
 					b.addMessage(&opened, &e)
 				}
 			}
@@ -110,6 +110,9 @@ func (b builder) addMessage(e, by *room.Event) {
 	m := messageOf(e, by)
 	if b.members > room.CalledMembers {
 		m.Everyone = by.Detail.Everyone
+	}
+	if m.OnlyInThread && !b.describeReply(&m, by) {
+		return
 	}
 	b.Messages = append(b.Messages, m)
 	sameKind := func(other peerop.NoticeMessage) bool { return (other.Everyone == 0) == (m.Everyone == 0) }
@@ -134,26 +137,40 @@ func (b builder) limit(n int, match func(peerop.NoticeMessage) bool) {
 func (b builder) addDeleted(by *room.Event, after uint64) {
 	d := by.Detail
 	for _, e := range b.events(after, min(by.Seq, max(d.Target, d.Upto))) {
-		if e.Kind <= room.Action && inRoom(e.Detail) && (d.Subject == "" || d.Subject == e.User || e.Removed != "") {
-			b.Deleted = append(b.Deleted, messageOf(&e, by))
-			b.Messages = slices.DeleteFunc(b.Messages, func(m peerop.NoticeMessage) bool { return m.Seq == e.Seq })
+		if e.Kind <= room.Action && (d.Subject == "" || d.Subject == e.User || e.Removed != "") {
+			b.withdraw(&e, by)
 		}
 	}
 	slices.SortStableFunc(b.Deleted, func(x, y peerop.NoticeMessage) int { return cmp.Compare(x.Seq, y.Seq) })
 	b.Deleted = b.Deleted[max(0, len(b.Deleted)-maxDeleted):]
 }
 
+// withdraw lists a message as deleted, with the mentions of everyone in its thread.
+func (b builder) withdraw(e, by *room.Event) {
+	m := messageOf(e, by)
+	if b.members > room.CalledMembers/2 { // the room may have shrunk since the message
+		m.Everyone = b.everMentioned(e)
+		for _, reply := range b.threadReplies(e.Seq) {
+			b.withdraw(&reply, by)
+		}
+	}
+	if !m.OnlyInThread || m.Everyone != 0 {
+		b.Deleted = append(b.Deleted, m)
+	}
+	b.Messages = slices.DeleteFunc(b.Messages, func(other peerop.NoticeMessage) bool { return other.Seq == m.Seq })
+}
+
 func messageOf(e, by *room.Event) peerop.NoticeMessage {
-	return peerop.NoticeMessage{Seq: e.Seq, Count: e.Seq - e.Uncounted, User: e.User, Thread: e.Detail.Thread, Event: by.Seq, TS: by.TS}
+	return peerop.NoticeMessage{Seq: e.Seq, Count: e.Seq - e.Uncounted, User: e.User, Thread: e.Detail.Thread, OnlyInThread: !inRoom(e.Detail), Event: by.Seq, TS: by.TS}
 }
 
-// rings reports whether an event is a message that alerts the members whose level is "all".
+// rings reports whether an event is a message that can alert members who follow no thread.
 func rings(e *room.Event) bool {
-	return e.Kind <= room.Action && e.Removed == "" && ringsRoom(e.Detail)
+	return e.Kind <= room.Action && e.Removed == "" && mayRing(e.Detail)
 }
 
-func ringsRoom(d *room.Detail) bool {
-	return d == nil || !d.Silent && !d.Imported() && !d.Stream.IsOpen() && inRoom(d)
+func mayRing(d *room.Detail) bool {
+	return d == nil || !d.Silent && !d.Imported() && !d.Stream.IsOpen() && (inRoom(d) || d.Everyone != 0)
 }
 
 func inRoom(d *room.Detail) bool { return d.Thread == 0 || d.AlsoInRoom }
