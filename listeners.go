@@ -41,7 +41,7 @@ func (a *assembly) buildListeners() error {
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, IssuerByClaims: a.tenants.IssuerByClaims,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled, App: a.tenants.App, Fingerprint: directory.Fingerprint,
 		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
-		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now,
+		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now, UnknownSince: a.cluster.Clock.UnknownSince,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
 	})
 	shortLived := &identity.ShortLived{Secrets: a.keyring.Transport, Now: a.cluster.Clock.Latest}

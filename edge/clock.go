@@ -28,6 +28,27 @@ func (d *Door) mayBeValid(expires, now time.Time) bool {
 	return left > 0 && left < max(now.Sub(expires), 2*d.cfg.TokenLife)
 }
 
+// checkUnknownTime refuses a token that may have expired while the node was off for an unknown time:
+// one from before then, or one that had expired when a later token of its app was issued.
+func (d *Door) checkUnknownTime(c jwtClaims) error {
+	if d.cfg.UnknownSince == nil {
+		return nil
+	}
+	since := d.cfg.UnknownSince()
+	if since.IsZero() {
+		return nil
+	}
+	if c.IssuedAt != nil && c.IssuedAt.After(since) {
+		entry, _ := d.issuerLeads.LoadOrStore(c.App, new(atomic.Int64))
+		lead, now := entry.(*atomic.Int64), d.cfg.Now()
+		raise(lead, int64(c.IssuedAt.Sub(now)))
+		if c.ExpiresAt.Add(d.clockSkew()).Sub(now) > time.Duration(lead.Load()) {
+			return nil
+		}
+	}
+	return wire.Errorf(wire.CodeUnavailable, "node %s cannot check the token, because its clock was reset: retry with a new token that has an iat claim, or use another node", d.cfg.Node)
+}
+
 // noteIssued records the issue time of an accepted token, unless it is beyond the tolerated skew.
 func (d *Door) noteIssued(at time.Time) {
 	if at.Sub(d.cfg.Now()) <= d.clockSkew() {

@@ -92,7 +92,10 @@ type Config struct {
 	Now func() time.Time
 	// Earliest, if set, is before Now while the node does not know which of the two is right.
 	Earliest func() time.Time
-	Log      *slog.Logger
+	// UnknownSince, if set, returns when the node stopped if it cannot tell how long it was off, and
+	// otherwise the zero time.
+	UnknownSince func() time.Time
+	Log          *slog.Logger
 	// App looks up an app. If it is nil, apps are never deleted.
 	App func(name string) (a App, ok bool)
 	// Fingerprint returns the Identity.Signer for the secret of a key. It may be nil.
@@ -160,7 +163,8 @@ type Door struct {
 	texts    wire.Texts
 	decoding chan struct{} // semaphore for JSON decoding
 
-	lastIssued atomic.Int64 // see LastIssued
+	lastIssued  atomic.Int64 // see LastIssued
+	issuerLeads sync.Map     // app to *atomic.Int64; see checkUnknownTime
 }
 
 // New returns a Door with the given configuration. It opens no socket and starts no goroutine.

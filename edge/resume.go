@@ -130,6 +130,9 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 	}
 	c.audienceClaim, c.issuerKey = c.AudienceClaim, c.IssuerKey
 	is, err := d.callerOf(c.jwtClaims, key)
+	if c.Guest && wire.Code(err) == wire.CodeUnavailable { // a new session would have another user ID
+		return nil, err
+	}
 	if err != nil || is.app.ID != c.AppID {
 		return nil, errNotResumed
 	}
@@ -142,6 +145,9 @@ var errNotResumed = wire.Errorf(wire.CodeUnauthenticated, "the session cannot be
 // callerOf builds a caller from verified claims.
 func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	if err := d.checkRevoked(c.App, c.Subject, c.IssuedAt, c.ExpiresAt.Time); err != nil {
+		return nil, err
+	}
+	if err := d.checkUnknownTime(c); err != nil {
 		return nil, err
 	}
 	if d.outlives(c.ExpiresAt.Time, d.cfg.TokenLife) { // only an issuer's token can

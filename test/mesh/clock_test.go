@@ -156,6 +156,22 @@ func TestClockResetKeepsSignIn(t *testing.T) {
 	}, "single", "three", "site")
 }
 
+func TestClockResetRefusesTokensThatExpiredMeanwhile(t *testing.T) {
+	withClocks(t, func(w *clockWorld) {
+		before := tokenFor(w.t, w.key, 10*time.Minute)
+		time.Sleep(time.Second)
+		w.stopAll()
+		time.Sleep(10 * time.Minute)
+		during := tokenFor(w.t, w.key, 5*time.Minute)
+		time.Sleep(10 * time.Minute)
+		w.setClock(w.box, time.Until(time.Unix(600, 0)))
+		w.startEach()
+		w.expectTokenRefused(before, wire.CodeUnavailable)
+		w.sendThrough(w.box, w.room, "with a new token")
+		w.expectTokenRefused(during, wire.CodeUnavailable)
+	}, "single")
+}
+
 // A bad time server moves all clocks at once.
 func TestClocksJumpTogether(t *testing.T) {
 	withClocks(t, func(w *clockWorld) {

@@ -126,11 +126,25 @@ func (s *Source) Latest() time.Time {
 		return later(s.system, now.Add(s.disputed))
 	case !s.confirmed && s.offset < 0:
 		return s.system
-	case !s.confirmed && !s.stepped && s.offset > maxUnwitnessedJump:
+	case s.reset():
 		return now.Add(assumedDowntime)
 	default:
 		return now
 	}
+}
+
+// reset reports whether the system clock went far back while the node was off. s.mu must be held.
+func (s *Source) reset() bool { return !s.confirmed && !s.stepped && s.offset > maxUnwitnessedJump }
+
+// UnknownSince returns the latest time at which the node may have stopped, if it cannot tell how long
+// it was off. Otherwise it returns the zero time.
+func (s *Source) UnknownSince() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.advance(); !s.reset() {
+		return time.Time{}
+	}
+	return s.restored.Add(SaveInterval)
 }
 
 // Earliest returns a time by which no file looks too old, although the system clock dates files.

@@ -77,8 +77,7 @@ func (s *Source) acceptableAlone() bool {
 // needsSecondWitness reports whether a vote is far from both times of this node. A node whose clock was
 // reset has nothing to set against a later time.
 func (s *Source) needsSecondWitness(v Vote) bool {
-	reset := !s.confirmed && !s.stepped && s.offset > maxUnwitnessedJump
-	return min(v.Ahead.Abs(), (v.Ahead+s.offset).Abs()) > maxUnwitnessedJump && (!reset || v.Ahead < 0)
+	return min(v.Ahead.Abs(), (v.Ahead+s.offset).Abs()) > maxUnwitnessedJump && (!s.reset() || v.Ahead < 0)
 }
 
 // Decide confirms the time that this node's clock and the votes of others support, if any. The
