@@ -163,18 +163,20 @@ func TestPushInAHugeRoom(t *testing.T) {
 		time.Sleep(2 * time.Minute) // the updates for the joins precede those for the thread
 		bystander := w.device(uuidOf(0), push.FCM)
 		w.setNotify(uuidOf(0), "town", client.NotifyAll)
+		w.read("bob", "town")
+		w.expect("read", pushSettles, selective, "clear (0)")
 		first := reply("all", client.RoleMember)
-		w.expect("a mention in a thread", pushSettles, selective, "alice: all (3)")
+		w.expect("a mention in a thread", pushSettles, selective, "alice: all (0)")
 		w.expect("a new follower is notified once", pushSettles, eager, "alice: all (2)")
 		w.expect("the level none", 0, silent)
 		reply("staff", client.RoleModerator)
 		w.expect("only the replies that mention a member", pushSettles, bystander, "alice: all (3)")
 		w.recall("town", first)
-		w.expect("the reply is deleted", pushSettles, selective, "quiet alice: two (3)")
+		w.expect("the reply is deleted", pushSettles, selective, "clear (0)")
 		reply("again", client.RoleMember)
 		w.restart("iad-1")
 		w.as("zoe", client.Message{Room: "town", Kind: client.KindRecall, Detail: &client.Detail{Target: root}})
-		w.expect("the root is deleted after a restart", pushSettles, selective, "alice: again (3)", "clear (2)")
+		w.expect("the root is deleted after a restart", pushSettles, selective, "alice: again (0)", "clear (0)")
 
 		root = w.post("town", "another root")
 		w.as("", client.Message{Room: "town", Kind: client.KindAppoint, Detail: &client.Detail{Subject: "bob", Role: client.RoleModerator}})
@@ -185,7 +187,7 @@ func TestPushInAHugeRoom(t *testing.T) {
 		webhook.expect(t, "three")
 		reply("four", client.RoleModerator)
 		time.Sleep(2 * time.Minute)
-		webhook.expect(t, "four")
+		webhook.expect(t, "three") // only followers get the reply's text
 	})
 }
 
