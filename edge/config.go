@@ -1,0 +1,96 @@
+package edge
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+)
+
+// Config sets how a Door authenticates, limits and serves clients. Zero limits get their defaults.
+type Config struct {
+	Node, Region string
+	SystemApp    string // the app whose tokens may carry the operator role
+	// Secret is the cluster secret. It signs the resume tokens with which clients continue a
+	// session on any node. If it is nil, no resume tokens are issued.
+	Secret []byte
+	// Serve is called for each authenticated client. It returns a function that runs the session
+	// and returns the reason for its end, having already sent that reason to the client.
+	Serve func(c Client) (run func(context.Context) error)
+	// Key looks up an app's signing key by its ID. ready is false if the node has not loaded the
+	// keys yet.
+	Key func(kid string) (k Key, ok, ready bool)
+	// KeyOf finds a key among those of one app, for clusters where apps share key IDs;
+	// nil = Key is enough.
+	KeyOf func(app, kid string) (k Key, ok bool)
+	// Issuer looks up an identity provider by a token's iss and aud claims. ready is as for Key. It
+	// may be nil if there are no providers.
+	Issuer func(iss string, audience []string) (i Issuer, ok, ready bool)
+	// IssuerByClaims replaces Issuer if it is set. claim returns the values of a claim of the token.
+	IssuerByClaims func(iss string, claim func(name string) []string) (i Issuer, ok, ready bool)
+	// Guests reports whether an app accepts clients without a token. ready is as for Key. If Guests
+	// is nil, no app does.
+	Guests func(app string) (ok, ready bool)
+	// Expelled returns when the app last revoked the user's sessions, or zero if it has not. Tokens
+	// issued up to that time are rejected. It may be nil.
+	Expelled func(app, user string) time.Time
+	// Quota returns an error if the app may not have another connection on this node. open is its
+	// current number of connections. If Quota is nil, no app has a quota.
+	Quota func(app string, open int) error
+	// Closed returns an error while the node refuses new clients, for example during a drain.
+	// Operators are exempt. It may be nil.
+	Closed func() error
+	// Takes reports whether an app allows browser clients from an origin. If it is nil, all origins
+	// are allowed.
+	Takes func(app, origin string) bool
+	// HTTP handles HTTP/3 requests. If it is nil, they get status 404.
+	HTTP http.Handler
+	// InFlight is the limit on a session's unacknowledged sends that the Welcome frame announces
+	// (default wire.InFlight).
+	InFlight int
+	// Connections limits the node's client connections (default 50,000). One app may hold at most
+	// three times as many as remain free. PerUser limits one user's connections (default 16);
+	// tokens with the act_as grant are exempt.
+	Connections, PerUser int
+	// Sockets limits the TCP connections, each of which uses a file descriptor (default
+	// Connections).
+	Sockets int
+	// PerAddress limits the unauthenticated connections of one IPv4 address or IPv6 /64 (default
+	// 256). Authenticated connections count per user instead, because many users may share an
+	// address.
+	PerAddress int
+	// GuestsPerAddress limits the guest sessions of one address (default 256).
+	GuestsPerAddress int
+	// PerSecond limits the node's new sessions per second (default 2,000), and PerSecondFrom those
+	// of one IPv4 address or IPv6 /64 (default 1,000). Rejected clients get a retry delay.
+	// Operators are exempt.
+	PerSecond, PerSecondFrom int
+	// TokenLife is the maximum lifetime of an app's token, and of a session that is not refreshed
+	// (default wire.TokenLife).
+	TokenLife time.Duration
+	// LongIssuerTokens reports whether an issuer's token may live up to IssuerTokenLife; nil = it may.
+	LongIssuerTokens func() bool
+	// OnProfileClaims is called when a session begins or is refreshed with a token that has a name
+	// or picture claim. It must not block, and may be nil.
+	OnProfileClaims func(Identity, ProfileClaims)
+	// Now is the clock for token expiry (default time.Now).
+	Now func() time.Time
+	// Earliest, if set, is before Now while the node does not know which of the two is right.
+	Earliest func() time.Time
+	// UnknownSince, if set, returns when the node stopped if it cannot tell how long it was off, and
+	// otherwise the zero time.
+	UnknownSince func() time.Time
+	Log          *slog.Logger
+	// App looks up an app. If it is nil, apps are never deleted.
+	App func(name string) (a App, ok bool)
+	// Fingerprint returns the Identity.Signer for the secret of a key. It may be nil.
+	Fingerprint func(secret []byte) string
+	// AppSecrets, if set, replaces Secret for the resume tokens of an app. The first secret signs,
+	// and all verify. GuestSecret, if set, replaces Secret for the IDs of guests.
+	AppSecrets  func(app string) [][]byte
+	GuestSecret func() []byte
+	// AtSite, if set, reports whether the node belongs to a site; see SiteClockSkew.
+	AtSite func() bool
+	// OnHomeClaim is like OnProfileClaims, for a token that has a home claim.
+	OnHomeClaim func(id Identity, home string, issued time.Time)
+}
