@@ -91,6 +91,7 @@ func (h *Host) open(cfg Group) (*group, error) {
 	}
 	g.ctx, g.cancel = context.WithCancel(h.ctx)
 	g.requests.g, g.proposer.g, g.reads.g = g, g, g
+	g.proposer.order = make(chan struct{}, 1)
 	g.proposer.newChain()
 	logs.leading = func() bool { r := g.instance(); return r != nil && r.State() == raft.Leader }
 	if err := g.snaps.load(); err != nil {

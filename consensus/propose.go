@@ -24,8 +24,9 @@ type proposal struct {
 type proposer struct {
 	g *group
 	// order is held from taking a batch until Raft has it, so that entries
-	// follow each other as their commands did.
-	order sync.Mutex
+	// follow each other as their commands did. It is a channel because Raft may
+	// take until a timeout, and waiting for a mutex stops the time of testing/synctest.
+	order chan struct{}
 
 	mu      sync.Mutex
 	waiting []proposal
@@ -154,8 +155,8 @@ func (l *proposer) run() {
 // next submits a batch of queued commands to Raft. If there is none, it unregisters the worker and
 // returns nil.
 func (l *proposer) next() (*batch, raft.ApplyFuture) {
-	l.order.Lock()
-	defer l.order.Unlock()
+	l.order <- struct{}{}
+	defer func() { <-l.order }()
 	l.mu.Lock()
 	b, e := l.take()
 	if b == nil {

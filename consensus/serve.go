@@ -344,6 +344,9 @@ func (h *Host) receive(node string, m *wire.RaftMessage, data io.Reader) (any, e
 	if _, err := decodeConfiguration(head.Configuration); err != nil {
 		return nil, err
 	}
+	if term := g.instance().CurrentTerm(); head.Term < term { // Raft would block its main loop to discard the data
+		return &raft.InstallSnapshotResponse{RPCHeader: header(h.cfg.Node), Term: term}, nil
+	}
 	release, err := h.slot(h.receiving)
 	if err != nil {
 		return nil, err
