@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/gateway/mcpserver"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/wanem"
@@ -97,7 +98,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 	a.mesh, err = mesh.New(mesh.Config{
 		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn,
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
-		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll,
+		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll, LastRun: pki.LastRun(cfg.Data),
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
 		Version: a.env.Version, Clients: a.door.ServeQUIC, Clock: a.systemClock, Now: a.cluster.Clock.Latest, Log: a.log,
 	})

@@ -11,8 +11,8 @@ import (
 // its first QUIC handshake. The two ends exchange notices for that: packets addressed to their own
 // sender, which older releases drop. The dialer's notice announces its process.
 
-// noticeDuplicate is the listener's refusal.
-const noticeDuplicate = "duplicate"
+// The listener's refusals, for errCopy and errContested.
+const noticeDuplicate, noticeContested = "duplicate", "contested"
 
 func (m *Mesh) notice(text string) packet {
 	return packet{to: m.cfg.Node, from: m.cfg.Node, data: []byte(text)}
@@ -40,8 +40,12 @@ func (t *tunnels) serveAdmitted(ctx context.Context, c *carrier) {
 		t.receive(first, p.node)
 		t.carry(ctx, p)
 	case errors.Is(err, ErrSameNode):
+		refusal := noticeContested
+		if errors.Is(err, errCopy) {
+			refusal = noticeDuplicate
+		}
 		_ = c.conn.SetDeadline(time.Now().Add(dialTimeout))
-		_, _ = c.conn.Write(t.m.notice(noticeDuplicate).append(nil))
+		_, _ = c.conn.Write(t.m.notice(refusal).append(nil))
 		_, _ = io.Copy(io.Discard, c.conn) // closing with unread data could discard the notice
 	}
 }

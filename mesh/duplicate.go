@@ -23,12 +23,29 @@ const (
 	pingSilence, maxPingSilence = 250 * time.Millisecond, 2 * time.Second
 	// duplicateMemory is how long a refused process is reported.
 	duplicateMemory = time.Hour
+	// maxRemembered limits the linked processes, and the refused ones, that are remembered of each node.
+	maxRemembered = 8
 )
 
-// errUndecided refuses a connection without stopping its process, which then dials again.
-var errUndecided = errors.New("mesh: another process of the node may still be running")
+var (
+	// errUndecided refuses a connection without stopping its process, which then dials again.
+	errUndecided = errors.New("mesh: another process of the node may still be running")
+	// errCopy refuses a process that is proven to be a clone.
+	errCopy = fmt.Errorf("%w: the data folder is a copy of a running node's", ErrSameNode)
+	// errContested refuses a process that may be the clone or the original.
+	errContested = fmt.Errorf("%w: another process connected as this node first", ErrSameNode)
+)
 
-// A Duplicate is a process that was refused because an older one runs with the same node identity,
+// processLog lists some processes of each node, oldest first.
+type processLog map[string][]string
+
+func (l processLog) add(node, key string) {
+	if keys := l[node]; key != "" && !slices.Contains(keys, key) {
+		l[node] = append(keys[max(0, len(keys)+1-maxRemembered):], key)
+	}
+}
+
+// A Duplicate is a process that was refused because another one runs with the same node identity,
 // as on a cloned machine.
 type Duplicate struct {
 	Node string
@@ -41,25 +58,35 @@ type Duplicate struct {
 func (m *Mesh) Duplicates() []Duplicate {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.duplicates, func(_ string, d Duplicate) bool { return time.Since(d.At) > duplicateMemory })
-	return slices.SortedFunc(maps.Values(m.duplicates), func(a, b Duplicate) int { return cmp.Compare(a.Node, b.Node) })
+	all := slices.SortedFunc(maps.Values(m.duplicates), func(a, b Duplicate) int { return cmp.Compare(a.Node, b.Node) })
+	return slices.DeleteFunc(all, func(d Duplicate) bool { return time.Since(d.At) > duplicateMemory })
 }
 
 // admitConn applies admitProcess to a new connection, and closes it if it is refused.
 func (m *Mesh) admitConn(ctx context.Context, node string, conn *quic.Conn) error {
 	err := m.admitProcess(ctx, node, m.processOf(conn), conn.RemoteAddr())
-	if errors.Is(err, ErrSameNode) {
-		_ = conn.CloseWithError(closeDuplicate, "an older process has this node's identity")
-	} else if err != nil {
-		_ = conn.CloseWithError(wire.CloseNormal, err.Error())
+	if err != nil {
+		closeRefused(conn, err)
 	}
 	return err
 }
 
+func closeRefused(conn *quic.Conn, reason error) {
+	var code quic.ApplicationErrorCode = wire.CloseNormal
+	if errors.Is(reason, errCopy) {
+		code = closeDuplicate
+	} else if errors.Is(reason, errContested) {
+		code = closeContested
+	}
+	_ = conn.CloseWithError(code, reason.Error())
+}
+
 // admitProcess decides between a process that connects and the one that has the node's link. If
-// both are running, the older one wins. A refusal with ErrSameNode stops a process, so it requires
-// proof that the two ran at the same time.
+// both are running, a proven copy loses, or else the one that this node was linked to later.
 func (m *Mesh) admitProcess(ctx context.Context, node string, p process, from net.Addr) error {
+	if m.refuseAgain(node, p) {
+		return errContested
+	}
 	l := m.table.to(node)
 	if l == nil || l.process.id == p.id || l.successor.Load() == p.id {
 		return nil
@@ -74,14 +101,55 @@ func (m *Mesh) admitProcess(ctx context.Context, node string, p process, from ne
 	case !running:
 		l.successor.Store(p.id)
 		return nil
-	case !p.olderThan(l.process):
-		return m.reportDuplicate(node, l.conn.RemoteAddr(), from)
+	case p.follows(l.process):
+		m.reportDuplicate(node, l.conn.RemoteAddr(), from, "")
+		return errCopy
 	case !p.alive.After(l.since): // it may be the delayed handshake of a predecessor
 		return errUndecided
+	case l.process.follows(p):
+		m.reportDuplicate(node, from, l.conn.RemoteAddr(), "")
+		closeRefused(l.conn, errCopy)
+		return nil
+	case m.linkedBefore(l, p, from):
+		m.reportDuplicate(node, from, l.conn.RemoteAddr(), l.process.id)
+		closeRefused(l.conn, errContested)
+		return nil
 	}
-	_ = m.reportDuplicate(node, from, l.conn.RemoteAddr())
-	_ = l.conn.CloseWithError(closeDuplicate, "an older process has this node's identity")
-	return nil
+	m.reportDuplicate(node, l.conn.RemoteAddr(), from, p.id)
+	return errContested
+}
+
+// refuseAgain reports whether p was refused before. It must not take over while the other restarts.
+func (m *Mesh) refuseAgain(node string, p process) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !slices.Contains(m.contested[node], p.id) {
+		return false
+	}
+	d := m.duplicates[node]
+	d.At = time.Now()
+	m.duplicates[node] = d
+	return true
+}
+
+// recordLink must be called before l answers a ping: once another process may have been refused in
+// favor of this one, only proof stops this one.
+func (m *Mesh) recordLink(l *link) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.newcomer = false
+	m.linked.add(l.node, l.process.key(l.conn.RemoteAddr()))
+}
+
+// key identifies a process, by its address if it has no ID.
+func (p process) key(addr net.Addr) string { return cmp.Or(p.id, addr.String()) }
+
+// linkedBefore reports whether p had a link to this node before the process of l had one.
+func (m *Mesh) linkedBefore(l *link, p process, from net.Addr) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i := slices.Index(m.linked[l.node], p.key(from))
+	return i >= 0 && i < slices.Index(m.linked[l.node], l.process.key(l.conn.RemoteAddr()))
 }
 
 // ping reports whether the link's process answers. It keeps waiting while other packets arrive.
@@ -116,7 +184,8 @@ func (l *link) ping(ctx context.Context) (answered bool, _ error) {
 // servePing answers by closing the stream.
 func servePing(context.Context, string, *Stream) {}
 
-func (m *Mesh) reportDuplicate(node string, kept, refused net.Addr) error {
+// reportDuplicate records a refusal. contested is the ID of the refused process if it may keep running.
+func (m *Mesh) reportDuplicate(node string, kept, refused net.Addr, contested string) {
 	origin := func(addr net.Addr) string {
 		if _, tunnelled := addr.(nodeAddr); !tunnelled {
 			return addr.String()
@@ -129,10 +198,9 @@ func (m *Mesh) reportDuplicate(node string, kept, refused net.Addr) error {
 	d := Duplicate{Node: node, Kept: origin(kept), Refused: origin(refused), At: time.Now()}
 	m.mu.Lock()
 	m.duplicates[node] = d
+	m.contested.add(node, contested)
 	m.mu.Unlock()
-	err := fmt.Errorf("%w: %s already runs at %s", ErrSameNode, node, d.Kept)
-	m.reportRejection(stringAddr(d.Refused), err)
-	return err
+	m.reportRejection(stringAddr(d.Refused), fmt.Errorf("%w: %s already runs at %s", ErrSameNode, node, d.Kept))
 }
 
 // watchRefusal calls yield if the peer closes conn because this process is a duplicate.
@@ -140,20 +208,25 @@ func (m *Mesh) watchRefusal(conn *quic.Conn) {
 	by, _ := identity.NameOf(conn.ConnectionState().TLS.PeerCertificates[0], m.cfg.Cluster) // the handshake has verified it
 	context.AfterFunc(conn.Context(), func() {
 		var app *quic.ApplicationError
-		if errors.As(context.Cause(conn.Context()), &app) && app.Remote && app.ErrorCode == closeDuplicate {
-			m.yield(by)
+		if errors.As(context.Cause(conn.Context()), &app) && app.Remote && (app.ErrorCode == closeDuplicate || app.ErrorCode == closeContested) {
+			m.yield(by, app.ErrorCode == closeDuplicate)
 		}
 	})
 }
 
-// yield ends Run, because a peer has refused this process as a duplicate. A site's node is believed
-// only within its site.
-func (m *Mesh) yield(by identity.Name) {
+// yield handles a peer's refusal of this process as a duplicate. It ends Run if the peer has proof,
+// or this process is a newcomer. A site's node is believed only within its site.
+func (m *Mesh) yield(by identity.Name, proven bool) {
 	if by.Site && by.Region != m.cfg.Region {
 		return
 	}
-	m.stop(fmt.Errorf("%w: %s reports that an older process runs as node %s",
-		ErrSameNode, by.Node, m.cfg.Node))
+	err := fmt.Errorf("%w: %s reports that another process runs as node %s", ErrSameNode, by.Node, m.cfg.Node)
+	m.mu.Lock()
+	if proven || m.newcomer {
+		m.stop(err)
+	}
+	m.mu.Unlock()
+	m.reportRejection(stringAddr(by.Node), err)
 }
 
 // yielded reports whether yield has ended ctx. The node lives on elsewhere, so this process must

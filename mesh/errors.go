@@ -75,6 +75,7 @@ const (
 	closeNotDialler  quic.ApplicationErrorCode = 4002
 	closeNotAdmitted quic.ApplicationErrorCode = 4003
 	closeDuplicate   quic.ApplicationErrorCode = 4004
+	closeContested   quic.ApplicationErrorCode = 4005
 )
 
 // TLS alerts (RFC 8446 §6.2) as QUIC reports them.

@@ -318,6 +318,7 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 
 // serveLink makes l the link to its node and serves it until it ends.
 func (m *Mesh) serveLink(ctx context.Context, l *link) {
+	m.recordLink(l)
 	m.linkConns.Store(l.conn, true)
 	defer m.linkConns.Delete(l.conn)
 	if old := m.table.linkUp(l); old != nil {

@@ -69,6 +69,8 @@ type Config struct {
 	// Refused, if set, is called for each peer that fails authentication or admission. err wraps
 	// one of this package's errors.
 	Refused func(remote net.Addr, err error)
+	// LastRun is the Mesh.RunRecord of the last process that used this node's data. It exposes clones.
+	LastRun string
 	// Now is the clock for checking certificate expiry; nil means time.Now.
 	Now func() time.Time
 	// Clock, if set, answers probes with the system clock, and a word for any doubt about it.
@@ -150,6 +152,9 @@ type Mesh struct {
 	refusals      int        // since the last log line
 	refusalLogged time.Time
 	duplicates    map[string]Duplicate // at most one for each admitted node
+	linked        processLog           // the processes that have had a link
+	contested     processLog           // those refused with errContested
+	newcomer      bool                 // this process has a new address, and has had no link yet
 }
 
 // New validates cfg and returns a Mesh, which is inactive until [Mesh.Run] is called.
@@ -166,7 +171,8 @@ func New(cfg Config) (*Mesh, error) {
 	name, _ := identity.NameOf(cfg.Credentials.Cert.Leaf, cfg.Cluster) // check has read it
 	cfg.Outbound = cfg.Outbound || name.Site
 	m := &Mesh{cfg: cfg, site: name.Site, log: cfg.Log, handlers: make(map[byte]Handler), seeds: slices.Clone(cfg.Seeds)}
-	m.process, m.duplicates = newProcess(cfg.Now()), map[string]Duplicate{}
+	m.process, m.newcomer = newProcess(cfg)
+	m.duplicates, m.linked, m.contested = map[string]Duplicate{}, processLog{}, processLog{}
 	var peers []Member
 	for _, p := range cfg.Peers {
 		if p.ID == cfg.Node {
@@ -210,7 +216,7 @@ func (m *Mesh) Handle(kind byte, h Handler) { m.handlers[kind] = h }
 // Run joins the cluster and serves connections until ctx ends, then announces the node's departure.
 // It returns within 1.5 s of that, after all its goroutines have exited; only a memberlist probe
 // may still be waiting for its timeout. It returns an error if it cannot start, and ErrSameNode if
-// an older process runs with this node's identity.
+// this process is a clone of a running one.
 func (m *Mesh) Run(ctx context.Context) error {
 	ctx, m.stop = context.WithCancelCause(ctx)
 	defer m.stop(nil)

@@ -85,8 +85,8 @@ func (t *tunnels) read(node string, over *pipe, r io.Reader) {
 			}
 			return
 		}
-		if over != nil && p.notice() == noticeDuplicate {
-			t.m.yield(over.carrier.name)
+		if over != nil && (p.notice() == noticeDuplicate || p.notice() == noticeContested) {
+			t.m.yield(over.carrier.name, p.notice() == noticeDuplicate)
 			return
 		}
 		if over != nil {

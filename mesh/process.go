@@ -1,58 +1,59 @@
 package mesh
 
 import (
+	"crypto/rand"
 	"crypto/tls"
-	"encoding/binary"
-	"fmt"
-	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/quic-go/quic-go"
 )
 
 const (
-	// processFormat announces a process's ID, and its age in nanoseconds. A dialer offers it as a
-	// further ALPN protocol, and a listener appends it to its welcome. Older releases ignore both.
-	processFormat = "process/1/%x/%d"
-	// maxProcessBytes limits an announcement.
-	maxProcessBytes = 128
+	// processPrefix begins the announcement of a process. A dialer offers that as a further ALPN
+	// protocol, and a listener appends it to its welcome. Older releases ignore both.
+	processPrefix = "process/1/"
+	// processIDBytes is the length of an ID, and maxProcessBytes limits an announcement.
+	processIDBytes, maxProcessBytes = 20, 128
+	// runRecordVersion is the first word of a RunRecord.
+	runRecordVersion = "1"
 )
 
 // A process is one run of a node. It has no ID if its release announces none.
 type process struct {
-	id      string    // the start by its own wall clock and a random number, 8 bytes each
-	started time.Time // by the local monotonic clock, so that a wrong wall clock does not matter
-	alive   time.Time // its handshake proves that it still ran after this time
+	id       string
+	previous string    // the ID of the process that used its data folder before
+	alive    time.Time // its handshake proves that it still ran after this time
 }
 
-func newProcess(wall time.Time) process {
-	id := binary.BigEndian.AppendUint64(nil, uint64(wall.UnixNano()))
-	return process{id: string(binary.BigEndian.AppendUint64(id, rand.Uint64())), started: time.Now()}
+// newProcess also reports whether the node last ran at another address.
+func newProcess(cfg Config) (p process, moved bool) {
+	p.id = rand.Text()[:processIDBytes]
+	if last := strings.Fields(cfg.LastRun); len(last) >= 2 && last[0] == runRecordVersion && len(last[1]) == processIDBytes {
+		p.previous, moved = last[1], len(last) == 3 && last[2] != cfg.Advertise
+	}
+	return p, moved
 }
 
-func (p process) announce() string { return fmt.Sprintf(processFormat, p.id, time.Since(p.started)) }
+// RunRecord returns the text to store with the node's data, for Config.LastRun of its next start.
+func (m *Mesh) RunRecord() string {
+	return runRecordVersion + " " + m.process.id + " " + m.cfg.Advertise + "\n"
+}
 
-// parseProcess reads an announcement that has just arrived, in a handshake that began at alive.
+func (p process) announce() string { return processPrefix + p.id + "/" + p.previous }
+
+// parseProcess reads an announcement, from a handshake that began at alive.
 func parseProcess(text string, alive time.Time) process {
-	var id string
-	var age time.Duration
-	if _, err := fmt.Sscanf(text, processFormat, &id, &age); err != nil || age < 0 {
-		return process{}
+	ids, ok := strings.CutPrefix(text, processPrefix)
+	id, previous, _ := strings.Cut(ids, "/")
+	if !ok || len(id) != processIDBytes || len(text) > maxProcessBytes {
+		return process{alive: alive}
 	}
-	return process{id: id, started: time.Now().Add(-age), alive: alive}
+	return process{id: id, previous: previous, alive: alive}
 }
 
-// olderThan reports whether p is known to have started before q. An announcement can be late by a
-// whole dial, so the IDs order closer starts: all nodes must reach the same result.
-func (p process) olderThan(q process) bool {
-	switch {
-	case p.id == "" || q.id == "":
-		return false
-	case p.started.Sub(q.started).Abs() < dialTimeout:
-		return p.id < q.id
-	}
-	return p.started.Before(q.started)
-}
+// follows reports whether p started from data that q had used. If q still runs, p has a copy.
+func (p process) follows(q process) bool { return q.id != "" && p.previous == q.id }
 
 // processOf returns the process at the other end of a connection between nodes.
 func (m *Mesh) processOf(conn *quic.Conn) process {
@@ -69,7 +70,8 @@ func (m *Mesh) recordProcess(hello *tls.ClientHelloInfo) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if a, ok := hello.Context().Value(attemptKey{}).(*attempt); ok {
-		if a.node = true; len(hello.SupportedProtos) > 1 {
+		a.node, a.process = true, process{alive: time.Now()}
+		if len(hello.SupportedProtos) > 1 {
 			a.process = parseProcess(hello.SupportedProtos[1], time.Now())
 		}
 	}

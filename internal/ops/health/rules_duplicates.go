@@ -23,15 +23,15 @@ func duplicateNodes(c *snapshot) (findings []admin.Finding) {
 	for _, n := range c.reporting() {
 		for _, d := range n.report.Duplicates {
 			if c.node(d.Node) != nil { // not revoked since
-				evidence[d.Node] = append(evidence[d.Node], fmt.Sprintf("%s refused the process at %.64q %s ago, and kept the older one at %.64q", n.ID, d.Refused, span(d.Ago), d.Kept))
+				evidence[d.Node] = append(evidence[d.Node], fmt.Sprintf("%s refused the process at %.64q %s ago, and kept the one at %.64q", n.ID, d.Refused, span(d.Ago), d.Kept))
 			}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(evidence)) {
 		findings = append(findings, admin.Finding{
 			Code: "node_duplicate", Severity: admin.SeverityWarning, Subject: "node " + id, Evidence: evidence[id], Command: showNode(id),
-			Summary: fmt.Sprintf("Two processes ran as node %s, and the newer one was refused.", id),
-			Cause:   "Its machine or data folder was cloned. The refused process stays stopped. Check that it is the clone, and move its data folder aside. If you made no copy, revoke the node.",
+			Summary: fmt.Sprintf("Two processes ran as node %s, and one was refused.", id),
+			Cause:   "Its machine or data folder was cloned. Both may still run. Stop the clone, and move its data folder aside. If the original was refused, restart it. If you made no copy, revoke the node.",
 		})
 	}
 	return findings

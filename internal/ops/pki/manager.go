@@ -122,6 +122,7 @@ func (m *Manager) Open() error {
 
 // Run keeps the node certificate and the web certificate current until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
+	m.recordRun()
 	var workers sync.WaitGroup
 	workers.Go(func() { m.renewPeriodically(ctx) })
 	workers.Go(func() { m.rememberAddresses(ctx) })

@@ -34,3 +34,18 @@ func RecordRefusal(dataDir string, cause error) error {
 func withCloneAdvice(dataDir string, err error) error {
 	return fmt.Errorf("%w; if this machine is a clone, move its data folder aside and join with a new token; to run the node here, stop the other process and delete %s", err, filepath.Join(dataDir, refusedFile))
 }
+
+// lastRunFile, in the data folder, holds mesh.Config.LastRun.
+const lastRunFile = "last-run"
+
+// LastRun returns the record of the last process that used a data folder, or "".
+func LastRun(dataDir string) string {
+	text, _ := os.ReadFile(filepath.Join(dataDir, lastRunFile)) // without it, a clone is refused but not stopped
+	return string(text)
+}
+
+func (m *Manager) recordRun() {
+	if err := atomicfile.Write(filepath.Join(m.cfg.DataDir, lastRunFile), []byte(m.cfg.Mesh().RunRecord())); err != nil {
+		m.log.Warn("cannot write "+lastRunFile, "err", err)
+	}
+}
