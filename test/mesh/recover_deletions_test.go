@@ -16,6 +16,7 @@ func TestDirectoryRecoveryMergesDeletions(t *testing.T) {
 		{"key", "nothing", "iad-1", "fra-1"},
 		{"app", "nothing", "fra-1", "iad-1"},
 		{"app", "another deletion", "iad-1", "fra-1"},
+		{"app", "another deletion", "fra-1", "iad-1"},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
@@ -76,4 +77,29 @@ func TestDirectoryRecoveryIgnoresEarlierDeletion(t *testing.T) {
 		defer alice.Close()
 		w.expectFile(alice, "lobby", f)
 	})
+}
+
+// The recovered directory has a deleted app again, and records a later deletion before anyone returns.
+func TestDirectoryRecoveryRepeatsOvertakenDeletion(t *testing.T) {
+	for _, reused := range []bool{false, true} {
+		t.Run(fmt.Sprint("reused ", reused), func(t *testing.T) {
+			withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
+				w.beginLoss()
+				number := uint64(time.Now().UnixMilli())
+				w.mustChange(directory.Change{EndApp: directory.Deletion{App: "demo", Number: number}})
+				if time.Sleep(5 * time.Second); reused {
+					w.mustChange(directory.Change{ReleaseApps: number})
+					w.createWithFile(successorKey)
+				}
+				w.recoverFromSin(true)
+				w.mustChange(directory.Change{EndApp: directory.Deletion{App: "other", Number: uint64(time.Now().UnixMilli())}})
+				w.start("fra-1")
+				w.start("iad-1")
+				time.Sleep(150 * time.Second) // two cleanups
+				if _, exists := w.first().Directory().App("demo"); exists || reused && len(w.holdersOf("contract")) == 0 {
+					t.Errorf("the app exists = %t, and its successor's file is on %v", exists, w.holdersOf("contract"))
+				}
+			})
+		})
+	}
 }

@@ -84,12 +84,13 @@ func (d *Directory) publish(next cluster.Copy, apps appChanges, purge func(app s
 	defer func() { <-d.publishing }()
 	for _, app := range apps.ended {
 		d.cfg.Cluster.SetCopy(next) // an app leaves the directory first, so that its state is not built again
-		if err := d.clearApp(app, purge(app.Name)); err != nil {
+		if err := d.clearApp(app, purge(app.Name) && !d.spares(app, next.State)); err != nil {
 			return err
 		}
 	}
-	for _, app := range apps.created {
-		if err := d.clearApp(cluster.EndedApp{Name: app, Creating: true}, purge(app)); err != nil {
+	for _, name := range apps.created {
+		app := cluster.EndedApp{Name: name, Creating: true}
+		if err := d.clearApp(app, purge(name) && !d.spares(app, next.State)); err != nil {
 			return err
 		}
 	}
@@ -116,16 +117,16 @@ func (d *Directory) clearApp(app cluster.EndedApp, first bool) error {
 		backoff.Sleep(context.Background(), reuseDelay-time.Since(d.lastEnd)) // also during a shutdown
 	}
 	d.cfg.Cluster.EndApp(app.Name)
-	if !first {
-		return nil
-	}
-	if !app.Creating {
+	if !app.Creating && (first || app.Lost) {
 		if time.Since(d.lastEnd) > reuseDelay {
 			d.ending = map[string]bool{}
 		}
 		d.ending[app.Name], d.lastEnd = true, time.Now()
 	}
-	if err := d.cfg.Cluster.PurgeApp(app); err != nil {
+	if !first {
+		return nil
+	}
+	if err := d.purgeApp(app); err != nil {
 		return fmt.Errorf("deleting this node's data of app %q: %w", app.Name, err)
 	}
 	return nil

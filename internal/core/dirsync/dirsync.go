@@ -71,6 +71,7 @@ type Directory struct {
 	installing chan struct{} // holds a token, from the start of Run, while no view is being installed
 	turn       atomic.Uint64
 	digest     atomic.Pointer[stateDigest]
+	heldApps   sync.Map // a heldApp by name
 }
 
 // Watcher observes directory changes. Its functions run synchronously, in the order of registration, and may be nil.
@@ -97,6 +98,7 @@ func New(cfg Config) *Directory {
 	d.serveSites()
 	d.serveLevels()
 	cfg.Router.CheckPendingWith(d.holdPending)
+	cfg.Router.HoldPendingWith(d.checkHeld)
 	return d
 }
 
@@ -259,7 +261,7 @@ func (d *Directory) apply(ctx context.Context, current cluster.Copy, event []byt
 		d.skip(j, e.Seq, applied)
 		// An epoch is the time of its recovery, and reuses the seqs of lost changes.
 		if e.Seq > d.cfg.Cluster.Copy().Seq || uint64(e.TsMs) >= current.Epoch {
-			j.recordNew(applied, e.ClientMsgId)
+			j.recordNew(applied, change, e.ClientMsgId)
 		}
 	}
 	if e.Seq == j.to && j.replaced && j.rounds < maxResubmitRounds {

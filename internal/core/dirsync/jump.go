@@ -22,6 +22,8 @@ type jump struct {
 	unseen appChanges
 	// deleted are the apps that changes new to this node delete. Below directory.LevelLifecycle there is no other record.
 	deleted []cluster.EndedApp
+	// reported are the lost deletions that such changes repeat, even if the directory refused them.
+	reported []directory.Deletion
 	// regained are the apps that skipped changes have resubmitted.
 	regained []string
 	// createdAfter has, for each app that such changes create, the last deletion known to precede it.
@@ -52,6 +54,11 @@ func (d *Directory) land(j *jump, next cluster.Copy) error {
 	old, recovered := current.State, current.Seq > 0 && next.Epoch > max(1, current.Epoch)
 	for i, app := range apps.ended {
 		apps.ended[i].Lost = recovered && !j.deletes(old, next.State, app)
+		if apps.ended[i].Lost && d.cfg.Cluster.AtSite() {
+			if err := d.hold(app); err != nil {
+				return err
+			}
+		}
 	}
 	if len(apps.ended) > 0 {
 		// The sessions of an app must end before a successor takes its name.

@@ -45,6 +45,9 @@ func (d *Directory) serveLevels() {
 
 // Open reads the advertisements saved earlier, so that nodes that are offline still count after a restart.
 func (d *Directory) Open() error {
+	if err := d.loadHeldApps(); err != nil {
+		return err
+	}
 	if err := d.loadPurged(); err != nil {
 		return err
 	}

@@ -4,29 +4,44 @@ import (
 	"slices"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
 )
 
-// lostDeletions returns the deletions of apps that only old has. They end an app that a staler copy
-// has brought back, and keep such a copy from doing so later.
+// lostDeletions returns the changes that repeat lost deletions of apps. They end an app that a
+// staler copy has brought back, and keep such a copy from doing so later.
+//
+// A deletion keeps its number, because under a new one groups would also remove the rooms of a
+// successor. After a later deletion the directory refuses that number, but the attempt stays in
+// the log, which every returning node reads. The app is then removed without a record.
 func (j *jump) lostDeletions(old, recovered *directory.State) (lists [][]directory.Change) {
-	last := recovered.LastDeletion()
-	for _, d := range old.Deletions() {
-		if max(recovered.LastDeletionOf(d.App), j.createdAfter[d.App]) >= d.Number {
-			continue
-		}
+	handled := map[uint64]bool{}
+	for _, d := range slices.Concat(old.Deletions(), j.reported) {
 		app, exists := recovered.App(d.App)
 		successor, reused := old.App(d.App)
-		if exists && app.ID != d.ID || reused && (!exists || successor.ID == d.ID) {
+		restored := reused && successor.ID == d.ID && old.LastDeletionOf(d.App) >= d.Number
+		if handled[d.Number] || restored || exists && app.ID != d.ID || max(recovered.LastDeletionOf(d.App), j.createdAfter[d.App]) >= d.Number {
 			continue
 		}
-		// Under a new number, groups would remove the name's rooms again, also those of a successor.
-		if d.Number <= last && (reused || !exists || !slices.Contains(j.regained, d.App)) {
+		handled[d.Number] = true
+		if d.Number > recovered.LastDeletion() {
+			lists = append(lists, []directory.Change{{EndApp: directory.Deletion{App: d.App, ID: app.ID, Number: d.Number}}})
 			continue
 		}
-		last = max(last+1, d.Number)
-		lists = append(lists, []directory.Change{{EndApp: directory.Deletion{App: d.App, ID: app.ID, Number: last}}})
+		if !j.reports(cluster.EndedApp{Name: d.App, ID: d.ID}, d.Number) {
+			lists = append(lists, []directory.Change{{EndApp: directory.Deletion{App: d.App, ID: d.ID, Number: d.Number}}})
+		}
+		if exists {
+			lists = append(lists, []directory.Change{{DeleteApp: d.App}})
+		}
 	}
 	return lists
+}
+
+// reports tells whether the log has a lost deletion of an app with at least the given number.
+func (j *jump) reports(app cluster.EndedApp, number uint64) bool {
+	return slices.ContainsFunc(j.reported, func(d directory.Deletion) bool {
+		return d.App == app.Name && d.ID == app.ID && d.Number >= number
+	})
 }
 
 // lostKeyDeletions returns the changes that delete keys, or mark them as leaked, as old has done.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/starling-im/starling/directory"
@@ -25,7 +26,10 @@ const (
 )
 
 // recordNew records a skipped change that the node's copy does not reflect.
-func (j *jump) recordNew(a Applied, id string) {
+func (j *jump) recordNew(a Applied, proposed directory.Change, id string) {
+	if a.Recovery && proposed.EndApp.App != "" {
+		j.reported = append(j.reported, proposed.EndApp)
+	}
 	if app, ok := a.Old.App(a.Change.DeleteApp); ok {
 		j.deleted = append(j.deleted, cluster.EndedApp{Name: app.Name, ID: app.ID})
 	}
@@ -50,9 +54,12 @@ func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.
 	old := d.cfg.Cluster.State()
 	for _, changes := range slices.Concat(j.lostDeletions(old, recovered), lostKeyDeletions(old, recovered), j.lostChanges(old, recovered)) {
 		for _, change := range changes {
+			if site, ok := recovered.Site(change.PutSite.Name); ok { // it must list all of the site's apps
+				change.PutSite.Apps = slices.Concat(site.Apps, change.PutSite.Apps)
+			}
 			id, app := fmt.Sprintf("%s%d/%s", resubmittedPrefix, old.LastDeletion(), rand.Text()), cmp.Or(change.App(), change.EndApp.App)
 			c, err := stampedCommand(id, directory.SystemApp, change, recovered.LastDeletionOf(change.App()))
-			if err == nil {
+			if reportOnly := change.EndApp.App != "" && change.EndApp.Number <= recovered.LastDeletion(); err == nil && !reportOnly {
 				recovered, err = recovered.Apply(change)
 			}
 			if err != nil {
@@ -98,6 +105,10 @@ func (j *jump) lostChanges(old, recovered *directory.State) (lists [][]directory
 		if exists && !regained || j.deletes(old, recovered, cluster.EndedApp{Name: app.Name, ID: app.ID}) {
 			continue
 		}
+		if !exists && slices.ContainsFunc(j.deleted, func(a cluster.EndedApp) bool { return a.Name == app.Name }) {
+			continue // another app of the name has had its rooms meanwhile
+		}
+		sites := lostSites(old, recovered, &app)
 		var changes []directory.Change
 		switch {
 		case exists:
@@ -111,12 +122,28 @@ func (j *jump) lostChanges(old, recovered *directory.State) (lists [][]directory
 				changes = append(changes, directory.Change{Expel: e})
 			}
 		}
-		lists = append(lists, changes)
+		lists = append(lists, append(changes, sites...))
 	}
 	return lists
 }
 
+// lostSites returns the changes that give a lost app to its sites again. It takes the sites' rules
+// out of app: they are invalid until those changes, which add them.
+func lostSites(old, recovered *directory.State, app *directory.App) (changes []directory.Change) {
+	for _, was := range old.Sites() {
+		site, exists := recovered.Site(was.Name)
+		if !exists || site.Added != was.Added || site.Successor != "" || was.Successor != "" || !was.HasApp(app.Name) || site.HasApp(app.Name) {
+			continue
+		}
+		standard := directory.Rule{Pattern: site.Pattern(), Homes: []string{site.Name}}
+		app.Rules = slices.DeleteFunc(slices.Clone(app.Rules), func(r directory.Rule) bool { return reflect.DeepEqual(r, standard) })
+		changes = append(changes, directory.Change{PutSite: directory.Site{Name: site.Name, Apps: []string{app.Name}}})
+	}
+	return changes
+}
+
 // deletes reports whether an app of old was deleted on the way to next.
 func (j *jump) deletes(old, next *directory.State, app cluster.EndedApp) bool {
-	return next.DeletedAfter(app.Name, old.LastDeletion()) || slices.Contains(j.deleted, app)
+	return next.DeletedAfter(app.Name, old.LastDeletion()) || slices.Contains(j.deleted, app) ||
+		j.reports(app, old.LastDeletionOf(app.Name)+1)
 }

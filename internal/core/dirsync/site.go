@@ -139,11 +139,11 @@ func (d *Directory) digestOf(state *directory.State) string {
 func (d *Directory) install(next cluster.Copy) error {
 	current := d.cfg.Cluster.Copy()
 	if !after(next.Epoch, next.Seq, current.Epoch, current.Seq) {
-		return nil
+		return d.expireHolds()
 	}
 	if next.State == current.State && next.Epoch == current.Epoch { // the changes concern other apps
 		d.cfg.Cluster.SetCopy(next)
-		return nil
+		return d.expireHolds()
 	}
 	if d.cfg.BeforeChange != nil {
 		d.cfg.BeforeChange()

@@ -30,7 +30,7 @@ const (
 // Open loads the sends that this node has accepted and not yet committed.
 func (rt *Router) Open() (err error) {
 	rt.pending, err = pending.Open(pending.Config{
-		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.Publish, Log: rt.cfg.Log,
+		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.publishPending, Log: rt.cfg.Log,
 		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt, Check: rt.checkPending,
 	})
 	if err != nil {
@@ -43,6 +43,24 @@ func (rt *Router) Open() (err error) {
 // before the node runs.
 func (rt *Router) CheckPendingWith(check func(c room.Command, accepted time.Time) error) {
 	rt.pendingChecks = append(rt.pendingChecks, check)
+}
+
+// HoldPendingWith registers a function that returns a retryable error while an app's pending sends
+// must wait. It must not block, and must be registered before the node runs.
+func (rt *Router) HoldPendingWith(hold func(app string) error) {
+	rt.pendingHold = hold
+	rt.CheckPendingWith(func(c room.Command, _ time.Time) error { return hold(c.ID.App) })
+}
+
+// publishPending is Publish for a send whose app may be put on hold while it is in flight.
+func (rt *Router) publishPending(c room.Command, generation uint64, done Done) {
+	app := c.ID.App
+	rt.Publish(c, generation, func(ack *wire.Ack, err error) {
+		if err != nil && rt.pendingHold != nil && !wire.AsError(err).Retryable {
+			err = cmp.Or(rt.pendingHold(app), err)
+		}
+		done(ack, err)
+	})
 }
 
 type pendingCheck func(c room.Command, accepted time.Time) error

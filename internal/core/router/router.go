@@ -71,6 +71,7 @@ type Router struct {
 	outstanding map[room.ID]outstanding
 	prefetching map[room.ID]bool // lookups started by Cached
 
+	pendingHold   func(app string) error
 	pendingChecks []pendingCheck
 }
 

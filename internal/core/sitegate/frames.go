@@ -34,6 +34,9 @@ func (g *Gate) Receive(node string, f *wire.Frame) error {
 		a.refused.Add(1)
 		a.logging.Do(func() { g.cfg.Log.Warn("audit: refused a request of a site", "peer", node, "request", describe(f)) })
 	}
+	if err == errOtherApp && g.cfg.Cluster.Copy().Recovered() { // a final error would discard pending sends
+		return wire.Errorf(wire.CodeStale, "the site does not have this app, or a recovery of the directory has lost it").After(cluster.RetryDelay)
+	}
 	return err
 }
 

@@ -109,6 +109,9 @@ func (s scope) reaches(app string, group uint32) bool {
 // errRefused is the same for all requests, so that it does not reveal which apps exist.
 var errRefused = wire.Errorf(wire.CodeForbidden, "a site's nodes are not trusted with this request: send it to a node of an ordinary region")
 
+// errOtherApp is errRefused for an app that is not the site's.
+var errOtherApp = wire.Errorf(wire.CodeForbidden, "%s", errRefused.Message)
+
 func allowIf(ok bool) error {
 	if !ok {
 		return errRefused
@@ -121,7 +124,10 @@ func (s scope) checkApp(app string) error {
 	if slices.Contains(s.site.DeletedApps, app) {
 		return cluster.AppEnded(app)
 	}
-	return allowIf(s.hasApp(app))
+	if !s.hasApp(app) {
+		return errOtherApp
+	}
+	return nil
 }
 
 // Shares implements consensus.Trust.

@@ -57,6 +57,9 @@ func (s *Store) oldest() map[string]int64 {
 // ApplyErasures deletes the values of the users whom an app has erased since they were stored. Call
 // it before applying a waiting change.
 func (s *Store) ApplyErasures(ctx context.Context, app string) error {
+	if _, exists := s.cfg.Cluster.State().App(app); !exists { // a recovery has lost it, and it may return
+		return cluster.NoApp(app)
+	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	for {
