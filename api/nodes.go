@@ -7,6 +7,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/revokecheck"
+	"github.com/starling-im/starling/wire"
 )
 
 // convert calls an operation and converts its result.
@@ -81,7 +83,24 @@ func (service) GetDrainProgress(ctx context.Context, r *apiv1.GetDrainProgressRe
 	return convert(ctx, admin.DrainProgress, admin.NodeArgs{Node: r.Node}, drainProgress)
 }
 
+// requestCaller is an admin.Caller with the rights of the request in ctx.
+type requestCaller struct{}
+
+func (requestCaller) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	answer, err := ask(ctx, &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, Args: args}}})
+	return answer.GetAnswer().GetJson(), err
+}
+
 func (service) RevokeNode(ctx context.Context, r *apiv1.RevokeNodeRequest) (*apiv1.NodeDetails, error) {
+	if !r.Force {
+		found, err := revokecheck.Run(ctx, requestCaller{}, r.Node)
+		if err != nil {
+			return nil, err
+		}
+		if found.Losses != "" {
+			return nil, wire.Errorf(wire.CodeConflict, "%s was not revoked: %s; decommission it, or force the revocation if it is lost or stolen", r.Node, found.Losses)
+		}
+	}
 	return convert(ctx, admin.RevokeNode, admin.ChangeNodeArgs{ID: rand.Text(), Node: r.Node}, nodeDetails)
 }
 

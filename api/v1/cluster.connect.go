@@ -134,7 +134,8 @@ type NodeServiceClient interface {
 	CancelDecommission(context.Context, *CancelDecommissionRequest) (*DrainProgress, error)
 	// Returns how far a node has drained.
 	GetDrainProgress(context.Context, *GetDrainProgressRequest) (*DrainProgress, error)
-	// Revokes a node's certificate. This cannot be undone.
+	// Revokes a node's certificate. This cannot be undone. Without force, it
+	// fails if a group would lose its quorum, or a group or file its last copy.
 	RevokeNode(context.Context, *RevokeNodeRequest) (*NodeDetails, error)
 	// Makes every node verify its internal state and its settings.
 	ListNodeChecks(context.Context, *ListNodeChecksRequest) (*ListNodeChecksResponse, error)
@@ -412,7 +413,8 @@ type NodeServiceHandler interface {
 	CancelDecommission(context.Context, *CancelDecommissionRequest) (*DrainProgress, error)
 	// Returns how far a node has drained.
 	GetDrainProgress(context.Context, *GetDrainProgressRequest) (*DrainProgress, error)
-	// Revokes a node's certificate. This cannot be undone.
+	// Revokes a node's certificate. This cannot be undone. Without force, it
+	// fails if a group would lose its quorum, or a group or file its last copy.
 	RevokeNode(context.Context, *RevokeNodeRequest) (*NodeDetails, error)
 	// Makes every node verify its internal state and its settings.
 	ListNodeChecks(context.Context, *ListNodeChecksRequest) (*ListNodeChecksResponse, error)

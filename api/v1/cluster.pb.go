@@ -684,8 +684,10 @@ func (x *DrainProgress) GetPendingSends() uint32 {
 
 // RevokeNodeRequest names a node.
 type RevokeNodeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Node  string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// Revoke even if groups lose their quorum or data its last copy.
+	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -725,6 +727,13 @@ func (x *RevokeNodeRequest) GetNode() string {
 		return x.Node
 	}
 	return ""
+}
+
+func (x *RevokeNodeRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // ListNodeChecksRequest has no fields.
@@ -4012,9 +4021,10 @@ const file_cluster_proto_rawDesc = "" +
 	"\vleaderships\x18\x04 \x01(\rR\vleaderships\x12\x18\n" +
 	"\aclients\x18\x05 \x01(\rR\aclients\x12\x1a\n" +
 	"\breplicas\x18\x06 \x03(\rR\breplicas\x12#\n" +
-	"\rpending_sends\x18\a \x01(\rR\fpendingSends\"'\n" +
+	"\rpending_sends\x18\a \x01(\rR\fpendingSends\"=\n" +
 	"\x11RevokeNodeRequest\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\"\x17\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\"\x17\n" +
 	"\x15ListNodeChecksRequest\"L\n" +
 	"\x16ListNodeChecksResponse\x122\n" +
 	"\x06checks\x18\x01 \x03(\v2\x1a.starling.api.v1.NodeCheckR\x06checks\"\x95\x01\n" +

@@ -114,3 +114,26 @@ func TestAPIMakesJoinTokens(t *testing.T) {
 		}
 	})
 }
+
+// With one of three nodes dead, the operator names the wrong one.
+func TestAPIRevokeKeepsTheQuorum(t *testing.T) {
+	inAPIRegions(t, []string{"fra", "fra", "fra"}, directory.SystemApp, func(t *testing.T, w *world) {
+		op := w.backend(w.other, edge.Claims{User: "op", Role: edge.Operator}, 0)
+		defer op.http.CloseIdleConnections()
+		w.kill("fra-3", 0)
+		time.Sleep(15 * time.Second)
+		for _, c := range []struct{ request, want string }{
+			{`{"node": "fra-2"}`, "would have no quorum without it"},
+			{`{"node": "fra-3"}`, "200 "},
+		} {
+			if got := post(t, op, "NodeService/RevokeNode", c.request); !strings.Contains(got, c.want) {
+				t.Fatalf("%s: %s", c.request, got)
+			}
+		}
+		// The answer is lost if fra-2 leads the directory.
+		got := post(t, op, "NodeService/RevokeNode", `{"node": "fra-2", "force": true}`)
+		if !w.first().Directory().IsRevoked("fra-2") && !w.nodes["fra-2"].node.Directory().IsRevoked("fra-2") {
+			t.Errorf("with force: %s", got)
+		}
+	})
+}

@@ -60,7 +60,7 @@ var layers = map[int][]string{
 	layerPeerOp: {"internal/peerop"},
 	layerContract: {
 		"grant",
-		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/tasks",
+		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
 		"internal/core/clock",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
 		"internal/feature/knowledge/doctext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",

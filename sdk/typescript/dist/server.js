@@ -205,7 +205,7 @@ var messages = {
   CancelDecommissionRequest: { "node": ["string"] },
   GetDrainProgressRequest: { "node": ["string"] },
   DrainProgress: { "node": ["string"], "stage": ["string"], "decommissioning": ["boolean"], "leaderships": ["number"], "clients": ["number"], "replicas": ["number", "list"], "pendingSends": ["number"] },
-  RevokeNodeRequest: { "node": ["string"] },
+  RevokeNodeRequest: { "node": ["string"], "force": ["boolean"] },
   ListNodeChecksRequest: {},
   ListNodeChecksResponse: { "checks": ["NodeCheck", "list"] },
   NodeCheck: { "node": ["string"], "answered": ["boolean"], "unsupported": ["boolean"], "problems": ["string", "list"], "warnings": ["string", "list"] },

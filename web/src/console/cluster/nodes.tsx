@@ -167,5 +167,6 @@ const revoke = (node: string) =>
     t('Revoke node {0}?', node),
     'All nodes reject its certificate at once, and its replicas are lost. This cannot be undone. Use it for a lost or compromised machine.',
     'Revoke',
-    () => call('NodeService/RevokeNode', { node }),
+    (force) => call('NodeService/RevokeNode', { node, force }),
+    'Revoke even if groups lose their quorum or data its last copy',
   )

@@ -3,7 +3,7 @@ import { type ComponentChildren, type VNode, isValidElement } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { refresh } from '../query'
 import { type Text, t } from '../words'
-import { type Fields, type Values, text } from './fields'
+import { type Fields, type Values, checkbox, text } from './fields'
 import { Form } from './form'
 import { Button } from './page'
 
@@ -34,12 +34,14 @@ export function ask<F extends Fields = {}>(question: Question<F>) {
 /** Asks before an action that destroys something. */
 export const confirm = (title: string, about: Text, submit: Text, run: () => Promise<unknown>) => ask({ title, about, submit, run, danger: true })
 
-/** Like confirm, for a great loss: the user must type the object's name. */
-export function confirmByName(name: string, title: string, about: Text, submit: Text, run: () => Promise<unknown>) {
-  const fields = { typed: text('Type the name to confirm', { required: true }) }
-  const check = async ({ typed }: { typed: string }) => {
+/** Like confirm, for a great loss: the user must type the object's name. forceLabel adds a checkbox. */
+export function confirmByName(name: string, title: string, about: Text, submit: Text, run: (force: boolean) => Promise<unknown>, forceLabel?: Text) {
+  const fields: Fields = { typed: text('Type the name to confirm', { required: true }) }
+  if (forceLabel) fields.force = checkbox(forceLabel)
+  const check = async (values: Values<Fields>) => {
+    const typed = String(values.typed)
     if (typed.normalize() !== name.trim().normalize()) throw new Error(t('“{0}” is not the name. Type “{1}”.', typed, name))
-    return run()
+    return run(values.force === true)
   }
   ask({ title, about, fields, submit, danger: true, run: check })
 }

@@ -147,6 +147,7 @@ export const cluster = {
   'Its replicas move to other nodes. It then drains, and leaves the cluster for good.': '它的副本将迁移到其他节点，随后它会排空并永久离开集群。',
   'Keep node {0} in the cluster?': '将节点 {0} 保留在集群中？',
   'Keep the node': '保留节点',
+  'Revoke even if groups lose their quorum or data its last copy': '即使有组失去法定人数或数据失去最后一个副本也要吊销',
   'Revoke node {0}?': '吊销节点 {0}？',
   'All nodes reject its certificate at once, and its replicas are lost. This cannot be undone. Use it for a lost or compromised machine.':
     '所有节点将立即拒绝它的证书，它的副本也会丢失。此操作无法撤销，适用于丢失或被入侵的机器。',

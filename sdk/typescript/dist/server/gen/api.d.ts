@@ -1745,6 +1745,8 @@ export interface DrainProgress {
 /** RevokeNodeRequest names a node. */
 export interface RevokeNodeRequest {
     node: string;
+    /** Revoke even if groups lose their quorum or data its last copy. */
+    force: boolean;
 }
 /** ListNodeChecksRequest has no fields. */
 export interface ListNodeChecksRequest {
@@ -3474,7 +3476,7 @@ export interface NodeService {
     cancelDecommission(request?: Input<CancelDecommissionRequest>, options?: CallOptions): Promise<DrainProgress>;
     /** Returns how far a node has drained. */
     getDrainProgress(request?: Input<GetDrainProgressRequest>, options?: CallOptions): Promise<DrainProgress>;
-    /** Revokes a node's certificate. This cannot be undone. */
+    /** Revokes a node's certificate. This cannot be undone. Without force, it fails if a group would lose its quorum, or a group or file its last copy. */
     revokeNode(request?: Input<RevokeNodeRequest>, options?: CallOptions): Promise<NodeDetails>;
     /** Makes every node verify its internal state and its settings. */
     listNodeChecks(request?: Input<ListNodeChecksRequest>, options?: CallOptions): Promise<ListNodeChecksResponse>;

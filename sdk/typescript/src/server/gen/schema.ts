@@ -199,7 +199,7 @@ export const messages: Record<string, Record<string, Field>> = {
   CancelDecommissionRequest: {"node":["string"]},
   GetDrainProgressRequest: {"node":["string"]},
   DrainProgress: {"node":["string"],"stage":["string"],"decommissioning":["boolean"],"leaderships":["number"],"clients":["number"],"replicas":["number","list"],"pendingSends":["number"]},
-  RevokeNodeRequest: {"node":["string"]},
+  RevokeNodeRequest: {"node":["string"],"force":["boolean"]},
   ListNodeChecksRequest: {},
   ListNodeChecksResponse: {"checks":["NodeCheck","list"]},
   NodeCheck: {"node":["string"],"answered":["boolean"],"unsupported":["boolean"],"problems":["string","list"],"warnings":["string","list"]},

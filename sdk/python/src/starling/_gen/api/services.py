@@ -1590,10 +1590,15 @@ class NodeService:
         self,
         *,
         node: str = "",
+        force: bool = False,
     ) -> pb.NodeDetails:
-        """Revokes a node's certificate. This cannot be undone.
+        """Revokes a node's certificate. This cannot be undone. Without force, it fails if a group would lose its
+        quorum, or a group or file its last copy.
+
+        Args:
+            force: Revoke even if groups lose their quorum or data its last copy.
         """
-        return self._transport.call(Method("starling.api.v1.NodeService/RevokeNode", pb.NodeDetails, "once"), _build(pb.RevokeNodeRequest, node=node))
+        return self._transport.call(Method("starling.api.v1.NodeService/RevokeNode", pb.NodeDetails, "once"), _build(pb.RevokeNodeRequest, node=node, force=force))
 
     def list_node_checks(
         self,
@@ -4526,10 +4531,15 @@ class AsyncNodeService:
         self,
         *,
         node: str = "",
+        force: bool = False,
     ) -> pb.NodeDetails:
-        """Revokes a node's certificate. This cannot be undone.
+        """Revokes a node's certificate. This cannot be undone. Without force, it fails if a group would lose its
+        quorum, or a group or file its last copy.
+
+        Args:
+            force: Revoke even if groups lose their quorum or data its last copy.
         """
-        return await self._transport.call(Method("starling.api.v1.NodeService/RevokeNode", pb.NodeDetails, "once"), _build(pb.RevokeNodeRequest, node=node))
+        return await self._transport.call(Method("starling.api.v1.NodeService/RevokeNode", pb.NodeDetails, "once"), _build(pb.RevokeNodeRequest, node=node, force=force))
 
     async def list_node_checks(
         self,

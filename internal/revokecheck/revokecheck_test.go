@@ -1,4 +1,4 @@
-package nodecmd
+package revokecheck
 
 import (
 	"strings"
