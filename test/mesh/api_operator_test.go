@@ -135,5 +135,6 @@ func TestAPIRevokeKeepsTheQuorum(t *testing.T) {
 		if !w.first().Directory().IsRevoked("fra-2") && !w.nodes["fra-2"].node.Directory().IsRevoked("fra-2") {
 			t.Errorf("with force: %s", got)
 		}
+		_ = w.died("fra-2", 10*time.Second) // it exits if it has learned of the revocation
 	})
 }
