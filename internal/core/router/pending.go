@@ -42,13 +42,6 @@ func (rt *Router) Open() (err error) {
 // Stored is the Caller of a pending message that was read from the disk, without its session.
 type Stored struct{}
 
-func (rt *Router) publishPending(c room.Command, generation uint64, done Done) {
-	if c.Caller == nil && slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind) {
-		c.Caller = Stored{}
-	}
-	rt.Publish(c, generation, done)
-}
-
 // NeverStore keeps the commands that need their session from becoming pending sends. It must be
 // called before the node runs.
 func (rt *Router) NeverStore(needsSession func(room.Command) bool) { rt.needsSession = needsSession }
@@ -57,6 +50,27 @@ func (rt *Router) NeverStore(needsSession func(room.Command) bool) { rt.needsSes
 // before the node runs.
 func (rt *Router) CheckPendingWith(check func(c room.Command, accepted time.Time) error) {
 	rt.pendingChecks = append(rt.pendingChecks, check)
+}
+
+// HoldPendingWith registers a function that returns a retryable error while an app's pending sends
+// must wait. It must not block, and must be registered before the node runs.
+func (rt *Router) HoldPendingWith(hold func(app string) error) {
+	rt.pendingHold = hold
+	rt.CheckPendingWith(func(c room.Command, _ time.Time) error { return hold(c.ID.App) })
+}
+
+// publishPending is Publish for a send whose app may be put on hold while it is in flight.
+func (rt *Router) publishPending(c room.Command, generation uint64, done Done) {
+	if c.Caller == nil && slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind) {
+		c.Caller = Stored{}
+	}
+	app := c.ID.App
+	rt.Publish(c, generation, func(ack *wire.Ack, err error) {
+		if err != nil && rt.pendingHold != nil && !wire.AsError(err).Retryable {
+			err = cmp.Or(rt.pendingHold(app), err)
+		}
+		done(ack, err)
+	})
 }
 
 type pendingCheck func(c room.Command, accepted time.Time) error
