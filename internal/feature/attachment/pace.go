@@ -1,6 +1,7 @@
 package attachment
 
 import (
+	"context"
 	"io"
 	"net"
 	"runtime"
@@ -8,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/starling-im/starling/internal/backoff"
 )
 
 const (
@@ -58,22 +61,31 @@ func (p *pacer) pause(n int) time.Duration {
 	return p.next.Sub(now)
 }
 
+// waiter returns a function that makes the pauses of one transfer.
+func (p *pacer) waiter(ctx context.Context) func(bytes int) {
+	return func(bytes int) {
+		if d := p.pause(bytes); d > 0 {
+			backoff.Sleep(ctx, d)
+		}
+	}
+}
+
 // pacedBody is the body of an upload.
 type pacedBody struct {
 	io.ReadCloser
-	pacer *pacer
+	wait func(bytes int)
 }
 
 func (b pacedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p[:min(len(p), paceBytes)])
-	time.Sleep(b.pacer.pause(n))
+	b.wait(n)
 	return n, err
 }
 
 // pacedConn is a connection on which this node answers another one.
 type pacedConn struct {
 	net.Conn
-	pacer *pacer
+	wait func(bytes int)
 }
 
 func (c pacedConn) Write(p []byte) (written int, _ error) {
@@ -82,7 +94,7 @@ func (c pacedConn) Write(p []byte) (written int, _ error) {
 		if written += n; err != nil {
 			return written, err
 		}
-		time.Sleep(c.pacer.pause(n))
+		c.wait(n)
 	}
 	return written, nil
 }

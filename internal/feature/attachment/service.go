@@ -192,7 +192,7 @@ func (s *Service) Run(ctx context.Context) error {
 // ServeHTTP serves the uploads and downloads of clients below files.Path.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	paced := *r
-	paced.Body = pacedBody{r.Body, &s.pacer}
+	paced.Body = pacedBody{r.Body, s.pacer.waiter(r.Context())}
 	s.files.ServeHTTP(w, &paced)
 }
 
@@ -212,7 +212,7 @@ func (s *Service) StoredBytes() map[string]int64 {
 
 // HandleStream serves a stream that another node has opened, until it closes.
 func (s *Service) HandleStream(ctx context.Context, node string, stream *mesh.Stream) {
-	var conn net.Conn = pacedConn{streamConn{stream}, &s.pacer}
+	var conn net.Conn = pacedConn{streamConn{stream}, s.pacer.waiter(ctx)}
 	if site := s.cfg.Site(node); site != "" && site != s.cfg.Cluster.Region {
 		conn = siteConn{conn, site}
 	}
