@@ -108,6 +108,13 @@ func (h *history) add(r reading) {
 	}
 }
 
+// start reports the free space until the first sample, because a node can start on a full disk.
+func (h *history) start(r reading) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.last.free, h.last.size = r.free, r.size
+}
+
 // firstSeen returns since when each of groups has been listed, given the previous result.
 func firstSeen(before map[uint32]time.Time, groups []uint32, now time.Time) map[uint32]time.Time {
 	since := map[uint32]time.Time{}

@@ -40,7 +40,9 @@ func diskSpace(c *snapshot) (findings []admin.Finding) {
 			f.Evidence = append(f.Evidence, fmt.Sprintf("free space has fallen steadily for %s, at a rate that leaves %s", span(d.TrendSpan), span(d.FullIn)))
 		}
 		if d.Level > budget.Normal {
-			f.Evidence = append(f.Evidence, d.Level.Effect(), "that ends when "+size(budget.Disk{Size: d.Size}.ResumesAt(d.Level))+" are free")
+			at := func(l budget.Level) string { return size(budget.Disk{Size: d.Size}.ResumesAt(l)) }
+			f.Evidence = append(f.Evidence, d.Level.Effect(),
+				fmt.Sprintf("messages need %s free, files %s, and the cache %s", at(budget.Full), at(budget.NoFiles), at(budget.Low)))
 		}
 		if d.Level > budget.Normal || share < lowFreeShare && d.Free < lowFreeBytes {
 			f.Code, f.Summary = "disk_full", fmt.Sprintf("The disk of %s is nearly full.", n.ID)

@@ -31,7 +31,7 @@ func duplicateNodes(c *snapshot) (findings []admin.Finding) {
 		findings = append(findings, admin.Finding{
 			Code: "node_duplicate", Severity: admin.SeverityWarning, Subject: "node " + id, Evidence: evidence[id], Command: showNode(id),
 			Summary: fmt.Sprintf("Two processes ran as node %s, and one was refused.", id),
-			Cause:   "Its machine or data folder was cloned. Both may still run. Stop the clone, and move its data folder aside. If the original was refused, restart it. If you made no copy, revoke the node.",
+			Cause:   "Its machine or data folder was cloned. Both may still run. Stop the clone, and move its data folder aside. If the original was refused, restart it. If you made no copy, revoke the node. This finding ends an hour after the last refusal.",
 		})
 	}
 	return findings

@@ -124,7 +124,7 @@ func leaderlessGroups(c *snapshot) (findings []admin.Finding) {
 			Code: "no_quorum", Severity: admin.SeverityCritical, Subject: named("group", noQuorum), Evidence: quorumEvidence, Command: showGroup(noQuorum[0]),
 			Summary: named("Group", noQuorum) + choose(len(noQuorum) == 1, " has", " have") + " no quorum. " + impact(noQuorum),
 			Cause: "Too many voters cannot vote: " + list(slices.Sorted(maps.Keys(absent))) +
-				". Bring them back. Only if they are gone for good, run edge-node groups recover, which can lose messages.",
+				". Bring back those that are not revoked. Only if they are gone for good, run edge-node groups recover, which can lose messages.",
 		})
 	}
 	if len(noLeader) > 0 {

@@ -86,6 +86,7 @@ func (s *Service) Run(ctx context.Context) error {
 		go func() { defer close(done); s.runShifts(ctx) }()
 		defer func() { <-done }()
 	}
+	s.history.start(s.read())
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for {

@@ -243,7 +243,7 @@ func (a *app) showNode(ctx context.Context, q *wire.Query) error {
 	}
 	fmt.Fprint(a.Stdout, selfReportText(n.Here, n.Revoked))
 	for _, g := range n.Stranded {
-		a.Warn(fmt.Sprintf("group %d has no quorum without %s and rejects messages; to discard the data that only %s has, run: edge-node groups recover %d --accept-loss", g, n.ID, n.ID, g))
+		a.Warn(fmt.Sprintf("group %d has no quorum without %s and rejects messages; start its other voters that are down, which edge-node doctor names; only if none can return, run: edge-node groups recover %d --accept-loss", g, n.ID, g))
 	}
 	return nil
 }

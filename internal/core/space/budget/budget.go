@@ -23,7 +23,7 @@ func (l Level) Effect() string {
 		Normal:   "the node refuses nothing",
 		Low:      "the node caches no files",
 		NoFiles:  "the node refuses new files",
-		Full:     "the node refuses new files, and its groups accept messages only while a majority of their voters has space",
+		Full:     "the node refuses new files, and messages too unless most voters of their group have space",
 		Critical: "the node refuses new files and messages, and pauses the replicas that their groups can do without",
 	}[min(l, Critical)]
 }
