@@ -137,3 +137,28 @@ func TestReplicaServesNoReadsUntilItCatchesUp(t *testing.T) {
 		}
 	})
 }
+
+// The first send bypasses the pending queue, because the disk is full.
+func TestAcceptedSendsKeepOrderWhenSpaceReturns(t *testing.T) {
+	inDoctorWorld(t, func(w *world) {
+		w.startAll()
+		alice := w.dial("alice", 0)
+		defer alice.Close()
+		first := say(w.t, alice, client.Message{Room: "lobby", Content: "hello"}) + 1
+		w.leaveSpace("full", "fra-1")
+		w.cutOffNode("fra-1")
+		for _, text := range []string{"one", "two"} {
+			alice.Send(w.t.Context(), client.Message{Room: "lobby", Content: text, Level: client.LevelAccepted}, func(client.Ack, error) {})
+			time.Sleep(100 * time.Millisecond)
+			w.disks["fra-1"].Heal()
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Minute)
+		w.net.Heal()
+		time.Sleep(time.Minute)
+		page, err := alice.History(w.t.Context(), "lobby", first-1, 0)
+		if ok(w.t, err); len(page.Events) != 2 || page.Events[0].Content != "one" {
+			w.t.Errorf("the room has %+v", page.Events)
+		}
+	})
+}

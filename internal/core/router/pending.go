@@ -114,12 +114,12 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		return
 	}
 	if (c.UsesThreads() || c.SetsNotifications()) && !rt.cfg.Cluster.Supports(directory.LevelLifecycle) { // an older release could not read the stored command
-		rt.Submit(c, generation, done)
+		rt.submitUnstored(c, generation, done)
 		return
 	}
 	// A forward reads its source with the session's rights, which a stored command does not have.
-	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || c.Detail != nil && c.Detail.Forward != nil {
-		rt.Submit(c, generation, done)
+	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || c.Detail != nil && c.Detail.Forward != nil || rt.followsUnstored(&c) {
+		rt.submitUnstored(c, generation, done)
 		return
 	}
 	rt.setOptions(&c) // an older release may have to read the stored command

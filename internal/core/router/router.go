@@ -69,6 +69,7 @@ type Router struct {
 	locations   locationCache
 	searches    map[room.ID]*search
 	outstanding map[room.ID]outstanding
+	unstored    map[roomUser]int
 	prefetching map[room.ID]bool // lookups started by Cached
 
 	pendingHold   func(app string) error
@@ -84,6 +85,7 @@ func New(cfg Config) *Router {
 		locations:   locationCache{young: make(map[room.ID]Location)},
 		searches:    make(map[room.ID]*search),
 		outstanding: make(map[room.ID]outstanding),
+		unstored:    make(map[roomUser]int),
 		prefetching: make(map[room.ID]bool),
 	}
 	rt.chain = rt.Send
