@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -19,7 +20,8 @@ type bucket struct {
 	client       *minio.Client
 	name, prefix string
 	credentials  *credentialChain
-	belowPath    bool // the endpoint has a path
+	belowPath    bool        // the endpoint has a path
+	byHost       atomic.Bool // see addressed
 }
 
 // NewBucket returns the store of an address such as s3://bucket/prefix. The endpoint is the
@@ -35,7 +37,7 @@ func NewBucket(address, endpoint string) (Store, error) {
 		return nil, err
 	}
 	b := &bucket{name: u.Host, prefix: strings.Trim(u.Path, "/"), credentials: newCredentialChain(), belowPath: at.path != ""}
-	b.client, err = at.newClient(credentials.New(b.credentials))
+	b.client, err = at.newClient(credentials.New(b.credentials), &b.byHost)
 	return b, err
 }
 
@@ -49,22 +51,33 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 
 // put stores an object, and returns its version ID if the bucket is versioned.
 func (b *bucket) put(ctx context.Context, name string, data []byte) (version string, err error) {
-	// prefixTransport cannot sign a body in chunks again, so a checksum protects the body.
+	// Object Lock requires the checksum. The transport cannot sign a body in chunks again.
 	// An empty body in chunks would lack Content-Length, which S3 requires.
 	unchunked := b.belowPath || len(data) == 0
-	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: unchunked, SendContentMd5: unchunked}
-	info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), options)
-	return info.VersionID, b.explain(err)
+	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: unchunked, SendContentMd5: true}
+	err = b.addressed(func() error {
+		info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), options)
+		version = info.VersionID
+		return err
+	})
+	return version, b.explain(err)
 }
 
 // Get implements Store.
 func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
-	o, err := b.client.GetObject(ctx, b.name, b.key(name), minio.GetObjectOptions{})
-	if err != nil {
-		return nil, err
-	}
-	defer o.Close()
-	data, err := io.ReadAll(o)
+	return b.get(ctx, name, minio.GetObjectOptions{})
+}
+
+func (b *bucket) get(ctx context.Context, name string, options minio.GetObjectOptions) (data []byte, err error) {
+	err = b.addressed(func() error {
+		o, err := b.client.GetObject(ctx, b.name, b.key(name), options)
+		if err != nil {
+			return err
+		}
+		defer o.Close()
+		data, err = io.ReadAll(o)
+		return err
+	})
 	if isMissing(err) {
 		err = fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
@@ -73,13 +86,26 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 
 // List implements Store.
 func (b *bucket) List(ctx context.Context, folder string) (all []Listed, err error) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.key(folder) + "/", Recursive: true}) {
-		if o.Err != nil {
-			return nil, b.explain(o.Err)
-		}
+	err = b.list(ctx, minio.ListObjectsOptions{Prefix: b.key(folder) + "/", Recursive: true}, func(o minio.ObjectInfo) {
 		all = append(all, Listed{strings.TrimPrefix(strings.TrimPrefix(o.Key, b.prefix), "/"), o.Size, o.LastModified})
+	})
+	if host, ok := strings.CutPrefix(b.client.EndpointURL().Host, b.name+"."); ok && isMissing(err) {
+		err = fmt.Errorf("%w (the endpoint seems to include the bucket's name: use the host %s)", err, host)
 	}
-	return all, ctx.Err() // a canceled listing may end without an error
+	if err != nil {
+		return nil, b.explain(err)
+	}
+	return all, nil
+}
+
+func (b *bucket) list(ctx context.Context, options minio.ListObjectsOptions, each func(minio.ObjectInfo)) error {
+	return b.addressed(func() error {
+		for o := range b.client.ListObjectsIter(ctx, b.name, options) {
+			if o.Err != nil {
+				return o.Err
+			}
+			each(o)
+		}
+		return ctx.Err() // a canceled listing ends without an error
+	})
 }

@@ -3,16 +3,15 @@ package blob
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
-	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
 // endpoint locates an S3 service.
@@ -50,41 +49,35 @@ func parseEndpoint(text, bucket string) (endpoint, error) {
 	return e, nil
 }
 
-// newClient returns a client of the service.
-func (e endpoint) newClient(creds *credentials.Credentials) (*minio.Client, error) {
-	options := &minio.Options{Secure: e.secure, Creds: creds, Region: e.region}
-	if e.path != "" {
-		next, err := minio.DefaultTransport(e.secure)
-		if err != nil {
-			return nil, err
-		}
-		options.Transport, options.BucketLookup = &prefixTransport{e.path, creds, next}, minio.BucketLookupPath
+// newClient returns a client of the service. While byHost is set, it puts the bucket into the host name.
+func (e endpoint) newClient(creds *credentials.Credentials, byHost *atomic.Bool) (*minio.Client, error) {
+	next, err := minio.DefaultTransport(e.secure)
+	if err != nil {
+		return nil, err
 	}
-	return minio.New(e.host, options)
+	lookup := func(url.URL, string) minio.BucketLookupType {
+		switch {
+		case e.path != "":
+			return minio.BucketLookupPath
+		case byHost.Load():
+			return minio.BucketLookupDNS
+		}
+		return minio.BucketLookupAuto
+	}
+	return minio.New(e.host, &minio.Options{Secure: e.secure, Creds: creds, Region: e.region, Transport: &transport{e, creds, next}, BucketLookupViaURL: lookup})
 }
 
-// prefixTransport adds the endpoint's path to requests, which the S3 library cannot
-// do. The signature covers the path, so the transport signs each request again.
-type prefixTransport struct {
-	prefix string
-	creds  *credentials.Credentials
-	next   http.RoundTripper
-}
+// pathRefusals are the error codes with which Tencent, Alibaba, Huawei and Volcengine demand the
+// bucket's name in the host name.
+var pathRefusals = []string{"PathStyleDomainForbidden", "SecondLevelDomainForbidden", "VirtualHostDomainRequired", "InvalidPathAccess"}
 
-// signedRegion finds the region in the Authorization header of Signature Version 4.
-var signedRegion = regexp.MustCompile(`/([^/]*)/s3/aws4_request`)
-
-// RoundTrip implements http.RoundTripper.
-func (t *prefixTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.URL.Path = t.prefix + r.URL.Path
-	r.URL.RawPath = s3utils.EncodePath(r.URL.Path)
-	if region := signedRegion.FindStringSubmatch(r.Header.Get("Authorization")); region != nil {
-		key, err := t.creds.GetWithContext(nil)
-		if err != nil {
-			return nil, err
-		}
-		r = signer.SignV4(*r, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, region[1])
+// addressed makes a request, and repeats it if the service wants the bucket in the host name. The
+// endpoint does not tell: a bucket "s3" at s3.example.com is addressed by path.
+func (b *bucket) addressed(request func() error) error {
+	err := request()
+	if slices.Contains(pathRefusals, response(err).Code) {
+		b.byHost.Store(true)
+		err = request()
 	}
-	return t.next.RoundTrip(r)
+	return err
 }

@@ -89,15 +89,16 @@ func (b *bucket) deleteUnlisted(ctx context.Context, name string, refusal error)
 // versions returns the IDs of an object's versions and delete markers, newest first.
 func (b *bucket) versions(ctx context.Context, name string) (ids []string, err error) {
 	key := b.key(name)
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: key, Recursive: true, WithVersions: true}) {
-		if o.Err != nil {
-			return nil, o.Err
-		}
+	var found []minio.ObjectInfo
+	err = b.list(ctx, minio.ListObjectsOptions{Prefix: key, Recursive: true, WithVersions: true}, func(o minio.ObjectInfo) {
 		if o.Key == key {
-			ids = append(ids, o.VersionID)
+			found = append(found, o)
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	return ids, ctx.Err() // a canceled listing ends without an error
+	return sortedIDs(found), nil
 }
 
 // deleteVersions deletes the oldest version first, so that a failure never makes an

@@ -11,7 +11,6 @@ import (
 	"io"
 	"strings"
 
-	"golang.org/x/image/draw"
 	_ "golang.org/x/image/webp" // for image.Decode
 
 	"github.com/starling-im/starling/internal/picture"
@@ -23,7 +22,7 @@ const (
 	// maxThumbSide limits a thumbnail's width and height: 320 CSS pixels at triple density.
 	maxThumbSide = 960
 	// An image gets a thumbnail only if it fits maxImageBytes as a file and maxDecodedBytes in
-	// memory. Images are decoded one at a time.
+	// memory, where a large JPEG has a reduced size. Images are decoded one at a time.
 	maxImageBytes   = 32 << 20
 	maxDecodedBytes = 128 << 20
 )
@@ -50,15 +49,13 @@ func (f *Files) inspect(ctx context.Context, r *Record, l Signed) error {
 	if r.Width, r.Height = config.Width, config.Height; picture.Transposed(orientation) {
 		r.Width, r.Height = config.Height, config.Width
 	}
-	c.offset = 0
-	if r.Size > maxImageBytes || config.Width > maxDecodedBytes/config.Height/picture.PixelBytes(config, kind, c) {
+	if r.Size > maxImageBytes {
 		return nil
 	}
 	f.thumb.Lock()
 	defer f.thumb.Unlock()
-	c.offset = 0
-	img, _, err := image.Decode(c)
-	if err != nil || img.Bounds().Empty() {
+	img, err := picture.Decode(c, config, kind, 2*maxThumbSide, maxDecodedBytes)
+	if err != nil {
 		return nil // keep the file without a thumbnail
 	}
 	data, err := encodeThumbnail(img, orientation)
@@ -73,8 +70,8 @@ func (f *Files) inspect(ctx context.Context, r *Record, l Signed) error {
 func encodeThumbnail(img image.Image, orientation int) ([]byte, error) {
 	size := img.Bounds().Size()
 	side := max(size.X, size.Y)
-	to := image.Rect(0, 0, max(1, size.X*min(side, maxThumbSide)/side), max(1, size.Y*min(side, maxThumbSide)/side))
-	thumb := scaled(img, to)
+	to := image.Pt(max(1, size.X*min(side, maxThumbSide)/side), max(1, size.Y*min(side, maxThumbSide)/side))
+	thumb := picture.Reduce(img, img.Bounds(), to)
 	data := new(bytes.Buffer)
 	thumb = picture.Upright(thumb, orientation)
 	if thumb.Opaque() {
@@ -83,20 +80,4 @@ func encodeThumbnail(img image.Image, orientation int) ([]byte, error) {
 	}
 	err := png.Encode(data, thumb)
 	return data.Bytes(), err
-}
-
-// scaled reduces an image. One bilinear step reads only 2 x 2 pixels for each result, which breaks up
-// thin lines and text, so a large image takes two steps. The better kernels of package draw would
-// need more memory than the decoded image.
-func scaled(from image.Image, to image.Rectangle) *image.RGBA {
-	if double := (image.Rectangle{Max: to.Max.Mul(2)}); from.Bounds().Dx() > double.Dx() || from.Bounds().Dy() > double.Dy() {
-		from = scaledOnce(from, double)
-	}
-	return scaledOnce(from, to)
-}
-
-func scaledOnce(from image.Image, to image.Rectangle) *image.RGBA {
-	result := image.NewRGBA(to)
-	draw.ApproxBiLinear.Scale(result, to, from, from.Bounds(), draw.Src, nil)
-	return result
 }

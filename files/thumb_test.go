@@ -45,7 +45,7 @@ func truncatedPNG16(t *testing.T, width, height uint32) string {
 }
 
 // A small file can declare huge dimensions. An image that would need too much memory is not
-// decoded, but phone photos are.
+// decoded at its full size.
 func TestImageMemoryLimit(t *testing.T) {
 	for _, x := range []struct {
 		what, content string
@@ -56,6 +56,7 @@ func TestImageMemoryLimit(t *testing.T) {
 		{"a progressive JPEG of 8 megapixels", truncatedJPEG(t, 3264, 2448, true), true},
 		{"one of 12 megapixels", truncatedJPEG(t, 4000, 3000, true), false},
 		{"one that hides it", strings.Replace(truncatedJPEG(t, 7000, 7000, true), "\xff\xdb", "\xff\xff\xdb", 1), false},
+		{"one of 4 gigapixels", truncatedJPEG(t, 65000, 65000, true), false},
 		{"a PNG of 16 megapixels", truncatedPNG16(t, 4000, 4000), true},
 		{"one of 20 megapixels", truncatedPNG16(t, 5000, 4000), false},
 	} {
@@ -67,6 +68,32 @@ func TestImageMemoryLimit(t *testing.T) {
 		took := (after.TotalAlloc - before.TotalAlloc) >> 20
 		if decoded := took > 32; decoded != x.decoded || took > maxDecodedBytes>>20+8 {
 			t.Errorf("%s takes %d MiB", x.what, took)
+		}
+	}
+}
+
+// grayJPEG returns a complete JPEG with 4:2:0 sampling, in which a zero bit codes each symbol.
+func grayJPEG(width, height int, progressive bool) []byte {
+	frame, lastCoefficient, unitBits := "\xc0", "\x3f", 12
+	if progressive {
+		frame, lastCoefficient, unitBits = "\xc2", "\x00", 6
+	}
+	size, table := binary.BigEndian.AppendUint32(nil, uint32(height<<16|width)), "\x01"+strings.Repeat("\x00", 16)
+	return []byte("\xff\xd8\xff\xdb\x00\x43\x00" + strings.Repeat("\x01", 64) +
+		"\xff" + frame + "\x00\x11\x08" + string(size) + "\x03\x01\x22\x00\x02\x11\x00\x03\x11\x00" +
+		"\xff\xc4\x00\x26\x00" + table + "\x10" + table + "\xff\xda\x00\x0c\x03\x01\x00\x02\x00\x03\x00\x00" + lastCoefficient + "\x00" +
+		strings.Repeat("\x00", width/16*height/16*unitBits/8) + "\xff\xd9")
+}
+
+func TestLargePhotosGetThumbnails(t *testing.T) {
+	for _, progressive := range []bool{false, true} {
+		h := newFixture(t)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		r, err := h.nodes[0].Record(t.Context(), "", room.ID{App: "demo", Room: "lobby"}, h.put("lobby", grayJPEG(8064, 6048, progressive)))
+		runtime.ReadMemStats(&after)
+		if took := (after.TotalAlloc - before.TotalAlloc) >> 20; err != nil || !r.Thumb || r.Width != 8064 || took > 64 {
+			t.Errorf("progressive %t: %d MiB give the record %+v, %v", progressive, took, r, err)
 		}
 	}
 }

@@ -18,29 +18,34 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
+const s3User, s3Password, s3Region = "starling", "a-test-password", "moon-1"
+
 // startMinIO starts a real S3 server on loopback, with an empty bucket named "bucket".
 func startMinIO(t *testing.T) (s3 *minio.Client, endpoint string) {
-	const user, password, region = "starling", "a-test-password", "moon-1"
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	cli.Must(err)
 	addr := l.Addr().String()
 	cli.Must(l.Close())
 	server := exec.Command("minio", "server", "--quiet", "--address", addr, t.TempDir())
 	server.Env = []string{
-		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + user, "MINIO_ROOT_PASSWORD=" + password, "MINIO_SITE_REGION=" + region,
+		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + s3User, "MINIO_ROOT_PASSWORD=" + s3Password, "MINIO_SITE_REGION=" + s3Region,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_CI_CD=on",
 	}
+	return startS3(t, server, addr)
+}
+
+func startS3(t *testing.T, server *exec.Cmd, addr string) (_ *minio.Client, endpoint string) {
 	if err := server.Start(); err != nil {
-		t.Fatalf("cannot start MinIO, which .ci/run e2e installs: %v", err)
+		t.Fatalf("cannot start the S3 server, which .ci/run e2e installs: %v", err)
 	}
 	t.Cleanup(func() { _ = server.Process.Kill(); _ = server.Wait() })
-	t.Setenv("AWS_ACCESS_KEY_ID", user)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", password)
-	t.Setenv("AWS_REGION", region)
+	t.Setenv("AWS_ACCESS_KEY_ID", s3User)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", s3Password)
+	t.Setenv("AWS_REGION", s3Region)
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	s3, err = minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4(user, password, ""), Region: region})
+	s3, err := minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4(s3User, s3Password, ""), Region: s3Region})
 	cli.Must(err)
-	waitFor(t, "MinIO", func() bool { return s3.MakeBucket(t.Context(), "bucket", minio.MakeBucketOptions{}) == nil })
+	waitFor(t, "the S3 server", func() bool { return s3.MakeBucket(t.Context(), "bucket", minio.MakeBucketOptions{}) == nil })
 	return s3, "http://" + addr
 }
 
@@ -64,15 +69,25 @@ func allVersions(t *testing.T, s3 *minio.Client) (all []string) {
 	return all
 }
 
-func TestErasureInVersionedBucket(t *testing.T) {
-	s3, endpoint := startMinIO(t)
-	cli.Must(s3.EnableVersioning(t.Context(), "bucket"))
+// startWithBucket starts a cluster of one node, and returns its data folder. The bucket may be "".
+func startWithBucket(t *testing.T, bucket, endpoint string) (*joiner, string) {
 	c := newJoiner(t)
 	data := c.data("fra-1")
 	output(t, c.home, "", "cluster", "init", data, "--regions", "fra", "--listen", c.addr(1))
-	node := program(t, c.home, "run", "--data", data, "--log-level", "error", "--files", "s3://bucket/mesh", "--files-endpoint", endpoint)
+	node := program(t, c.home, "run", "--data", data, "--log-level", "error", "--files", bucket, "--files-endpoint", endpoint)
 	cli.Must(node.Start())
 	waitFor(t, "the node", func() bool { return c.try("members", "--data", data) == nil })
+	return c, data
+}
+
+func TestErasureInVersionedBucket(t *testing.T) {
+	s3, endpoint := startMinIO(t)
+	checkErasureInBucket(t, s3, endpoint)
+}
+
+func checkErasureInBucket(t *testing.T, s3 *minio.Client, endpoint string) {
+	cli.Must(s3.EnableVersioning(t.Context(), "bucket"))
+	c, data := startWithBucket(t, "s3://bucket/mesh", endpoint)
 	put := func(user, name, content string) string {
 		file := filepath.Join(t.TempDir(), name)
 		cli.Must(os.WriteFile(file, []byte(content), 0o600))

@@ -12,6 +12,8 @@ type FileHealth struct {
 	BucketUnreachable bool `json:"bucket_unreachable,omitzero"`
 	// BelowLevel is set if the cluster's feature level does not allow copying files.
 	BelowLevel bool `json:"below_level,omitzero"`
+	// BucketFailures lists the operations that failed in the latest probe of the bucket.
+	BucketFailures []string `json:"bucket_failures,omitempty"`
 }
 
 // FileAudit is the result of AuditFiles.

@@ -1,5 +1,5 @@
-// Package picture decodes untrusted images within a memory limit, and turns them into avatars.
-// Nodes and the Go SDK share it.
+// Package picture decodes untrusted images within a memory limit, scales them, and removes the
+// position from photos. Nodes and the Go SDK share it.
 package picture
 
 import (

@@ -38,7 +38,7 @@ func tiffOrientation(tiff []byte) int {
 	if at < 0 || at > len(tiff)-2 {
 		return 1
 	}
-	const tag, entryBytes = 0x0112, 12
+	const tag = 0x0112
 	entries := tiff[at+2:]
 	for range order.Uint16(tiff[at:]) {
 		if len(entries) < entryBytes {

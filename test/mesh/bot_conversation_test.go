@@ -104,6 +104,11 @@ func TestBotReadsAttachments(t *testing.T) {
 			"I could not answer: attachment 1 cannot be read: it does not exist, or you may not open it.")
 		w.expectKnown(alice, dm, "bob's secret", false)
 		w.expectAnswer(ask(upload(alice, dm, "a.bin", "\x00\x01\x02")), client.StreamDone, "fine")
+		w.expectKnown(alice, dm, "cannot open this kind", true)
+		script, err := alice.Upload(t.Context(), dm, "a.sql", "application/sql", strings.NewReader("select 'gr\xfcn';"), nil)
+		ok(t, err)
+		ask(script)
+		w.expectKnown(alice, dm, "select 'grün';", true)
 
 		images := func() []llm.Image {
 			requests := w.model.Requests()

@@ -31,6 +31,7 @@ var aliases = map[string]string{
 	"uc.micro":                           "./src/chat/unused-packages.ts",
 	"linkify-it":                         "./src/chat/unused-packages.ts",
 	"@starling-im/client/threads":        "../sdk/typescript/dist/threads.js",
+	"@starling-im/client/photos":         "../sdk/typescript/dist/photos.js",
 	"@starling-im/client/conversations":  "../sdk/typescript/dist/conversations.js",
 	"@starling-im/client/cache":          "../sdk/typescript/dist/cache.js",
 	"@starling-im/react":                 "../sdk/react/src/index.ts",

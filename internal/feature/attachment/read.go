@@ -39,6 +39,11 @@ func (f File) Content(ctx context.Context) ([]byte, error) {
 	return f.files.ReadRange(ctx, f.node, f.Record, 0, f.Size)
 }
 
+// Head returns up to n bytes from the start of the file.
+func (f File) Head(ctx context.Context, n int64) ([]byte, error) {
+	return f.files.ReadRange(ctx, f.node, f.Record, 0, min(n, f.Size))
+}
+
 // Thumbnail returns the thumbnail of an image that has one, as a JPEG or PNG.
 func (f File) Thumbnail(ctx context.Context) ([]byte, error) {
 	return f.files.ReadThumbnail(ctx, f.node, f.Record)

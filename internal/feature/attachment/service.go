@@ -90,6 +90,7 @@ type Service struct {
 	transport     *peerTransport
 	handedOff     map[handoffKey]bool
 	purges        chan appIdentity
+	bucketProbe   bucketProbe
 
 	bucketState     bucketState
 	fetchSlots      semaphores // by node
@@ -162,6 +163,7 @@ func (s *Service) registerCopies() {
 // Run serves other nodes, repairs files and deletes unused ones until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
+	wg.Go(func() { s.keepProbingBucket(ctx) })
 	wg.Go(func() { s.transport.serve(ctx, s.confineSites(s.peerMux())) })
 	// A cleanup that began under other object names would take all stored parts for abandoned.
 	for s.checkNames() != nil && ctx.Err() == nil {

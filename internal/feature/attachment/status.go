@@ -127,7 +127,7 @@ func (s *Service) Health() peerop.FileHealth {
 	down, _ := s.bucketState.last()
 	return peerop.FileHealth{
 		UnderReplicated: status.UnderReplicated, Unreachable: status.Unreachable, Lost: status.Lost, Missing: status.Missing,
-		BucketUnreachable: down, BelowLevel: !s.replicated(),
+		BucketUnreachable: down, BucketFailures: s.bucketProbe.failures(), BelowLevel: !s.replicated(),
 	}
 }
 

@@ -53,6 +53,7 @@ var catalog = []kind{
 	{"under_replicated", runbooks + "StarlingLacksReplicas.md", false},
 	{"files_lost", runbooks + "StarlingFilesLost.md", false},
 	{"bucket_unreachable", runbooks + "StarlingBucketUnreachable.md", false},
+	{"bucket_probe_failed", runbooks + "StarlingBucketUnreachable.md", false},
 	{"files_unreachable", runbooks + "StarlingFilesLackCopies.md", false},
 	{"files_under_replicated", runbooks + "StarlingFilesLackCopies.md", false},
 	{"files_missing", runbooks + "StarlingFilesLost.md", false},
@@ -77,7 +78,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, failingWork, differentSettings, mixedVersions, anomalies,
-	filesAtRisk, unreachableBucket,
+	filesAtRisk, unreachableBucket, failedBucketProbes,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

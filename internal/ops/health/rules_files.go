@@ -70,3 +70,21 @@ func unreachableBucket(c *snapshot) []admin.Finding {
 		Cause:    "The service or the network is down, or the credentials are wrong. The node's log has the error. From feature level 3, nodes store new uploads meanwhile.",
 	}}
 }
+
+func failedBucketProbes(c *snapshot) []admin.Finding {
+	var nodes, evidence []string
+	for _, n := range c.reporting() {
+		if h := n.report.Files; len(h.BucketFailures) > 0 && !h.BucketUnreachable {
+			nodes, evidence = append(nodes, n.ID), append(evidence, fmt.Sprintf("%s failed on %s", list(h.BucketFailures), n.ID))
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []admin.Finding{{
+		Code: "bucket_probe_failed", Severity: admin.SeverityWarning, Subject: named("node", nodes), Command: command("files status"),
+		Summary:  "The bucket for attachments fails a test of put, ranged get, list and delete.",
+		Evidence: evidence,
+		Cause:    "A permission is missing, Object Lock is on, or the endpoint is wrong. Without list and delete, erased files stay in the bucket. The node's log has the error.",
+	}}
+}

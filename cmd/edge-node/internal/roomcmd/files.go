@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"mime"
 	"os"
 	"path/filepath"
@@ -30,7 +31,7 @@ deleted with the last message that refers to it.`,
 }
 
 func (a *app) putFileCommand() *cobra.Command {
-	u := cli.UserFlags{}
+	u, stripLocation := cli.UserFlags{}, false
 	cmd := &cobra.Command{
 		Use: "put ROOM FILE", Short: "Upload a file and send it to a room", Args: cli.RequireArgs("ROOM", "FILE"), ValidArgsFunction: a.CompleteRoom,
 		Long: `Upload a file, send it to a room and print the file ID. To resume an interrupted upload,
@@ -47,7 +48,7 @@ run the same command again.`,
 				return err
 			}
 			defer c.Close()
-			f, err := a.upload(cmd.Context(), c, args[0], content)
+			f, err := a.upload(cmd.Context(), c, args[0], content, stripLocation)
 			if err != nil {
 				return err
 			}
@@ -67,7 +68,12 @@ run the same command again.`,
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
+	addStripLocationFlag(cmd, &stripLocation)
 	return cmd
+}
+
+func addStripLocationFlag(cmd *cobra.Command, to *bool) {
+	cmd.Flags().BoolVar(to, "strip-location", false, "remove the GPS position from photos before the upload; videos keep theirs")
 }
 
 // openUpload opens a file that is to be uploaded.
@@ -79,10 +85,16 @@ func openUpload(path string) (*os.File, error) {
 }
 
 // upload uploads a file to a room, and shows the progress.
-func (a *app) upload(ctx context.Context, c *client.Client, room string, content *os.File) (client.File, error) {
+func (a *app) upload(ctx context.Context, c *client.Client, room string, file *os.File, stripLocation bool) (_ client.File, err error) {
+	var content io.ReadSeeker = file
+	if stripLocation {
+		if content, err = client.StripLocation(file); err != nil {
+			return client.File{}, fmt.Errorf("cannot upload %s: %w", file.Name(), err)
+		}
+	}
 	progress, stop := a.transferProgress("sent")
 	defer stop()
-	return c.Upload(ctx, room, filepath.Base(content.Name()), mime.TypeByExtension(filepath.Ext(content.Name())), content, progress)
+	return c.Upload(ctx, room, filepath.Base(file.Name()), mime.TypeByExtension(filepath.Ext(file.Name())), content, progress)
 }
 
 func (a *app) getFileCommand() *cobra.Command {

@@ -22,6 +22,7 @@ type sendFlags struct {
 	attach         []string
 	in             time.Duration
 	stream         bool
+	stripLocation  bool
 }
 
 func (a *app) sendMessageCommand() *cobra.Command {
@@ -53,6 +54,7 @@ invalid UTF-8 ends it early with the text so far, and the exit status is 1.`,
 	f.StringVar(&o.everyone, "everyone", "", "mention all users with this role or a higher role")
 	f.Var(&o.metadata, "metadata", "your own data: a JSON object of at most 4 KiB")
 	f.StringArrayVar(&o.attach, "attach", nil, "file to upload and attach; repeat the flag for more files")
+	addStripLocationFlag(cmd, &o.stripLocation)
 	f.BoolVar(&o.stream, "stream", false, "read the text from standard input, and show it to readers as it arrives")
 	f.BoolVar(&d.Silent, "silent", false, "send without notifications")
 	f.DurationVar(&d.TTL, "ttl", 0, "delete the message text after this time")
@@ -122,7 +124,7 @@ func (a *app) sendMessage(cmd *cobra.Command, o *sendFlags, args []string) (err 
 	}
 	defer c.Close()
 	for _, content := range contents {
-		f, err := a.upload(cmd.Context(), c, m.Room, content)
+		f, err := a.upload(cmd.Context(), c, m.Room, content, o.stripLocation)
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-// Package document turns a file that a user has attached into text for a prompt.
+// Package document turns a file that a user has attached into text or images for a prompt.
 //
 // The file is untrusted, and the PDF library has no bound on memory. So each file is parsed by a
 // worker process of its own, which also chooses the passages of a long text. The node handles only
@@ -19,6 +19,7 @@ import (
 
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/feature/knowledge/doctext"
+	"github.com/starling-im/starling/internal/picture"
 )
 
 const (
@@ -30,6 +31,8 @@ const (
 	maxTokens = 128 << 10
 	// maxResponseBytes holds maxTokens of four characters, each escaped for JSON.
 	maxResponseBytes = 32 * maxTokens
+	// maxImageBytes limits the result for an image, which must fit a response in base64.
+	maxImageBytes = maxResponseBytes * 2 / 3
 )
 
 // workerTimeout limits the time for one file. Tests change it.
@@ -42,9 +45,14 @@ type Request struct {
 	Tokens   int
 	Question string
 	Earlier  []string
+	// ImageBytes is set if the file is an image, and limits the result.
+	ImageBytes int
 }
 
-type response struct{ Text, Problem string }
+type response struct {
+	Text, Problem string
+	Images        [][]byte
+}
 
 // Unreadable is an error that lies in the file. It quotes neither its name nor its content.
 type Unreadable string
@@ -69,23 +77,39 @@ func Read(ctx context.Context, worker []string, r Request, data []byte) (string,
 		}
 		return extract(r, data).result()
 	}
+	got, err := runWorker(ctx, worker, r, data)
+	if err != nil {
+		return "", err
+	}
+	return got.result()
+}
+
+// ReadImage returns the picture.Tiles of an image, within a number of bytes. It needs a worker.
+func ReadImage(ctx context.Context, worker []string, data []byte, limit int) ([][]byte, error) {
+	got, err := runWorker(ctx, worker, Request{ImageBytes: min(limit, maxImageBytes)}, data)
+	if err == nil {
+		_, err = got.result()
+	}
+	return got.Images, err
+}
+
+func runWorker(ctx context.Context, worker []string, r Request, data []byte) (got response, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, workerTimeout, Unreadable(fmt.Sprintf("reading it takes more than %v", workerTimeout)))
 	defer cancel()
-	header, _ := json.Marshal(r) // strings and a number
+	header, _ := json.Marshal(r) // strings and numbers
 	output, err := sandbox.RunTask(ctx, worker, io.MultiReader(bytes.NewReader(header), bytes.NewReader(data)), maxResponseBytes, workerHeapBytes)
 	switch {
 	case ctx.Err() != nil:
-		return "", context.Cause(ctx)
+		return got, context.Cause(ctx)
 	case errors.Is(err, sandbox.ErrTaskFailed):
-		return "", fmt.Errorf("%w: %w", Unreadable(fmt.Sprintf("it is damaged, or needs more than %d MiB of memory", workerHeapBytes>>20)), err)
+		return got, fmt.Errorf("%w: %w", Unreadable(fmt.Sprintf("it is damaged, or needs more than %d MiB of memory", workerHeapBytes>>20)), err)
 	case err != nil:
-		return "", err
+		return got, err
 	}
-	var got response
 	if err := json.Unmarshal(output, &got); err != nil {
-		return "", fmt.Errorf("invalid response of the worker: %w", err)
+		return got, fmt.Errorf("invalid response of the worker: %w", err)
 	}
-	return got.result()
+	return got, nil
 }
 
 func (r response) result() (string, error) {
@@ -115,16 +139,25 @@ func Serve(in io.Reader, out io.Writer) error {
 var details = regexp.MustCompile(`(?s)^file\S* | \(.*\)`)
 
 func extract(r Request, data []byte) response {
+	if r.ImageBytes > 0 {
+		tiles, err := picture.Tiles(data, workerHeapBytes/2, r.ImageBytes)
+		if err != nil {
+			return response{Problem: "the image is damaged or too large"}
+		}
+		return response{Images: tiles}
+	}
 	name := "file"
-	if doctext.IsDocument(r.Name) {
+	if doctext.IsDocument(r.Name) || doctext.IsMail(r.Name) {
 		name += path.Ext(r.Name)
 	}
-	text, err := doctext.Extract(name, data)
+	text, caveat, err := doctext.ExtractAttached(name, data)
 	switch {
 	case err != nil:
 		return response{Problem: fmt.Sprintf("%.200s", details.ReplaceAllString(err.Error(), ""))}
 	case len(text) > maxTextBytes:
 		return response{Problem: fmt.Sprintf("it has more than %d MiB of text", maxTextBytes>>20)}
+	case caveat != "":
+		return response{Text: "(" + caveat + ")\n" + excerpt(text, r)}
 	}
 	return response{Text: excerpt(text, r)}
 }

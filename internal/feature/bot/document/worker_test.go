@@ -3,8 +3,11 @@
 package document
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"image"
+	"image/png"
 	"os"
 	"strings"
 	"testing"
@@ -47,5 +50,16 @@ func TestWorkerLimits(t *testing.T) {
 	start := time.Now()
 	if _, err := Read(t.Context(), worker, request, craftedPDF(0)); !errors.Is(err, Unreadable("reading it takes more than 300ms")) || time.Since(start) > 25*time.Second {
 		t.Errorf("an endless file: got %v after %v", err, time.Since(start))
+	}
+}
+
+func TestWorkerCutsTallImages(t *testing.T) {
+	var file bytes.Buffer
+	_ = png.Encode(&file, image.NewGray(image.Rect(0, 0, 40, 5000)))
+	if tiles, err := ReadImage(t.Context(), os.Args[:1], file.Bytes(), 1<<20); len(tiles) != 3 {
+		t.Errorf("got %d tiles, %v", len(tiles), err)
+	}
+	if _, err := ReadImage(t.Context(), os.Args[:1], file.Bytes()[:60], 1<<20); err == nil {
+		t.Error("a truncated image gives no error")
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/starling-im/starling/internal/textfile"
@@ -62,13 +63,15 @@ func Read(path string) (string, error) {
 
 // Extract returns the text of a file's content, which is never blank. The first
 // bytes decide the format; where they do not, the extension of name does.
-func Extract(name string, data []byte) (text string, err error) {
+func Extract(name string, data []byte) (string, error) { return extract(name, data, false) }
+
+func extract(name string, data []byte, comments bool) (text string, err error) {
 	head, extension := data[:min(len(data), 1024)], extensionOf(name)
 	switch {
 	case len(data) == 0:
 		err = errors.New("the file is empty")
 	case bytes.HasPrefix(head, []byte("%PDF-")), extension == ".pdf" && bytes.Contains(head, []byte("%PDF-")):
-		text, err = pdfText(data[bytes.Index(head, []byte("%PDF-")):])
+		text, err = pdfText(data[bytes.Index(head, []byte("%PDF-")):], comments, time.Now().Add(pdfTimeout))
 	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
 		text, err = docxText(data)
 	case bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")):
@@ -78,14 +81,14 @@ func Extract(name string, data []byte) (text string, err error) {
 	case isBinary(head):
 		err = errors.New("this is a binary file, or UTF-16 without a byte order mark: use PDF, DOCX, or Markdown, text or HTML in UTF-8")
 	default:
-		isHTML := slices.Contains(htmlExtensions, extension) || htmlStart.Match(head)
-		if isHTML {
+		isPage := isHTML(name, head)
+		if isPage {
 			data = fromDeclaredCharset(data)
 		}
 		if data, err = textfile.Decode(name, data); err != nil {
 			return "", err // it has the name
 		}
-		if text = string(data); isHTML {
+		if text = string(data); isPage {
 			text, err = htmlText(text)
 		}
 	}
@@ -98,17 +101,25 @@ func Extract(name string, data []byte) (text string, err error) {
 	return text, nil
 }
 
-// IsPlain reports whether Extract needs no parser for a file.
+// IsPlain reports whether Extract and ExtractAttached need no parser for a file.
 func IsPlain(name string, data []byte) bool {
+	data, _ = recode(name, data) // another encoding may hide the start of a format
 	head := data[:min(len(data), 1024)]
-	return !bytes.Contains(head, []byte("%PDF-")) && !bytes.HasPrefix(head, []byte("PK\x03\x04")) && !bytes.HasPrefix(head, []byte("\x1f\x8b")) &&
-		!slices.Contains(htmlExtensions, extensionOf(name)) && !htmlStart.Match(head)
+	return !isPacked(head) && !isHTML(name, head) && !IsMail(name)
+}
+
+// isPacked reports whether a file may be a PDF or compressed.
+func isPacked(head []byte) bool {
+	return bytes.Contains(head, []byte("%PDF-")) || startsWith(head, "PK\x03\x04", "\x1f\x8b")
+}
+
+func isHTML(name string, head []byte) bool {
+	return slices.Contains(htmlExtensions, extensionOf(name)) || htmlStart.Match(head)
 }
 
 // isBinary reports whether data has a NUL byte, and is nothing that package textfile reads or explains.
 func isBinary(head []byte) bool {
-	known := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-	return bytes.IndexByte(head, 0) >= 0 && !slices.ContainsFunc([]string{"\xff\xfe", "\xfe\xff", "\x00\x00\xfe\xff", "\x1f\x8b"}, known)
+	return bytes.IndexByte(head, 0) >= 0 && !startsWith(head, "\xff\xfe", "\xfe\xff", "\x00\x00\xfe\xff", "\x1f\x8b")
 }
 
 // terminalEscape matches the codes for colors and cursor movement, as in saved program output.

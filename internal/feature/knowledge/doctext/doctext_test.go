@@ -124,7 +124,7 @@ func TestErrorsNameFileAndCause(t *testing.T) {
 func TestCyclicPDFEndsAtTheDeadline(t *testing.T) {
 	file := pdfOf("", "")
 	file = strings.Replace(file, "/Size 6", fmt.Sprint("/Size 6/Prev ", strings.Index(file, "xref")), 1)
-	if _, err := pdfTextUntil([]byte(file), time.Now().Add(20*time.Millisecond)); !errors.Is(err, errTimeout) {
+	if _, err := pdfText([]byte(file), false, time.Now().Add(20*time.Millisecond)); !errors.Is(err, errTimeout) {
 		t.Errorf("got %v", err)
 	}
 }

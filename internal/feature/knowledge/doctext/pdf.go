@@ -22,6 +22,7 @@ const (
 
 var (
 	errTimeout   = fmt.Errorf("reading the PDF takes more than %v: it is damaged or too complex", pdfTimeout)
+	errXFA       = errors.New("the PDF is a dynamic XFA form, whose pages only some viewers can build: print it to a new PDF")
 	errEncrypted = errors.New("the PDF is encrypted: save a copy without a password or restrictions")
 )
 
@@ -32,6 +33,8 @@ type pdfFile struct {
 	left     int64 // bytes that may still be decompressed
 	fonts    map[string]*font
 	out      layout
+	glyphs   []glyph // of the current page, up to maxLabelGlyphs
+	comments bool    // whether to read them
 }
 
 // ReadAt ends the library's loops over cyclic references, at the deadline.
@@ -46,9 +49,7 @@ func (f *pdfFile) checkTime() {
 	}
 }
 
-func pdfText(data []byte) (string, error) { return pdfTextUntil(data, time.Now().Add(pdfTimeout)) }
-
-func pdfTextUntil(data []byte, deadline time.Time) (string, error) {
+func pdfText(data []byte, comments bool, deadline time.Time) (string, error) {
 	end := bytes.LastIndex(data, []byte("%%EOF"))
 	if end < len("%PDF-1.7\n") {
 		return "", errors.New("the PDF is truncated or damaged: its end marker is missing")
@@ -56,11 +57,11 @@ func pdfTextUntil(data []byte, deadline time.Time) (string, error) {
 	// The library rejects version 2.0, which has the same syntax, and anything after the end marker.
 	data = bytes.Clone(data[:end+len("%%EOF")])
 	copy(data, "%PDF-1.7\n")
-	f := &pdfFile{data: bytes.NewReader(data), deadline: deadline, left: maxExpandedBytes, fonts: map[string]*font{}}
+	f := &pdfFile{data: bytes.NewReader(data), deadline: deadline, comments: comments, left: maxExpandedBytes, fonts: map[string]*font{}}
 	err := f.readPages()
 	text := clean(f.out.String())
 	switch {
-	case errors.Is(err, errTimeout), errors.Is(err, errExpanded):
+	case errors.Is(err, errTimeout), errors.Is(err, errExpanded), errors.Is(err, errXFA):
 		return "", err
 	case (err != nil || text == "") && bytes.Contains(data, []byte("/Encrypt")):
 		return "", errEncrypted
@@ -68,7 +69,7 @@ func pdfTextUntil(data []byte, deadline time.Time) (string, error) {
 		return "", fmt.Errorf("the PDF is damaged or uses an unsupported feature (%.100q): print it to a new PDF", err.Error())
 	case f.out.unknown > f.out.known:
 		return "", errors.New("the fonts of the PDF do not say which characters they show: run OCR on it, or add the original document")
-	case text == "":
+	case text == "", f.out.known == 0:
 		return "", errors.New("the PDF has no text, and is probably scanned: run OCR on it first")
 	}
 	return text, nil
@@ -85,6 +86,9 @@ func (f *pdfFile) readPages() (err error) {
 	r, err := pdf.NewReader(f, f.data.Size())
 	if err != nil {
 		return err
+	}
+	if r.Trailer().Key("Root").Key("NeedsRendering").Bool() {
+		return errXFA
 	}
 	root := r.Trailer().Key("Root").Key("Pages")
 	if root.IsNull() {
@@ -109,6 +113,8 @@ func (f *pdfFile) readPageTree(node, resources pdf.Value, depth int) {
 		f.out.endPage()
 		f.interpret(f.stream(contents), resources, graphicsState{ctm: identity, scale: 1}, 0)
 	}
+	f.readAnnotations(node)
+	f.glyphs = f.glyphs[:0]
 }
 
 // stream returns the decoded data of a stream, or of an array of streams.

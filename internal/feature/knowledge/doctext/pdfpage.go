@@ -203,6 +203,8 @@ func (p *page) show(data string) {
 		if p.file.left -= int64(len(g.text)); p.file.left < 0 {
 			panic(errExpanded)
 		}
-		p.file.out.add(g)
+		if p.file.out.add(g); len(p.file.glyphs) < maxLabelGlyphs {
+			p.file.glyphs = append(p.file.glyphs, g)
+		}
 	})
 }

@@ -1,4 +1,5 @@
 import type { Client, FileInfo } from '@starling-im/client'
+import { stripLocation } from '@starling-im/client/photos'
 import { profilesOf } from '@starling-im/client/profiles'
 import { namedMentions, replaceMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
@@ -137,7 +138,7 @@ export class Draft extends Store<DraftState> {
     this.#change({ ...blank, uploads: [] })
   }
 
-  /** Uploads files for the message. A failure appears in `uploads`. */
+  /** Uploads files for the message, photos without their position. A failure appears in `uploads`. */
   attach(client: Client, files: Iterable<File>): void {
     for (const file of files) {
       const full = this.state.uploads.filter(({ error }) => !error).length >= maxAttachments
@@ -167,7 +168,8 @@ export class Draft extends Store<DraftState> {
     })
     this.#uploads.set(id, abort)
     try {
-      const info = await client.room(this.#room).upload(file, { signal: abort.signal, progress: (sent) => this.update(changed({ sent })) })
+      const progress = (sent: number) => this.update(changed({ sent }))
+      const info = await client.room(this.#room).upload(await stripLocation(file), { signal: abort.signal, progress })
       this.#change(changed({ info }))
     } catch (error) {
       this.update(changed({ error: error as Error }))

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { profilesOf } from '@starling-im/client/profiles'
 import { createRoom, startProxy } from '../cluster.js'
@@ -51,6 +53,17 @@ test('files are chosen, pasted and dropped, and shown as images and players', as
   await picture(page, 'lightbox')
   await room.delete((await room.messages()).head).committed
   await page.getByRole('dialog').getByText('Message deleted').waitFor()
+})
+
+test('a photo is uploaded without its position', async (t) => {
+  const read = (name) => readFileSync(new URL(`../../../../internal/picture/testdata/location/${name}`, import.meta.url))
+  const { room, asAlice } = await createGroup(t)
+  const page = await open(t, asAlice)
+  await page.locator('[type=file]').setInputFiles({ name: 'garden.jpg', mimeType: 'image/jpeg', buffer: read('motion.jpg') })
+  await write(page, 'My garden')
+  await page.getByTitle('Sent').waitFor()
+  const { name, w, h } = await room.file(createHash('sha256').update(read('motion.jpg.want')).digest('hex'))
+  assert.deepEqual([name, w, h], ['garden.jpg', 8, 16]) // stored on its side
 })
 
 test('a draft keeps its mention and quote across a room switch and a reload, for its user only', async (t) => {
