@@ -101,7 +101,8 @@ func mostlyUTF8(data []byte) bool {
 	balance := 0
 	for len(data) > 0 {
 		r, size := utf8.DecodeRune(data)
-		if data = data[size:]; r == utf8.RuneError && size == 1 {
+		accidental := r >= 0x220 && r < 0x380 || r >= 0x460 && r < 0x530 || r >= 0x6d0 && r < 0x900 // rare, but GBK and Big5 produce them
+		if data = data[size:]; r == utf8.RuneError && size == 1 || accidental {
 			balance--
 		} else if size > 1 {
 			balance++

@@ -10,14 +10,14 @@ import (
 
 func TestLegacyEncodings(t *testing.T) {
 	for charset, texts := range map[string][]string{
-		"windows-1252": {"lantern, grün;49 €", "café", "it’s £5", "São João", "Größe", "20 °C", "ÉTÉ à Noël"},
+		"windows-1252": {"lantern, grün;49 €", "café", "it’s £5", "São João", "Größe", "20 °C", "ÉTÉ à Noël", "it’s, I’m, we’re, don’t, he’d—so", "José;Müller;Søren;Muñoz;François;Hélène;Åsa"},
 		"windows-1250": {"Łódź;część zamówień", "příliš těžké"},
 		"windows-1251": {"фонарь;Цена"},
 		"windows-1253": {"Καλημέρα σας, τιμή προϊόντος"},
 		"windows-1254": {"ışık;değişiklik yapıldı"},
 		"windows-1255": {"שלום, מה המחיר של המנורה"},
 		"windows-1256": {"سعر المصباح"},
-		"gbk":          {"商品,价格\n灯笼,49", "姓名,张三"},
+		"gbk":          {"商品,价格\n灯笼,49", "姓名,张三", "什么是细胞学"},
 		"big5":         {"商品,價格\n燈籠,49"},
 		"shift_jis":    {"商品,価格\nランタン,49"},
 		"euc-kr":       {"상품,가격\n등불,수량"},
@@ -45,6 +45,7 @@ func TestExtractAttached(t *testing.T) {
 		{"a.txt", "\xff\xfe\x00\x00a\x00\x00\x00", "a"},
 		{"a.html", "<p>caf\xe9", "café"},
 		{"a.eml", mail, "Subject: 退款\n\ngrün\n\n(The mail's attachment \"bill.pdf\" is not shown.)"},
+		{"a.eml", "Subject: a\r\rb", "Subject: a\n\nb"},
 		{"a.eml", "no mail", "no mail"},
 		{"a.txt", "\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR\x00\x00\x01", ""},
 	} {

@@ -27,7 +27,9 @@ const (
 	// oddBits is added for a letter that does not suit its neighbor.
 	oddBits = 8
 
-	commonSymbols = "€£¥§©®°±²³µ·×«»‘’“”„–—…•™№¿¡ºª½\u00a0،؟，。、：；！？（）「」《》・ー～\u3000"
+	// typography is often all that English text has beyond ASCII.
+	typography    = "‘’“”–—…•€£°\u00a0"
+	commonSymbols = "¥§©®±²³µ·×«»„™№¿¡ºª½،؟，。、：；！？（）「」《》・ー～\u3000"
 )
 
 type charset struct {
@@ -39,10 +41,12 @@ type charset struct {
 	bits        float64
 }
 
+const westernNames = "éüáöíäóèçñøåãúàëêßôæâïîõòìùûœšž" // a list of people mixes languages
+
 const cyrillic = "оеаинтсрвлкмдпуяіыьгзбчйхжшюцщэфъїєёјљњћђўґџ"
 
 var charsets = []charset{
-	{Encoding: charmap.Windows1252, alphabets: "üäößé éàèêçôîùâûëïœ óíáéñúü ãçéáíóêõúâàô àèùòéì äåöé åøæé äõüöšž"},
+	{Encoding: charmap.Windows1252, alphabets: "üäößé éàèêçôîùâûëïœ óíáéñúü ãçéáíóêõúâàô àèùòéì äåöé åøæé " + westernNames},
 	{Encoding: simplifiedchinese.GB18030, first: "\xb0\xa1", last: "\xd7\xf9", bits: 11},
 	{Encoding: charmap.Windows1251, alphabets: cyrillic},
 	{Encoding: japanese.ShiftJIS, first: "\x88\x9f", last: "\x98\x72", bits: 11},
@@ -118,7 +122,9 @@ func (c charset) runeBits(r rune, alphabet []rune) float64 {
 		return asciiBits
 	case rank >= 0:
 		return 3.3 + float64(rank)/8
-	case strings.ContainsRune(commonSymbols, r):
+	case c.Encoding == charmap.Windows1252 && strings.ContainsRune(typography, r):
+		return 3
+	case strings.ContainsRune(typography+commonSymbols, r):
 		return symbolBits
 	case r == utf8.RuneError, !unicode.IsGraphic(r):
 		return invalidBits

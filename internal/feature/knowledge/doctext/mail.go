@@ -21,6 +21,9 @@ func IsMail(name string) bool { return extensionOf(name) == ".eml" }
 
 // mailText returns the main headers of a mail, its text, and the names of its attachments.
 func mailText(data []byte) (string, error) {
+	if !bytes.Contains(data, []byte("\n")) {
+		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+	}
 	text, err := messageText(bytes.NewReader(bytes.TrimPrefix(data, []byte("\uFEFF"))), 0)
 	return strings.ReplaceAll(text, "\r\n", "\n"), err
 }
