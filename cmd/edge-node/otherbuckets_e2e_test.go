@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -29,7 +30,11 @@ func startSeaweedFS(t *testing.T) (s3 *minio.Client, endpoint string) {
 	for _, flag := range strings.Fields("s3.port s3.port.grpc master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc") {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		cli.Must(err)
-		reserved, server.Args = append(reserved, l), append(server.Args, fmt.Sprintf("-%s=%d", flag, l.Addr().(*net.TCPAddr).Port))
+		port := l.Addr().(*net.TCPAddr).Port
+		if service, ok := strings.CutSuffix(flag, ".port.grpc"); ok { // no flag moves these sockets
+			t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", service, port)) })
+		}
+		reserved, server.Args = append(reserved, l), append(server.Args, fmt.Sprintf("-%s=%d", flag, port))
 	}
 	for _, l := range reserved {
 		cli.Must(l.Close())

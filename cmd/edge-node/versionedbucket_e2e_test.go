@@ -45,7 +45,7 @@ func startS3(t *testing.T, server *exec.Cmd, addr string) (_ *minio.Client, endp
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	s3, err := minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4(s3User, s3Password, ""), Region: s3Region})
 	cli.Must(err)
-	waitFor(t, "the S3 server", func() bool { return s3.MakeBucket(t.Context(), "bucket", minio.MakeBucketOptions{}) == nil })
+	waitWithin(t, 3*patience, "the S3 server", func() bool { return s3.MakeBucket(t.Context(), "bucket", minio.MakeBucketOptions{}) == nil })
 	return s3, "http://" + addr
 }
 
