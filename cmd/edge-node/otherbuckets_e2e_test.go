@@ -32,7 +32,7 @@ func startSeaweedFS(t *testing.T) (s3 *minio.Client, endpoint string) {
 		cli.Must(err)
 		port := l.Addr().(*net.TCPAddr).Port
 		if service, ok := strings.CutSuffix(flag, ".port.grpc"); ok { // no flag moves these sockets
-			t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", service, port)) })
+			t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("%s/seaweedfs-%s-grpc-%d.sock", os.TempDir(), service, port)) })
 		}
 		reserved, server.Args = append(reserved, l), append(server.Args, fmt.Sprintf("-%s=%d", flag, port))
 	}
