@@ -123,3 +123,19 @@ func TestProbe(t *testing.T) {
 		}
 	}
 }
+
+func TestProbeOfLockedUnreadableBucket(t *testing.T) {
+	setEnv(t, "key", "moon-1")
+	b := serveBucket(t, "", true, func(r *http.Request) int {
+		if r.Method != http.MethodPut && strings.HasSuffix(r.URL.Path, "probe/a") {
+			return http.StatusForbidden
+		}
+		return 0
+	})
+	for range 3 {
+		b.Probe(t.Context(), "probe/a")
+	}
+	if left, err := b.versions(t.Context(), "probe/a"); len(left) != 1 {
+		t.Errorf("the probes leave %v, %v", left, err)
+	}
+}

@@ -23,7 +23,9 @@ func (b *bucket) Probe(ctx context.Context, name string) map[string]error {
 		return err == nil
 	}
 	// A locked bucket must not gain a version with every probe.
-	if _, err := b.Get(ctx, name); err == nil && !passes("delete", b.probeDelete(ctx, name)) {
+	_, err := b.Get(ctx, name)
+	exists := err == nil || isDenied(err) && b.probeList(ctx, name) == nil
+	if exists && !passes("delete", b.probeDelete(ctx, name)) {
 		return failed
 	}
 	if passes("put", b.Put(ctx, name, []byte(probeContent))) {

@@ -35,13 +35,16 @@ func (s *Service) keepProbingBucket(ctx context.Context) {
 		return
 	}
 	bucket, ok := s.bucket.objects.(bucketProber)
-	for ok && ctx.Err() == nil {
+	for retries := 0; ok && ctx.Err() == nil; {
 		limited, cancel := context.WithTimeout(ctx, bucketProbeTimeout)
 		failed := bucket.Probe(limited, "probe/"+s.cfg.Cluster.Node)
 		cancel()
-		delay := bucketProbeInterval
+		delay := backoff.Exponential(bucketProbeRetryDelay, bucketProbeInterval, retries)
+		if retries++; len(failed) == 0 {
+			delay, retries = bucketProbeInterval, 0
+		}
 		for operation, err := range failed {
-			if delay = bucketProbeRetryDelay; ctx.Err() == nil && !slices.Contains(s.bucketProbe.failures(), operation) {
+			if ctx.Err() == nil && !slices.Contains(s.bucketProbe.failures(), operation) {
 				s.cfg.Log.Warn("the bucket for attachments failed a probe", "operation", operation, "err", err)
 			}
 		}
