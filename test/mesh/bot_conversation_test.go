@@ -109,6 +109,9 @@ func TestBotReadsAttachments(t *testing.T) {
 		ok(t, err)
 		ask(script)
 		w.expectKnown(alice, dm, "select 'grün';", true)
+		drawing, err := alice.Upload(t.Context(), dm, "a.ai", "application/postscript", strings.NewReader("%PDF-1.5 without pages"), nil)
+		ok(t, err)
+		w.expectAnswer(ask(drawing), client.StreamDone, "fine")
 
 		images := func() []llm.Image {
 			requests := w.model.Requests()

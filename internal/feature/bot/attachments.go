@@ -31,7 +31,11 @@ const (
 	thumbnailSide = 960
 )
 
-const cannotOpen = "You cannot open this kind of file. Say so if the question needs it."
+const (
+	cannotOpen = "You cannot open this kind of file. Say so if the question needs it."
+	// tilesNote ends the note on an image that is cut into tiles.
+	tilesNote = "overlapping images, from top to bottom."
+)
 
 var errImageMemory = errors.New("too many images are in use; ask again later, or with fewer")
 
@@ -121,6 +125,9 @@ func (a *answer) readFile(ctx context.Context, f attached, tokens int) error {
 	}
 	request := document.Request{Name: f.Name, Tokens: tokens, Question: prefix(a.prompt.text, maxQueryBytes), Earlier: a.prompt.subject}
 	text, err := document.Read(ctx, a.s.cfg.Worker, request, data)
+	if _, unreadable := errors.AsType[document.Unreadable](err); unreadable && !document.Supported(f.Name, file.Type) {
+		text, err = cannotOpen, nil // it only began like text
+	}
 	if err == nil {
 		a.addDocument(f, text)
 	}
@@ -137,44 +144,55 @@ func (a *answer) addDocument(f attached, text string) {
 
 // readImage adds an image to the prompt.
 func (a *answer) readImage(ctx context.Context, f attached, file attachment.File) error {
-	tiles, err := a.tilesOf(ctx, file)
+	small, tiles, err := a.versionsOf(ctx, file)
 	if err != nil {
 		return err
 	}
-	size := 0
+	size := len(small)
 	for _, data := range tiles {
 		size += len(data)
 	}
 	release, _ := a.s.imageBytes.take(a.job.id.App, a.asker, size)
 	if release == nil {
-		return errImageMemory
+		tiles = nil
+		if release, _ = a.s.imageBytes.take(a.job.id.App, a.asker, len(small)); release == nil {
+			return errImageMemory
+		}
 	}
 	context.AfterFunc(a.w.Context(), release)
+	p := &a.prompt
+	p.thumbnails = append(p.thumbnails, imageOf(small))
+	if len(tiles) == 0 {
+		p.images = append(p.images, imageOf(small))
+	}
 	for _, data := range tiles {
-		a.prompt.images = append(a.prompt.images, llm.Image{MediaType: http.DetectContentType(data), Data: data})
+		p.images, p.enlarged = append(p.images, imageOf(data)), true
 	}
 	if len(tiles) > 1 {
-		a.addDocument(f, fmt.Sprintf("This tall image is cut into %d overlapping images, from top to bottom.", len(tiles)))
+		a.addDocument(f, fmt.Sprintf("This tall image is cut into %d %s", len(tiles), tilesNote))
 	}
 	return nil
 }
 
-// tilesOf returns an image at a legible size. Only a worker decodes it; if none can, the thumbnail must do.
-func (a *answer) tilesOf(ctx context.Context, file attachment.File) ([][]byte, error) {
-	read := file.Thumbnail
-	switch side := max(file.Width, file.Height); {
-	case file.Type == "image/png" && file.Size <= maxOriginalBytes && side <= maxOriginalSide:
-		read = file.Content
-	case side > thumbnailSide && len(a.s.cfg.Worker) > 0: // a file with a thumbnail has at most 32 MiB
-		data, err := file.Content(ctx)
-		if err != nil {
-			return nil, err
-		}
-		tiles, err := document.ReadImage(ctx, a.s.cfg.Worker, data, maxAskerImageBytes/2/len(a.prompt.files))
-		if err == nil || ctx.Err() != nil {
-			return tiles, err
-		}
+func imageOf(data []byte) llm.Image {
+	return llm.Image{MediaType: http.DetectContentType(data), Data: data}
+}
+
+// versionsOf returns a small version of an image, and more legible tiles if a worker can make them.
+func (a *answer) versionsOf(ctx context.Context, file attachment.File) (small []byte, tiles [][]byte, err error) {
+	side := max(file.Width, file.Height)
+	if file.Type == "image/png" && file.Size <= maxOriginalBytes && side <= maxOriginalSide {
+		small, err = file.Content(ctx)
+		return small, nil, err
 	}
-	data, err := read(ctx)
-	return [][]byte{data}, err
+	if small, err = file.Thumbnail(ctx); err != nil || side <= thumbnailSide || len(a.s.cfg.Worker) == 0 {
+		return small, nil, err
+	}
+	// Over a slow link, the originals must not use up the time for all files.
+	ctx, cancel := context.WithTimeout(ctx, filesTimeout/2/time.Duration(len(a.prompt.files)))
+	defer cancel()
+	if data, err := file.Content(ctx); err == nil { // a file with a thumbnail has at most 32 MiB
+		tiles, _ = document.ReadImage(ctx, a.s.cfg.Worker, data, maxAskerImageBytes/2/len(a.prompt.files))
+	}
+	return small, tiles, nil
 }

@@ -46,3 +46,10 @@ func TestPromptPartsShareTheBudget(t *testing.T) {
 		t.Errorf("the prompt has %d tokens and %d images", size, len(messages[0].Images))
 	}
 }
+
+func TestThumbnailsReplaceTilesOnce(t *testing.T) {
+	p := prompt{images: make([]llm.Image, 8), thumbnails: make([]llm.Image, 1), enlarged: true, documents: []string{"8 " + tilesNote, "text"}}
+	if !p.useThumbnails() || p.useThumbnails() || len(p.images) != 1 || len(p.documents) != 1 {
+		t.Errorf("the prompt has %d images and the documents %q", len(p.images), p.documents)
+	}
+}

@@ -27,6 +27,9 @@ type prompt struct {
 	images    []llm.Image // attached to the question
 	documents []string    // the texts of its other files, each with a heading
 	earlier   []string    // tool results of earlier answers, oldest first, each with a heading
+
+	thumbnails []llm.Image // one small image for each attached one
+	enlarged   bool        // images has larger versions than thumbnails
 }
 
 // overhead returns the tokens that count against the model's window, but not against the budget.
@@ -34,8 +37,19 @@ func (p *prompt) overhead() int {
 	return llm.Request{Tools: p.tools, Messages: append(slices.Clip(p.exchange), llm.Message{Images: p.images})}.OverheadTokens()
 }
 
+// useThumbnails replaces large images and tiles, and reports whether there were any.
+func (p *prompt) useThumbnails() bool {
+	if !p.enlarged {
+		return false
+	}
+	p.images, p.enlarged = p.thumbnails, false
+	p.documents = slices.DeleteFunc(p.documents, func(d string) bool { return strings.HasSuffix(d, tilesNote) })
+	return true
+}
+
 // dropImages removes the images, and tells the model so.
 func (p *prompt) dropImages() {
+	p.useThumbnails()
 	p.images = nil
 	p.asked += "\n\n(The attached images cannot be shown to you. Do not guess what they show.)"
 }

@@ -112,6 +112,9 @@ func (m *session) request() (r llm.Request, sources []source) {
 func (m *session) ask(ctx context.Context, onDelta func(text, reasoning string) error) (llm.Result, error) {
 	retry := retrier{failures: m.retries, deadline: time.Now().Add(m.patience)}
 	for {
+		if window := m.providers[0].window; window > 0 && m.prompt.overhead() > usable(window)/2 {
+			m.prompt.useThumbnails()
+		}
 		request, sources := m.request()
 		m.onRequest(sources)
 		started := false
@@ -128,6 +131,7 @@ func (m *session) ask(ctx context.Context, onDelta func(text, reasoning string) 
 			return result, err
 		case started:
 			return result, &failure{e.Error(), e}
+		case e.Kind != llm.NoImages && mayBlameImages(e) && m.prompt.useThumbnails():
 		case e.Kind == llm.ContextOverflow && m.shrink(request, e.Window):
 		case len(m.providers) > 1:
 			m.warn("a bot's model failed; using its fallback", llm.Describe(e))
