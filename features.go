@@ -118,6 +118,9 @@ func (a *assembly) buildAttachments() (err error) {
 		Replicas: a.replicas, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
 		Closed:         func() error { return a.drain.Closed() },
+		ErasedAfter: func(ctx context.Context, app, user string, since time.Time) bool {
+			return a.retention.ErasedAfter(ctx, app, user, since)
+		},
 		OpenStream: func(ctx context.Context, node string) (*mesh.Stream, error) {
 			if err := a.peers.CheckUplink(node); err != nil {
 				return nil, err

@@ -146,7 +146,7 @@ func (u *upload) copyPart(ctx context.Context, from *verifier) error {
 // other. Where they disagree, it chooses the value that keeps the file longer.
 func (f *Files) merge(ctx context.Context, name string, r, other Record, replaces string) (old, merged Record, err error) {
 	defer f.lock(name)()
-	r.Since, r.After, r.Said = other.Since, other.After, other.Said
+	r.Since, r.After, r.Said, r.Expired = other.Since, other.After, other.Said, 0
 	uploads := other.uploads()
 	if old, err = f.read(ctx, f.cfg.Store, r.App, name); isDamage(err) {
 		old = Record{}

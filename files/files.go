@@ -116,7 +116,7 @@ type Config struct {
 	// call of Find, and may use stale data.
 	StillSent func(Record) bool
 	// Awaited reports whether a user's message with the file may be waiting outside its room. The
-	// user's upload then does not expire. Record.Said describes that upload. It may be nil.
+	// user's upload then does not expire. Record.Said and Since describe that upload. It may be nil.
 	Awaited func(ctx context.Context, r Record, user string) bool
 	// Changed is called when a record has gained an upload or a copy, or is Leaving. It must not block.
 	Changed func(Record)
@@ -204,6 +204,9 @@ type Record struct {
 	Since int64  `json:"since"`
 	After uint64 `json:"after"`
 	Said  bool   `json:"said,omitzero"`
+	// Expired is when a review first found the file expired, in Unix milliseconds. Since then, it has
+	// been kept only for a message that may be on its way.
+	Expired int64 `json:"expired,omitzero"`
 	// Leaving marks the file for deletion: it is no longer served, and the next Tidy deletes it.
 	Leaving bool `json:"leaving,omitzero"`
 

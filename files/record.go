@@ -13,8 +13,9 @@ import (
 const (
 	// recordVersion is the version of a Record with Uploads.
 	recordVersion = 2
-	// maxUploads limits the uploads of the same content that a room remembers.
-	maxUploads = 16
+	// maxUploads limits the uploads of the same content that a room remembers. Beyond it, each
+	// of up to maxUploaders users keeps one, because scheduled messages are found through them.
+	maxUploads, maxUploaders = 16, 64
 )
 
 // Upload is one user's use of a file in a room. The name and the type belong to the
@@ -71,8 +72,17 @@ func trimUploads(uploads []Upload) []Upload {
 	uploads = slices.Clone(uploads)
 	for len(uploads) > maxUploads {
 		last := len(uploads) - 1
-		own := slices.IndexFunc(uploads[:last], func(u Upload) bool { return u.User == uploads[last].User })
-		uploads = slices.Delete(uploads, max(own, 0), max(own, 0)+1)
+		drop := -1
+		for i := last; i > 0 && drop < 0; i-- {
+			drop = slices.IndexFunc(uploads[:i], func(u Upload) bool { return u.User == uploads[i].User })
+		}
+		if drop < 0 && len(uploads) <= maxUploaders {
+			break
+		}
+		if drop < 0 {
+			drop = max(0, slices.IndexFunc(uploads[:last], func(u Upload) bool { return u.Said }))
+		}
+		uploads = slices.Delete(uploads, drop, drop+1)
 	}
 	return uploads
 }

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,11 +89,12 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 	case err != nil:
 		return r, err
 	case found.Seq > 0:
-		r.After, r.Said = found.Seq-1, true
+		r.After, r.Said, r.Expired = found.Seq-1, true, 0
 		return f.dropExpired(ctx, r, found)
 	default:
 		r.After, r.Said = found.Upto, r.Said || found.Gone
 		if f.expired(r.Since, r.Said) {
+			r.Expired = cmp.Or(r.Expired, f.cfg.Now().UnixMilli())
 			r.Leaving, err = f.unneeded(ctx, r)
 		}
 		return r, err
@@ -123,6 +125,7 @@ func (f *Files) awaitsMessage(ctx context.Context, r Record, u Upload) bool {
 		return true
 	}
 	r.Said = r.Said || f.cfg.Earliest().Sub(time.UnixMilli(u.Since)) > maxAwaitedAge
+	r.Since = u.Since
 	return f.cfg.Awaited != nil && f.cfg.Awaited(ctx, r, u.User)
 }
 

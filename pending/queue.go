@@ -49,7 +49,14 @@ type Config struct {
 	// Check, if not nil, is called before each attempt to publish a persisted send, with the time at
 	// which the send was accepted. It may block. An error is treated like one of Publish.
 	Check func(c room.Command, accepted time.Time) error
+	// Unrestricted, if not nil, reports whether a command's session has exactly the rights of its user.
+	// It must not block.
+	Unrestricted func(room.Command) bool
 }
+
+// UnrestrictedCaller is the Caller of a persisted send for which Config.Unrestricted was true. Other
+// persisted sends have no Caller.
+type UnrestrictedCaller struct{}
 
 // Queue holds a node's sends that requested the ack level "accepted" and are neither committed nor
 // rejected yet. It is safe for concurrent use. Call Open, then Run.

@@ -33,3 +33,14 @@ func TestRefusalAfterRestart(t *testing.T) {
 		})
 	}
 }
+
+// A record without the mark, as release 0.3.0 writes it, has no caller whatever its content.
+func TestOnlyMarkedRecordsAreUnrestricted(t *testing.T) {
+	for marked, want := range map[bool]any{true: UnrestrictedCaller{}, false: nil} {
+		q := &Queue{cfg: Config{Seal: func(*room.Command) {}, Unrestricted: func(room.Command) bool { return marked }}}
+		r, _ := q.record(write{persist: &send{command: &room.Command{ID: lobby, Kind: room.Message, User: "ann", ClientMsgID: "1", Content: unrestrictedField}}})
+		if _, c, err := decode(r.Value); err != nil || c.Caller != want {
+			t.Errorf("got the caller %v, %v; want %v", c.Caller, err, want)
+		}
+	}
+}

@@ -103,7 +103,7 @@ func TestFileCopiesAreNotRevived(t *testing.T) {
 		alice := w.dial("alice", 0)
 		defer closeAll(alice)
 		sent, _ := w.sendLabeled(alice, "lobby", "sent")
-		w.putLabeled(w.beginLabeled(alice, "draft"), "draft")
+		draft := w.uploadLabeled(alice, "lobby", "draft")
 		w.awaitHolders("draft", "fra-1", "iad-1", "sin-1")
 		w.stop("sin-1")
 		time.Sleep(5 * time.Second)
@@ -120,9 +120,14 @@ func TestFileCopiesAreNotRevived(t *testing.T) {
 		for i := range w.peers {
 			bob := w.dial("bob", i)
 			w.expectNoFile(bob, "lobby", sent.ID, wire.CodeNotFound, "has no file")
+			w.expectNoFile(bob, "lobby", draft.ID, wire.CodeNotFound, "has no file")
+			say(t, bob, sent.Message("den"))
+			w.expectNoFile(bob, "den", sent.ID, wire.CodeNotFound, "has no file")
 			closeAll(bob)
 		}
+		w.stop("iad-1") // erased files are not kept for its pending sends
 		w.skip(11 * time.Minute)
+		w.awaitHolders("draft")
 		w.awaitHolders("sent")
 	})
 }

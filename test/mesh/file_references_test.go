@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -155,7 +156,7 @@ func TestFileInBucketAtBadMoments(t *testing.T) {
 		w.expectFile(alice, "lobby", f)
 
 		bucket.down.Store(true)
-		time.AfterFunc(20*time.Second, func() { bucket.down.Store(false) })
+		time.AfterFunc(10*time.Second, func() { bucket.down.Store(false) })
 		time.Sleep(5 * time.Second)
 		if _, err := alice.Publish(t.Context(), client.Forwarding("lobby", seq, "den")); wire.Code(err) != wire.CodeUnavailable {
 			t.Errorf("a forward during the outage returned %v", err)
@@ -172,9 +173,13 @@ func TestFileIsKeptInDoubt(t *testing.T) {
 		alice := w.dial("alice", 0)
 		defer closeAll(alice)
 		draft := w.uploadLabeled(alice, "lobby", "draft")
-		time.Sleep(20 * time.Second)
 		say(t, alice, recalling("lobby", say(t, alice, client.Message{Room: "lobby", Content: "see yuo"})))
 		w.restartInTurn("fra-1")
+		bob := w.dial("bob", 0)
+		w.uploadLabeled(bob, "lobby", "draft")
+		closeAll(bob)
+		_, err := erase.Said(t.Context(), operating{w}, "demo", "bob")
+		ok(t, err)
 		w.awaitFileCleanup()
 		w.expectNoFile(alice, "lobby", draft.ID, wire.CodeNotFound, "has no file")
 		say(t, alice, draft.Message("lobby"))

@@ -3,9 +3,11 @@ package mesh_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,7 +35,7 @@ type simulatedFile struct {
 	sent            bool      // its message was acknowledged
 	waits           bool      // its message was scheduled, or accepted as a pending send
 	forwarded       bool      // to forwardsRoom
-	prompt          bool      // it was deleted right after its upload, and no forward was attempted
+	unshared        bool      // no forward was attempted
 	deleted         time.Time // when the deletion of its message was acknowledged
 }
 
@@ -76,7 +78,7 @@ func (l *life) uploadFile(r reader, album string) {
 	log := &l.uploads
 	log.mu.Lock()
 	f := &simulatedFile{room: album, label: fmt.Sprint("file ", len(log.files))}
-	use, began := len(log.files), time.Now()
+	use := len(log.files)
 	log.files = append(log.files, f)
 	log.mu.Unlock()
 
@@ -89,7 +91,7 @@ func (l *life) uploadFile(r reader, album string) {
 	}
 	result := simulatedFile{room: album, id: file.ID, label: f.label, replicated: replicated}
 	if err == nil {
-		result.use(ctx, r.c, file.Message(album), use, began)
+		result.use(ctx, r.c, file.Message(album), use)
 	}
 	log.mu.Lock()
 	defer log.mu.Unlock()
@@ -97,7 +99,7 @@ func (l *life) uploadFile(r reader, album string) {
 }
 
 // use sends a file in the nth of six ways, and records the outcomes that are certain.
-func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Message, n int, uploaded time.Time) {
+func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Message, n int) {
 	var ack client.Ack
 	publish := func(m client.Message) bool {
 		var err error
@@ -119,13 +121,14 @@ func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Mess
 	case 4, 5:
 		if publish(m) {
 			seq := ack.Seq
+			rest(ctx, time.Duration(n/6%2)*2*time.Second) // the stores may or may not see the message
 			f.forwarded = n%6 == 5 && publish(client.Forwarding(f.room, seq, forwardsRoom))
 			if publish(recalling(f.room, seq)) {
 				f.deleted = time.Now()
 			}
 		}
 	}
-	f.prompt = n%6 == 4 && time.Since(uploaded) < 5*time.Second
+	f.unshared = n%6 == 4
 }
 
 // watchQuorum returns a function that reports whether a client's node has reached a majority of a
@@ -194,7 +197,7 @@ func (l *life) checkFiles() {
 	}
 	downloads.Wait()
 	log.checked = len(log.files)
-	released := slices.DeleteFunc(slices.Clone(log.files), func(f *simulatedFile) bool { return !f.prompt || !f.deletedFor(releasedWithin) })
+	released := slices.DeleteFunc(slices.Clone(log.files), func(f *simulatedFile) bool { return !f.unshared || !f.deletedFor(releasedWithin) })
 	for deadline := time.Now().Add(repairWithin); ; time.Sleep(5 * time.Second) {
 		lacking := append(l.lackingCopies(), l.surplusCopies(released)...)
 		if len(lacking) == 0 {
@@ -215,7 +218,7 @@ func (l *life) surplusCopies(released []*simulatedFile) (surplus []string) {
 	for _, store := range append(l.running(), "bucket") {
 		has := l.labeledParts(store)
 		for _, f := range released {
-			if has[f.label] != "" {
+			if has[f.label] != "" && !l.missedMessage(store, f.id) {
 				surplus = append(surplus, store+" keeps "+f.label)
 			}
 		}
@@ -236,4 +239,26 @@ func (l *life) lackingCopies() (lacking []string) {
 		}
 	}
 	return lacking
+}
+
+// missedMessage reports whether a store takes a file for unsent, and so keeps it for a day.
+func (w *world) missedMessage(store, file string) bool {
+	return slices.ContainsFunc(w.fileRecords(store), func(r fileRecord) bool { return r.File == file && !r.Said })
+}
+
+type fileRecord struct {
+	File          string
+	Said, Leaving bool
+}
+
+func (w *world) fileRecords(store string) (records []fileRecord) {
+	paths, _ := filepath.Glob(filepath.Join(w.filesFolder(store), "*", "files", "*", "*", "*"))
+	for _, path := range paths {
+		var r fileRecord
+		data, _ := os.ReadFile(path) // it may vanish meanwhile
+		if start := bytes.IndexByte(data, '{'); start >= 0 && json.Unmarshal(data[start:], &r) == nil {
+			records = append(records, r)
+		}
+	}
+	return records
 }

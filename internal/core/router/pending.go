@@ -9,11 +9,13 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/space/budget"
 	"github.com/starling-im/starling/pending"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -31,7 +33,7 @@ const (
 func (rt *Router) Open() (err error) {
 	rt.pending, err = pending.Open(pending.Config{
 		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.publishPending, Log: rt.cfg.Log,
-		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt, Check: rt.checkPending,
+		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt, Check: rt.checkPending, Unrestricted: unrestricted,
 	})
 	if err != nil {
 		return fmt.Errorf("loading pending sends from the data folder: %w", err)
@@ -39,12 +41,12 @@ func (rt *Router) Open() (err error) {
 	return nil
 }
 
-// Stored is the Caller of a pending message that was read from the disk, without its session.
-type Stored struct{}
-
-// NeverStore keeps the commands that need their session from becoming pending sends. It must be
-// called before the node runs.
-func (rt *Router) NeverStore(needsSession func(room.Command) bool) { rt.needsSession = needsSession }
+// unrestricted is pending.Config.Unrestricted, for the commands that can have files.
+func unrestricted(c room.Command) bool {
+	p, _ := c.Caller.(*relay.Peer)
+	return p != nil && p.Reader() == c.User && !p.Guest && p.Rooms == "" && p.Lacks&(grant.Read|grant.Send) == 0 &&
+		slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind)
+}
 
 // CheckPendingWith registers a check of stored sends; see pending.Config.Check. It must be called
 // before the node runs.
@@ -61,9 +63,6 @@ func (rt *Router) HoldPendingWith(hold func(app string) error) {
 
 // publishPending is Publish for a send whose app may be put on hold while it is in flight.
 func (rt *Router) publishPending(c room.Command, generation uint64, done Done) {
-	if c.Caller == nil && slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind) {
-		c.Caller = Stored{}
-	}
 	app := c.ID.App
 	rt.Publish(c, generation, func(ack *wire.Ack, err error) {
 		if err != nil && rt.pendingHold != nil && !wire.AsError(err).Retryable {
@@ -128,8 +127,7 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		return
 	}
 	// A forward reads its source with the session's rights, which a stored command does not have.
-	needsSession := c.Detail != nil && c.Detail.Forward != nil || rt.needsSession != nil && rt.needsSession(c)
-	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || needsSession || rt.followsUnstored(&c) {
+	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || c.Detail != nil && c.Detail.Forward != nil || rt.followsUnstored(&c) {
 		rt.submitUnstored(c, generation, done)
 		return
 	}

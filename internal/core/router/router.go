@@ -74,7 +74,6 @@ type Router struct {
 
 	pendingHold   func(app string) error
 	pendingChecks []pendingCheck
-	needsSession  func(room.Command) bool
 }
 
 // New returns a router and registers its operations.

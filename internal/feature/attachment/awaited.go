@@ -20,6 +20,14 @@ import (
 // may have waited in a client or on another node.
 const outageGrace = 10 * time.Minute
 
+const (
+	// maxSilentWait is how long an expired file is kept for the pending sends of a silent node.
+	maxSilentWait = 7 * 24 * time.Hour
+	// maxInboxWait is how long it is kept while its uploader's scheduled messages cannot be read. By
+	// then all of them are due.
+	maxInboxWait = 368 * 24 * time.Hour
+)
+
 // outages records the rooms that the cleanup could not reach. The zero room.ID stands for all rooms.
 type outages struct {
 	mu sync.Mutex
@@ -57,19 +65,47 @@ func (o *outages) recent(id room.ID) bool {
 	return one || all
 }
 
-// awaited is files.Config.Awaited. An upload that was never sent also stays while its message may be
-// waiting where this node cannot see it.
+// awaited is files.Config.Awaited.
 func (s *Service) awaited(ctx context.Context, r files.Record, user string) bool {
-	ref := refOf(r)
+	return s.mayBeWaiting(ctx, r, user) && !s.erased(ctx, r.App, user, r.Since)
+}
+
+// mayBeWaiting reports whether a message with a file is waiting, or may be where this node cannot see
+// it. The file of a deleted message is kept for that doubt, but is neither served nor copied.
+func (s *Service) mayBeWaiting(ctx context.Context, r files.Record, user string) bool {
+	ref, review := refOf(r), ctx.Value(reviewKey{}) != nil
 	if !r.Said && s.outages.recent(ref.id()) {
 		return true
 	}
 	waits, silent, err := s.findWaiting(ctx, ref, user)
-	if silent && !r.Said {
+	switch {
+	case waits:
+		if review {
+			s.waiting.Store(ref, true)
+		}
+		return true
+	case r.Said && ctx.Value(downloadKey{}) != nil:
+		return false
+	case err != nil:
+		return r.Expired == 0 || s.age(r.Expired) < maxInboxWait
+	case silent && !r.Said && s.age(r.Since) < files.UploadLife+maxSilentWait:
 		s.outages.add(ref.id())
 		return true
 	}
-	return waits || err != nil
+	return silent && review && s.awaitsSilent(r)
+}
+
+// awaitsSilent reports whether the file of a deleted message would still be kept for a silent node.
+func (s *Service) awaitsSilent(r files.Record) bool {
+	return r.Said && r.Expired > 0 && s.age(r.Expired) < maxSilentWait
+}
+
+// anyOffline reports whether a node that may have pending sends of an app is offline.
+func (s *Service) anyOffline(app string) bool {
+	c := s.cfg.Cluster
+	return slices.ContainsFunc(c.Serving(s.members(), app), func(node string) bool {
+		return !c.Reachable(node) && (!c.AtSite() || !c.BeyondUplink(node)) // a site is not linked to all nodes
+	})
 }
 
 // A waitingQuestion asks a node whether it has a pending send with a file or, if Scheduler is set,
@@ -77,31 +113,34 @@ func (s *Service) awaited(ctx context.Context, r files.Record, user string) bool
 type waitingQuestion struct {
 	fileRef
 	Scheduler string `json:"scheduler,omitempty"`
+	// AnyRoom includes the pending sends to other rooms, which may take the file from this one.
+	AnyRoom bool `json:"any_room,omitzero"`
 }
 
 // findWaiting reports whether a message with a file is pending on a node, or scheduled by a user. It
-// asks in the order in which a message passes these places. silent means that a node is offline.
+// asks in the order in which a message passes these places. silent means that a node is offline,
+// or too old to answer.
 func (s *Service) findWaiting(ctx context.Context, ref fileRef, user string) (waits, silent bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	c := s.cfg.Cluster
 	nodes := c.Serving(s.members(), ref.App)
 	answers, errs := make([]bool, len(nodes)), make([]error, len(nodes))
+	silent = s.anyOffline(ref.App)
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		if c.Reachable(node) {
 			calls.Go(func() {
-				answers[i], errs[i] = callNode(ctx, s, node, waitingPath, s.answerWaiting, waitingQuestion{fileRef: ref})
+				answers[i], errs[i] = callNode(ctx, s, node, waitingPath, s.answerWaiting, waitingQuestion{fileRef: ref, AnyRoom: ctx.Value(reviewKey{}) != nil})
 			})
-		} else if !c.AtSite() || !c.BeyondUplink(node) { // a site is not linked to all nodes
-			silent = true
 		}
 	}
 	if calls.Wait(); slices.Contains(answers, true) {
 		return true, silent, nil
 	}
 	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, errOlderNode) })
-	q := waitingQuestion{ref, user}
+	silent = silent || len(errs) < len(nodes) || s.anyOffline(ref.App)
+	q := waitingQuestion{fileRef: ref, Scheduler: user}
 	if waits, err = s.answerWaiting(ctx, q); wire.Code(err) == wire.CodeRegion { // the inbox must not be read from here
 		node := s.firstReplica(s.likelyGroup(room.ID{App: ref.App, Room: room.InboxID(user)}))
 		waits, err = callNode(ctx, s, node, waitingPath, s.answerWaiting, q)
@@ -123,10 +162,10 @@ func (s *Service) answerWaiting(ctx context.Context, q waitingQuestion) (bool, e
 		return false, wire.Errorf(wire.CodeUnavailable, "node %s is starting", s.local.node)
 	}
 	hasFile := func(c room.Command) bool {
-		return destination(&c) == q.id() && len(namesOf(&room.Event{Type: c.Type, Content: c.Content, Detail: c.Detail}, q.File)) > 0
+		return (q.AnyRoom || destination(&c) == q.id()) && len(namesOf(&room.Event{Type: c.Type, Content: c.Content, Detail: c.Detail}, q.File)) > 0
 	}
 	for _, r := range queue.Rooms() {
-		if (r.ID == q.id() || r.ID.App == q.App && strings.HasPrefix(r.ID.Room, inboxPrefix)) && slices.ContainsFunc(queue.Stored(r.ID, math.MaxInt), hasFile) {
+		if (r.ID == q.id() || r.ID.App == q.App && (q.AnyRoom || strings.HasPrefix(r.ID.Room, inboxPrefix))) && slices.ContainsFunc(queue.Stored(r.ID, math.MaxInt), hasFile) {
 			return true, nil
 		}
 	}

@@ -80,12 +80,16 @@ func (s *Service) leastIdlePause() time.Duration {
 // watchChanges starts a comparison and an audit when nodes, replicas or the bucket's state change.
 func (s *Service) watchChanges(ctx context.Context) {
 	var placement, leadership string
-	var tidied time.Time
+	var tidied, rechecked time.Time
 	for backoff.Sleep(ctx, watchInterval); ctx.Err() == nil; backoff.Sleep(ctx, watchInterval) {
 		if time.Since(tidied) >= minPassInterval {
 			tidied = time.Now()
 			s.cache.Tidy()
 			s.outages.beginPass(s.cfg.Cluster.Now())
+		}
+		if time.Since(rechecked) >= maxPassInterval {
+			rechecked = time.Now()
+			s.waiting.Clear()
 		}
 		s.spotCheck(ctx)
 		if down, _ := s.bucketState.last(); down {

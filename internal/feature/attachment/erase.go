@@ -73,3 +73,11 @@ func (s *Service) eraseInStore(ctx context.Context, st *store, a admin.EraseFile
 	}
 	return admin.ErasedFilesInfo{More: more}, err
 }
+
+// erased reports whether a user is known to have been erased after an upload. A store that was offline
+// then still has that upload.
+func (s *Service) erased(ctx context.Context, app, user string, uploaded int64) bool {
+	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+	defer cancel()
+	return uploaded > 0 && s.cfg.ErasedAfter(ctx, app, user, time.UnixMilli(uploaded))
+}

@@ -29,19 +29,32 @@ func errNoFile(id room.ID, file string) *wire.Error {
 	return wire.Errorf(wire.CodeNotFound, "room %q has no file %q", id.Room, file)
 }
 
-// checkMayOpen returns an error unless a peer could download a file that a room has.
-func (s *Service) checkMayOpen(ctx context.Context, p relay.Peer, id room.ID, file string) error {
-	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+// errFileDeleted means that a file is still stored, but no longer opens.
+var errFileDeleted = wire.Errorf(wire.CodeNotFound, "it was deleted: upload it again")
+
+// checkMayOpen returns an error unless a peer could download a file that a room has. Its uploader and
+// a stored send may also use the file of a deleted message, unless it was erased.
+func (s *Service) checkMayOpen(ctx context.Context, p relay.Peer, id room.ID, file string, stored bool) error {
+	soon, cancel := context.WithTimeout(ctx, roomReadTimeout)
 	defer cancel()
-	_, floor, err := s.readableRange(ctx, p, id)
-	if err != nil || floor == 0 {
+	_, floor, err := s.readableRange(soon, p, id)
+	if err != nil {
 		return err
 	}
 	_, r, err := s.locateRecord(ctx, id, file)
 	if err == nil {
-		_, err = s.visibleRecord(ctx, r, p.Reader(), floor)
+		_, err = s.visibleRecord(soon, r, p.Reader(), floor)
 	}
-	return err
+	if err != nil || s.checkInUse(ctx, r, p.User) == nil {
+		return err
+	}
+	exempt := func(u files.Upload) bool {
+		return (stored || u.User == p.User && !u.Inferred) && !s.erased(ctx, r.App, u.User, u.Since)
+	}
+	if !slices.ContainsFunc(r.AllUploads(), exempt) {
+		return errFileDeleted
+	}
+	return nil
 }
 
 // visibleRecord returns a record with only the uploads that a reader may know of, or not_found.

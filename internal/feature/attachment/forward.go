@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/pending"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -58,15 +59,10 @@ func destination(c *room.Command) room.ID {
 	return c.ID
 }
 
-// needsSession reports whether a command may forward a file with other rights than its user's own.
-// Those are the only ones that a stored command has.
-func (s *Service) needsSession(c room.Command) bool {
-	p := senderOf(&c).Peer
-	if p == nil || p.Reader() == c.User && !p.Guest && p.Rooms == "" && p.Lacks&(grant.Read|grant.Send) == 0 {
-		return false
-	}
-	to := destination(&c)
-	return slices.ContainsFunc(references(c.Type, c.Content, c.Detail), func(r reference) bool { return !s.inventory.has(fileRef{to.App, to.Room, r.ID}) })
+// isStored reports whether a command is a pending send that may use the files that its user can read.
+func isStored(c *room.Command) bool {
+	_, ok := c.Caller.(pending.UnrestrictedCaller)
+	return ok
 }
 
 // senderOf returns the session that sent a command, if any, and the source if it is a forward.
@@ -74,23 +70,33 @@ func senderOf(c *room.Command) router.Forwarder {
 	if p, ok := c.Caller.(*relay.Peer); ok {
 		return router.Forwarder{Peer: p}
 	}
-	if _, ok := c.Caller.(router.Stored); ok { // see needsSession
+	if isStored(c) {
 		return router.Forwarder{Peer: &relay.Peer{App: c.ID.App, User: c.User}}
 	}
 	forwarder, _ := c.Caller.(router.Forwarder)
 	return forwarder
 }
 
-// linkAll refuses a message whose file exists but cannot be given to its room now. A message with a
+// errFilesHidden means that a file was not found during an outage. Its room may well have it.
+var errFilesHidden = wire.Errorf(wire.CodeUnavailable, "the nodes or the bucket that may have it are unreachable").After(time.Second)
+
+// linkAll gives a room the files of a message, which waits for them up to maxStall. A message with a
 // file that the sender cannot read is sent like any other text, and grants no access.
 func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []reference) error {
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), forwardTimeout)
 	defer cancel()
 	c.ID = destination(&c)
 	for _, ref := range refs {
-		if err := s.link(ctx, *sender.Peer, sender.Source, c, ref); isTransient(err) {
+		switch err := s.link(ctx, *sender.Peer, sender.Source, c, ref); {
+		case err == nil:
+		case isTransient(err) && (s.cfg.Router.RoomCutOff(c.ID) || s.stalls.allow(c.ID, time.Now())):
 			return wire.Errorf(wire.CodeUnavailable, "cannot forward file %s now: %v", ref.ID, err).After(time.Second)
-		} else if err != nil && ref.explicit && (c.Kind == room.Later || wire.Code(err) == wire.CodeUnavailable) {
+		case !ref.explicit:
+		case isTransient(err) && c.Kind != room.Later && (isStored(&c) || err == errFilesHidden): // an outage must not stop messages
+			s.cfg.Log.Warn("sending a message whose attachment cannot be reached", "app", c.ID.App, "err", err)
+		case isTransient(err):
+			return &wire.Error{Code: wire.CodeUnavailable, Message: "cannot attach file " + ref.ID + ": " + err.Error()}
+		case c.Kind == room.Later || err == errFileDeleted || wire.Code(err) == wire.CodeUnavailable:
 			return &wire.Error{Code: wire.Code(err), Message: "cannot attach file " + ref.ID + ": " + wire.AsError(err).Message}
 		}
 	}
@@ -110,6 +116,7 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 		user.User, user.ActAs, user.Operator = c.User, false, false
 	}
 	var r files.Record
+	var deleted error // the message would make the room's own copy open again
 	if loc := s.locate(ctx, c.ID, ref.ID); json.Unmarshal(loc.Record, &r) == nil {
 		if !s.tracksUploads() || r.HasUpload(args.User, ref.Name) {
 			return nil
@@ -118,33 +125,35 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 		if r.HasUpload(p.User, "") {
 			reader = p
 		}
-		switch err := s.checkMayOpen(ctx, reader, c.ID, ref.ID); {
+		switch err := s.checkMayOpen(ctx, reader, c.ID, ref.ID, isStored(&c)); {
 		case err == nil:
 			if args.Source = c.ID.Room; p.User != args.User && from == "" {
 				args.Replaces = p.User
 			}
 			return ifScheduled(c, s.linkAt(ctx, p, loc.Node, args))
+		case err == errFileDeleted:
+			deleted = err
 		case wire.Code(err) != wire.CodeNotFound:
 			return ifScheduled(c, err)
 		}
-		// The file is below the sender's floor, so it must come from another room.
+		// The file is deleted or below the sender's floor, so it must come from another room.
 	}
 	p = user
 	if from != "" {
 		// The author chose the file's ID, so it must not reach a file that only the forwarder can read.
 		node, _, err := s.locateRecord(ctx, room.ID{App: c.ID.App, Room: from}, ref.ID)
 		if args.Source = from; err != nil {
-			return err
+			return cmp.Or(deleted, err)
 		}
-		if err := s.checkMayOpen(ctx, p, room.ID{App: c.ID.App, Room: from}, ref.ID); err != nil {
+		if err := s.checkMayOpen(ctx, p, room.ID{App: c.ID.App, Room: from}, ref.ID, false); err != nil {
 			return err
 		}
 		return s.linkAt(ctx, p, node, args)
 	}
-	source, err := s.findSource(ctx, p, ref.ID)
+	source, err := s.findSource(ctx, p, ref.ID, isStored(&c))
 	if source.Room == "" {
-		if err == nil && ref.explicit && s.hidesFiles(c.ID.App) {
-			err = wire.Errorf(wire.CodeUnavailable, "the nodes or the bucket that may have it are unreachable").After(time.Second)
+		if err = cmp.Or(err, deleted); err == nil && ref.explicit && s.hidesFiles(c.ID.App) {
+			err = errFilesHidden
 		}
 		return err
 	}
@@ -172,7 +181,7 @@ func (s *Service) hidesFiles(app string) bool {
 }
 
 // findSource returns a room from which a peer could download a file, or the zero value.
-func (s *Service) findSource(ctx context.Context, p relay.Peer, file string) (_ peerop.FileRoom, transient error) {
+func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, stored bool) (_ peerop.FileRoom, transient error) {
 	args := peerop.LocateFileArgs{App: p.App, FileID: file}
 	rooms := query.Gather(ctx, s.cfg.Registry, peerop.FileRooms, args)
 	if s.bucketUp() {
@@ -191,13 +200,13 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string) (_ 
 		errs := make([]error, len(batch))
 		var reads sync.WaitGroup
 		for i, source := range batch {
-			reads.Go(func() { errs[i] = s.checkMayOpen(ctx, p, room.ID{App: p.App, Room: source.Room}, file) })
+			reads.Go(func() { errs[i] = s.checkMayOpen(ctx, p, room.ID{App: p.App, Room: source.Room}, file, stored) })
 		}
 		reads.Wait()
 		if i := slices.Index(errs, nil); i >= 0 {
 			return batch[i], nil
 		}
-		if slices.ContainsFunc(errs, isTransient) { // the cause would name a room that the peer may not know
+		if slices.ContainsFunc(errs, func(err error) bool { return isTransient(err) || wire.Code(err) == wire.CodeUnavailable }) { // the cause would name a room that the peer may not know
 			transient = wire.Errorf(wire.CodeUnavailable, "a room is unavailable")
 		}
 	}

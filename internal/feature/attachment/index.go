@@ -22,6 +22,8 @@ import (
 const (
 	// maxIndexedReferences limits the mentions and rooms in the index of one group.
 	maxIndexedReferences = 4_000_000
+	// maxLookupPages limits the pages that a lookup indexes. It leaves the rest to a paced scan.
+	maxLookupPages = 4
 	// A scan of messages pauses for scanPause after each scanBurst.
 	scanBurst, scanPause = 20 * time.Millisecond, 180 * time.Millisecond
 )
@@ -104,6 +106,18 @@ func (x *referenceIndex) apply(id room.ID, r *roomIndex, e *room.Event, removed 
 		x.markChanged(id, changed)
 	}
 	return len(changed) > 0
+}
+
+// pruneAhead applies only the deletions among events that a full index cannot add. The caller holds
+// the room's lock.
+func (x *referenceIndex) pruneAhead(id room.ID, r *roomIndex, events []room.Event, removed func(seq uint64) bool) {
+	for _, e := range events {
+		if r.pruned = e.Seq; deletesMessages(&e) {
+			changed := r.prune(e.Detail, removed)
+			x.size.Add(-int64(len(changed)))
+			x.markChanged(id, changed)
+		}
+	}
 }
 
 // observe handles a committed event without blocking, and reports whether it leaves work.
@@ -220,7 +234,15 @@ func (s *Service) findFileReference(ctx context.Context, _ relay.Peer, a peerop.
 		}
 		return found, err
 	}
-	r, err := s.catchUp(ctx, x, ref.id(), func() {})
+	pages := 1
+	r, err := s.catchUp(ctx, x, ref.id(), func() {
+		if pages++; pages >= maxLookupPages {
+			cancel()
+		}
+	})
+	if err != nil {
+		x.markUnread(ref.id(), 0)
+	}
 	if s.indexing.wake(); r == nil {
 		found.Known = err == nil
 		return found, nil

@@ -40,7 +40,7 @@ func (s *Service) Find(ctx context.Context, p relay.Peer, roomID, fileID string)
 	if r, err = s.visibleRecord(ctx, r, p.Reader(), floor); err != nil {
 		return File{}, err
 	}
-	return File{s.files.Describe(ctx, r, p.User), node, s.files}, nil
+	return File{s.files.Describe(context.WithValue(ctx, downloadKey{}, true), r, p.User), node, s.files}, nil
 }
 
 const (
@@ -57,7 +57,7 @@ func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) e
 	if u, own := r.UploadedBy(user, 0); own && s.age(u.Since) < ownUploadTime || s.stillSent(r) || s.cfg.Router.RoomCutOff(id) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, useCheckTimeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, downloadKey{}, true), useCheckTimeout)
 	defer cancel()
 	// The nearest replica is enough to allow a download.
 	page, _ := s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: r.After, Limit: firstPageEvents}, wire.PageBytes)

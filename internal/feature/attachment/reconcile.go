@@ -85,7 +85,8 @@ func (s *Service) reconcile(ctx context.Context, st *store, ref fileRef) error {
 		s.outages.add(ref.id())
 		return errRoomUnsettled
 	}
-	r, err := st.files.Review(context.WithValue(ctx, releaseKey{}, true), ref.id(), ref.File)
+	s.waiting.Delete(ref)
+	r, err := st.files.Review(context.WithValue(ctx, reviewKey{}, true), ref.id(), ref.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		st.marked.Delete(ref)
@@ -106,8 +107,8 @@ func (s *Service) age(since int64) time.Duration {
 	return s.cfg.Cluster.Clock.Earliest().Sub(time.UnixMilli(since))
 }
 
-// releaseMarked deletes a file that has been marked for releaseDelay, unless the message of one of
-// its uploaders has arrived since.
+// releaseMarked deletes a file that has been marked for releaseDelay, unless a message with it has
+// arrived since. Only an uploader's message brings back the file of an erased user.
 func (s *Service) releaseMarked(ctx context.Context, st *store, r files.Record) error {
 	ref := refOf(r)
 	since, _ := st.marked.LoadOrStore(ref, time.Now())
@@ -116,7 +117,8 @@ func (s *Service) releaseMarked(ctx context.Context, st *store, r files.Record) 
 		return nil
 	}
 	needed, err := s.referencedPart(ctx, r, false)
-	if err == nil && slices.ContainsFunc(needed.Uploads, func(u files.Upload) bool { return r.HasUpload(u.User, "") }) {
+	byUploader := slices.ContainsFunc(needed.Uploads, func(u files.Upload) bool { return r.HasUpload(u.User, "") })
+	if err == nil && (byUploader || !s.erased(ctx, r.App, r.User, r.Since)) {
 		if err := st.files.Reinstate(ctx, r); !errors.Is(err, files.ErrDamaged) {
 			return err
 		}

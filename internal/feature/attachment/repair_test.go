@@ -109,6 +109,14 @@ func TestComparisonQueuesOnlyWhatDiffers(t *testing.T) {
 	}
 }
 
+// The service has neither a router nor replicas, so it cannot ask anyone.
+func TestSweepSkipsScheduledFile(t *testing.T) {
+	s, r := new(Service), files.Record{App: "demo", Room: "lobby", File: numberedID(1), Expired: 1}
+	if s.waiting.Store(refOf(r), true); !s.upToDate(r, 1) {
+		t.Error("the file is reviewed again")
+	}
+}
+
 // BenchmarkReferences times the work that could grow with the number of files: an audit, and the
 // index and the three inventories for one upload and its deletion. All files are distinct, are in one
 // room, and exist only in memory.

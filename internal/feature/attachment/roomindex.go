@@ -50,6 +50,7 @@ type fileMention struct {
 type roomIndex struct {
 	mu          sync.Mutex
 	epoch, head uint64
+	pruned      uint64                   // see pruneAhead
 	current     bool                     // it has reached the room's head once
 	byFile      map[contentID][]mention  // sorted
 	byMessage   map[uint64][]fileMention // with those of the message's edits

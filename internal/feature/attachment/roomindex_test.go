@@ -52,3 +52,14 @@ func TestIndexFollowsDeletions(t *testing.T) {
 		t.Errorf("the index has %d mentions, and has forgotten those up to %d", x.size, x.forgotten)
 	}
 }
+
+func TestFullIndexAppliesDeletions(t *testing.T) {
+	x, id := newReferenceIndex(1, 1), room.ID{App: "demo", Room: "lobby"}
+	r := x.open(id, 1)
+	x.apply(id, r, attaching(1, numberedID(1)), nil)
+	x.size.Store(maxIndexedReferences)
+	later := []room.Event{*attaching(2, numberedID(2)), {Seq: 3, Kind: room.Recall, Detail: &room.Detail{Target: 1}}}
+	if x.pruneAhead(id, r, later, func(uint64) bool { return true }); x.full() || r.head != 1 || r.pruned != 3 {
+		t.Errorf("the index has size %d and head %d, and is pruned up to %d", x.size.Load(), r.head, r.pruned)
+	}
+}

@@ -78,7 +78,7 @@ func (s *Service) readRoom(ctx context.Context, x *referenceIndex, id room.ID, a
 // catchUp returns the index of a room with all events so far, or nil if the group lacks the room.
 func (s *Service) catchUp(ctx context.Context, x *referenceIndex, id room.ID, pace func()) (*roomIndex, error) {
 	now, err := s.readReplica(x.group, id, 0, 0)
-	if err == nil && now.epoch != 0 && x.full() {
+	if err == nil && now.epoch != 0 && x.full() && x.room(id) == nil {
 		err = errIndexFull
 	}
 	if err != nil {
@@ -91,14 +91,25 @@ func (s *Service) catchUp(ctx context.Context, x *referenceIndex, id room.ID, pa
 	r := x.open(id, now.epoch)
 	for done := r == nil; !done; pace() {
 		r.mu.Lock()
-		page, err := s.readReplica(x.group, id, r.head, wire.PageEvents)
-		if err == nil && (page.epoch != r.epoch || page.head < r.head || x.full()) {
+		after, full := r.head, x.full()
+		if full {
+			after = max(after, r.pruned)
+		}
+		page, err := s.readReplica(x.group, id, after, wire.PageEvents)
+		switch {
+		case err != nil:
+		case page.epoch != r.epoch || page.head < r.head:
 			err = errPlacementChanged
+		case full && len(page.events) == 0:
+			err = errIndexFull
+		case full:
+			x.pruneAhead(id, r, page.events, removed)
+		default:
+			for i := range page.events {
+				x.apply(id, r, &page.events[i], removed)
+			}
+			done = r.head >= now.head || len(page.events) == 0
 		}
-		for i := 0; i < len(page.events) && err == nil; i++ {
-			x.apply(id, r, &page.events[i], removed)
-		}
-		done = err == nil && (r.head >= now.head || len(page.events) == 0)
 		r.current = r.current || done
 		r.mu.Unlock()
 		if err = cmp.Or(err, ctx.Err()); err != nil {

@@ -15,13 +15,12 @@ import (
 // firstPageEvents is how many events a search reads before it asks the index.
 const firstPageEvents = 8
 
-// A deleted message has lost its content, and a new leader's index does not know which files it had.
-// Such a message of the uploader stops downloads, which the next message with the file undoes. It leads
-// to the file's release only if it was sent within promptSend of the upload, before any review.
-const promptSend = 2 * uploadDelay
-
-// releaseKey marks the context of a search whose result may release a file.
-type releaseKey struct{}
+// These keys mark the context of a check of a file's use. In doubt, a check for a download refuses
+// the file, and a review keeps it.
+type (
+	downloadKey struct{}
+	reviewKey   struct{}
+)
 
 // findReference searches a room for a message that refers to a file. It is files.Config.Find.
 func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
@@ -52,14 +51,15 @@ type search struct {
 	doubtful uint64       // the first of them that may have had the file, and was ignored
 }
 
-// weigh decides whether a deleted message had the file.
+// weigh decides whether a deleted message had the file. The message has lost its content, and the
+// index may not have seen it. That doubt stops downloads until the file is sent, but deletes nothing.
 func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
 	for _, e := range q.deleted {
 		switch {
 		case slices.Contains(index.Seqs, e.Seq):
 			q.found.Gone = true
 		case e.Seq > index.Forgotten && e.Seq <= index.Head:
-		case q.upload.Said || ctx.Value(releaseKey{}) == nil || e.TS <= q.upload.Since+promptSend.Milliseconds():
+		case q.upload.Said || ctx.Value(downloadKey{}) != nil:
 			q.found.Gone = true
 		default:
 			q.doubtful = cmp.Or(q.doubtful, e.Seq)
@@ -69,6 +69,14 @@ func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
 }
 
 func (q *search) run(ctx context.Context) error {
+	err := q.scan(ctx)
+	if u := q.upload; err == nil && q.found.Seq == 0 && !q.found.Gone && !u.Said {
+		q.found.Gone = q.service.erased(ctx, q.file.App, u.User, u.Since)
+	}
+	return err
+}
+
+func (q *search) scan(ctx context.Context) error {
 	q.found.Upto = q.upload.After
 	page, err := q.advance(ctx, firstPageEvents)
 	if err != nil || q.found.Seq > 0 || page.HeadSeq == 0 {

@@ -66,6 +66,8 @@ type Config struct {
 	Replicas *replica.Replicas
 	// Revoked returns when a user's tokens were last revoked (edge.Config.Expelled).
 	Revoked func(app, user string) time.Time
+	// ErasedAfter is retention.Service.ErasedAfter.
+	ErasedAfter func(ctx context.Context, app, user string, since time.Time) bool
 	// CheckIssuerKey is edge.CheckIssuerKey for the issuers of an app.
 	CheckIssuerKey func(app directory.App, reference string) error
 
@@ -104,6 +106,8 @@ type Service struct {
 	indexes        sync.Map // *referenceIndex by group
 	seen           seenMarks
 	outages        outages
+	waiting        sync.Map // the fileRefs for which a review has lately found a waiting message
+	stalls         stalls
 	report         atomic.Pointer[auditReport]
 
 	indexing, comparisons, audits trigger
@@ -136,7 +140,6 @@ func New(cfg Config) (*Service, error) {
 	}
 	s.registerCopies()
 	cfg.Space.OnChange(s.adaptToSpace)
-	cfg.Router.NeverStore(s.needsSession)
 	s.registerPurge()
 	s.registerUnused()
 	s.registerBackup()

@@ -89,9 +89,15 @@ func (s *Service) visitShared(ctx context.Context, r files.Record) {
 	}
 }
 
-// upToDate reports whether the local replica shows that a review would not change a record.
+// upToDate reports whether this node can tell by itself that a record needs no review now.
 func (s *Service) upToDate(r files.Record, group uint32) bool {
 	ref, uploads := refOf(r), r.Uploads
+	returned := s.outages.recent(room.ID{}) // this node may have missed an erasure
+	if r.Expired > 0 && !r.Leaving && !returned {
+		if _, waits := s.waiting.Load(ref); waits || s.awaitsSilent(r) && s.anyOffline(r.App) {
+			return true
+		}
+	}
 	if len(uploads) < 2 {
 		uploads = []files.Upload{{Since: r.Since, After: r.After, Said: r.Said}}
 	}
@@ -101,7 +107,7 @@ func (s *Service) upToDate(r files.Record, group uint32) bool {
 			return !sent
 		}
 		page, _ := s.readReplica(group, ref.id(), 0, 0) // likewise
-		return page.epoch == 0 || page.head != u.After || s.age(u.Since) > files.UploadLife-outageGrace
+		return returned || page.epoch == 0 || page.head != u.After || s.age(u.Since) > files.UploadLife-outageGrace
 	})
 }
 

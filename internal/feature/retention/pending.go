@@ -112,6 +112,19 @@ func (s *Service) checkPending(c room.Command, accepted time.Time) error {
 	return nil
 }
 
+// ErasedAfter reports whether a user is known to have been erased at or after a time.
+func (s *Service) ErasedAfter(ctx context.Context, app, user string, since time.Time) bool {
+	erased, ok := s.uploaders.get(app, since)
+	if !ok && !s.cfg.Router.RoomCutOff(room.ID{App: app, Room: room.ErasedRoom}) {
+		var err error
+		if erased, err = s.erasedSince(ctx, app, since); err == nil {
+			s.uploaders.put(app, since, erased)
+		}
+	}
+	at, found := erased[user]
+	return found && at >= since.UnixMilli()
+}
+
 // erasedSince reads an app's erasure log from a time on.
 func (s *Service) erasedSince(ctx context.Context, app string, since time.Time) (room.Erased, error) {
 	erased := room.Erased{}

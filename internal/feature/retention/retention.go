@@ -50,6 +50,7 @@ type Service struct {
 	cfg        Config
 	forgetting forgetJobs
 	recent     recentErasures
+	uploaders  recentErasures // see ErasedAfter
 	arrived    arrivals
 
 	nextWeeklyCheck time.Time // belongs to runScrubs

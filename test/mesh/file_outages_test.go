@@ -1,0 +1,129 @@
+package mesh_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/wire"
+)
+
+func pendingWith(room string, attachments ...client.File) client.Message {
+	return client.Message{Room: room, Level: client.LevelAccepted, Detail: &client.Detail{Attachments: attachments}}
+}
+
+// The files of deleted messages stay, unserved, for the pending sends of an offline node. A restricted
+// token can make such a send with its own upload, and gains no other file by it.
+func TestDeletedFilesAwaitPendingSends(t *testing.T) {
+	withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
+		w.useBucket("fra")
+		w.startAll()
+		alice, bob, dm := w.dial("alice", 0), w.dial("bob", 2), client.DirectRoom("alice", "bob")
+		defer closeAll(alice)
+		limited := w.dialWith(func(c *client.Config) {
+			c.Token = func(context.Context) (string, error) {
+				return edge.Mint(w.key, edge.Claims{User: "bob", Rooms: map[string][]string{"den": {"read", "send"}}, Expires: time.Now().Add(time.Hour)})
+			}
+		}, w.key, "bob", 2)
+		say(t, limited, client.Message{Room: "den", Content: "hello"})
+		own := w.uploadLabeled(limited, "den", "own")
+		same, first := w.sendLabeled(alice, "lobby", "same")
+		other, second := w.sendLabeled(alice, dm, "other")
+		time.Sleep(10 * time.Second)
+		w.net.Cut([]string{w.host("sin-1")}, []string{w.host("fra-1"), w.host("iad-1")})
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err := limited.Publish(ctx, pendingWith("den", own, other))
+		ok(t, err)
+		say(t, bob, pendingWith("lobby", same, other))
+		closeAll(bob, limited)
+		w.stop("sin-1")
+		say(t, alice, recalling("lobby", first))
+		say(t, alice, recalling(dm, second))
+		w.awaitFileCleanup()
+		w.expectNoFile(alice, "lobby", same.ID, wire.CodeNotFound, "has no file")
+		w.net.Heal()
+		w.start("sin-1")
+		time.Sleep(30 * time.Second)
+		w.expectFile(alice, "lobby", same)
+		w.expectFile(alice, "lobby", other)
+		w.expectFile(alice, "den", own)
+		w.expectNoFile(alice, "den", other.ID, wire.CodeNotFound, "has no file")
+		w.expectNoFile(alice, dm, other.ID, wire.CodeNotFound, "has no file")
+	})
+}
+
+func TestFilesExpireDespiteOfflineNode(t *testing.T) {
+	withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
+		w.useBucket("fra")
+		w.startAll()
+		alice := w.dial("alice", 0)
+		_, seq := w.sendLabeled(alice, "lobby", "deleted")
+		w.uploadLabeled(alice, "lobby", "unsent")
+		w.stop("sin-1")
+		time.Sleep(10 * time.Second)
+		say(t, alice, recalling("lobby", seq))
+		closeAll(alice)
+		w.awaitFileCleanup()
+		w.awaitHolders("deleted", "bucket")
+		w.skip(8 * 24 * time.Hour)
+		w.awaitHolders("deleted")
+		w.awaitHolders("unsent")
+	})
+}
+
+func TestBucketOutageStopsNoMessages(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		bucket := w.useBucket("fra")
+		w.startAll()
+		alice := w.dial("alice", 0)
+		defer closeAll(alice)
+		a, b := w.uploadLabeled(alice, "lobby", "a"), w.uploadLabeled(alice, "den", "b")
+		bucket.down.Store(true)
+		time.Sleep(5 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+		defer cancel()
+		for _, m := range []client.Message{pendingWith("lobby", a), {Room: "lobby", Content: "text"}, b.Message("den")} {
+			_, err := alice.Publish(ctx, m)
+			ok(t, err)
+		}
+		bucket.down.Store(false)
+		time.Sleep(10 * time.Second)
+		w.expectFile(alice, "lobby", a)
+		w.expectFile(alice, "den", b)
+	})
+}
+
+// Only its uploader can attach a deleted file. Once it is marked, any message keeps it from release.
+func TestAttachingDeletedFile(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		w.startAll()
+		alice, bob := w.dial("alice", 0), w.dial("bob", 0)
+		defer closeAll(alice, bob)
+		f, seq := w.sendLabeled(alice, "lobby", "plan")
+		time.Sleep(70 * time.Second)
+		say(t, alice, recalling("lobby", seq))
+		if _, err := bob.Publish(t.Context(), f.Message("lobby")); wire.Code(err) != wire.CodeNotFound {
+			t.Errorf("attaching it in its room returned %v", err)
+		}
+		say(t, bob, f.Message("den"))
+		w.expectNoFile(bob, "den", f.ID, wire.CodeNotFound, "has no file")
+		say(t, alice, f.Message("garden"))
+		w.expectFile(bob, "garden", f)
+
+		w.skip(11 * time.Minute)
+		for waited := 0; ; waited++ {
+			if r := w.fileRecords("fra-1"); len(r) != 2 || waited > 120 {
+				t.Fatalf("the records are %+v", r)
+			} else if r[0].Leaving || r[1].Leaving {
+				break
+			}
+			time.Sleep(time.Second)
+		}
+		say(t, bob, client.Message{Room: "lobby", Content: f.ID})
+		time.Sleep(time.Minute)
+		w.awaitRecords("fra-1", 2)
+	})
+}
