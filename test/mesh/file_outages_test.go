@@ -18,7 +18,7 @@ func pendingWith(room string, attachments ...client.File) client.Message {
 // token can make such a send with its own upload, and gains no other file by it.
 func TestDeletedFilesAwaitPendingSends(t *testing.T) {
 	withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
-		w.useBucket("fra")
+		bucket := w.useBucket("fra")
 		w.startAll()
 		alice, bob, dm := w.dial("alice", 0), w.dial("bob", 2), client.DirectRoom("alice", "bob")
 		defer closeAll(alice)
@@ -33,6 +33,7 @@ func TestDeletedFilesAwaitPendingSends(t *testing.T) {
 		other, second := w.sendLabeled(alice, dm, "other")
 		time.Sleep(10 * time.Second)
 		w.net.Cut([]string{w.host("sin-1")}, []string{w.host("fra-1"), w.host("iad-1")})
+		bucket.down.Store(true)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, err := limited.Publish(ctx, pendingWith("den", own, other))
@@ -40,6 +41,7 @@ func TestDeletedFilesAwaitPendingSends(t *testing.T) {
 		say(t, bob, pendingWith("lobby", same, other))
 		closeAll(bob, limited)
 		w.stop("sin-1")
+		bucket.down.Store(false)
 		say(t, alice, recalling("lobby", first))
 		say(t, alice, recalling(dm, second))
 		w.awaitFileCleanup()

@@ -145,7 +145,7 @@ func (s *Service) exportFile(ctx context.Context, id room.ID, file string, c adm
 		}
 	}
 	if err == nil {
-		r, err = s.files.Portable(ctx, r, func(files.Upload) bool { return stored })
+		r, err = s.files.Portable(context.WithValue(ctx, backupKey{}, true), r, func(files.Upload) bool { return stored })
 	}
 	if err != nil || len(r.Uploads) == 0 {
 		return out, err

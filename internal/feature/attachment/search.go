@@ -15,10 +15,11 @@ import (
 // firstPageEvents is how many events a search reads before it asks the index.
 const firstPageEvents = 8
 
-// These keys mark the context of a check of a file's use. In doubt, a check for a download refuses
-// the file, and a review keeps it.
+// These keys mark the context of a check of a file's use. In doubt, a download refuses the file, a
+// backup omits it, and a review keeps it.
 type (
 	downloadKey struct{}
+	backupKey   struct{}
 	reviewKey   struct{}
 )
 
@@ -59,7 +60,7 @@ func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
 		case slices.Contains(index.Seqs, e.Seq):
 			q.found.Gone = true
 		case e.Seq > index.Forgotten && e.Seq <= index.Head:
-		case q.upload.Said || ctx.Value(downloadKey{}) != nil:
+		case q.upload.Said || ctx.Value(downloadKey{}) != nil || ctx.Value(backupKey{}) != nil:
 			q.found.Gone = true
 		default:
 			q.doubtful = cmp.Or(q.doubtful, e.Seq)
