@@ -118,3 +118,46 @@ func TestSubscribeBeforeRoomIsKnown(t *testing.T) {
 		}
 	})
 }
+
+// The head comes from a replica that has the room, and the access check from a new one that does not.
+func TestAccessCheckOnEmptyReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := new(store)
+		s.hub = NewHub(HubConfig{Feed: privateRoomFeed{s}})
+		defer s.hub.Close()
+		s.events = [][]byte{wire.EncodeEvent(&wire.Event{Seq: 1, Kind: wire.Kind_KIND_CREATE}), wire.EncodeEvent(&wire.Event{Seq: 2, Content: "secret"})}
+		eve := start(t, SessionConfig{Peer: Peer{App: "demo", User: "eve"}, Hub: s.hub, Backend: new(backend)})
+		eve.send(follow(9, 0))
+		if first, next := eve.recv(), eve.recv(); first.GetFollowed() == nil || next.GetError().GetCode() != wire.CodeEpochChanged {
+			t.Errorf("eve gets %v, then %v", first, next)
+		}
+	})
+}
+
+// A node without a reachable replica checks no access if Tail calls the room public.
+func TestTailIsPublicOnlyIfKnown(t *testing.T) {
+	private := &wire.Event{Seq: 2, Kind: wire.Kind_KIND_SET, Content: "member", Detail: &wire.Detail{Key: "needs.read"}}
+	for name, events := range map[string][]*wire.Event{
+		"public":             {{Seq: 1}},
+		"created":            {{Seq: 1, Kind: wire.Kind_KIND_CREATE}},
+		"unknown to replica": {{Seq: 7}},
+		"made private":       {{Seq: 1}, private},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, hub := newStore()
+			defer hub.Close()
+			topic, _ := hub.acquire(theRoom, 0, true)
+			defer hub.release(topic, true)
+			if head, err := topic.heads.get(t.Context(), topic); err != nil || head.Seq != 0 {
+				t.Fatal(head, err)
+			}
+			topic.begin(0, 1)
+			for _, e := range events {
+				topic.append(e.Seq, wire.EncodeEvent(e))
+			}
+			if _, head, ok := hub.Tail(theRoom, maxSeq, 0); !ok || head.Guarded == (name == "public") {
+				t.Errorf("%s: the head is %+v, %v", name, head, ok)
+			}
+		})
+	}
+}

@@ -19,7 +19,7 @@ func (h *Hub) EndApp(app string) {
 		// A slow subscriber can hold the topic until a new app uses it.
 		t.stop()
 		t.mu.Lock()
-		t.epoch, t.initialEpoch, t.open = 0, 0, false
+		t.epoch, t.initialEpoch, t.public = 0, 0, publicRoom{}
 		t.mu.Unlock()
 		t.end()
 		h.run(t)

@@ -76,7 +76,7 @@ func (h *headLookups) run(t *topic, q *headLookup) {
 	q.head, q.err = t.hub.cfg.Feed.Head(ctx, t.id)
 	if q.err == nil {
 		t.mu.Lock()
-		t.open = !q.head.Guarded
+		t.public.noteHead(q.head)
 		t.mu.Unlock()
 	}
 	close(q.done)

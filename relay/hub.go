@@ -197,7 +197,7 @@ func (h *Hub) Tail(id room.ID, after uint64, max int) (events [][]byte, head Hea
 	if older || err != nil {
 		return nil, Head{}, false
 	}
-	return wire.SplitRun(got.run), Head{Seq: t.next - 1, Epoch: t.epoch, Guarded: !t.open}, true
+	return wire.SplitRun(got.run), Head{Seq: t.next - 1, Epoch: t.epoch, Guarded: !t.public.known}, true
 }
 
 // Bytes returns the memory used by the cached events of all rooms.

@@ -50,7 +50,8 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		s.abandon(c)
 		return wire.Errorf(wire.CodeUnavailable, "this node has not learned the new epoch of room %q yet", c.topic.id.Room).After(readRetryDelay)
 	}
-	c.early = head.Seq == 0 && s.cfg.Peer.Reader() != ""
+	// The access check may have gone to a new replica, which lacks the room and so refuses nobody.
+	c.early = head.Seq == 0 && s.cfg.Peer.Reader() != "" || c.guarded && entry.Upto == 0
 	c.position = c.topic.position(f.AfterSeq, generation)
 	if f.FromHead || c.early { // if the room is unknown here, an earlier reader may have been removed since
 		c.after = head.Seq

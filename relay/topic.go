@@ -27,13 +27,13 @@ type topic struct {
 	bytes        int
 	epoch        uint64 // the room's epoch; 0 if unknown
 	initialEpoch uint64 // the epoch to assume if the room's first event arrives
-	open         bool   // known to be readable by every user of the app
 	generation   uint64 // incremented by a new epoch and by end; invalidates cursors
 	gone         bool   // released by its last subscriber; accepts no events
 	// redactedAt is the seq of the newest event that deleted text, or 0. The tail before it still
 	// holds that text.
 	redactedAt uint64
 	moderated  moderationLog
+	public     publicRoom
 
 	waiting []*cursor
 	spare   []*cursor // an empty list, for reuse
@@ -64,7 +64,9 @@ func (t *topic) append(seq uint64, event []byte) bool {
 		t.restart(seq)
 	}
 	t.add(event)
-	switch wire.EventKind(event) {
+	kind := wire.EventKind(event)
+	t.public.noteEvent(seq, kind, event)
+	switch kind {
 	case wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE, wire.Kind_KIND_NEWS, wire.Kind_KIND_MARK: // inbox updates supersede earlier ones
 		t.redactedAt = seq
 		t.older.forget()
@@ -130,6 +132,7 @@ func (t *topic) begin(head, epoch uint64) {
 		t.epoch = max(t.epoch, epoch)
 	}
 	if renewed {
+		t.public = publicRoom{}
 		t.generation++
 		t.older.forget()
 	}
