@@ -41,16 +41,22 @@ func (m *migrator) transfer(ctx context.Context, mv *move) error {
 		return err
 	}
 	mv.departed = true
-	// If another replica committed the departure, this one may not have applied it yet.
-	for !arrived && err == nil {
-		if arrived, err = m.copyEvents(ctx, mv); !arrived {
-			backoff.Sleep(ctx, cluster.RetryDelay)
-		}
-	}
+	err = copyUntilArrival(ctx, func() (bool, error) { return m.copyEvents(ctx, mv) })
 	mv.mu.Lock()
 	defer mv.mu.Unlock()
 	mv.paused = time.Since(pauseStart)
 	return err
+}
+
+// copyUntilArrival repeats a copy. If another replica committed the departure, this one may not have
+// applied it yet, and never will if the node is stopping.
+func copyUntilArrival(ctx context.Context, copyEvents func() (arrived bool, err error)) error {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, cluster.RetryDelay) {
+		if arrived, err := copyEvents(); arrived || err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // copyEvents copies until the target is nearly caught up or, after the departure, until the room has arrived.
