@@ -200,10 +200,6 @@ func (q *Queue) markDurable(s *send) {
 // recordVersion is the first byte of each record; a wire.PendingRecord follows.
 const recordVersion = 1
 
-// unrestrictedField ends the record of a send with an UnrestrictedCaller. It is the protobuf field 15
-// with the value true, which earlier releases skip.
-const unrestrictedField = "\x78\x01"
-
 func recordKey(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) }
 
 // record returns what a write changes in the store, if anything.
@@ -213,11 +209,8 @@ func (q *Queue) record(w write) (Record, bool) {
 		s := w.persist
 		c := *s.command
 		q.cfg.Seal(&c)
-		r := encode(s.number, &wire.PendingRecord{SinceMs: s.since.UnixMilli(), Command: c.Append(nil)})
-		if q.cfg.Unrestricted != nil && q.cfg.Unrestricted(c) {
-			r.Value = append(r.Value, unrestrictedField...)
-		}
-		return r, true
+		unrestricted := q.cfg.Unrestricted != nil && q.cfg.Unrestricted(c)
+		return encode(s.number, &wire.PendingRecord{SinceMs: s.since.UnixMilli(), Command: c.Append(nil), Unrestricted: unrestricted}), true
 	case w.rejection != nil:
 		r := w.rejection
 		c := room.Command{ID: r.room, Kind: room.Message, User: r.key[:r.userLen], ClientMsgID: r.key[r.userLen+1:]}
@@ -243,7 +236,7 @@ func decode(value []byte) (r *wire.PendingRecord, c room.Command, err error) {
 		return r, c, fmt.Errorf("pending: a record is damaged: %w", err)
 	}
 	c, err = room.DecodeCommand(r.Command)
-	if string(r.ProtoReflect().GetUnknown()) == unrestrictedField {
+	if r.Unrestricted {
 		c.Caller = UnrestrictedCaller{}
 	}
 	return r, c, err

@@ -38,7 +38,7 @@ func TestRefusalAfterRestart(t *testing.T) {
 func TestOnlyMarkedRecordsAreUnrestricted(t *testing.T) {
 	for marked, want := range map[bool]any{true: UnrestrictedCaller{}, false: nil} {
 		q := &Queue{cfg: Config{Seal: func(*room.Command) {}, Unrestricted: func(room.Command) bool { return marked }}}
-		r, _ := q.record(write{persist: &send{command: &room.Command{ID: lobby, Kind: room.Message, User: "ann", ClientMsgID: "1", Content: unrestrictedField}}})
+		r, _ := q.record(write{persist: &send{command: &room.Command{ID: lobby, Kind: room.Message, User: "ann", ClientMsgID: "1", Content: "hello"}}})
 		if _, c, err := decode(r.Value); err != nil || c.Caller != want {
 			t.Errorf("got the caller %v, %v; want %v", c.Caller, err, want)
 		}

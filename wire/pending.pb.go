@@ -32,7 +32,9 @@ type PendingRecord struct {
 	// Encoded by package room.
 	Command []byte `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
 	// Set if the room rejected the send and the sender has not been notified yet.
-	Refusal       *Error `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	Refusal *Error `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// The sender's session had exactly the rights of its user.
+	Unrestricted  bool `protobuf:"varint,4,opt,name=unrestricted,proto3" json:"unrestricted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -88,15 +90,23 @@ func (x *PendingRecord) GetRefusal() *Error {
 	return nil
 }
 
+func (x *PendingRecord) GetUnrestricted() bool {
+	if x != nil {
+		return x.Unrestricted
+	}
+	return false
+}
+
 var File_pending_proto protoreflect.FileDescriptor
 
 const file_pending_proto_rawDesc = "" +
 	"\n" +
-	"\rpending.proto\x12\vstarling.v1\x1a\bim.proto\"r\n" +
+	"\rpending.proto\x12\vstarling.v1\x1a\bim.proto\"\x96\x01\n" +
 	"\rPendingRecord\x12\x19\n" +
 	"\bsince_ms\x18\x01 \x01(\x03R\asinceMs\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\fR\acommand\x12,\n" +
-	"\arefusal\x18\x03 \x01(\v2\x12.starling.v1.ErrorR\arefusalB+Z)github.com/starling-im/starling/wire;wireb\x06proto3"
+	"\arefusal\x18\x03 \x01(\v2\x12.starling.v1.ErrorR\arefusal\x12\"\n" +
+	"\funrestricted\x18\x04 \x01(\bR\funrestrictedB+Z)github.com/starling-im/starling/wire;wireb\x06proto3"
 
 var (
 	file_pending_proto_rawDescOnce sync.Once

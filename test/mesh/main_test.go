@@ -18,6 +18,9 @@ const repoRoot = "../.."
 // because the detector aborts a process with more than 8,128 goroutines or too many events.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	// A node that opens a real bucket by mistake must not look for this machine's credentials.
+	_ = os.Setenv("AWS_ACCESS_KEY_ID", "test")
+	_ = os.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	if underRace {
 		_ = flag.Set("test.parallel", "1")
 	} else if os.Getenv("GOGC") == "" {

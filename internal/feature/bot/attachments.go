@@ -125,7 +125,7 @@ func (a *answer) readFile(ctx context.Context, f attached, tokens int) error {
 	}
 	request := document.Request{Name: f.Name, Tokens: tokens, Question: prefix(a.prompt.text, maxQueryBytes), Earlier: a.prompt.subject}
 	text, err := document.Read(ctx, a.s.cfg.Worker, request, data)
-	if _, unreadable := errors.AsType[document.Unreadable](err); unreadable && !document.Supported(f.Name, file.Type) {
+	if err != nil && ctx.Err() == nil && !document.Supported(f.Name, file.Type) {
 		text, err = cannotOpen, nil // it only began like text
 	}
 	if err == nil {
