@@ -109,9 +109,8 @@ func TestBotReadsAttachments(t *testing.T) {
 		ok(t, err)
 		ask(script)
 		w.expectKnown(alice, dm, "select 'grün';", true)
-		drawing, err := alice.Upload(t.Context(), dm, "a.ai", "application/postscript", strings.NewReader("%PDF-1.5 without pages"), nil)
-		ok(t, err)
-		w.expectAnswer(ask(drawing), client.StreamDone, "fine")
+		archive := "PK\x03\x04" + strings.Repeat("uncompressed text ", 50)
+		w.expectAnswer(ask(upload(alice, dm, "a.jar", archive)), client.StreamDone, "fine")
 
 		images := func() []llm.Image {
 			requests := w.model.Requests()
