@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -136,6 +137,9 @@ func (w *world) expectFileFindings(at string, want ...string) {
 type flakyBucket struct {
 	folder blob.Folder
 	down   atomic.Bool
+	// written has each object's virtual time. By the folder's real times, other nodes would take a
+	// new upload for abandoned.
+	written sync.Map
 }
 
 // useBucket gives a bucket to the nodes that start from now on.
@@ -155,6 +159,7 @@ func (b *flakyBucket) Put(ctx context.Context, name string, data []byte) error {
 	if b.down.Load() {
 		return errBucketRefused
 	}
+	b.written.Store(name, time.Now())
 	return b.folder.Put(ctx, name, data)
 }
 
@@ -169,7 +174,13 @@ func (b *flakyBucket) List(ctx context.Context, folder string) ([]blob.Listed, e
 	if b.down.Load() {
 		return nil, errBucketRefused
 	}
-	return b.folder.List(ctx, folder)
+	list, err := b.folder.List(ctx, folder)
+	for i := range list {
+		if at, ok := b.written.Load(list[i].Name); ok {
+			list[i].Changed = at.(time.Time)
+		}
+	}
+	return list, err
 }
 
 func (b *flakyBucket) Delete(ctx context.Context, name string) error {

@@ -94,22 +94,22 @@ func erased(l *life, words []string) func() {
 	p, until := l.person(words), time.Now()
 	p.mu.Lock()
 	p.erased = true
+	var leaving []place
+	for _, at := range p.groups {
+		// The leave follows a join that is in flight, because the steward's sends keep their order.
+		if _, joining := p.joining.LoadAndDelete(at); (joining || p.isIn(at)) && !l.isGone(at) {
+			leaving = append(leaving, at)
+			p.turns[at] += p.turns[at] % 2
+		}
+	}
 	p.mu.Unlock()
 	var groups sync.WaitGroup
-	for _, at := range p.groups {
-		p.mu.Lock()
-		in := p.isIn(at) && !l.isGone(at)
-		if in {
-			p.turns[at]++
-			groups.Add(1)
-		}
-		p.mu.Unlock()
-		if in {
-			l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindLeave}, func(x oracle.Send) {
-				p.turn(at, x, false)
-				groups.Done()
-			})
-		}
+	for _, at := range leaving {
+		groups.Add(1)
+		l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindLeave}, func(x oracle.Send) {
+			p.turn(at, x, false)
+			groups.Done()
+		})
 	}
 	l.talk.Go(func() {
 		groups.Wait()

@@ -85,6 +85,7 @@ func (p *person) isIn(at place) bool { return p.turns[at]%2 == 1 }
 
 // enter adds the user to a group.
 func (p *person) enter(at place) {
+	p.joining.Store(at, true)
 	p.l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindJoin}, func(x oracle.Send) { p.turn(at, x, true) })
 }
 
@@ -93,7 +94,10 @@ func (p *person) turn(at place, x oracle.Send, in bool) {
 	p.l.rec.Add(oracle.Member{App: at.app, Room: at.room, User: p.name, In: in, Seq: x.Seq, Call: x.Call, Return: x.Return})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if in && !p.l.isGone(at) { // the group's deletion may have begun while the join was in flight
+	if in {
+		p.joining.Delete(at)
+	}
+	if in && !p.erased && !p.l.isGone(at) { // an erasure or the group's deletion may have begun while the join was in flight
 		p.turns[at]++
 	}
 }
@@ -127,6 +131,7 @@ func (l *life) out(words []string, how func(*person) (string, client.Message)) f
 	in := p.isIn(at)
 	if in {
 		p.turns[at]++
+		p.joining.Delete(at)
 	}
 	p.mu.Unlock()
 	if !in {

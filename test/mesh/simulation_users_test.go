@@ -58,6 +58,8 @@ type person struct {
 	turns  map[place]int          // number of joins and leaves per group; odd = member
 	marks  map[place]client.Event // an event received in each group
 	reads  map[place]uint64       // read position in each group
+
+	joining sync.Map // the groups, as places, to which a join is in flight
 }
 
 // said is a message that a user wants delivered to a room.
