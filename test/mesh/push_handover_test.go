@@ -122,6 +122,35 @@ func TestPushStoresTheAlertOfAFailingDevice(t *testing.T) {
 	})
 }
 
+func TestPushKeepsADeletionForAFailingDevice(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		failing, healthy := w.device("bob", push.FCM), w.device("carol", push.FCM)
+		w.group("team", "bob", "carol")
+		postAndDelete := func() uint64 {
+			seq := w.post("team", "secret")
+			w.expect("posted", pushSettles, failing, "alice: secret (1)")
+			w.refuseOnce(failing)
+			w.recall("team", seq)
+			w.expect("another member", 2*time.Minute, healthy, "alice: secret (1)", "clear (0)")
+			return seq
+		}
+		seq := postAndDelete()
+		w.restart("iad-1")
+		w.expect("after the restart", pushSettles, failing, "clear (0)")
+		w.expect("a repeat is silent", 0, healthy, "clear (0)")
+		if got := w.providers.Received(failing); got[len(got)-1].Seq < seq {
+			t.Errorf("the device would ignore %+v", got[len(got)-1])
+		}
+
+		postAndDelete()
+		w.post("team", "next")
+		w.expect("the next message", time.Minute, healthy, "alice: next (1)")
+		w.restart("iad-1")
+		w.expect("it replaces the deleted text", pushSettles, failing, "alice: next (1)")
+		w.expect("the room has moved on", 0, healthy)
+	})
+}
+
 // Reading an inbox by seq writes the room's messages to it, the recent ones with their alerts.
 func TestPushBesideCatchUps(t *testing.T) {
 	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {

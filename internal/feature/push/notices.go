@@ -75,10 +75,12 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 		return
 	}
 	var raised []uint64
+	var firstDeletion uint64
 	var last, deleted peerop.NoticeMessage
 	for _, m := range n.deleted {
 		if m.Event > o.head {
 			deleted, o.deleted, o.deletion = m, append(o.deleted, m.Seq), max(o.deletion, m.Event)
+			firstDeletion = min(cmp.Or(firstDeletion, m.Event), m.Event)
 		}
 	}
 	for _, m := range n.messages {
@@ -104,13 +106,17 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 		inbox.recount.counted = inbox.recount.counted || a == nil && (o.shown || o.unsure && n.wanted)
 		st.deletions = append(st.deletions, deletion{c.Room, o.deletion, time.Now().Add(storeAfter)})
 	}
+	if begun := st.active[c.Room]; a == nil && begun != nil && begun.removal && deleted.Seq > lastOf(alerts) {
+		a = begun // an inbox update brought the deletion first, but a new leader would ignore that
+	}
 	switch {
 	case a == nil:
 		return
 	case rings:
-		a.last, a.roomEvent, a.removal = last, last.Event, false
+		a.last, a.roomEvent, a.withdrawal, a.removal = last, last.Event, 0, false
 	default:
 		a.roomEvent, a.removal = cmp.Or(a.roomEvent, deleted.Event), true
+		a.withdrawal = cmp.Or(a.withdrawal, firstDeletion)
 	}
 	a.title, a.bulk = n.notice.Title, n.notice.Members > announce.BulkMembers
 }

@@ -43,6 +43,7 @@ type activeOverlay struct {
 	removal bool
 	// The cursors of the room and of the inbox stay before these events; 0 = none.
 	roomEvent, inboxEvent uint64
+	withdrawal            uint64 // the room's first event that has deleted an alert since the last new one
 
 	last    peerop.NoticeMessage // the newest message that was handed over
 	title   string               // replaces the entry's, if set

@@ -28,10 +28,12 @@ func (s *Service) settle(st *inboxState, inbox *snapshot, result *consumer.Resul
 		switch storeAt := a.changed.Add(storeAfter); {
 		case o.roomEvent == 0:
 		case !a.clear && o.entry.LastAlert() == a.LastAlert() && o.entry.AlertsChanged > inbox.after:
-			o.roomEvent, o.inboxEvent = 0, o.entry.AlertsChanged
+			o.roomEvent, o.withdrawal, o.inboxEvent = 0, 0, o.entry.AlertsChanged
 		case now.Before(storeAt):
 			visitAt(result, storeAt)
-		case a.clear || a.replace || slices.Contains(o.entry.Alerts, a.LastAlert()): // an entry cannot hold these
+		case a.clear || a.replace: // an entry cannot hold a deletion, so the room does until its next alert
+			o.roomEvent = o.withdrawal
+		case slices.Contains(o.entry.Alerts, a.LastAlert()):
 			o.roomEvent = 0
 		default:
 			if st.isFailing(inbox.devices) {
