@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -120,6 +121,23 @@ func (c *smallCluster) untilRefused(writers int, write func() error) {
 	c.verify()
 }
 
+// checkWaitingCommand checks that "messages send" does not wait for disk space in silence.
+func (c *smallCluster) checkWaitingCommand() {
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	stderr, w := io.Pipe()
+	go func() {
+		defer w.Close()
+		run(ctx, []string{"messages", "send", "lobby", "hello", "--home", c.home, "--data", c.folder(1)}, nil, io.Discard, w)
+	}()
+	line, _ := bufio.NewReader(stderr).ReadString('\n')
+	cancel()
+	_, _ = io.Copy(io.Discard, stderr)
+	if !strings.Contains(line, "no acknowledgement yet") {
+		c.t.Errorf("the command printed %q", line)
+	}
+}
+
 // resumes waits until a write succeeds.
 func (c *smallCluster) resumes(what string, write func() error) {
 	start := time.Now()
@@ -219,6 +237,7 @@ func fillByAnotherProgram(c *smallCluster) {
 	c.restartOnFullDisks()
 	c.verify()
 	c.untilRefused(1, func() error { return c.send("lobby", 5*time.Second) })
+	c.checkWaitingCommand()
 	delete(c.acked, "old")
 	c.at(1, "rooms", "delete", "old", "--yes")
 	c.resumes("sends after a room's deletion", func() error { return c.send("lobby", 5*time.Second) })

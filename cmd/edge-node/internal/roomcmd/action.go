@@ -68,8 +68,21 @@ func (a *app) say(cmd *cobra.Command, c *client.Client, u *cli.UserFlags, m clie
 	if m.Room != client.InboxRoom(u.Name) || m.Kind == client.KindLater { // the site queues marks
 		go func() { cancel(awaitCut(ctx, c, m.Room)) }()
 	}
-	return a.acked(c.Publish(ctx, m))
+	var ack client.Ack
+	done := make(chan error, 1)
+	c.Send(ctx, m, func(got client.Ack, err error) { ack = got; done <- err })
+	for slow := time.After(slowSendAfter); ; {
+		select {
+		case err := <-done:
+			return a.acked(ack, err)
+		case <-slow:
+			a.Warn("no acknowledgement yet; retrying until Ctrl-C. `edge-node doctor` finds causes such as a full disk")
+		}
+	}
 }
+
+// slowSendAfter is how long a command waits for an acknowledgement before it prints a warning.
+const slowSendAfter = 10 * time.Second
 
 // uplinkCheckInterval is how often a command with an unacknowledged send checks the site's uplink.
 const uplinkCheckInterval = time.Second
