@@ -123,12 +123,15 @@ func (c *smallCluster) untilRefused(writers int, write func() error) {
 
 // checkWaitingCommand checks that "messages send" does not wait for disk space in silence.
 func (c *smallCluster) checkWaitingCommand() {
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 4*time.Minute)
 	defer cancel()
 	stderr, w := io.Pipe()
 	go func() {
 		defer w.Close()
-		run(ctx, []string{"messages", "send", "lobby", "hello", "--home", c.home, "--data", c.folder(1)}, nil, io.Discard, w)
+		for status := exitOK; status == exitOK; { // a reclaim can free a little space
+			text := base64.StdEncoding.EncodeToString(incompressible(12 << 10))
+			status = run(ctx, []string{"messages", "send", "flood", text, "--home", c.home, "--data", c.folder(1)}, nil, io.Discard, w)
+		}
 	}()
 	line, _ := bufio.NewReader(stderr).ReadString('\n')
 	cancel()
@@ -223,6 +226,7 @@ func fillByUploads(c *smallCluster) {
 func fillByMessages(c *smallCluster) {
 	c.untilRefused(2, func() error { return c.send("flood", 21*time.Second) }) // outlasts a reclaim
 	c.t.Logf("all %d acknowledged messages are there", len(c.acked["flood"]))
+	c.checkWaitingCommand()
 	delete(c.acked, "flood")
 	c.at(1, "apps", "set", cli.DevApp, "--keep-messages", "100")
 	c.resumes("uploads and sends after a shorter retention", func() error { return c.upload("lobby") })
@@ -237,7 +241,6 @@ func fillByAnotherProgram(c *smallCluster) {
 	c.restartOnFullDisks()
 	c.verify()
 	c.untilRefused(1, func() error { return c.send("lobby", 5*time.Second) })
-	c.checkWaitingCommand()
 	delete(c.acked, "old")
 	c.at(1, "rooms", "delete", "old", "--yes")
 	c.resumes("sends after a room's deletion", func() error { return c.send("lobby", 5*time.Second) })
