@@ -147,6 +147,7 @@ func (u *upload) copyPart(ctx context.Context, from *verifier) error {
 func (f *Files) merge(ctx context.Context, name string, r, other Record, replaces string) (old, merged Record, err error) {
 	defer f.lock(name)()
 	r.Since, r.After, r.Said, r.Expired = other.Since, other.After, other.Said, 0
+	r.Deleted, r.Trimmed = other.Deleted, other.Trimmed
 	uploads := other.uploads()
 	if old, err = f.read(ctx, f.cfg.Store, r.App, name); isDamage(err) {
 		old = Record{}
@@ -154,6 +155,7 @@ func (f *Files) merge(ctx context.Context, name string, r, other Record, replace
 		return old, r, err
 	} else if !old.Leaving {
 		r.Since, r.After, r.Said = max(r.Since, old.Since), min(r.After, old.After), r.Said && old.Said
+		r.Deleted, r.Trimmed = r.Deleted && old.Deleted, max(r.Trimmed, old.Trimmed)
 		for _, u := range old.uploads() {
 			if i := slices.IndexFunc(uploads, func(x Upload) bool { return x.User == u.User && x.Name == u.Name }); i >= 0 {
 				x := &uploads[i]

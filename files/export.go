@@ -13,7 +13,7 @@ import (
 // needed: those that a message refers to, and those that await their message. keepUnsent
 // filters the latter. If the result has no Uploads, the file is not needed.
 func (f *Files) Portable(ctx context.Context, r Record, keepUnsent func(Upload) bool) (Record, error) {
-	out := Record{App: r.App, Room: r.Room, File: r.File, Size: r.Size, Since: r.Since, After: r.After, Version: recordVersion}
+	out := Record{App: r.App, Room: r.Room, File: r.File, Size: r.Size, Since: r.Since, After: r.After, Trimmed: r.Trimmed, Version: recordVersion}
 	found, err := f.cfg.Find(ctx, r)
 	if err != nil {
 		return out, ignoreNotExist(err)

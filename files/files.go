@@ -207,6 +207,10 @@ type Record struct {
 	// Expired is when a review first found the file expired, in Unix milliseconds. Since then, it has
 	// been kept only for a message that may be on its way.
 	Expired int64 `json:"expired,omitzero"`
+	// Deleted is set while the latest review has found all messages with the file deleted.
+	Deleted bool `json:"deleted,omitzero"`
+	// Trimmed is when Uploads last dropped a user for lack of space, in Unix milliseconds.
+	Trimmed int64 `json:"trimmed,omitzero"`
 	// Leaving marks the file for deletion: it is no longer served, and the next Tidy deletes it.
 	Leaving bool `json:"leaving,omitzero"`
 

@@ -72,10 +72,11 @@ func (f *Files) List(ctx context.Context, app, after string, limit int) (page []
 
 // Unused reports whether no message refers to a file, including those that wait outside its room.
 func (f *Files) Unused(ctx context.Context, r Record) (bool, error) {
-	r.Said = true // an upload alone is no reason to keep it
+	sent := r
+	sent.Said = true // an upload alone is no reason to keep it
 	found, err := f.cfg.Find(ctx, r)
 	if err == nil && found.Seq == 0 && f.cfg.Awaited != nil {
-		if slices.ContainsFunc(r.uploads(), func(u Upload) bool { return f.cfg.Awaited(ctx, r, u.User) }) {
+		if slices.ContainsFunc(r.uploads(), func(u Upload) bool { return f.cfg.Awaited(ctx, sent, u.User) }) {
 			return false, ctx.Err()
 		}
 		found, err = f.cfg.Find(ctx, r)

@@ -62,6 +62,9 @@ func (r Record) as(u Upload) Record {
 func (f *Files) withUploads(r Record, uploads []Upload) Record {
 	if r.Version == recordVersion || f.tracksUploads() {
 		r.Version, r.Uploads = recordVersion, trimUploads(uploads)
+		if slices.ContainsFunc(uploads, func(u Upload) bool { return !r.HasUpload(u.User, "") }) {
+			r.Trimmed = f.cfg.Now().UnixMilli()
+		}
 	}
 	return r.as(uploads[len(uploads)-1])
 }
@@ -109,7 +112,7 @@ func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replace
 	}
 	var uploads []Upload
 	if err == nil && !old.Leaving {
-		r.Version, r.After = old.Version, min(r.After, old.After)
+		r.Version, r.After, r.Trimmed = old.Version, min(r.After, old.After), old.Trimmed
 		for _, earlier := range old.uploads() {
 			switch {
 			case earlier.User == u.User && earlier.Name == u.Name:

@@ -16,7 +16,7 @@ import (
 // file may be in flight when an earlier one is deleted.
 const uploadGracePeriod = 10 * time.Minute
 
-// maxAwaitedAge is the age from which Config.Awaited is told that an upload has had its message.
+// maxAwaitedAge is the age from which an upload counts as sent, because any scheduled message is due.
 const maxAwaitedAge = 368 * 24 * time.Hour
 
 var errUndecided = errors.New("cannot check whether the file is in use")
@@ -89,11 +89,11 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 	case err != nil:
 		return r, err
 	case found.Seq > 0:
-		r.After, r.Said, r.Expired = found.Seq-1, true, 0
+		r.After, r.Said, r.Expired, r.Deleted = found.Seq-1, true, 0, false
 		return f.dropExpired(ctx, r, found)
 	default:
 		r.After, r.Said = found.Upto, r.Said || found.Gone
-		if f.expired(r.Since, r.Said) {
+		if r.Deleted = r.Said; f.expired(r.Since, r.Said) {
 			r.Expired = cmp.Or(r.Expired, f.cfg.Now().UnixMilli())
 			r.Leaving, err = f.unneeded(ctx, r)
 		}
@@ -104,6 +104,9 @@ func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 
 // unneeded reports whether no message is on its way for a file that its room does not refer to.
 func (f *Files) unneeded(ctx context.Context, r Record) (_ bool, err error) {
+	if r.Trimmed > 0 && f.cfg.Earliest().Sub(time.UnixMilli(r.Trimmed)) < maxAwaitedAge {
+		return false, nil // a user whom the record no longer lists may have scheduled it
+	}
 	for _, u := range r.uploads() {
 		if len(r.Uploads) > 1 {
 			u, _, err = f.track(ctx, r, u)

@@ -1,8 +1,10 @@
 package files
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"time"
 )
 
 func TestOneUserCannotPushOutOtherUploads(t *testing.T) {
@@ -26,4 +28,26 @@ func TestLaterUploadersKeepAnEarlierOne(t *testing.T) {
 			t.Errorf("%d uploads are left, and the first is %+v", len(uploads), uploads[0])
 		}
 	}
+}
+
+func TestFileAwaitsADroppedUploader(t *testing.T) {
+	now := time.Now()
+	f := New(Config{
+		Now: func() time.Time { return now }, TrackUploads: func() bool { return true },
+		Find:       func(context.Context, Record) (Found, error) { return Found{}, nil },
+		FindUpload: func(context.Context, Record, Upload) (Found, error) { return Found{}, nil },
+	})
+	r := Record{Said: true}
+	expect := func(leaving bool) {
+		t.Helper()
+		if got, err := f.checkReferences(t.Context(), r); err != nil || got.Leaving != leaving {
+			t.Fatalf("with %d uploads: Leaving = %t, %v", len(r.Uploads), got.Leaving, err)
+		}
+	}
+	for i := range maxUploaders + 1 {
+		r = f.withUploads(r, append(r.Uploads, Upload{User: fmt.Sprint(i), Said: true}))
+		expect(i < maxUploaders)
+	}
+	now = now.Add(maxAwaitedAge)
+	expect(true)
 }

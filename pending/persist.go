@@ -236,9 +236,7 @@ func decode(value []byte) (r *wire.PendingRecord, c room.Command, err error) {
 		return r, c, fmt.Errorf("pending: a record is damaged: %w", err)
 	}
 	c, err = room.DecodeCommand(r.Command)
-	if r.Unrestricted {
-		c.Caller = UnrestrictedCaller{}
-	}
+	c.Caller = storedCaller(r.Unrestricted)
 	return r, c, err
 }
 

@@ -50,13 +50,15 @@ type Config struct {
 	// which the send was accepted. It may block. An error is treated like one of Publish.
 	Check func(c room.Command, accepted time.Time) error
 	// Unrestricted, if not nil, reports whether a command's session has exactly the rights of its user.
-	// It must not block.
+	// It must not block. The Caller of a persisted send has a method of this name with the result.
 	Unrestricted func(room.Command) bool
 }
 
-// UnrestrictedCaller is the Caller of a persisted send for which Config.Unrestricted was true. Other
-// persisted sends have no Caller.
-type UnrestrictedCaller struct{}
+// storedCaller is the Caller of a persisted send.
+type storedCaller bool
+
+// Unrestricted returns what Config.Unrestricted reported for the send.
+func (c storedCaller) Unrestricted() bool { return bool(c) }
 
 // Queue holds a node's sends that requested the ack level "accepted" and are neither committed nor
 // rejected yet. It is safe for concurrent use. Call Open, then Run.

@@ -34,9 +34,9 @@ func TestRefusalAfterRestart(t *testing.T) {
 	}
 }
 
-// A record without the mark, as release 0.3.0 writes it, has no caller whatever its content.
+// A record without the mark, as release 0.3.0 writes it, is restricted whatever its content.
 func TestOnlyMarkedRecordsAreUnrestricted(t *testing.T) {
-	for marked, want := range map[bool]any{true: UnrestrictedCaller{}, false: nil} {
+	for marked, want := range map[bool]any{true: storedCaller(true), false: storedCaller(false)} {
 		q := &Queue{cfg: Config{Seal: func(*room.Command) {}, Unrestricted: func(room.Command) bool { return marked }}}
 		r, _ := q.record(write{persist: &send{command: &room.Command{ID: lobby, Kind: room.Message, User: "ann", ClientMsgID: "1", Content: "hello"}}})
 		if _, c, err := decode(r.Value); err != nil || c.Caller != want {

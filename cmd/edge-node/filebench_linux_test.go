@@ -141,8 +141,9 @@ func BenchmarkSendsBesideTransfers(b *testing.B) {
 
 // BenchmarkFileAmongReferences times an upload with its message, and a deletion until the file is
 // refused, on one node whose room has many references to 1,000 files. The audit must complete.
+// To keep the set-up short, each message attaches one file and names 24 in its text.
 func BenchmarkFileAmongReferences(b *testing.B) {
-	const distinct, senders, samples = 1000, 50, 200
+	const distinct, senders, samples = 1000, 40, 200
 	m := startMesh(b, b.TempDir(), b.TempDir(), "--regions", "fra", "--nodes", "1", "--limits", "bench", "--log-level", "error")
 	alice, bob := m.enterRoom(b, 0, "alice", "quiet").Client, m.enterRoom(b, 0, "bob", "quiet").Client
 	publish := func(m client.Message) uint64 {
@@ -159,18 +160,25 @@ func BenchmarkFileAmongReferences(b *testing.B) {
 		for references < n {
 			var sends sync.WaitGroup
 			for range senders {
-				attachments := stored[references%distinct:][:10]
-				references += len(attachments)
-				sends.Go(func() { publish(client.Message{Room: "lobby", Detail: &client.Detail{Attachments: attachments}}) })
+				some, text := stored[references%distinct:][:25], ""
+				references += len(some)
+				for _, f := range some[1:] {
+					text += f.ID + " "
+				}
+				sends.Go(func() {
+					publish(client.Message{Room: "lobby", Content: text, Detail: &client.Detail{Attachments: some[:1]}})
+				})
 			}
 			sends.Wait()
 		}
 		passes(b.Context(), 10*time.Second)
 		var status admin.FileStatusInfo
+		began := time.Now()
 		out, err := program(b, m.home, "files", "status", "--json").Output()
 		if err != nil || json.Unmarshal(out, &status) != nil || status.Files != distinct || len(status.Unchecked) > 0 {
 			b.Fatalf("the audit returned %s, %v", out, err)
 		}
+		b.ReportMetric(time.Since(began).Seconds(), fmt.Sprint("audit-s-at-", n))
 		var uploads, deletions []time.Duration
 		for i := range samples {
 			start := time.Now()

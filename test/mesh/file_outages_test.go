@@ -15,7 +15,7 @@ func pendingWith(room string, attachments ...client.File) client.Message {
 }
 
 // The files of deleted messages stay, unserved, for the pending sends of an offline node. A restricted
-// token can make such a send with its own upload, and gains no other file by it.
+// token can make such a send with its own upload, and one with another room's file is refused.
 func TestDeletedFilesAwaitPendingSends(t *testing.T) {
 	withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
 		bucket := w.useBucket("fra")
@@ -36,7 +36,9 @@ func TestDeletedFilesAwaitPendingSends(t *testing.T) {
 		bucket.down.Store(true)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		_, err := limited.Publish(ctx, pendingWith("den", own, other))
+		_, err := limited.Publish(ctx, pendingWith("den", own))
+		ok(t, err)
+		_, err = limited.Publish(ctx, pendingWith("den", other))
 		ok(t, err)
 		say(t, bob, pendingWith("lobby", same, other))
 		closeAll(bob, limited)
@@ -52,6 +54,7 @@ func TestDeletedFilesAwaitPendingSends(t *testing.T) {
 		w.expectFile(alice, "lobby", same)
 		w.expectFile(alice, "lobby", other)
 		w.expectFile(alice, "den", own)
+		w.expectNextSeq(alice, "den", 3)
 		w.expectNoFile(alice, "den", other.ID, wire.CodeNotFound, "has no file")
 		w.expectNoFile(alice, dm, other.ID, wire.CodeNotFound, "has no file")
 	})
@@ -87,7 +90,7 @@ func TestBucketOutageStopsNoMessages(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
-		for _, m := range []client.Message{pendingWith("lobby", a), {Room: "lobby", Content: "text"}, b.Message("den")} {
+		for _, m := range []client.Message{pendingWith("lobby", a), {Room: "lobby", Content: "text"}, b.Message("den"), a.Message("den")} {
 			_, err := alice.Publish(ctx, m)
 			ok(t, err)
 		}
@@ -95,10 +98,11 @@ func TestBucketOutageStopsNoMessages(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.expectFile(alice, "lobby", a)
 		w.expectFile(alice, "den", b)
+		w.expectFile(alice, "den", a)
 	})
 }
 
-// Only its uploader can attach a deleted file. Once it is marked, any message keeps it from release.
+// Only its uploader can attach a deleted file. Once it is marked, their message keeps it from release.
 func TestAttachingDeletedFile(t *testing.T) {
 	withCopies(t, "fra", func(t *testing.T, w *world) {
 		w.startAll()
@@ -124,7 +128,7 @@ func TestAttachingDeletedFile(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		say(t, bob, client.Message{Room: "lobby", Content: f.ID})
+		say(t, alice, client.Message{Room: "lobby", Content: f.ID})
 		time.Sleep(time.Minute)
 		w.awaitRecords("fra-1", 2)
 	})

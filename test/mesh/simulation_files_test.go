@@ -242,6 +242,7 @@ func (l *life) lackingCopies() (lacking []string) {
 }
 
 // missedMessage reports whether a store takes a file for unsent, and so keeps it for a day.
+// TestWorldFilesAfterRestore checks the end of that day.
 func (w *world) missedMessage(store, file string) bool {
 	return slices.ContainsFunc(w.fileRecords(store), func(r fileRecord) bool { return r.File == file && !r.Said })
 }

@@ -44,6 +44,7 @@ type life struct {
 	wholes   int
 	timed    []timedMessage
 	uploads  uploadLog
+	epilogue func()       // if set, runs after the clients have left
 	calms    atomic.Int64 // end of the activity burst, relative to the start
 }
 
@@ -173,6 +174,9 @@ func (l *life) run() {
 	l.talk.Wait()
 	for _, s := range l.stewards {
 		_ = s.c.Close()
+	}
+	if l.epilogue != nil {
+		l.epilogue()
 	}
 	l.stopAll()
 }

@@ -80,7 +80,7 @@ func (s *Service) audit(ctx context.Context) (result peerop.FileAudit, absent []
 func (a *groupAudit) run(ctx context.Context, complete bool) bool {
 	var batch []auditItem
 	for ref, seq := range a.index.attachments {
-		batch = append(batch, auditItem{newSurveyed(question{ref, a.group.ID, a.markOf(ref, seq)}), seq})
+		batch = append(batch, auditItem{newSurveyed(question{fileRef: ref, Group: a.group.ID, Mark: a.markOf(ref, seq)}), seq})
 		if len(batch) == surveyBatch {
 			a.check(ctx, batch)
 			batch = batch[:0]

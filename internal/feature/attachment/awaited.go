@@ -119,19 +119,26 @@ type waitingQuestion struct {
 
 // findWaiting reports whether a message with a file is pending on a node, or scheduled by a user. It
 // asks in the order in which a message passes these places. silent means that a node is offline,
-// or too old to answer.
+// or too old to answer. Other sites are not asked: one that is online commits its sends before a
+// marked file is released.
 func (s *Service) findWaiting(ctx context.Context, ref fileRef, user string) (waits, silent bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	timeout := cluster.RequestTimeout
+	if ctx.Value(downloadKey{}) != nil {
+		timeout = useCheckTimeout / 2 // a silent node must leave time for the verdict
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c := s.cfg.Cluster
-	nodes := c.Serving(s.members(), ref.App)
+	nodes, _ := s.nodesFor(ref.id())
 	answers, errs := make([]bool, len(nodes)), make([]error, len(nodes))
 	silent = s.anyOffline(ref.App)
+	pendingCtx, cancelPending := context.WithTimeout(ctx, timeout/2) // and for the inbox
+	defer cancelPending()
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		if c.Reachable(node) {
 			calls.Go(func() {
-				answers[i], errs[i] = callNode(ctx, s, node, waitingPath, s.answerWaiting, waitingQuestion{fileRef: ref, AnyRoom: ctx.Value(reviewKey{}) != nil})
+				answers[i], errs[i] = callNode(pendingCtx, s, node, waitingPath, s.answerWaiting, waitingQuestion{fileRef: ref, AnyRoom: ctx.Value(reviewKey{}) != nil})
 			})
 		}
 	}

@@ -80,11 +80,13 @@ func (s *Service) leastIdlePause() time.Duration {
 // watchChanges starts a comparison and an audit when nodes, replicas or the bucket's state change.
 func (s *Service) watchChanges(ctx context.Context) {
 	var placement, leadership string
+	defer s.saveRemoved(context.WithoutCancel(ctx))
 	var tidied, rechecked time.Time
 	for backoff.Sleep(ctx, watchInterval); ctx.Err() == nil; backoff.Sleep(ctx, watchInterval) {
 		if time.Since(tidied) >= minPassInterval {
 			tidied = time.Now()
 			s.cache.Tidy()
+			s.saveRemoved(ctx)
 			s.outages.beginPass(s.cfg.Cluster.Now())
 		}
 		if time.Since(rechecked) >= maxPassInterval {

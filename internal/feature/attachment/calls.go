@@ -99,7 +99,7 @@ func callNode[A, R any](ctx context.Context, s *Service, node, path string, loca
 	switch resp.StatusCode {
 	case http.StatusOK:
 		err = readJSON(resp.Body, &result)
-	case http.StatusNotFound, http.StatusForbidden: // the latter is how a site is told of an unknown path
+	case http.StatusNotFound, http.StatusForbidden: // a site gets the latter for an unknown path
 		err = errOlderNode
 	default:
 		refusal := new(wire.Error)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -15,7 +17,6 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/pending"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -39,7 +40,7 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	var link router.WaitFunc
 	if sender := senderOf(&c); sender.Peer != nil && destination(&c).Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
-		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" {
+		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" || isRestricted(&c) {
 			// A backend reads every room, and may be quoting a user's text. Only a file
 			// message or an attachment shows that it means to share the file.
 			refs = slices.DeleteFunc(refs, func(r reference) bool { return !r.explicit })
@@ -59,10 +60,20 @@ func destination(c *room.Command) room.ID {
 	return c.ID
 }
 
-// isStored reports whether a command is a pending send that may use the files that its user can read.
+// storedCaller is the Caller of a pending send; see pending.Config.Unrestricted.
+type storedCaller interface{ Unrestricted() bool }
+
+// isStored reports whether a command is a pending send.
 func isStored(c *room.Command) bool {
-	_, ok := c.Caller.(pending.UnrestrictedCaller)
+	_, ok := c.Caller.(storedCaller)
 	return ok
+}
+
+// isRestricted reports whether a command is a pending send that may use only its own room's files,
+// because the rights of its session are unknown.
+func isRestricted(c *room.Command) bool {
+	caller, ok := c.Caller.(storedCaller)
+	return ok && !caller.Unrestricted()
 }
 
 // senderOf returns the session that sent a command, if any, and the source if it is a forward.
@@ -92,11 +103,11 @@ func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []refere
 		case isTransient(err) && (s.cfg.Router.RoomCutOff(c.ID) || s.stalls.allow(c.ID, time.Now())):
 			return wire.Errorf(wire.CodeUnavailable, "cannot forward file %s now: %v", ref.ID, err).After(time.Second)
 		case !ref.explicit:
-		case isTransient(err) && c.Kind != room.Later && (isStored(&c) || err == errFilesHidden): // an outage must not stop messages
+		case isTransient(err) && c.Kind != room.Later && (isStored(&c) || err == errFilesHidden) && s.linkLater(sender, c, ref): // an outage must not stop messages
 			s.cfg.Log.Warn("sending a message whose attachment cannot be reached", "app", c.ID.App, "err", err)
 		case isTransient(err):
 			return &wire.Error{Code: wire.CodeUnavailable, Message: "cannot attach file " + ref.ID + ": " + err.Error()}
-		case c.Kind == room.Later || err == errFileDeleted || wire.Code(err) == wire.CodeUnavailable:
+		case c.Kind == room.Later || err == errFileDeleted || err == errFileAbsent || wire.Code(err) == wire.CodeUnavailable:
 			return &wire.Error{Code: wire.Code(err), Message: "cannot attach file " + ref.ID + ": " + wire.AsError(err).Message}
 		}
 	}
@@ -110,15 +121,24 @@ func isTransient(err error) bool {
 // link makes sure that the room of a message has a file, as an upload of the message's author.
 // from is the source of a forwarded message, or "".
 func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Command, ref reference) error {
-	args := peerop.LinkFileArgs{App: c.ID.App, Room: c.ID.Room, FileID: ref.ID, User: authorOf(c.User, c.Detail), Name: ref.Name, Type: ref.Type}
+	args := peerop.LinkFileArgs{App: c.ID.App, Room: c.ID.Room, FileID: ref.ID, User: authorOf(c.User, c.Detail), Name: ref.Name, Type: ref.Type, After: math.MaxUint64}
+	if ref.after != nil {
+		args.After = *ref.after
+	}
 	user := p
 	if c.User != p.User { // a backend sends for a user, with that user's access
 		user.User, user.ActAs, user.Operator = c.User, false, false
 	}
 	var r files.Record
 	var deleted error // the message would make the room's own copy open again
-	if loc := s.locate(ctx, c.ID, ref.ID); json.Unmarshal(loc.Record, &r) == nil {
-		if !s.tracksUploads() || r.HasUpload(args.User, ref.Name) {
+	found := s.locations(ctx, c.ID, ref.ID, false)
+	if loc := bestLocation(found); json.Unmarshal(loc.Record, &r) == nil {
+		if loc.Node == "" && s.bucket != nil && !r.Said { // a bucket has no locks, so the upload may have raced with a removal
+			if _, err := s.bucket.files.Intact(ctx, c.ID, ref.ID); errors.Is(err, files.ErrDamaged) {
+				return errFileDeleted
+			}
+		}
+		if !s.tracksUploads() || r.HasUpload(args.User, ref.Name) || isRestricted(&c) && c.Kind != room.Later {
 			return nil
 		}
 		reader := user
@@ -133,7 +153,7 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 			return ifScheduled(c, s.linkAt(ctx, p, loc.Node, args))
 		case err == errFileDeleted:
 			deleted = err
-		case wire.Code(err) != wire.CodeNotFound:
+		case wire.Code(err) != wire.CodeNotFound || isRestricted(&c):
 			return ifScheduled(c, err)
 		}
 		// The file is deleted or below the sender's floor, so it must come from another room.
@@ -150,10 +170,14 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 		}
 		return s.linkAt(ctx, p, node, args)
 	}
-	source, err := s.findSource(ctx, p, ref.ID, isStored(&c))
+	var source peerop.FileRoom
+	var err error
+	if !isRestricted(&c) {
+		source, err = s.findSource(ctx, p, ref.ID, isStored(&c))
+	}
 	if source.Room == "" {
-		if err = cmp.Or(err, deleted); err == nil && ref.explicit && s.hidesFiles(c.ID.App) {
-			err = errFilesHidden
+		if err = cmp.Or(err, deleted); err == nil && ref.explicit && r.File == "" {
+			err = s.checkAbsent(ctx, fileRef{c.ID.App, c.ID.Room, ref.ID}, found, isStored(&c))
 		}
 		return err
 	}
@@ -219,15 +243,18 @@ func (s *Service) readableHeadSoon(ctx context.Context, p relay.Peer, id room.ID
 	return s.readableHead(ctx, p, id)
 }
 
-// linkAt links a file on the node that stores it, if the peer could upload to the room.
+// linkAt links a file on the node that stores it, if the peer could upload to the room. It lowers
+// args.After to the room's head.
 func (s *Service) linkAt(ctx context.Context, p relay.Peer, node string, args peerop.LinkFileArgs) (err error) {
 	id := room.ID{App: args.App, Room: args.Room}
 	if err := grant.Authorize(p, grant.Query(admin.BeginUpload.Name), id); err != nil {
 		return wire.Errorf(wire.CodeForbidden, "%v", err)
 	}
-	if args.After, err = s.readableHeadSoon(ctx, p, id); err != nil {
+	head, err := s.readableHeadSoon(ctx, p, id)
+	if err != nil {
 		return err
 	}
+	args.After = min(args.After, head)
 	_, err = query.Call(ctx, s.cfg.Registry, cmp.Or(node, s.cfg.Cluster.Node), peerop.LinkFile, args)
 	return err
 }

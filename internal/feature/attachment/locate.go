@@ -25,7 +25,7 @@ func (s *Service) locate(ctx context.Context, id room.ID, file string) peerop.Fi
 
 // locateRecord is locate for a file that the room should have. The error says why it is unavailable.
 func (s *Service) locateRecord(ctx context.Context, id room.ID, file string) (node string, r files.Record, _ error) {
-	found := s.locations(ctx, id, file, false)
+	found := s.withOtherSites(ctx, id, file, s.locations(ctx, id, file, false))
 	if best := bestLocation(found); best.Record != nil {
 		err := json.Unmarshal(best.Record, &r)
 		return best.Node, r, err
@@ -37,7 +37,7 @@ func (s *Service) locateRecord(ctx context.Context, id room.ID, file string) (no
 
 // holders is files.Config.Locate.
 func (s *Service) holders(ctx context.Context, id room.ID, file string) (nodes []string, _ error) {
-	found := s.locations(ctx, id, file, true)
+	found := s.withOtherSites(ctx, id, file, s.locations(ctx, id, file, true))
 	for _, l := range found {
 		if l.Record != nil {
 			nodes = append(nodes, l.Node)
@@ -57,11 +57,46 @@ func (s *Service) locations(ctx context.Context, id room.ID, file string, all bo
 	if !all && bestLocation(found).Record != nil {
 		return found
 	}
+	nodes, _ := s.nodesFor(id)
+	return append(found, s.locateOn(ctx, nodes, args, all)...)
+}
+
+// withOtherSites extends the search for a message's file that the usual stores lack. It may still be
+// at the site where it was uploaded.
+func (s *Service) withOtherSites(ctx context.Context, id room.ID, file string, found []peerop.FileLocation) []peerop.FileLocation {
+	if bestLocation(found).Record != nil {
+		return found
+	}
+	if _, others := s.nodesFor(id); len(others) > 0 {
+		if ref, _ := s.lookUp(ctx, fileRef{id.App, id.Room, file}); ref.Seq > 0 || !ref.Known {
+			return append(found, s.locateOn(ctx, others, peerop.LocateFileArgs{App: id.App, Room: id.Room, FileID: file}, false)...)
+		}
+	}
+	return found
+}
+
+// nodesFor splits the nodes that serve a room's app. otherSites are at sites that have neither this
+// node nor a replica of the room. There may be thousands, so routine work leaves them out.
+func (s *Service) nodesFor(id room.ID) (usual, otherSites []string) {
+	c, replicas := s.cfg.Cluster, replicasOf(s.likelyGroup(id))
+	state := c.State()
+	for _, node := range c.Serving(s.members(), id.App) {
+		if n, _ := state.Node(node); state.IsSite(n.Region) && n.Region != c.Region && !slices.Contains(replicas, node) {
+			otherSites = append(otherSites, node)
+		} else {
+			usual = append(usual, node)
+		}
+	}
+	return usual, otherSites
+}
+
+// locateOn is locations for the stores of other nodes.
+func (s *Service) locateOn(ctx context.Context, nodes []string, args peerop.LocateFileArgs, all bool) (found []peerop.FileLocation) {
 	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for _, node := range s.cfg.Cluster.Serving(s.members(), id.App) {
+	for _, node := range nodes {
 		if node == s.local.node {
 			continue
 		}

@@ -39,7 +39,7 @@ func (p *repairPass) moveToReplicas(ctx context.Context, item repairItem) error 
 		}
 		req.Count = i == 0 && (!local || accountant(item.nodes) == self)
 		result, err := p.requestFetch(ctx, node, req)
-		if result == fetchUnreferenced && excluded && local && p.age(item.record.Since) > sendGrace {
+		if result == fetchUnreferenced && excluded && local && p.age(item.record.Since) > sendGrace && p.checkSameRoom(ctx, item.record) == nil {
 			break // a review may not be able to read the room from this region
 		}
 		if failed = cmp.Or(failed, err); err == nil && result != fetchStored {

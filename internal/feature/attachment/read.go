@@ -47,24 +47,24 @@ const (
 	// ownUploadTime is how long a user can open their upload without a check of its messages.
 	ownUploadTime = time.Minute
 	// useCheckTimeout limits that check.
-	useCheckTimeout = 5 * time.Second
+	useCheckTimeout = 8 * time.Second
 )
 
-// checkInUse refuses a file that is still stored although its last message is deleted. If the room
-// cannot be asked, the file opens.
+// checkInUse refuses a file that is still stored although its last message is deleted. If no replica
+// of the room can be asked, the latest review decides.
 func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) error {
 	id := refOf(r).id()
-	if u, own := r.UploadedBy(user, 0); own && s.age(u.Since) < ownUploadTime || s.stillSent(r) || s.cfg.Router.RoomCutOff(id) {
+	if u, own := r.UploadedBy(user, 0); own && s.age(u.Since) < ownUploadTime || s.stillSent(r) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, downloadKey{}, true), useCheckTimeout)
 	defer cancel()
 	// The nearest replica is enough to allow a download.
 	page, _ := s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: r.After, Limit: firstPageEvents}, wire.PageBytes)
-	if slices.ContainsFunc(page.GetEvents(), func(e *wire.Event) bool { return len(namesOf(new(e.Room()), r.File)) > 0 }) {
+	if slices.ContainsFunc(page.GetEvents(), func(e *wire.Event) bool { return shares(new(e.Room()), r) }) {
 		return nil
 	}
-	if _, err := s.referencedPart(ctx, r, true); errors.Is(err, errUnreferenced) && !s.usedElsewhere(ctx, r) {
+	if _, err := s.referencedPart(ctx, r, true); (errors.Is(err, errUnreferenced) || err != nil && r.Deleted) && !s.usedElsewhere(ctx, r) {
 		return errNoFile(id, r.File)
 	}
 	return nil
@@ -78,7 +78,7 @@ func (s *Service) usedElsewhere(ctx context.Context, r files.Record) bool {
 			return false
 		}
 		_, err := s.referencedPart(ctx, other, true)
-		return !errors.Is(err, errUnreferenced)
+		return err == nil || !errors.Is(err, errUnreferenced) && !other.Deleted
 	})
 }
 

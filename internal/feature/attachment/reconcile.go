@@ -30,6 +30,9 @@ var errRoomUnsettled = errors.New("the room is unreachable or being restored")
 // recordChanged is files.Config.Changed.
 func (s *Service) recordChanged(st *store, r files.Record) {
 	ref := refOf(r)
+	if r.Leaving {
+		s.removed.add(s.markOf(ref, 0))
+	}
 	switch {
 	case r.Leaving && st == s.local:
 		s.inventory.remove(ref)

@@ -29,6 +29,8 @@ type reference struct {
 	// explicit is set for an attachment and for the file of a file message. Only these
 	// have a name and a type.
 	explicit bool
+	// after is a seq before the message, if that is already sent.
+	after *uint64
 }
 
 // references returns a message's attachments, and up to maxForwardedFiles other files that

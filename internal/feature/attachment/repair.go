@@ -119,7 +119,7 @@ func (p *repairPass) place(ctx context.Context, batch []files.Record) (items []r
 // surveyCopies asks the replicas of each file's room. It asks the other nodes too if this node's
 // copy is damaged, or is the one to count: a room of another group may have the same content.
 func (p *repairPass) surveyCopies(ctx context.Context, items []repairItem) {
-	self, alive := p.local.node, p.cfg.Cluster.Alive()
+	self := p.local.node
 	for _, item := range items {
 		replicas := replicasOf(item.group)
 		if p.survey.ask(item.surveyed, replicas...); !slices.Contains(replicas, self) {
@@ -129,8 +129,9 @@ func (p *repairPass) surveyCopies(ctx context.Context, items []repairItem) {
 	p.survey.flush(ctx)
 	for _, item := range items {
 		if item.nodes[self].Damaged || accountant(item.nodes) == self {
-			for _, node := range alive {
-				if _, asked := item.nodes[node]; !asked {
+			nodes, _ := p.nodesFor(item.id())
+			for _, node := range nodes {
+				if _, asked := item.nodes[node]; !asked && p.cfg.Cluster.Reachable(node) {
 					p.survey.ask(item.surveyed, node)
 				}
 			}

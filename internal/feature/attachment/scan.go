@@ -152,7 +152,7 @@ func (s *Service) refersTo(group uint32, ref fileRef, seq uint64) (bool, error) 
 // stillSent is files.Config.StillSent.
 func (s *Service) stillSent(r files.Record) bool {
 	group := s.cfg.Router.LikelyGroup(refOf(r).id())
-	if !s.cfg.Replicas.Has(group) {
+	if r.Deleted || !s.cfg.Replicas.Has(group) {
 		return false
 	}
 	yes, _ := s.refersTo(group, refOf(r), r.After+1) // after a failure, the leader is asked

@@ -27,14 +27,17 @@ type (
 func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
 	uploads := r.AllUploads()
 	newest := files.Upload{User: r.User, Since: r.Since, Head: uploads[len(uploads)-1].Head, After: r.After, Said: r.Said}
-	q := &search{service: s, file: refOf(r), upload: newest, anyMessage: true}
+	q := &search{service: s, file: refOf(r), record: r, upload: newest, anyMessage: true}
 	err := q.run(ctx)
+	if err == nil && q.found.Seq == 0 && ctx.Value(reviewKey{}) != nil {
+		err = s.checkSameRoom(ctx, r)
+	}
 	return q.found, err
 }
 
 // findUpload searches a room for the message of one upload. It is files.Config.FindUpload.
 func (s *Service) findUpload(ctx context.Context, r files.Record, u files.Upload) (files.Found, error) {
-	q := &search{service: s, file: refOf(r), upload: u}
+	q := &search{service: s, file: refOf(r), record: r, upload: u}
 	err := q.run(ctx)
 	return q.found, err
 }
@@ -44,12 +47,14 @@ func (s *Service) findUpload(ctx context.Context, r files.Record, u files.Upload
 type search struct {
 	service    *Service
 	file       fileRef
+	record     files.Record
 	upload     files.Upload
 	anyMessage bool // and not only the uploader's
 
-	found    files.Found
-	deleted  []room.Event // the uploader's deleted messages that weigh has yet to see
-	doubtful uint64       // the first of them that may have had the file, and was ignored
+	found     files.Found
+	deleted   []room.Event // the uploader's deleted messages that weigh has yet to see
+	doubtful  uint64       // the first of them that may have had the file, and was ignored
+	lateQuote uint64       // the first quote that follows the deletion of the file
 }
 
 // weigh decides whether a deleted message had the file. The message has lost its content, and the
@@ -83,11 +88,7 @@ func (q *search) scan(ctx context.Context) error {
 	if err != nil || q.found.Seq > 0 || page.HeadSeq == 0 {
 		return err
 	}
-	ref, _ := q.service.lookUp(ctx, q.file) // a failure leaves no Mentions
-	index := ref.Mentions
-	if index == nil || index.Epoch != page.Epoch {
-		index = &peerop.FileMentions{}
-	}
+	index := q.mentions(ctx, page.Epoch)
 	for _, seq := range index.Seqs {
 		// An earlier message counts too: the upload may repair its file, or the room has lost events.
 		if seq > q.found.Upto || q.anyMessage && seq <= q.upload.After {
@@ -112,6 +113,22 @@ func (q *search) scan(ctx context.Context) error {
 	}
 }
 
+// offline reports whether the search must make do with the nearest replica. That can refuse a
+// download, but never deletes a file.
+func (q *search) offline(ctx context.Context) bool {
+	return ctx.Value(downloadKey{}) != nil && q.service.cfg.Router.RoomCutOff(q.file.id())
+}
+
+// mentions returns what the leader's index has about the file. It is empty after a failure.
+func (q *search) mentions(ctx context.Context, epoch uint64) *peerop.FileMentions {
+	if !q.offline(ctx) {
+		if ref, _ := q.service.lookUp(ctx, q.file); ref.Mentions != nil && ref.Mentions.Epoch == epoch {
+			return ref.Mentions
+		}
+	}
+	return &peerop.FileMentions{}
+}
+
 // advance reads the next events.
 func (q *search) advance(ctx context.Context, limit uint32) (*wire.Page, error) {
 	page, err := q.read(ctx, q.found.Upto, limit)
@@ -121,10 +138,10 @@ func (q *search) advance(ctx context.Context, limit uint32) (*wire.Page, error) 
 	return page, err
 }
 
-// read examines up to limit events after a seq.
-func (q *search) read(ctx context.Context, after uint64, limit uint32) (*wire.Page, error) {
-	s, id, u := q.service, q.file.id(), q.upload
-	page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: after, Limit: limit, Linearizable: true}, wire.PageBytes)
+// page returns up to limit events after a seq.
+func (q *search) page(ctx context.Context, after uint64, limit uint32) (*wire.Page, error) {
+	s, id := q.service, q.file.id()
+	page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: after, Limit: limit, Linearizable: !q.offline(ctx)}, wire.PageBytes)
 	if err == nil && page.HeadSeq == 0 {
 		err = s.checkAbsence(ctx, id)
 	}
@@ -133,6 +150,13 @@ func (q *search) read(ctx context.Context, after uint64, limit uint32) (*wire.Pa
 	} else if err != nil && wire.AsError(err).Retryable {
 		s.outages.add(id)
 	}
+	return page, err
+}
+
+// read examines up to limit events after a seq.
+func (q *search) read(ctx context.Context, after uint64, limit uint32) (*wire.Page, error) {
+	u := q.upload
+	page, err := q.page(ctx, after, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +166,15 @@ func (q *search) read(ctx context.Context, after uint64, limit uint32) (*wire.Pa
 		if e.Removed != "" && author == u.User && e.Seq > u.Head {
 			q.deleted = append(q.deleted, e)
 		}
-		for _, name := range namesOf(&e, q.file.File) {
+		names := namesOf(&e, q.file.File)
+		if len(names) > 0 && (q.anyMessage || author == u.User) && !shares(&e, q.record) {
+			if late, err := q.followsDeletion(ctx, e.Seq, page.Epoch); err != nil {
+				return nil, err
+			} else if late {
+				continue
+			}
+		}
+		for _, name := range names {
 			if q.anyMessage || author == u.User && (name == "" || name == u.Name) {
 				q.found.Seq, q.found.User, q.found.Name = e.Seq, author, name
 				return page, nil

@@ -38,12 +38,7 @@ func (m *seenMarks) load(group uint32) []uint64 {
 	defer m.mu.Unlock()
 	marks, loaded := m.groups[group]
 	if !loaded {
-		// Without the list, a lost file is reported as missing.
-		if data, _ := m.folder.Get(context.Background(), fmt.Sprint(group)); len(data) > 0 && data[0] == seenVersion {
-			for data = data[1:]; len(data) >= 8; data = data[8:] {
-				marks = append(marks, binary.BigEndian.Uint64(data))
-			}
-		}
+		marks = readMarks(m.folder, fmt.Sprint(group)) // without the list, a lost file is reported as missing
 		m.groups[group] = marks
 	}
 	return marks
@@ -60,11 +55,7 @@ func (m *seenMarks) replace(ctx context.Context, group uint32, marks []uint64, p
 		m.unsaved.Store(group, true)
 	}
 	if _, unsaved := m.unsaved.Load(group); unsaved && persist {
-		data := []byte{seenVersion}
-		for _, mark := range marks {
-			data = binary.BigEndian.AppendUint64(data, mark)
-		}
-		if err = m.folder.Put(ctx, fmt.Sprint(group), data); err == nil {
+		if err = m.folder.Put(ctx, fmt.Sprint(group), encodeMarks(marks)); err == nil {
 			m.unsaved.Delete(group)
 		}
 	}
@@ -72,4 +63,22 @@ func (m *seenMarks) replace(ctx context.Context, group uint32, marks []uint64, p
 	defer m.mu.Unlock()
 	m.groups[group] = marks
 	return err
+}
+
+// readMarks returns a stored list, or nil if it is unreadable.
+func readMarks(folder blob.Folder, name string) (marks []uint64) {
+	if data, _ := folder.Get(context.Background(), name); len(data) > 0 && data[0] == seenVersion {
+		for data = data[1:]; len(data) >= 8; data = data[8:] {
+			marks = append(marks, binary.BigEndian.Uint64(data))
+		}
+	}
+	return marks
+}
+
+func encodeMarks(marks []uint64) []byte {
+	data := []byte{seenVersion}
+	for _, mark := range marks {
+		data = binary.BigEndian.AppendUint64(data, mark)
+	}
+	return data
 }

@@ -105,6 +105,8 @@ type Service struct {
 	auditRequested atomic.Bool
 	indexes        sync.Map // *referenceIndex by group
 	seen           seenMarks
+	removed        removedMarks
+	lateLinks      atomic.Int32 // see linkLater
 	outages        outages
 	waiting        sync.Map // the fileRefs for which a review has lately found a waiting message
 	stalls         stalls
@@ -157,6 +159,7 @@ func New(cfg Config) (*Service, error) {
 func (s *Service) registerCopies() {
 	s.indexing, s.comparisons, s.audits = make(trigger, 1), make(trigger, 1), make(trigger, 1)
 	s.seen.folder, s.seen.groups = blob.Folder(filepath.Join(s.cfg.DataDir, "files.seen")), map[uint32][]uint64{}
+	s.removed.marks = readMarks(s.seen.folder, removedList)
 	s.report.Store(&auditReport{started: time.Now(), replaced: make(chan struct{})})
 	s.cfg.Replicas.Observe(s.observer())
 	// The observer may have missed the first events of a new app with the same name.

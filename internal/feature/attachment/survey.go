@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 
@@ -22,6 +23,8 @@ type question struct {
 	fileRef
 	Group uint32 `json:"group,omitzero"`
 	Mark  uint64 `json:"mark,omitzero"`
+	// Removed also asks for holding.Removed.
+	Removed bool `json:"removed,omitzero"`
 }
 
 // A holding is the answer to a question.
@@ -37,6 +40,8 @@ type holding struct {
 	Original bool `json:"original,omitzero"`
 	// Seen is set if an audit by the node once found a copy.
 	Seen bool `json:"seen,omitzero"`
+	// Removed is set if the file is among the node's removedMarks.
+	Removed bool `json:"removed,omitzero"`
 }
 
 type surveyAnswer struct {
@@ -67,6 +72,7 @@ func (s *Service) answerSurvey(ctx context.Context, questions []question) (surve
 			h.Unknown = !h.Intact && !h.Damaged
 		}
 		h.Content, h.Original = err == nil, err == nil && r.Original()
+		h.Removed = q.Removed && slices.Contains(s.removed.list(), s.markOf(q.fileRef, 0))
 		h.Seen = q.Mark != 0 && !h.Intact && s.seen.has(q.Group, q.Mark)
 	}
 	return answer, ctx.Err()

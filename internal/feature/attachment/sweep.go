@@ -101,7 +101,7 @@ func (s *Service) upToDate(r files.Record, group uint32) bool {
 	if len(uploads) < 2 {
 		uploads = []files.Upload{{Since: r.Since, After: r.After, Said: r.Said}}
 	}
-	return !r.Leaving && s.cfg.Replicas.Has(group) && !slices.ContainsFunc(uploads, func(u files.Upload) bool {
+	return !r.Leaving && !r.Deleted && s.cfg.Replicas.Has(group) && !slices.ContainsFunc(uploads, func(u files.Upload) bool {
 		if u.Said {
 			sent, _ := s.refersTo(group, ref, u.After+1) // after a failure, the leader is asked
 			return !sent
