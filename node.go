@@ -93,7 +93,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 		Node: a.cfg.Node, Dir: a.cfg.Data, FS: a.env.FS, NoSync: a.cfg.NoSync, Files: min(a.env.Files/8, 1000),
 		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2,
 		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
-		Admit: a.space.AdmitReplication,
+		Admit: a.space.AdmitReplication, Lazy: a.cluster.IsSiteCopy,
 		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.cluster.Clock.Stamp, Log: a.log,
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)

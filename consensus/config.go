@@ -183,6 +183,10 @@ type Config struct {
 	Trust Trust
 	// Metered, if set, reports whether traffic to a node is expensive. Its learners get fewer heartbeats.
 	Metered func(node string) bool
+	// Lazy, if set, reports whether a learner on a metered link is only a copy, which is not about to be
+	// promoted. It then gets no heartbeats, and entries up to 2 s late; see Host.Hurry. One of the two
+	// nodes is this one.
+	Lazy func(group uint32, leader, learner string) bool
 
 	failpoints failpoints
 	// Admit, if set, is called before a follower stores entries or a snapshot of the given size. An error

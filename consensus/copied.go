@@ -15,6 +15,7 @@ func (h *Host) Copied(ctx context.Context, id uint32, eligible func(node string)
 	if g == nil {
 		return noGroup(id)
 	}
+	g.lazy.hurry(0)
 	r := g.instance()
 	last, term := r.LastIndex(), r.CurrentTerm()
 	for {

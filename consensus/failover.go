@@ -98,6 +98,7 @@ func (p *peer) trackInbound() (ended func()) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.inbound--
+		p.breaks.Add(1)
 		p.disconnectedAt = time.Now()
 	}
 }
@@ -108,9 +109,14 @@ func (p *peer) trackInbound() (ended func()) {
 func (p *peer) probe() {
 	p.mu.Lock()
 	open := p.conn != nil || p.inbound > 0
-	sent := p.handshakeSent
+	c, sent := p.conn, p.handshakeSent
 	p.mu.Unlock()
-	if open || !sent {
+	switch metered := p.h.metered(p.node); {
+	case metered && c != nil: // the peer may have become metered since the dial
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.watch()
+	case !metered && (open || !sent):
 		_ = p.send(&wire.RaftMessage{Body: &wire.RaftMessage_BeatReplies{BeatReplies: &wire.BeatReplies{}}}, false)
 	}
 }

@@ -25,6 +25,7 @@ type group struct {
 	proposer proposer
 	reads    barrierQueue
 	fresh    freshness
+	lazy     lazyState
 
 	epoch         uint64       // see epochs
 	epochProbed   atomic.Bool  // set once probeEpochs no longer prevents voting
@@ -251,6 +252,9 @@ func (g *group) leader() string {
 	_, id := g.instance().LeaderWithID()
 	if string(id) == g.h.cfg.Node && g.h.s.stall.stalled() {
 		return "" // this node withholds its heartbeats, so another may be the leader
+	}
+	if id == "" {
+		return g.lazyLeader()
 	}
 	return string(id)
 }

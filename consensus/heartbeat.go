@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -118,13 +117,14 @@ func (b *heartbeatBatcher) flush() {
 	}
 	n := uint64(len(b.out))
 	from := b.next - n
-	err := b.p.push(&wire.RaftMessage{Id: from, Body: &wire.RaftMessage_Beats{Beats: &wire.Beats{Beats: b.out}}}, false)
+	m := &wire.RaftMessage{Id: from, Body: &wire.RaftMessage_Beats{Beats: &wire.Beats{Beats: b.out}}}
+	err := b.p.push(m, false)
 	b.out = nil
 	if err != nil {
 		go b.fail(from, n, err) // asynchronously, because locks are held here
 		return
 	}
-	time.AfterFunc(requestTimeout, func() { b.fail(from, n, errTimeout) })
+	time.AfterFunc(b.p.timeout(m), func() { b.fail(from, n, errTimeout) })
 }
 
 // fail completes the n heartbeats starting at ID from with err, if they are still pending.
@@ -155,7 +155,7 @@ func (b *heartbeatBatcher) complete(id uint64, r *wire.BeatReply, err error) {
 		return
 	}
 	if err == nil && r.Error != "" {
-		r, err = nil, fmt.Errorf("consensus: %s: %s", b.p.node, r.Error)
+		r, err = nil, &peerError{b.p.node, r.Error}
 	}
 	done(r, err)
 }

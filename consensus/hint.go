@@ -82,7 +82,9 @@ func (g *group) hint(index, term uint64) {
 	}
 	var followers []string
 	for _, s := range r.GetConfiguration().Configuration().Servers {
-		if string(s.ID) != g.h.cfg.Node {
+		if s.Suffrage != raft.Voter && g.isLazy(g.h.cfg.Node, string(s.ID)) {
+			g.lazy.notify()
+		} else if string(s.ID) != g.h.cfg.Node {
 			followers = append(followers, string(s.ID))
 		}
 	}

@@ -21,7 +21,7 @@ type Host struct {
 	ctx          context.Context // ends when the Host closes or its store breaks
 	cancel       context.CancelFunc
 
-	sending, receiving chan struct{} // a slot for each snapshot in flight
+	sending, receiving, receivingMetered chan struct{} // a slot for each snapshot in flight
 
 	starting slowLock // held by Start, Drop and Recover; Close waits for it
 	joins    joinLimiter
@@ -65,6 +65,7 @@ func Open(cfg Config) (*Host, error) {
 		receiving: make(chan struct{}, snapshotsInFlight),
 		groups:    map[uint32]*group{}, peers: map[string]*peer{}, streams: map[Stream]struct{}{},
 	}
+	h.receivingMetered = make(chan struct{}, meteredSnapshots)
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	s, err := openStore(h.cfg, func(err error) {
 		h.cancel() // stop sending to peers

@@ -206,7 +206,9 @@ func (h *Host) incarnationLoop() {
 		}
 		marks.update(func() { marks.incarnation++ })
 		for _, p := range h.allPeers() {
-			_ = p.send(h.handshake(p.node), false)
+			if trusts, _ := h.cfg.Trust.Trusts(p.node); !h.metered(p.node) || trusts && p.connected() {
+				_ = p.send(h.handshake(p.node), false)
+			}
 		}
 	}
 }

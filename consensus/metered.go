@@ -5,14 +5,55 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/starling-im/starling/wire"
 )
+
+const (
+	// A request over a metered link may take meteredTimeout, and meteredByteTime more for each byte.
+	// The timeout only covers a lost response: a link that stops making progress ends its streams.
+	meteredTimeout, meteredByteTime = 30 * time.Second, 10 * time.Millisecond
+	// meteredSnapshots bounds the snapshots received over metered links at once. They can take hours,
+	// and so do not use the slots of the others.
+	meteredSnapshots = 32
+)
+
+func (h *Host) metered(node string) bool { return h.cfg.Metered != nil && h.cfg.Metered(node) }
+
+// timeout returns how long the peer may take to answer a request.
+func (p *peer) timeout(m *wire.RaftMessage) time.Duration {
+	if (m.GetAppend() != nil || m.GetBeats() != nil) && p.h.metered(p.node) {
+		return meteredTimeout + time.Duration(m.SizeVT())*meteredByteTime
+	}
+	return requestTimeout
+}
+
+// connected reports whether a stream from the peer is open.
+func (p *peer) connected() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inbound > 0
+}
+
+// watch notices the end of an open stream without writing to it. The peer sends nothing on it, so a
+// read returns only then. The caller holds c.mu.
+func (c *conn) watch() {
+	if s := c.s; s != nil && !c.watched {
+		c.watched = true
+		go func() {
+			if _, err := s.Read(make([]byte, 1)); err != nil {
+				c.broken(err)
+			}
+		}()
+	}
+}
 
 // paceHeartbeat delays the next heartbeat to a learner on a metered link, given when the last one
 // was sent. No election or commit depends on it. Raft adds up to two fifths of Group.Heartbeat, so
 // the learner still hears from its leader within Raft's own timeout. Entries are not delayed,
 // because Raft sends them from another goroutine.
 func (t *transport) paceHeartbeat(node string, sent time.Time) {
-	if t.h.cfg.Metered == nil || !t.h.cfg.Metered(node) {
+	if !t.h.metered(node) {
 		return
 	}
 	g := t.h.group(t.group)
@@ -35,16 +76,20 @@ const backlogBytes = 32 << 10
 // per CommitTimeout. Raft reads from r which entries were sent. If the link is too slow for r, Raft
 // leaves the pipeline and retries with requests of the usual size.
 func (t *transport) addBacklog(node string, r *raft.AppendEntriesRequest) {
-	if len(r.Entries) < maxAppendEntries || t.h.cfg.Metered == nil || !t.h.cfg.Metered(node) {
-		return
+	if len(r.Entries) >= maxAppendEntries && t.h.metered(node) {
+		t.logs.addCommitted(r, backlogBytes)
 	}
+}
+
+// addCommitted extends r with committed entries up to a total size, which only a first entry may exceed.
+func (l *logStore) addCommitted(r *raft.AppendEntriesRequest, maxBytes int) {
 	size := 0
 	for _, e := range r.Entries {
 		size += logSize(e)
 	}
-	for index := r.Entries[len(r.Entries)-1].Index + 1; index <= r.LeaderCommitIndex && size < backlogBytes; index++ {
+	for index := r.PrevLogEntry + uint64(len(r.Entries)) + 1; index <= r.LeaderCommitIndex && size < maxBytes; index++ {
 		e := new(raft.Log)
-		if t.logs.GetLog(index, e) != nil || e.Type != raft.LogCommand || size+logSize(e) > backlogBytes {
+		if l.GetLog(index, e) != nil || size > 0 && size+logSize(e) > maxBytes {
 			return
 		}
 		r.Entries, size = append(r.Entries, e), size+logSize(e)

@@ -26,6 +26,8 @@ type peer struct {
 	node string
 	// copies counts the commands in AppendEntries sent.
 	copies atomic.Uint64
+	// breaks counts the streams in either direction that have ended.
+	breaks atomic.Uint64
 	beats  *heartbeatBatcher
 	packer *wire.Packer // uses the dictionaries named in the peer's current handshake
 
@@ -52,9 +54,10 @@ type conn struct {
 	p *peer
 	q *sendq.Queue
 
-	mu     sync.Mutex
-	s      Stream
-	closed bool
+	mu      sync.Mutex
+	s       Stream
+	closed  bool
+	watched bool
 }
 
 func newPeer(h *Host, node string) *peer {
@@ -72,7 +75,7 @@ func newPeer(h *Host, node string) *peer {
 // call sends a request and calls done with the response or with a local or remote error. If bulk is
 // set, it may wait for space in the queue.
 func (p *peer) call(m *wire.RaftMessage, bulk bool, done func(*wire.RaftMessage, error)) {
-	r := &request{done: done}
+	r, timeout := &request{done: done}, p.timeout(m)
 	p.mu.Lock()
 	p.nextID++
 	if p.nextID == 0 { // ID 0 means that no response is expected
@@ -81,7 +84,7 @@ func (p *peer) call(m *wire.RaftMessage, bulk bool, done func(*wire.RaftMessage,
 	id := p.nextID
 	m.Id = id
 	p.waiting[id] = r
-	r.timer = time.AfterFunc(requestTimeout, func() { p.complete(id, nil, errTimeout) })
+	r.timer = time.AfterFunc(timeout, func() { p.complete(id, nil, errTimeout) })
 	p.mu.Unlock()
 	if err := p.send(m, bulk); err != nil {
 		p.complete(id, nil, err)
@@ -189,13 +192,14 @@ func (p *peer) connection() (*conn, error) {
 	return c, nil
 }
 
-// broken is called once when writing to the stream fails.
+// broken is called when the stream fails.
 func (c *conn) broken(err error) {
 	c.close()
 	p := c.p
 	p.mu.Lock()
 	if p.conn == c {
 		p.conn = nil
+		p.breaks.Add(1)
 		p.pause = min(max(2*p.pause, minRedialDelay), maxRedialDelay)
 		p.redial = time.Now().Add(p.pause)
 	}
@@ -237,7 +241,9 @@ func (c *conn) stream() (Stream, error) {
 		_ = s.Close()
 		return nil, errClosed
 	}
-	c.s = s
+	if c.s = s; c.p.h.metered(c.p.node) {
+		c.watch()
+	}
 	c.p.mu.Lock()
 	c.p.pause = 0
 	c.p.mu.Unlock()

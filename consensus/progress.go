@@ -89,6 +89,7 @@ type Replica struct {
 	// Match is the index of the last entry that the replica is known to have, or 0 if unknown.
 	Match uint64
 	// Heard is when the replica last responded to the leader, or zero if it has not in this term.
+	// For a lazy learner that has answered the last request, it is the current time.
 	Heard time.Time
 	// Doubtful reports that the replica may have lost acknowledged writes; see Status.Doubt.
 	Doubtful bool
@@ -106,6 +107,9 @@ func (g *group) replicas(r *instance) []Replica {
 		case leads:
 			n := g.trans.progress.get(at.Node, term)
 			at.Match, at.Heard, at.Doubtful = n.match, n.lastContact, g.trans.catchingUp.has(at.Node)
+			if g.inLazyContact(at.Node, term) {
+				at.Heard = time.Now()
+			}
 		}
 		all = append(all, at)
 	}

@@ -72,7 +72,7 @@ func (g *group) checkRemoval() {
 // leader.
 func (g *group) sinceLeaderContact() time.Duration {
 	r := g.instance()
-	if r.State() == raft.Leader {
+	if r.State() == raft.Leader || g.lazyLeader() != "" {
 		return 0
 	}
 	contact := r.LastContact()
@@ -103,25 +103,30 @@ func (g *group) allowElections(may bool) {
 }
 
 // queryMembership asks whether this replica is still a member. It asks all nodes, because the
-// leader may not be in the replica's configuration.
+// leader may not be in the replica's configuration. A lazy learner asks only connected voters.
 func (g *group) queryMembership(now time.Time) {
 	nodes := g.voters()
-	if g.h.cfg.Nodes != nil {
+	if slices.ContainsFunc(nodes, func(voter string) bool { return g.isLazy(voter, g.h.cfg.Node) }) {
+		nodes = slices.DeleteFunc(nodes, func(voter string) bool { return !g.h.peer(voter).connected() })
+	} else if g.h.cfg.Nodes != nil {
 		nodes = append(nodes, g.h.cfg.Nodes()...)
 	}
 	slices.Sort(nodes)
 	for _, node := range slices.Compact(nodes) {
-		if node == g.h.cfg.Node {
-			continue
+		if node != g.h.cfg.Node && g.h.cfg.Trust.Shares(node, g.cfg.ID) {
+			g.queryMembershipAt(node, now)
 		}
-		p := g.h.peer(node)
-		m := &wire.RaftMessage{Group: g.cfg.ID, Epoch: g.epoch, Body: &wire.RaftMessage_FindPlace{FindPlace: &wire.FindPlace{}}}
-		p.call(m, false, func(m *wire.RaftMessage, err error) {
-			if a := m.GetFindPlaceReply(); err == nil && a != nil && !a.Member {
-				g.markRemoved(p.node, a.ConfigIndex, now)
-			}
-		})
 	}
+}
+
+func (g *group) queryMembershipAt(node string, now time.Time) {
+	p := g.h.peer(node)
+	m := &wire.RaftMessage{Group: g.cfg.ID, Epoch: g.epoch, Body: &wire.RaftMessage_FindPlace{FindPlace: &wire.FindPlace{}}}
+	p.call(m, false, func(m *wire.RaftMessage, err error) {
+		if a := m.GetFindPlaceReply(); err == nil && a != nil && !a.Member {
+			g.markRemoved(p.node, a.ConfigIndex, now)
+		}
+	})
 }
 
 func (g *group) markRemoved(leader string, index uint64, asked time.Time) {
@@ -135,6 +140,9 @@ func (g *group) markRemoved(leader string, index uint64, asked time.Time) {
 
 // handleFindPlace responds to queryMembership.
 func (g *group) handleFindPlace(p *peer, m *wire.RaftMessage) {
+	if g.isLazy(g.h.cfg.Node, p.node) { // it misses its leader, or has readers
+		g.lazy.hurry(0)
+	}
 	g.respondAsync(p, m, func() (*wire.RaftMessage, error) {
 		if err := g.barrier(); err != nil {
 			return nil, err

@@ -233,6 +233,7 @@ func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
 	}
 	if result, ok := resp.Response.(*raft.AppendEntriesResponse); ok && err == nil && result.Success && it.expectsResponse() {
 		b.g.observeCommit(r, it.sentAt())
+		b.g.observeLeader(it.from, r.Term)
 	}
 	if b.g.h.down() == nil {
 		it.respond(b.g.epoch, resp.Response, err, d.mustCatchUp(), cut)
@@ -347,7 +348,11 @@ func (h *Host) receive(node string, m *wire.RaftMessage, data io.Reader) (any, e
 	if term := g.instance().CurrentTerm(); head.Term < term { // Raft would block its main loop to discard the data
 		return &raft.InstallSnapshotResponse{RPCHeader: header(h.cfg.Node), Term: term}, nil
 	}
-	release, err := h.slot(h.receiving)
+	slots := h.receiving
+	if h.metered(node) {
+		slots = h.receivingMetered
+	}
+	release, err := h.slot(slots)
 	if err != nil {
 		return nil, err
 	}

@@ -55,6 +55,9 @@ func (t *transport) DecodePeer(b []byte) raft.ServerAddress                  { r
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse) error {
+	if g := t.lazyGroup(string(id)); g != nil {
+		return g.appendLazily(string(id), r, to)
+	}
 	if r.PrevLogEntry == 0 && len(r.Entries) == 0 {
 		defer t.paceHeartbeat(string(id), time.Now())
 	}
@@ -272,6 +275,9 @@ func (s deadlineStream) Read(b []byte) (int, error) {
 
 // AppendEntriesPipeline lets the leader send requests without waiting for earlier responses.
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
+	if t.lazyGroup(string(id)) != nil {
+		return nil, raft.ErrPipelineReplicationNotSupported
+	}
 	return &pipeline{
 		t: t, p: t.h.peer(string(id)),
 		slots:  make(chan struct{}, maxPipelined),
@@ -307,6 +313,9 @@ func (f *appendFuture) Request() *raft.AppendEntriesRequest   { return f.req }
 func (f *appendFuture) Response() *raft.AppendEntriesResponse { return f.resp }
 
 func (l *pipeline) AppendEntries(r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if l.t.lazyGroup(l.p.node) != nil {
+		return nil, raft.ErrPipelineReplicationNotSupported
+	}
 	select {
 	case l.slots <- struct{}{}:
 	case <-l.closed:

@@ -78,9 +78,9 @@ func (s *State) checkCounts() *Refusal {
 		what   string
 		n, max int
 	}{
-		{"apps", len(s.apps), maxApps}, {"nodes", len(s.nodes), maxNodes},
-		{"groups", len(s.groups), maxGroups}, {"placement exceptions, including former ones", len(s.exceptions), maxExceptions},
-		{"apps with earlier rules", len(s.earlier), maxApps}, {"join tokens", len(s.tokens), maxTokens}, {"revoked nodes", len(s.revoked), maxRevoked},
+		{"apps", len(s.apps), maxApps}, {"nodes", len(s.nodes), s.fleetLimit(maxNodes)},
+		{"groups", len(s.groups), s.fleetLimit(maxGroups)}, {"placement exceptions, including former ones", len(s.exceptions), maxExceptions},
+		{"apps with earlier rules", len(s.earlier), maxApps}, {"join tokens", len(s.tokens), s.fleetLimit(maxTokens)}, {"revoked nodes", len(s.revoked), maxRevoked},
 	} {
 		if c.n > c.max {
 			return refuse(CodeTooMany, "too many entries: %d %s; the limit is %d", c.n, c.what, c.max)
@@ -152,7 +152,7 @@ func (s *State) checkEarlier() *Refusal {
 		until := uint64(0)
 		for _, e := range list {
 			rules := append([]Rule{{Pattern: "*", Homes: e.Homes}}, e.Rules...)
-			if e.Until <= until || e.Until > s.placement || len(e.Rules) > maxRules || slices.ContainsFunc(rules, func(r Rule) bool { return len(r.Homes) == 0 }) {
+			if e.Until <= until || e.Until > s.placement || s.countRules(e.Rules) > maxRules || slices.ContainsFunc(rules, func(r Rule) bool { return len(r.Homes) == 0 }) {
 				return refuse(CodeBadRequest, "earlier placement %d of app %q is invalid", e.Until, e.App)
 			}
 			until = e.Until
@@ -176,8 +176,8 @@ func (s *State) checkApp(a App, keys map[string]string) *Refusal {
 	if r := first(checkName("app", a.Name, nameBytes), s.checkHomes(a.Name, a.Homes)); r != nil {
 		return r
 	}
-	if len(a.Rules) > maxRules {
-		return refuse(CodeTooMany, "app %q has %d rules, the limit is %d", a.Name, len(a.Rules), maxRules)
+	if n := s.countRules(a.Rules); n > maxRules {
+		return refuse(CodeTooMany, "app %q has %d rules, the limit is %d", a.Name, n, maxRules)
 	}
 	for _, rule := range a.Rules {
 		what := fmt.Sprintf("rule %q of app %q", rule.Pattern, a.Name)

@@ -92,6 +92,7 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 		return group, from, nil
 	}
 	was, since := s.appAt(a, placement)
+	was = s.withoutLaterSites(was, placement)
 	from = max(from, since) // even if the ID names the region, a rule may set the class
 	room = placedAs(room)
 	homes, class := was.homes(room)

@@ -1,13 +1,14 @@
 package directory
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
 
 // Limits of sites.
 const (
-	// MaxSites limits the sites of a cluster, including removed ones.
+	// MaxSites limits the sites of a cluster, including removed ones. From feature level 4 the limit is 2,048.
 	MaxSites = 256
 	// MaxSiteApps limits the apps of a site, and the names of deleted apps that it remembers.
 	MaxSiteApps = 32
@@ -78,12 +79,19 @@ func (s *State) SiteOfGroup(id uint32) (Site, bool) { return s.Site(s.groups[id]
 
 // SiteNodes returns the nodes of a site that are not revoked, sorted by ID.
 func (s *State) SiteNodes(name string) []Node {
-	return slices.DeleteFunc(s.Nodes(), func(n Node) bool { return n.Region != name || s.revoked[n.ID] })
+	nodes := []Node{}
+	if s.nodesIn == nil {
+		nodes = s.Nodes()
+	}
+	return slices.DeleteFunc(append(nodes, s.nodesIn[name]...), func(n Node) bool { return n.Region != name || s.revoked[n.ID] })
 }
 
 // SiteGroups returns the groups of a site, sorted by ID.
 func (s *State) SiteGroups(name string) []Group {
-	return slices.DeleteFunc(s.Groups(), func(g Group) bool { return g.Region != name })
+	if s.nodesIn == nil {
+		return slices.DeleteFunc(s.Groups(), func(g Group) bool { return g.Region != name })
+	}
+	return slices.SortedFunc(maps.Values(s.regions[name].groups), func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // Serves reports whether the nodes of a region are trusted with an app. An ordinary region serves
@@ -119,8 +127,8 @@ func (s *State) checkSiteHome(region, app string) *Refusal {
 }
 
 func (s *State) checkSites() *Refusal {
-	if len(s.sites) > MaxSites {
-		return refuse(CodeTooMany, "too many entries: %d sites; the limit is %d", len(s.sites), MaxSites)
+	if limit := s.fleetLimit(MaxSites); len(s.sites) > limit {
+		return refuse(CodeTooMany, "too many entries: %d sites; the limit is %d", len(s.sites), limit)
 	}
 	for _, site := range s.Sites() {
 		if r := first(checkRegion(site.Name), s.checkSite(site)); r != nil {
@@ -153,13 +161,19 @@ func (s *State) checkSite(site Site) *Refusal {
 	return nil
 }
 
-// setSite stores a site. Empty lists become nil, as they are after a snapshot.
+// setSite stores a site in a copy of the map, which earlier states may share.
 func (s *State) setSite(site Site) {
+	s.sites = maps.Clone(s.sites)
+	s.loadSite(site)
+}
+
+// loadSite stores a site in a new state. Empty lists become nil, as they are after a snapshot.
+func (s *State) loadSite(site Site) {
 	site.Apps, site.DeletedApps = cloneOrNil(site.Apps), cloneOrNil(site.DeletedApps)
-	sites := map[string]Site{}
-	maps.Copy(sites, s.sites)
-	sites[site.Name] = site
-	s.sites = sites
+	if s.sites == nil {
+		s.sites = map[string]Site{}
+	}
+	s.sites[site.Name] = site
 }
 
 // StolenKeys returns the IDs of an app's valid keys that a stolen site had.

@@ -69,7 +69,7 @@ func (s *State) putSite(p Site) *Refusal {
 	}
 	s.setSite(site)
 	if len(s.SiteGroups(p.Name)) > 0 {
-		s.addSiteRules(site, added)
+		s.addSiteRules(site, added, false)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (s *State) joinSite(n Node) *Refusal {
 	if r := s.addGroups(groups); r != nil {
 		return r
 	}
-	s.addSiteRules(site, site.Apps)
+	s.addSiteRules(site, site.Apps, true)
 	return nil
 }
 
@@ -125,7 +125,7 @@ func (s *State) checkSiteRules(site Site, apps []string) *Refusal {
 }
 
 // addSiteRules gives each app the rule for the site's rooms, before any rule that would hide it.
-func (s *State) addSiteRules(site Site, apps []string) {
+func (s *State) addSiteRules(site Site, apps []string, newGroups bool) {
 	rule := Rule{Pattern: site.Pattern(), Homes: []string{site.Name}}
 	for _, name := range apps {
 		a := s.apps[name]
@@ -137,7 +137,12 @@ func (s *State) addSiteRules(site Site, apps []string) {
 		if at < 0 {
 			at = len(rules)
 		}
-		s.putRules(a, slices.Insert(rules, at, rule))
+		if rules = slices.Insert(rules, at, rule); newGroups && len(rules) > len(a.Rules) && s.level >= LevelDerivedLists {
+			a.Rules, s.apps = rules, maps.Clone(s.apps) // see withoutLaterSites
+			s.putApp(a)
+		} else {
+			s.putRules(a, rules)
+		}
 	}
 }
 

@@ -133,7 +133,7 @@ func Restore(b []byte, rank Rank) (*State, error) {
 		s.setAppHomes(app, homes)
 	}
 	for _, site := range d.Sites {
-		s.setSite(site)
+		s.loadSite(site)
 	}
 	for _, t := range d.Tokens {
 		s.tokens[t.ID] = t

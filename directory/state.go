@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -39,6 +40,7 @@ type State struct {
 	issuers map[string][]Issuer // by URL
 	regions map[string]region
 	pools   map[pool]region
+	nodesIn map[string][]Node // by region, sorted; nil while a change makes the indexes invalid
 	deleted map[string]uint64 // see LastDeletionOf
 	reused  uint64            // see LastReused
 }
@@ -110,11 +112,15 @@ func (s *State) Paused() bool { return s.paused }
 // *Refusal if c is invalid. The result may retain c's slices, so the caller must not modify them.
 func (s *State) Apply(c Change) (*State, error) {
 	next := *s
+	next.nodesIn = nil
 	if r := next.apply(c); r != nil {
 		return s, r
 	}
 	if next.same(s) {
 		return s, nil
+	}
+	if next.nodesIn == nil { // the change affects no index
+		next.nodesIn = s.nodesIn
 	}
 	next.version++
 	return &next, nil
@@ -335,8 +341,17 @@ func (s *State) index() {
 	}
 	s.indexIssuers()
 	s.indexDeletions()
+	s.nodesIn = nil
+	if len(s.sites) > 0 {
+		s.nodesIn = make(map[string][]Node, len(s.sites))
+	}
 	for _, n := range s.nodes {
-		s.regions[n.Region] = region{}
+		if s.regions[n.Region] = (region{}); s.nodesIn != nil {
+			s.nodesIn[n.Region] = append(s.nodesIn[n.Region], n)
+		}
+	}
+	for _, nodes := range s.nodesIn {
+		slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	for _, g := range s.Groups() {
 		in := pool{g.Region, g.key()}

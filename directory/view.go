@@ -51,10 +51,10 @@ func (s *State) copyRegions(from *State, site Site) {
 	for _, other := range from.sites {
 		shared := slices.DeleteFunc(slices.Clone(other.Apps), func(app string) bool { return !site.HasApp(app) })
 		if len(shared) > 0 {
-			s.setSite(Site{Name: other.Name, Apps: shared, Groups: other.Groups, Signer: other.Signer, Successor: other.Successor, Removed: other.Removed})
+			s.loadSite(Site{Name: other.Name, Apps: shared, Groups: other.Groups, Signer: other.Signer, Successor: other.Successor, Removed: other.Removed})
 		}
 	}
-	s.setSite(site)
+	s.loadSite(site)
 	visible := func(region string) bool { return s.IsSite(region) || !from.IsSite(region) }
 	for id, n := range from.nodes {
 		if visible(n.Region) {

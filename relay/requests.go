@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -197,6 +198,9 @@ func (s *Session) pageBytes(asked int) int {
 const frameMargin = 1 << 10
 
 func (s *Session) query(ctx context.Context, q *wire.Query) (*wire.Frame, error) {
+	if slices.Contains(s.cfg.LongPolls, q.GetWhat()) {
+		ctx = s.ctx
+	}
 	doc, err := s.cfg.Backend.Query(ctx, *s.peer.Load(), q)
 	if err != nil {
 		return nil, err

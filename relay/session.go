@@ -115,6 +115,8 @@ type SessionConfig struct {
 	// Both may be nil.
 	Stamp      func(*wire.Frame)
 	CheckStamp func(*wire.Frame) error
+	// LongPolls names the queries that limit their own duration.
+	LongPolls []string
 	// Defers reports whether a send gets the ack level "accepted" although it asked for a commit. It
 	// must not block, and may be nil.
 	Defers func(room.ID, room.Kind) bool

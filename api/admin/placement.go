@@ -20,11 +20,11 @@ var (
 	// AddGroups adds groups to a region.
 	AddGroups = Define[AddGroupsArgs, []AddedInfo](Spec{Name: "groups.add", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// Rules lists the placement rules of an app.
-	Rules = Define[RulesArgs, []RuleInfo](Spec{Name: "apps.rules", Permission: OperatorRead})
+	Rules = Define[RulesArgs, []RuleInfo](Spec{Name: "apps.rules", Bulk: true, Permission: OperatorRead})
 	// PutRule adds or replaces a placement rule and returns the app's rules.
-	PutRule = Define[PutRuleArgs, []RuleInfo](Spec{Name: "apps.rules.put", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	PutRule = Define[PutRuleArgs, []RuleInfo](Spec{Name: "apps.rules.put", Bulk: true, Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// DeleteRule deletes a placement rule and returns the app's rules.
-	DeleteRule = Define[DeleteRuleArgs, []RuleInfo](Spec{Name: "apps.rules.delete", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	DeleteRule = Define[DeleteRuleArgs, []RuleInfo](Spec{Name: "apps.rules.delete", Bulk: true, Permission: OperatorManage, Audit: AuditLeadingArgs})
 )
 
 // GroupPlanArgs are the arguments of [ExplainGroup] and [CancelReplacement].

@@ -105,7 +105,7 @@ type LinkOverview struct {
 
 var (
 	// Members lists the cluster's nodes as the answering node sees them.
-	Members = Define[NoArgs, []MemberInfo](Spec{Name: "members", Permission: OperatorRead})
+	Members = Define[NoArgs, []MemberInfo](Spec{Name: "members", Permission: OperatorRead, Bulk: true})
 	// Groups lists one page of Raft groups, ordered by id.
 	Groups = Define[GroupsArgs, []GroupInfo](Spec{Name: "groups", Permission: OperatorRead})
 	// Links counts the events sent over each link between nodes.

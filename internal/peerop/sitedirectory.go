@@ -1,6 +1,10 @@
 package peerop
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/starling-im/starling/internal/delta"
+)
 
 // SiteDirectoryArgs describe the directory that a site node has.
 type SiteDirectoryArgs struct {
@@ -10,6 +14,10 @@ type SiteDirectoryArgs struct {
 	Wait bool `arg:"flag=wait"`
 	// Newest asks for all changes that were committed before the call.
 	Newest bool `arg:"flag=newest"`
+	// Delta accepts SiteView.Delta, and lets Wait last for minutes. From feature level 4.
+	Delta bool `arg:"flag=delta"`
+	// Heads is the last SiteView.Heads. Wait also ends when that changes.
+	Heads string `arg:"key=heads"`
 }
 
 // SiteView is a site's part of the directory at a position in the directory's log.
@@ -18,6 +26,15 @@ type SiteView struct {
 	Seq   uint64 `json:"seq"`
 	// State is a snapshot. It is empty if the caller has the same content, or is not behind.
 	State json.RawMessage `json:"state,omitempty"`
+	// Delta takes the place of State. It turns the caller's snapshot into one with Digest, both at
+	// version 0. Version is the real one.
+	Delta   []delta.Step `json:"delta,omitempty"`
+	Digest  string       `json:"digest,omitzero"`
+	Version uint64       `json:"version,omitzero"`
+	// Heads changes when the knowledge or the erasure log of one of the site's apps does.
+	Heads string `json:"heads,omitzero"`
+	// Unconfirmed means that the called node may be missing changes, so the caller should try another.
+	Unconfirmed bool `json:"unconfirmed,omitzero"`
 }
 
 // SiteDirectory returns the part of the directory for the site of the calling node.

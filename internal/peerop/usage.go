@@ -54,6 +54,8 @@ type Demand struct {
 	Egress  float64 `json:"egress,omitzero"` // bytes per second
 	Stored  uint64  `json:"stored,omitzero"` // events
 	Files   uint64  `json:"files,omitzero"`  // bytes
+	// Nodes is the number of nodes in a total for a site, which cannot count the other sites.
+	Nodes int `json:"nodes,omitzero"`
 	// Daily has an entry for each daily quota of the app, by the quota's name.
 	Daily map[string]DailyUse `json:"daily,omitempty"`
 }

@@ -72,7 +72,7 @@ type world struct {
 	// transport is the transport of clients (default: QUIC).
 	transport string
 
-	// enrolled holds what the nodes of sites got when they joined. siteSubnets maps the third byte of
+	// enrolled holds what the nodes of sites got when they joined. siteSubnets maps the subnet of
 	// their addresses to their site. uplinkRTT replaces defaultUplinkRTT; set it before adding a site.
 	enrolled    map[string]starling.Enrolled
 	siteSubnets sync.Map
@@ -168,22 +168,22 @@ func (w *world) host(id string) string {
 
 // region returns the region of an address. A client shares the subnet of its first node.
 func (w *world) region(addr netip.Addr) string {
-	if site, ok := w.siteSubnets.Load(int(addr.As4()[2])); ok {
+	if site, ok := w.siteSubnets.Load(subnetOf(addr)); ok {
 		return site.(string)
 	}
 	w.lists.Lock()
 	defer w.lists.Unlock()
-	return w.peers[addr.As4()[2]].Region
+	return w.peers[subnetOf(addr)].Region
 }
 
 // latency is half the measured round-trip time between two addresses; nodes of
 // one region are 250 µs apart.
 func (w *world) latency(from, to netip.Addr) time.Duration {
-	if w.region(from) == w.region(to) && from.As4()[2] != to.As4()[2] {
+	if w.region(from) == w.region(to) && subnetOf(from) != subnetOf(to) {
 		return 250 * time.Microsecond
 	}
 	for _, end := range []netip.Addr{from, to} {
-		if _, atSite := w.siteSubnets.Load(int(end.As4()[2])); atSite && w.region(from) != w.region(to) {
+		if _, atSite := w.siteSubnets.Load(subnetOf(end)); atSite && w.region(from) != w.region(to) {
 			return cmp.Or(w.uplinkRTT, defaultUplinkRTT) / 2
 		}
 	}

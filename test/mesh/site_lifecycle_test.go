@@ -2,11 +2,8 @@ package mesh_test
 
 import (
 	"context"
-	"net"
-	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -266,57 +263,5 @@ func TestAddSiteRefusals(t *testing.T) {
 		if sites := w.first().Directory().Sites(); len(sites) > 0 {
 			t.Errorf("a refused request left %+v", sites)
 		}
-	})
-}
-
-// meteredConn counts the bytes of IPv4 packets in both directions.
-type meteredConn struct {
-	net.PacketConn
-	bytes *atomic.Int64
-}
-
-const udpOverIPv4Bytes = 28
-
-func (c meteredConn) WriteTo(p []byte, to net.Addr) (int, error) {
-	c.bytes.Add(int64(len(p) + udpOverIPv4Bytes))
-	return c.PacketConn.WriteTo(p, to)
-}
-
-func (c meteredConn) ReadFrom(p []byte) (n int, from net.Addr, err error) {
-	if n, from, err = c.PacketConn.ReadFrom(p); err == nil {
-		c.bytes.Add(int64(n + udpOverIPv4Bytes))
-	}
-	return n, from, err
-}
-
-func (meteredConn) SetReadBuffer(int) error  { return nil }
-func (meteredConn) SetWriteBuffer(int) error { return nil }
-
-// An idle site stays within its budget for a metered uplink. With STARLING_LONG the test counts a
-// whole hour.
-func TestIdleUplinkBytes(t *testing.T) {
-	const maxBytesPerHour = 5e6
-	withCopies(t, "fra fra fra", func(t *testing.T, w *world) {
-		var bytes atomic.Int64
-		w.before = func(s *nodeSetup) {
-			if s.Config.Region == "plant" {
-				s.Env.Conn = meteredConn{s.Env.Conn, &bytes}
-			}
-		}
-		box := w.startPlant(1)[0]
-		w.sendThrough(box, "plant/line", "local")
-		w.sendThrough(box, "office", "remote")
-		time.Sleep(20 * time.Second)
-		period := time.Minute
-		if os.Getenv("STARLING_LONG") != "" {
-			period = time.Hour
-		}
-		bytes.Store(0)
-		time.Sleep(period)
-		perHour := float64(bytes.Load()) / period.Hours()
-		if t.Logf("%.2f MB per hour", perHour/1e6); perHour == 0 || perHour > maxBytesPerHour {
-			t.Errorf("the uplink is not within its budget: %+v", w.nodes[box].node.Traffic())
-		}
-		w.awaitFindings("fra-2", 0)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,9 +82,9 @@ func (w *world) enrollSiteNode(site, token string) string {
 	ok(w.t, err)
 	csr, err := identity.SigningRequest(key, "")
 	ok(w.t, err)
-	request, err := json.Marshal(admin.Enrollment{V: 1, Token: token, CSR: csr, Region: site, Addr: fmt.Sprintf("10.0.%d.1:7400", i)})
+	request, err := json.Marshal(admin.Enrollment{V: 1, Token: token, CSR: csr, Region: site, Addr: fmt.Sprintf("10.%d.%d.1:7400", i/256, i%256)})
 	ok(w.t, err)
-	conn := w.net.Conn(fmt.Sprintf("10.0.%d.1:7399", i))
+	conn := w.net.Conn(fmt.Sprintf("10.%d.%d.1:7399", i/256, i%256))
 	defer conn.Close()
 	answer, err := mesh.Enroll(w.t.Context(), mesh.Question{Addr: through, Cluster: "sim", Pin: w.root.Pin(), Request: request, Conn: conn})
 	ok(w.t, err)
@@ -123,6 +124,9 @@ func (w *world) configureForSites(cfg *starling.Config) {
 		cfg.GossipKey, cfg.Reachability, cfg.Apps = filepath.Join(cfg.Data, "gossip.key"), starling.ReachOutbound, nil
 	}
 }
+
+// subnetOf returns the position in w.peers of the node whose subnet has an address.
+func subnetOf(addr netip.Addr) int { return int(addr.As4()[1])<<8 | int(addr.As4()[2]) }
 
 // peerIndex returns the position of a node in w.peers, which dial takes.
 func (w *world) peerIndex(id string) int {

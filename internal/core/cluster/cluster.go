@@ -141,6 +141,7 @@ func (c *Cluster) Notify(placement bool) {
 }
 
 // Changed returns a channel that is closed when the directory, or the known location of group 0, changes.
+// At a [Cluster.QuietSite] it is also closed when an app's knowledge or erasure log changes.
 func (c *Cluster) Changed() <-chan struct{} { return c.changed.next() }
 
 // PlacementChanged returns a channel that is closed when the placement of rooms changes.

@@ -59,3 +59,15 @@ func (d distances) RTT(a, b string) (time.Duration, bool) {
 	rtt, source := geo.Know(measured, max(0, Estimate(inA, inB)), tabled)
 	return rtt, source != geo.Guessed
 }
+
+// maxUplinkDelay limits UplinkDelay.
+const maxUplinkDelay = 5 * time.Second
+
+// UplinkDelay returns the time to add to a timeout for a node beyond an uplink: enough for a lost packet.
+func (c *Cluster) UplinkDelay(node string) time.Duration {
+	if !c.BeyondUplink(node) {
+		return 0
+	}
+	m, _ := c.View().Member(node)
+	return min(3*m.RTT, maxUplinkDelay)
+}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"slices"
+	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
@@ -69,4 +70,23 @@ func (c *Cluster) BeyondUplink(node string) bool {
 	state := c.State()
 	n, ok := state.Node(node)
 	return ok && n.Region != c.Region && (state.IsSite(n.Region) || state.IsSite(c.Region))
+}
+
+// LongPollTimeout is how long a request across an uplink waits for news.
+const LongPollTimeout = 15 * time.Minute
+
+// QuietSite reports whether this node is at a site, and the ordinary nodes expect no frequent requests from it.
+func (c *Cluster) QuietSite() bool { return c.AtSite() && c.Supports(directory.LevelDerivedLists) }
+
+// IsSiteCopy is consensus.Config.Lazy: it reports whether learner holds the copy of a group that is
+// led at its site and stays there.
+func (c *Cluster) IsSiteCopy(group uint32, leader, learner string) bool {
+	state := c.State()
+	site, ok := state.SiteOfGroup(group)
+	if !ok || site.Successor != "" || !c.Supports(directory.LevelDerivedLists) {
+		return false
+	}
+	from, _ := state.Node(leader)
+	to, known := state.Node(learner)
+	return known && from.Region == site.Name && to.Region != site.Name && (learner != c.Node || c.Listed(group))
 }

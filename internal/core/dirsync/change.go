@@ -2,6 +2,8 @@ package dirsync
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -32,7 +34,7 @@ func (d *Directory) Change(ctx context.Context, id, user string, change director
 // submit proposes a change. stamp becomes the type of its event: the last deletion of its app's
 // name, as far as the proposer knows.
 func (d *Directory) submit(ctx context.Context, id, user string, change directory.Change, stamp uint64) error {
-	c, err := stampedCommand(id, user, change, stamp)
+	c, err := stampedCommand(id, user, withoutSameRules(d.cfg.Cluster.State(), change), stamp)
 	if err != nil {
 		return err
 	}
@@ -59,6 +61,17 @@ func (d *Directory) CatchUp(ctx context.Context) error {
 		return cluster.WireError(err)
 	}
 	return nil
+}
+
+// withoutSameRules omits the placement from a replacement that keeps it, if the rules of many sites
+// make the change too large.
+func withoutSameRules(state *directory.State, change directory.Change) directory.Change {
+	app := &change.ReplaceApp.App
+	if was, ok := state.App(app.Name); ok && state.Level() >= directory.LevelDerivedLists && len(directory.Encode(change)) > room.ContentBytes &&
+		was.Digest() == change.ReplaceApp.Was && slices.Equal(was.Homes, app.Homes) && reflect.DeepEqual(was.Rules, app.Rules) {
+		app.Homes, app.Rules = nil, nil
+	}
+	return change
 }
 
 // stampedCommand returns the validated command of a change.

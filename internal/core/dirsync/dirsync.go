@@ -5,7 +5,7 @@
 //
 // The directory is a room in group 0, which [Directory.Run] subscribes to. A node that loses track
 // of that group or its leader asks all nodes (Directory.locate). A site node instead receives
-// snapshots of its site's part (Directory.followView).
+// its site's part, and then deltas of it (Directory.followView).
 //
 // When an app ends, Directory.publish notifies the components that keep state under its name; see
 // cluster.Cluster.OnAppEnded.
@@ -67,10 +67,17 @@ type Directory struct {
 	lastEnd    time.Time
 	publishing chan struct{} // a lock held by publish
 
+	// These serve site nodes.
+	served   servedViews
+	encoding chan struct{} // holds a token for each call of encodeView
+	watch    atomic.Pointer[siteWatch]
+	waiting  atomic.Int64 // the requests that depend on watch
+
 	// Only a site node uses these.
 	installing chan struct{} // holds a token, from the start of Run, while no view is being installed
 	turn       atomic.Uint64
 	digest     atomic.Pointer[stateDigest]
+	heads      string   // the last peerop.SiteView.Heads; only for followView
 	heldApps   sync.Map // a heldApp by name
 }
 
@@ -120,6 +127,7 @@ func (d *Directory) Run(ctx context.Context) (err error) {
 	defer loops.Wait()
 	loops.Go(func() { d.locateLoop(ctx) })
 	loops.Go(func() { d.raiseLoop(ctx) })
+	loops.Go(func() { d.watchForSites(ctx) })
 	d.startDirectoryGroup()
 	d.startGroups()
 	for ctx.Err() == nil {

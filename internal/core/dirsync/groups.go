@@ -101,6 +101,9 @@ func (d *Directory) dropUnfilled(id uint32) bool {
 
 func (d *Directory) start(id uint32, firstVoters []string, preferredLeader string) {
 	c := d.cfg.Cluster
+	if d.cfg.Replicas.Host().Has(id) {
+		return
+	}
 	g := consensus.Group{ID: id, Voters: firstVoters, Preferred: preferredLeader == c.Node, Heartbeat: c.Heartbeat(id)}
 	if err := d.cfg.Replicas.Host().Start(g); err != nil {
 		d.cfg.Stop(err)

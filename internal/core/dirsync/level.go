@@ -106,7 +106,7 @@ func (d *Directory) Introduce(ctx context.Context, node string) {
 // LevelConsumers do not know the question, and are told apart by an operation
 // that came with LevelChat.
 func (d *Directory) askLevel(ctx context.Context, node string) (cluster.Advertisement, error) {
-	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout+d.cfg.Cluster.UplinkDelay(node))
 	defer cancel()
 	answer, err := query.Call(ctx, d.cfg.Registry, node, peerop.Level, admin.NoArgs{})
 	if wire.Code(err) != wire.CodeNotFound {

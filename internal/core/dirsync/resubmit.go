@@ -58,7 +58,7 @@ func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.
 				change.PutSite.Apps = slices.Concat(site.Apps, change.PutSite.Apps)
 			}
 			id, app := fmt.Sprintf("%s%d/%s", resubmittedPrefix, old.LastDeletion(), rand.Text()), cmp.Or(change.App(), change.EndApp.App)
-			c, err := stampedCommand(id, directory.SystemApp, change, recovered.LastDeletionOf(change.App()))
+			c, err := stampedCommand(id, directory.SystemApp, withoutSameRules(recovered, change), recovered.LastDeletionOf(change.App()))
 			if reportOnly := change.EndApp.App != "" && change.EndApp.Number <= recovered.LastDeletion(); err == nil && !reportOnly {
 				recovered, err = recovered.Apply(change)
 			}

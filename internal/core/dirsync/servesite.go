@@ -15,10 +15,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// viewWait is how long a site's request waits for a change. A session ends a request after 15 s.
+// viewWait is how long a site's request waits for a change if it is of an earlier release, or if this
+// node may be missing changes.
 const viewWait = 12 * time.Second
 
 func (d *Directory) serveSites() {
+	d.served.byNode, d.encoding = map[string][]servedView{}, make(chan struct{}, maxConcurrentViews)
+	d.watch.Store(&siteWatch{replaced: make(chan struct{})})
 	query.Handle(d.cfg.Registry, peerop.SiteDirectory, d.serveView)
 	query.Handle(d.cfg.Registry, peerop.SiteChange, d.serveChange)
 }
@@ -41,29 +44,42 @@ func viewFor(state *directory.State, node string) (*directory.State, error) {
 func (d *Directory) serveView(ctx context.Context, p relay.Peer, a peerop.SiteDirectoryArgs) (peerop.SiteView, error) {
 	result := peerop.SiteView{Epoch: a.Epoch, Seq: a.Seq}
 	if a.Newest {
+		ctx, cancel := context.WithTimeout(ctx, viewWait)
+		defer cancel()
 		if err := d.CatchUp(ctx); err != nil {
 			return result, err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, viewWait)
-	defer cancel()
+	start, long := time.Now(), a.Wait && a.Delta
+	if long {
+		d.waiting.Add(1)
+		defer d.waiting.Add(-1)
+		if d.served.use(p.Node, a.Digest, nil) == nil {
+			_, _ = d.encodeView(d.cfg.Cluster.Copy(), p.Node, a) // only to have a base for the next delta
+		}
+	}
 	for {
-		changed := d.cfg.Cluster.Changed()
-		if current := d.cfg.Cluster.Copy(); !current.Interim && after(current.Epoch, current.Seq, result.Epoch, result.Seq) {
-			view, err := viewFor(current.State, p.Node)
-			if err != nil {
-				return result, err
-			}
-			if result.Epoch, result.Seq = current.Epoch, current.Seq; view.Digest() != a.Digest {
-				result.State, err = view.Snapshot()
+		changed, watch, wait := d.cfg.Cluster.Changed(), d.watch.Load(), viewWait
+		current := d.cfg.Cluster.Copy()
+		if !current.Interim && after(current.Epoch, current.Seq, result.Epoch, result.Seq) {
+			var err error
+			if result, err = d.encodeView(current, p.Node, a); err != nil {
 				return result, err
 			}
 		}
-		if !a.Wait {
+		if site, _ := current.State.SiteOfNode(p.Node); long {
+			if result.Heads, result.Unconfirmed = watch.headsOf(site), watch.unconfirmed; !watch.unconfirmed {
+				wait = cluster.LongPollTimeout
+			}
+		}
+		if !a.Wait || len(result.State)+len(result.Delta) > 0 || long && (result.Heads != a.Heads && !watch.unconfirmed || result.Epoch != a.Epoch) {
 			return result, nil
 		}
 		select {
 		case <-changed:
+		case <-watch.replaced:
+		case <-time.After(wait - time.Since(start)):
+			return result, nil
 		case <-ctx.Done():
 			return result, nil
 		}

@@ -19,7 +19,7 @@ import (
 
 const (
 	// viewTimeout limits one request, and allows for the largest response on a slow uplink.
-	viewTimeout = 3 * time.Minute
+	viewTimeout = cluster.LongPollTimeout + 5*time.Minute
 	// maxViewRetryDelay limits the pause after a failed request.
 	maxViewRetryDelay = 5 * time.Second
 	// warnAfterViewFailures is the number of failed requests in a row that is logged.
@@ -43,14 +43,14 @@ func (d *Directory) sources() (cloud, siblings []string) {
 	return cloud, siblings
 }
 
-// uplink returns a reachable node of an ordinary region. Calls take turns, so that one node with an
-// outdated directory cannot hold the site back.
+// uplink returns a reachable node of an ordinary region. It stays the same while that node confirms
+// its directory, because only that node can send deltas. Sites start at different nodes.
 func (d *Directory) uplink() (string, error) {
 	cloud, _ := d.sources()
 	if len(cloud) == 0 {
 		return "", d.cfg.Peers.OfflineError(wire.CodeUnavailable)
 	}
-	return cloud[d.turn.Add(1)%uint64(len(cloud))], nil
+	return geo.Rank(d.cfg.Cluster.Node, cloud)[d.turn.Load()%uint64(len(cloud))], nil
 }
 
 // followView keeps a site node's directory current until ctx ends.
@@ -93,7 +93,7 @@ func (d *Directory) fetchView(ctx context.Context, node string, a peerop.SiteDir
 	defer cancel()
 	had := d.cfg.Cluster.Copy()
 	a.Epoch, a.Seq, a.Digest = had.Epoch, had.Seq, d.digestOf(had.State)
-	view, err := query.Call(ctx, d.cfg.Registry, node, peerop.SiteDirectory, a)
+	view, err := d.askView(ctx, node, had.State, a)
 	if err != nil {
 		return wire.AsError(err)
 	}
@@ -118,6 +118,31 @@ func (d *Directory) fetchView(ctx context.Context, node string, a peerop.SiteDir
 		return wire.AsError(err)
 	}
 	return nil
+}
+
+// askView makes the request of fetchView, and turns a delta into a snapshot.
+func (d *Directory) askView(ctx context.Context, node string, base *directory.State, a peerop.SiteDirectoryArgs) (peerop.SiteView, error) {
+	c := d.cfg.Cluster
+	if a.Delta = c.QuietSite() && c.BeyondUplink(node); a.Delta && a.Wait {
+		a.Heads = d.heads
+	}
+	view, err := query.Call(ctx, d.cfg.Registry, node, peerop.SiteDirectory, a)
+	if a.Wait && (err != nil || !a.Delta || view.Unconfirmed) {
+		d.turn.Add(1)
+	}
+	if err == nil && a.Wait && view.Heads != d.heads {
+		d.heads = view.Heads
+		c.Notify(false)
+	}
+	if err != nil || len(view.Delta) == 0 {
+		return view, err
+	}
+	if view.State, err = applyDelta(base, view); err != nil {
+		d.cfg.Log.Warn("cannot apply a delta of the directory; fetching all of it", "peer", node, "err", err)
+		a.Delta, a.Wait = false, false
+		return query.Call(ctx, d.cfg.Registry, node, peerop.SiteDirectory, a)
+	}
+	return view, nil
 }
 
 type stateDigest struct {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/mesh"
@@ -148,7 +149,7 @@ func (p *Peers) runBulk(ctx context.Context, node string, b *bulkSession) error 
 		return err
 	}
 	b.session = client.NewSession(client.SessionConfig{
-		Commands: bulkStream{s, p, node}, MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
+		Commands: bulkStream{p.watched(node, s), p, node}, MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
 	})
 	close(b.opened)
 	var wg sync.WaitGroup
@@ -179,7 +180,7 @@ func (p *Peers) awaitIdle(ctx context.Context, node string, b *bulkSession) {
 // bulkStream records that a node refused the stream kind before the waiting
 // requests fail, so that they can fall back to the link.
 type bulkStream struct {
-	*mesh.Stream
+	consensus.Stream
 	peers *Peers
 	node  string
 }

@@ -26,6 +26,9 @@ func (p *Peers) admit(node string, f *wire.Frame) error {
 	} else if err := p.cfg.Gate.Receive(node, f); err != nil {
 		return err
 	}
+	if propose := f.GetPropose(); propose != nil && p.cfg.Cluster.AtSite() && p.cfg.Cluster.BeyondUplink(node) {
+		p.cfg.Host().Hurry(propose.Group) // the sender reads from the copy
+	}
 	return p.checkStamp(f)
 }
 

@@ -62,6 +62,8 @@ type Peers struct {
 	sent   map[string]uint64 // events sent, by receiving node
 
 	uplink uplink
+
+	received sync.Map // see receivedFrom
 }
 
 // New registers the handlers for relay, bulk and Raft streams with the mesh.
@@ -160,7 +162,7 @@ func (p *Peers) maintainLink(ctx context.Context, node string) {
 func (p *Peers) runLink(ctx context.Context, node string, s *mesh.Stream) {
 	link := &Link{Node: node, peers: p, subscriptions: make(map[uint64]*subscription), gone: make(chan struct{})}
 	link.Session = client.NewSession(client.SessionConfig{
-		Commands: s, MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
+		Commands: p.watched(node, s), MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
 		OnEvents: link.deliver, OnError: link.endSubscription,
 		OnSignals: func(f *wire.Frame) {
 			if p.admit(node, f) == nil {

@@ -11,13 +11,14 @@ import (
 type RaftHost interface {
 	Serve(node string, s consensus.Stream) error
 	ServeSnapshot(node string, s consensus.Stream) error
+	Hurry(group uint32)
 }
 
 // raftHandler returns a handler that passes a stream to the consensus host.
 func (p *Peers) raftHandler(serve func(RaftHost, string, consensus.Stream) error) mesh.Handler {
 	return func(_ context.Context, node string, s *mesh.Stream) {
 		defer s.Close()
-		if err := serve(p.cfg.Host(), node, s); err != nil {
+		if err := serve(p.cfg.Host(), node, p.watched(node, s)); err != nil {
 			p.cfg.Log.Debug("raft stream ended", "peer", node, "err", err)
 		}
 	}
@@ -29,5 +30,9 @@ func (p *Peers) DialRaft(ctx context.Context, node string, snapshot bool) (conse
 	if snapshot {
 		kind = mesh.StreamSnapshot
 	}
-	return p.mesh.Open(ctx, node, kind)
+	s, err := p.mesh.Open(ctx, node, kind)
+	if err != nil {
+		return nil, err
+	}
+	return p.watched(node, s), nil
 }

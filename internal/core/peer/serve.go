@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -20,6 +21,9 @@ const (
 	// bulkWriteTimeout is long because bulk traffic yields to all other traffic.
 	bulkWriteTimeout = time.Minute
 )
+
+// longPolls wait up to cluster.LongPollTimeout.
+var longPolls = []string{peerop.SiteDirectory.Name, peerop.AwaitChanges.Name}
 
 // LinkLimits returns the limits with which another node's link is served.
 func LinkLimits() relay.Limits {
@@ -42,7 +46,8 @@ func (p *Peers) sessionHandler(limits relay.Limits) mesh.Handler {
 			cfg.Backend = containedBackend{cfg.Backend, p.cfg.Log}
 		}
 		cfg.Peer, cfg.Limits, cfg.Packer = relay.Peer{Node: node}, limits, p.packer(node)
-		cfg.Frames, cfg.Replies = wire.NewReader(s, wire.NodeFrame), s
+		stream := p.watched(node, s)
+		cfg.Frames, cfg.Replies, cfg.LongPolls = wire.NewReader(stream, wire.NodeFrame), stream, longPolls
 		cfg.Stamp, cfg.CheckStamp = p.stamp, func(f *wire.Frame) error { return p.admit(node, f) }
 		cfg.Sent = func(events, unsent int) {
 			p.countSent(node, events)

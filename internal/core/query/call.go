@@ -51,8 +51,6 @@ func CallLeader[A, R any](ctx context.Context, r *Registry, group uint32, op adm
 func Gather[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], args A) []T {
 	self := r.cfg.Cluster.Node
 	all, _ := Call(ctx, r, self, op, args)
-	ctx, cancel := context.WithTimeout(ctx, GatherTimeout)
-	defer cancel()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, m := range r.cfg.Cluster.View().Members {
@@ -60,6 +58,8 @@ func Gather[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], arg
 			continue
 		}
 		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, GatherTimeout+r.cfg.Cluster.UplinkDelay(m.ID))
+			defer cancel()
 			if rows, err := Call(ctx, r, m.ID, op, args); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
@@ -76,7 +76,7 @@ func NodeStatus(ctx context.Context, r *Registry, node string) *admin.NodeHere {
 	if m, ok := r.cfg.Cluster.View().Member(node); node != r.cfg.Cluster.Node && (!ok || !m.Linked || m.State == mesh.Left) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, GatherTimeout)
+	ctx, cancel := context.WithTimeout(ctx, GatherTimeout+r.cfg.Cluster.UplinkDelay(node))
 	defer cancel()
 	status, err := Call(ctx, r, node, peerop.Node, admin.NoArgs{})
 	if err != nil {

@@ -26,6 +26,7 @@ type Host interface {
 	Has(id uint32) bool
 	Held() ([]uint32, error)
 	Hold(id uint32, fn func(consensus.Reader)) error
+	Hurry(id uint32)
 	Keep(notes ...consensus.Note) error
 	LastStamp(id uint32) (time.Time, bool)
 	Leader(id uint32) string

@@ -129,11 +129,16 @@ func (m *machine) Committed() {
 	}
 	start := m.traceStart
 	m.traceStart = time.Time{}
+	_, ofSite := r.cfg.Cluster.State().SiteOfGroup(m.group)
+	isCopy := ofSite && !r.cfg.Cluster.AtSite()
 	for _, e := range m.rooms.Take() {
 		if m.purges.get().disagree(r.cfg.Cluster.State(), e.ID.App) || !r.holds(m.group, e.ID.App) {
 			continue
 		}
 		r.cfg.Tracer.Arrived(e.Data, admin.HopApply, "", start)
+		if isCopy && r.cfg.Hub.Followed(e.ID) {
+			r.Host().Hurry(m.group)
+		}
 		r.deliverStored(e.ID, e.Seq, e.Data)
 		for _, o := range r.observers {
 			if o.Event != nil {

@@ -139,7 +139,7 @@ func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id 
 	if h.Limit == HeadOnly || h.Entries && h.AfterSeq > 0 { // a live list must not wait for bulk traffic
 		timeout, ask = pageTimeout, rt.cfg.Peers.Ask
 	}
-	attempt, cancel := context.WithTimeout(ctx, timeout)
+	attempt, cancel := rt.cfg.Peers.WithTimeout(ctx, node, timeout)
 	defer cancel()
 	answer, err := ask(attempt, node, &wire.Frame{Body: &wire.Frame_History{History: request}})
 	if err != nil {

@@ -103,7 +103,7 @@ func (rt *Router) SendWait(ctx context.Context, c room.Command) (*wire.Ack, erro
 // runSearch finds a room and then drains its queue. Sends that arrive meanwhile
 // join the queue, so none overtakes another.
 func (rt *Router) runSearch(id room.ID, s *search) {
-	ctx, cancel := context.WithTimeout(rt.cfg.Tasks.Context(), searchTimeout)
+	ctx, cancel := rt.cfg.Peers.WithTimeout(rt.cfg.Tasks.Context(), "", searchTimeout)
 	defer cancel()
 	loc, err := rt.Find(ctx, id)
 	if err == nil && loc.Unconfirmed {

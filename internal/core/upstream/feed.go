@@ -172,7 +172,7 @@ func (u *Upstream) subscribeRemote(ctx context.Context, id room.ID, way geo.Way,
 		App: id.App, Room: id.Room, AfterSeq: after, FromHead: !resuming, Epoch: epoch,
 		AsRelay: way.Asks() >= geo.RelayDuty, ToReplica: way.Asks() == geo.LastDuty,
 	}
-	followCtx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	followCtx, cancel := u.cfg.Peers.WithTimeout(ctx, node, subscribeTimeout)
 	answer, ended, stop, err := link.Follow(followCtx, request, func(events [][]byte) {
 		if u.cfg.OnEventsReceived != nil {
 			u.cfg.OnEventsReceived(node, events)
@@ -236,7 +236,7 @@ func (f feed) Read(ctx context.Context, id room.ID, after uint64, maxBytes int) 
 
 func (f feed) readReplica(ctx context.Context, id room.ID, after uint64, maxBytes int) ([][]byte, error) {
 	// The session's other rooms wait for this read, so it needs a deadline.
-	ctx, cancel := context.WithTimeout(peer.ForSubscribers(ctx), subscribeTimeout)
+	ctx, cancel := f.cfg.Peers.WithTimeout(peer.ForSubscribers(ctx), "", subscribeTimeout)
 	defer cancel()
 	at, err := f.cfg.Router.Find(ctx, id)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -59,7 +60,9 @@ func New(cfg Config) *Service {
 	s.live.init()
 	query.Handle(cfg.Registry, peerop.DeriveEntries, s.deriveHere)
 	query.Handle(cfg.Registry, peerop.MemberStates, s.memberStatesHere)
-	query.Handle(cfg.Registry, peerop.AwaitChanges, s.watchers.await)
+	query.Handle(cfg.Registry, peerop.AwaitChanges, func(ctx context.Context, p relay.Peer, a peerop.AwaitChangesArgs) ([]room.ID, error) {
+		return s.watchers.await(ctx, p, a, s.pollTimeoutFor(p.Node))
+	})
 	cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.changed, Reset: s.reset})
 	cfg.Cluster.OnAppEnded(func(app string) {
 		s.summaries.deleteIf(func(key summaryKey) bool { return key.id.App == app })

@@ -39,7 +39,7 @@ func (s *Service) poll(ctx context.Context, node string, from *source) {
 	l := &s.live
 	for ended := false; !ended; {
 		start := time.Now()
-		request, cancel := context.WithTimeout(ctx, pollTimeout+cluster.RequestTimeout)
+		request, cancel := context.WithTimeout(ctx, s.pollTimeoutFor(node)+cluster.RequestTimeout)
 		changed, err := query.Call(request, s.cfg.Registry, node, peerop.AwaitChanges, peerop.AwaitChangesArgs{Session: from.session})
 		cancel()
 		for _, id := range changed {
@@ -56,4 +56,12 @@ func (s *Service) poll(ctx context.Context, node string, from *source) {
 		l.mu.Unlock()
 	}
 	l.invalidate(func(e *entry) bool { return e.source == from })
+}
+
+// pollTimeoutFor returns how long a poll between this node and another waits.
+func (s *Service) pollTimeoutFor(node string) time.Duration {
+	if s.cfg.Cluster.BeyondUplink(node) {
+		return cluster.LongPollTimeout
+	}
+	return pollTimeout
 }

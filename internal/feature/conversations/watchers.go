@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// pollTimeout is how long peerop.AwaitChanges waits. It is below the limit of a request.
+	// pollTimeout is how long peerop.AwaitChanges waits, unless it crosses an uplink.
 	pollTimeout = 14 * time.Second
 	// sessionLifetime is how long a session outlives its last poll.
 	sessionLifetime = 3 * pollTimeout
@@ -119,12 +119,13 @@ func (w *remoteWatchers) expire() {
 }
 
 // await handles peerop.AwaitChanges.
-func (w *remoteWatchers) await(ctx context.Context, p relay.Peer, a peerop.AwaitChangesArgs) ([]room.ID, error) {
+func (w *remoteWatchers) await(ctx context.Context, p relay.Peer, a peerop.AwaitChangesArgs, timeout time.Duration) ([]room.ID, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.open(sessionKey{p.Node, a.Session})
-	s.polled = time.Now()
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	s.polled = time.Now().Add(timeout) // it does not expire during the poll
+	defer func() { s.polled = time.Now() }()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for len(s.changed) == 0 && s.rooms != nil && ctx.Err() == nil {
 		w.mu.Unlock()

@@ -27,6 +27,8 @@ const (
 	mirrorFormat = 1
 	// mirrorInterval is the pause between checks for each app, so that idle traffic is constant.
 	mirrorInterval = 10 * time.Second
+	// quietMirrorInterval applies instead while the cloud announces changes.
+	quietMirrorInterval = time.Hour
 	// mirrorBatchSize is the number of notes that are encrypted again in one write.
 	mirrorBatchSize = 64
 )
@@ -89,17 +91,34 @@ func (s *Service) runMirrors(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := s.cfg.Cluster.Changed()
 		apps := slices.DeleteFunc(s.cfg.Cluster.State().Apps(), func(a directory.App) bool { return a.Name == directory.SystemApp })
+		quiet := s.cfg.Cluster.QuietSite()
 		for _, app := range apps {
 			if err := s.updateMirror(ctx, app.Name); err != nil {
+				quiet = quiet && wire.Code(err) == wire.CodeForbidden
 				s.cfg.Log.Debug("cannot update the site's copy of an app's knowledge bases; retrying", "app", app.Name, "err", err)
 			}
 		}
+		s.awaitMirrorsDue(ctx, apps, changed, quiet)
+	}
+}
+
+// awaitMirrorsDue waits for the next check. If quiet is set, it skips those that have no local cause.
+func (s *Service) awaitMirrorsDue(ctx context.Context, apps []directory.App, changed <-chan struct{}, quiet bool) {
+	due := func(app directory.App) bool {
+		at, oldKey := s.mirrorPosition(app.Name)
+		return at.seq > 0 && oldKey || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(roomOf(app.Name)))
+	}
+	for start := time.Now(); ; {
 		select {
 		case <-time.After(mirrorInterval * time.Duration(max(1, len(apps)))):
+			if quiet && time.Since(start) < quietMirrorInterval && !slices.ContainsFunc(apps, due) {
+				continue
+			}
 		case <-s.mirrorDue:
 		case <-changed:
 		case <-ctx.Done():
 		}
+		return
 	}
 }
 

@@ -3,6 +3,7 @@ package profile
 import (
 	"context"
 	"encoding/json"
+	"hash/maphash"
 	"sync"
 	"time"
 
@@ -17,35 +18,45 @@ const (
 	maxCopiedProfiles = 10_000
 	// copyBytesPerHour is the share of the uplink that this may take, where a request counts as
 	// copyRequestBytes. It decides the time between two passes, which is at least minCopyInterval.
-	copyBytesPerHour = 400_000
-	copyRequestBytes = 600
-	minCopyInterval  = 10 * time.Second
+	// The first freeCopyBytes of a pass do not count. While nothing changes, the time doubles until
+	// the passes take idleCopyBytesPerHour.
+	copyBytesPerHour, idleCopyBytesPerHour = 100_000, 5_000
+	freeCopyBytes                          = 4 << 10
+	copyRequestBytes                       = 600
+	minCopyInterval                        = 10 * time.Second
 )
 
 // Run applies waiting changes and, at a site, copies the other regions' profiles until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.applyQueues(ctx) })
+	var content maphash.Hash
 	for pause := queueInterval; s.cfg.Cluster.AtSite() && ctx.Err() == nil; {
 		backoff.Sleep(ctx, pause)
 		site, _ := s.cfg.Cluster.State().Site(s.cfg.Cluster.Region)
-		bytes := 0
+		bytes, before := 0, content.Sum64()
+		content.Reset()
 		for _, app := range site.Apps {
-			bytes += s.copyProfiles(ctx, app)
+			bytes += s.copyProfiles(ctx, app, &content)
 		}
-		pause = max(minCopyInterval, time.Duration(bytes)*(time.Hour/copyBytesPerHour))
+		if content.Sum64() != before {
+			pause = 0
+		}
+		idle := min(2*pause, time.Duration(bytes)*(time.Hour/idleCopyBytesPerHour))
+		pause = max(minCopyInterval, idle, time.Duration(bytes-freeCopyBytes)*(time.Hour/copyBytesPerHour))
 	}
 	loops.Wait()
 	return nil
 }
 
-// copyProfiles copies an app's profiles from the reachable groups, and estimates the traffic.
-func (s *Service) copyProfiles(ctx context.Context, app string) (bytes int) {
+// copyProfiles copies an app's profiles from the reachable groups of ordinary regions. It adds them to
+// content, and estimates the traffic.
+func (s *Service) copyProfiles(ctx context.Context, app string, content *maphash.Hash) (bytes int) {
 	ctx, cancel := s.cfg.Cluster.WithApp(ctx, app)
 	defer cancel()
 	state, left := s.cfg.Cluster.State(), maxCopiedProfiles
 	for _, g := range state.Groups() {
-		if s.cfg.Replicas.Has(g.ID) || !state.GroupHolds(g.ID, app) || s.cfg.Router.GroupCutOff(g.ID) {
+		if site, ofSite := state.Site(g.Region); ofSite && site.Removed == 0 || s.cfg.Replicas.Has(g.ID) || !state.GroupHolds(g.ID, app) || s.cfg.Router.GroupCutOff(g.ID) {
 			continue
 		}
 		args := peerop.ScanUsersArgs{App: app, Group: g.ID, Region: s.cfg.Cluster.Region, Scan: peerop.UserScan{ByPrefix: true, Limit: admin.DefaultUserPage, Budget: admin.MaxUserPage}}
@@ -56,7 +67,8 @@ func (s *Service) copyProfiles(ctx context.Context, app string) (bytes int) {
 			}
 			for _, p := range found.Users {
 				s.saveCopy(app, p.User, &p)
-				bytes += len(encodeCopy(&p))
+				n, _ := content.WriteString(encodeCopy(&p)) // never fails
+				bytes += n
 			}
 			if found.Upto == "" {
 				break

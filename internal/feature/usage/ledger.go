@@ -31,11 +31,12 @@ type heldKey struct {
 
 // userCounts is what one user has used today.
 type userCounts struct {
-	used       [resources]int64 // on all nodes
-	unreported [resources]int64 // on this node
-	weight     float64          // roughly, the largest fraction of a limit that is used
-	backend    bool             // the ID is that of a backend's token
-	announced  time.Time        // when this node last reported that
+	used        [resources]int64 // on all nodes
+	unreported  [resources]int64 // on this node
+	weight      float64          // roughly, the largest fraction of a limit that is used
+	backend     bool             // the ID is that of a backend's token
+	announced   time.Time        // when this node last reported that
+	sentToSites time.Time        // the same across uplinks
 }
 
 // ledger holds the counters of users for the current UTC day.
@@ -152,6 +153,22 @@ func (l *ledger) takeReport() peerop.ReportUserUseArgs {
 		delete(l.due, k)
 	}
 	return report
+}
+
+// isRepeat reports whether a report of a backend has crossed the uplinks within siteIdleInterval.
+// Otherwise it records that this one does.
+func (l *ledger) isRepeat(use peerop.UserUse) bool {
+	l.lock()
+	defer l.mu.Unlock()
+	c := l.users[userKey{use.App, use.Account}]
+	if c == nil || !use.Backend {
+		return false
+	}
+	repeat := time.Since(c.sentToSites) < siteIdleInterval
+	if !repeat {
+		c.sentToSites = time.Now()
+	}
+	return repeat
 }
 
 // merge adds another node's counts.

@@ -3,6 +3,7 @@ package usage
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,10 +56,11 @@ type Config struct {
 
 // Meter counts the usage of apps on this node and enforces their quotas.
 type Meter struct {
-	cfg    Config
-	quotas quotaState
-	users  *Users
-	saving chan struct{} // a lock that orders the writes and deletions of stored counters
+	cfg      Config
+	quotas   quotaState
+	reported siteReport
+	users    *Users
+	saving   chan struct{} // a lock that orders the writes and deletions of stored counters
 
 	inputTokens, outputTokens atomic.Uint64 // of all apps, since the node started
 	functions                 functionTotals
@@ -93,9 +95,8 @@ func New(cfg Config) *Meter {
 	query.Handle(cfg.Registry, admin.Usage, m.clusterUsage)
 	query.Handle(cfg.Registry, peerop.Usage, m.localUsage)
 	query.Handle(cfg.Registry, peerop.StoreUsage, m.receive)
-	query.Handle(cfg.Registry, peerop.ReportDemand, func(_ context.Context, p relay.Peer, a peerop.ReportDemandArgs) (map[string]peerop.Demand, error) {
-		return m.quotas.aggregate(p.Node, a.Apps), nil
-	})
+	query.Handle(cfg.Registry, peerop.ReportDemand, m.serveDemand)
+	m.quotas.atOnlineSite = func(node string) bool { return cfg.Cluster.BeyondUplink(node) && cfg.Cluster.Reachable(node) }
 	cfg.Cluster.OnAppEnded(m.endApp)
 	cfg.Cluster.OnAppPurge(m.purgeApp)
 	return m
@@ -148,10 +149,14 @@ func (m *Meter) Run(ctx context.Context) error {
 	wg.Go(func() { m.measureStorage(ctx) })
 	wg.Go(func() { m.users.report(ctx) })
 	wg.Go(func() {
+		var last time.Time
 		for ctx.Err() == nil {
 			backoff.Sleep(ctx, replicateInterval)
 			m.expire()
-			m.replicate(ctx)
+			if !m.cfg.Cluster.QuietSite() || time.Since(last) >= siteIdleInterval || !slices.Equal(m.ring, m.cfg.Cluster.Coordinators()) {
+				last = time.Now()
+				m.replicate(ctx)
+			}
 		}
 	})
 	saved := time.Now()

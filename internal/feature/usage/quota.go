@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -27,6 +26,8 @@ const (
 
 // quotaState is what a node knows of the cluster-wide demand. The zero value is ready to use.
 type quotaState struct {
+	atOnlineSite func(node string) bool // such a node reports rarely; may be nil
+
 	mu             sync.Mutex
 	reports        map[string]demandReport  // by node; used on the coordinator
 	total          map[string]peerop.Demand // by app, on all nodes
@@ -101,22 +102,22 @@ func (m *Meter) shareQuotas(ctx context.Context, local map[string]peerop.Demand)
 		return
 	}
 	alive := m.cfg.Cluster.Alive()
-	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
-	defer cancel()
-	total, err := query.Call(ctx, m.cfg.Registry, coordinator, peerop.ReportDemand, peerop.ReportDemandArgs{Apps: local})
-	if err != nil {
+	total, exact := m.exchangeDemand(ctx, coordinator, local)
+	if total == nil {
 		return // the limits of a second ago are close enough
 	}
 	elapsed := m.quotas.setTotal(total)
 	for app, own := range local {
-		quota, nodes := m.quota(app), m.cfg.Cluster.Serving(alive, app)
-		m.recordPeak(app, total[app].Open)
+		quota, nodes := m.quota(app), max(total[app].Nodes, len(m.cfg.Cluster.Serving(alive, app)))
+		if exact {
+			m.recordPeak(app, total[app].Open)
+		}
 		sends := 0.0 // unlimited
 		if quota.Sends > 0 {
-			sends = rateShare(float64(quota.Sends), own.Sends, total[app].Sends, len(nodes))
+			sends = rateShare(float64(quota.Sends), own.Sends, total[app].Sends, nodes)
 		}
 		m.account(app).Bound(sends, m.quotas.blockSends(app, quota, total[app], elapsed))
-		m.quotas.setMaxConnections(app, own.Open+connectionShare(quota.Connections, own, total[app], len(nodes)))
+		m.quotas.setMaxConnections(app, own.Open+connectionShare(quota.Connections, own, total[app], nodes))
 	}
 }
 
@@ -148,14 +149,18 @@ func (q *quotaState) aggregate(node string, apps map[string]peerop.Demand) map[s
 		q.reports = map[string]demandReport{}
 	}
 	q.reports[node] = demandReport{now, apps}
+	forSite := q.atOnlineSite != nil && q.atOnlineSite(node)
 	total := make(map[string]peerop.Demand, len(apps))
 	for name, report := range q.reports {
-		if now.Sub(report.at) > reportLifetime {
+		if age := now.Sub(report.at); age > 2*siteIdleInterval || age > reportLifetime && (q.atOnlineSite == nil || !q.atOnlineSite(name)) {
 			delete(q.reports, name)
 			continue
 		}
 		for app := range apps {
 			sum, d := total[app], report.apps[app]
+			if _, has := report.apps[app]; has && forSite {
+				sum.Nodes++
+			}
 			sum.Open += d.Open
 			sum.Refused += d.Refused
 			sum.Sends += d.Sends

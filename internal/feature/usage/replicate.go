@@ -71,7 +71,7 @@ func (m *Meter) replicate(ctx context.Context) {
 }
 
 func (m *Meter) send(ctx context.Context, to string, records []peerop.UsageRecord) error {
-	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout+m.cfg.Cluster.UplinkDelay(to))
 	defer cancel()
 	_, err := query.Call(ctx, m.cfg.Registry, to, peerop.StoreUsage, peerop.StoreUsageArgs{Records: records})
 	return err

@@ -28,10 +28,14 @@ func (m *Meter) replicates(k peerop.UsageKey) bool {
 func (m *Meter) reportUse(ctx context.Context, all peerop.ReportUserUseArgs) {
 	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
 	defer cancel()
+	news := slices.DeleteFunc(slices.Clone(all.Users), func(u peerop.UserUse) bool { return m.users.ledger.isRepeat(u) })
 	var calls sync.WaitGroup
 	for _, member := range m.cfg.Cluster.View().Members {
 		args := all
-		args.Users = slices.DeleteFunc(slices.Clone(all.Users), func(u peerop.UserUse) bool { return !m.shares(member.ID, u.App) })
+		if m.cfg.Cluster.BeyondUplink(member.ID) {
+			args.Users = news
+		}
+		args.Users = slices.DeleteFunc(slices.Clone(args.Users), func(u peerop.UserUse) bool { return !m.shares(member.ID, u.App) })
 		if member.Linked && len(args.Users) > 0 {
 			calls.Go(func() { _, _ = query.Call(ctx, m.cfg.Registry, member.ID, peerop.ReportUserUse, args) }) // see Users.report
 		}

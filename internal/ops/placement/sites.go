@@ -13,6 +13,8 @@ import (
 func (r *Reconciler) place(g directory.Group, nodes []geo.NodeState, now geo.Config) geo.Placement {
 	c := r.cfg.Cluster
 	policy := c.Policy(g)
+	// The policy forbids other sites, and would be searched for each of their nodes.
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n geo.NodeState) bool { return n.Region != g.Region && c.State().IsSite(n.Region) })
 	if !c.State().IsSite(policy.Home) {
 		return geo.Place(policy, nodes, now, c.Distances())
 	}

@@ -41,7 +41,7 @@ func (s *Service) holders(region string) (inside, outside []string) {
 	var others []ranked
 	for _, m := range s.cluster.View().Members {
 		switch {
-		case !s.cluster.Reachable(m.ID):
+		case m.Site && m.Region != region, !s.cluster.Reachable(m.ID):
 		case m.Region == region:
 			inside = append(inside, m.ID)
 		case !m.Site:
@@ -100,13 +100,20 @@ func (s *Service) repair(ctx context.Context) {
 	differing := slices.Sorted(maps.Keys(s.differing))
 	clear(s.differing)
 	s.mu.Unlock()
+	view, regions := s.cluster.View(), s.heldRegions()
+	if len(differing) == 0 && view == s.settledView && len(regions) == s.settledRegions {
+		return
+	}
+	s.settledView, s.settledRegions = view, len(regions)
 	compared := map[holder]bool{}
-	for _, region := range s.heldRegions() {
+	for _, region := range regions {
 		inside, outside := s.holders(region)
 		inside = s.withoutSelf(inside)
 		for _, node := range slices.Concat(inside[:min(insidePartners, len(inside))], s.withoutSelf(outside)) {
 			h := holder{region, node}
-			compared[h] = s.compared[h] || s.reconcile(ctx, h) == nil
+			if compared[h] = s.compared[h] || s.reconcile(ctx, h) == nil; !compared[h] {
+				s.settledView = nil
+			}
 		}
 	}
 	s.compared = compared
@@ -117,7 +124,7 @@ func (s *Service) repair(ctx context.Context) {
 
 // reconcile exchanges the records in which this node and another holder differ.
 func (s *Service) reconcile(ctx context.Context, h holder) error {
-	listCtx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	listCtx, cancel := context.WithTimeout(ctx, query.GatherTimeout+s.cluster.UplinkDelay(h.node))
 	defer cancel()
 	theirs, err := query.Call(listCtx, s.cfg.Registry, h.node, peerop.LoadChecksums, peerop.LoadRegionArgs{Region: h.region})
 	if err != nil {
@@ -143,7 +150,11 @@ func (s *Service) reconcile(ctx context.Context, h holder) error {
 }
 
 func (s *Service) exchange(ctx context.Context, h holder, offer peerop.LoadRecord) error {
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	timeout := transferTimeout
+	if s.cluster.BeyondUplink(h.node) {
+		timeout = repairTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	answer, err := query.Call(ctx, s.cfg.Registry, h.node, peerop.ExchangeLoad, peerop.MergeLoadArgs{Region: h.region, Record: offer})
 	if err != nil {

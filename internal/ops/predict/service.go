@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 )
 
@@ -64,6 +65,9 @@ type Service struct {
 	// Only Run uses these.
 	sampler  sampler
 	compared map[holder]bool // the present partners, and whether reconcile has succeeded
+	// The members and the number of regions for which all partners are reconciled.
+	settledView    *mesh.View
+	settledRegions int
 
 	mu        sync.Mutex
 	histories map[string]history // by region

@@ -16,8 +16,8 @@ const (
 	// notePrefix is the first byte of the keys of stored records. The record's ID
 	// and the region follow. Older releases never read these keys.
 	notePrefix = 'r'
-	// maxRegions limits the histories on one node.
-	maxRegions = 256
+	// maxRegions limits the histories on one node. Each site is a region.
+	maxRegions = 4096
 	// expireInterval is how often a node deletes one old record of each region. It is
 	// measured without the wall clock, so a wrong date cannot erase a history at once.
 	expireInterval = 6 * time.Hour

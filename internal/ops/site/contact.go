@@ -120,12 +120,17 @@ func (s *Service) contact(site string) contact {
 // link returns the nearest node that is linked to this one across a site's uplink, or the zero Member.
 func (s *Service) link(site string) (nearest mesh.Member) {
 	c := s.cfg.Cluster
-	for _, m := range c.View().Members {
-		across := m.Region == site && !c.State().IsRevoked(m.ID)
-		if c.Region == site {
-			across = ordinary(c.State(), m.ID)
+	view := c.View()
+	members := view.Members
+	if c.Region != site {
+		members = nil
+		for _, n := range c.State().SiteNodes(site) {
+			m, _ := view.Member(n.ID)
+			members = append(members, m)
 		}
-		if across && m.Linked && m.State.Here() && (!nearest.Linked || m.RTT < nearest.RTT) {
+	}
+	for _, m := range members {
+		if across := c.Region != site || ordinary(c.State(), m.ID); across && m.Linked && m.State.Here() && (!nearest.Linked || m.RTT < nearest.RTT) {
 			nearest = m
 		}
 	}

@@ -24,17 +24,22 @@ const (
 type logPosition struct{ epoch, seq uint64 }
 
 func (s *Store) followErasures(ctx context.Context) {
+	read := map[string]time.Time{} // by app, since the last announced change
 	for changed := s.cfg.Cluster.Changed(); ctx.Err() == nil; {
 		select {
 		case <-changed:
 			changed = s.cfg.Cluster.Changed()
+			clear(read)
 			backoff.Sleep(ctx, erasureDelay)
 		case <-time.After(erasureInterval):
 		case <-ctx.Done():
 			return
 		}
 		for app := range s.oldest() {
-			_ = s.ApplyErasures(ctx, app) // the next round tries again
+			announced := s.cfg.Cluster.QuietSite() && !s.cfg.Cluster.Listed(s.cfg.Router.LikelyGroup(room.ID{App: app, Room: room.ErasedRoom}))
+			if (!announced || time.Since(read[app]) >= cluster.LongPollTimeout) && s.ApplyErasures(ctx, app) == nil {
+				read[app] = time.Now()
+			}
 		}
 	}
 }

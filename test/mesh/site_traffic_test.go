@@ -1,0 +1,267 @@
+package mesh_test
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"flag"
+	"fmt"
+	"net/netip"
+	"os"
+	"runtime"
+	"runtime/pprof"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/testkit/simnet"
+	"github.com/starling-im/starling/room"
+)
+
+var (
+	fleetSites   = flag.Int("sites", 3, "the number of sites in TestFleet")
+	fleetProfile = flag.String("idleprofile", "", "a file for the CPU profile of TestFleet's idle time, with the tag side=cloud")
+)
+
+// addShops adds sites besides plant, and returns their nodes.
+func (w *world) addShops(n int) (boxes []string) {
+	for i := range n {
+		boxes = append(boxes, w.addSite(fmt.Sprint("shop", i), 1, "demo")...)
+	}
+	return boxes
+}
+
+// expectIdleUplink checks the budget of an idle uplink. With STARLING_LONG it counts a whole hour.
+func (w *world) expectIdleUplink(meter *atomic.Int64) {
+	const maxBytesPerHour = 150e3
+	period := 5 * time.Minute
+	if os.Getenv("STARLING_LONG") != "" {
+		period = time.Hour
+	}
+	meter.Store(0)
+	time.Sleep(period)
+	perHour := float64(meter.Load()) / period.Hours()
+	if w.t.Logf("an idle uplink carries %.3f MB per hour", perHour/1e6); perHour == 0 || perHour > maxBytesPerHour {
+		w.t.Errorf("the uplink is not within its budget: %+v", w.nodes[plantBox].node.Traffic())
+	}
+}
+
+// An idle site stays within its budget, also with half of the sites offline, and still gets changes at once.
+func TestIdleUplinkBytes(t *testing.T) {
+	t.Parallel()
+	for _, sites := range []int{1, 10} {
+		for _, path := range []string{"udp", "tcp"} {
+			t.Run(fmt.Sprint(path, sites), func(t *testing.T) {
+				withCopies(t, "fra fra fra", func(t *testing.T, w *world) {
+					meter := w.meterUplink("plant", path == "tcp")
+					box := w.startPlant(1)[0]
+					for _, other := range w.addShops(sites - 1)[:sites/2] {
+						w.kill(other, 100)
+					}
+					w.sendThrough(box, "plant/line", "local")
+					w.sendThrough(box, "office", "remote")
+					time.Sleep(90 * time.Second)
+					if w.expectIdleUplink(meter); sites == 1 {
+						w.awaitFindings("fra-2", 0)
+					}
+					meter.Store(0)
+					w.addKey("demo", "new")
+					if w.expectKeyAt(box, "new", true); meter.Load() > 3000 {
+						t.Errorf("a new key took %d bytes", meter.Load())
+					}
+				})
+			})
+		}
+	}
+}
+
+func randomUUID() string {
+	b := make([]byte, 16)
+	_, _ = rand.Read(b)
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// Local chat reaches the copy in batches, unless somebody in the cloud subscribes to it.
+func TestUplinkBytesPerMessage(t *testing.T) {
+	var meter *atomic.Int64
+	withHomesWorld(t, func(w *world) { meter = w.meterUplink("plant", false) }, func(t *testing.T, w *homesWorld) {
+		users, name := make([]string, 20), "plant/"+randomUUID()
+		for i := range users {
+			users[i] = randomUUID()
+		}
+		w.setHome("plant", users...)
+		w.awaitHome(users[0], "plant")
+		var members []*client.Client
+		for _, user := range users {
+			members = append(members, w.signIn(viaBox, edge.Claims{User: user}))
+		}
+		w.group(name, members[0], members[1:]...)
+		for _, c := range members {
+			w.observe(t.Context(), c, name)
+		}
+		time.Sleep(90 * time.Second)
+		const messages = 120
+		meter.Store(0)
+		for i := range messages {
+			w.say(members[i%len(members)], name, (rand.Text() + rand.Text())[:50])
+			time.Sleep(time.Second)
+		}
+		if t.Logf("%d bytes per message", meter.Load()/messages); meter.Load()/messages > 700 {
+			t.Errorf("the uplink is not within its budget: %+v", w.nodes[plantBox].node.Traffic())
+		}
+		time.Sleep(1100 * time.Millisecond)
+		w.expectContents("fra-1", name, w.nodes[plantBox].node.ContentsOf(t, room.ID{App: "demo", Room: name})...)
+
+		seen := w.observe(t.Context(), w.signIn(viaCloud, edge.Claims{User: users[0]}), name)
+		for i := range 60 {
+			seq := w.say(members[1], name, "live")
+			if time.Sleep(100 * time.Millisecond); i > 20 && len(seen.events(t)) != int(seq) {
+				t.Fatalf("the subscriber in the cloud lacks message %d", i)
+			}
+		}
+	})
+}
+
+// A site does not wait for long at a node that is cut off from the directory.
+func TestSiteLeavesOutdatedNode(t *testing.T) {
+	withCopies(t, "fra fra fra", func(t *testing.T, w *world) {
+		box := w.startPlant(1)[0]
+		order := geo.Rank(box, []string{"fra-1", "fra-2", "fra-3"})
+		for i, alone := range order {
+			w.net.Cut([]string{w.host(alone)}, []string{w.host(order[(i+1)%3]), w.host(order[(i+2)%3])})
+			time.Sleep(5 * time.Second)
+			_, err := operateOn(w, order[(i+1)%3], admin.PutAppKey, admin.PutAppKeyArgs{ID: alone, App: "demo", Key: alone})
+			ok(t, err)
+			time.Sleep(12 * time.Second)
+			w.expectKeyAt(box, alone, true)
+			w.net.Heal()
+			time.Sleep(30 * time.Second)
+		}
+	})
+}
+
+// At 32 kbit/s the copy catches up from the log or a snapshot beside chat, and a large page arrives.
+func TestCopyCatchesUpOverThinUplink(t *testing.T) {
+	for name, snapshotEvery := range map[string]uint64{"log": 0, "snapshot": 8} {
+		t.Run(name, func(t *testing.T) {
+			var thin atomic.Bool
+			withHomesWorld(t, func(w *world) {
+				w.uplinkRTT, w.before = 800*time.Millisecond, func(s *nodeSetup) { s.SnapshotEvery = snapshotEvery }
+				w.net = simnet.New(w.t, simnet.Options{Latency: w.latency, Line: func(from, to netip.Addr) simnet.Line {
+					if !thin.Load() || w.region(from) == w.region(to) {
+						return simnet.Line{}
+					}
+					return simnet.Line{Rate: 32_000 / 8, Queue: 32 << 10, Loss: 0.02}
+				}})
+			}, func(t *testing.T, w *homesWorld) {
+				pia, kai := w.signIn(viaBox, edge.Claims{User: "pia"}), w.signIn(viaCloud, edge.Claims{User: "kai"})
+				w.say(pia, "plant/line", "first")
+				w.say(pia, "office", "first")
+				w.cutSite("plant")
+				const backlog = 20
+				for i := range backlog {
+					noise := make([]byte, 20_000)
+					_, _ = rand.Read(noise)
+					if w.say(pia, "plant/line", base64.StdEncoding.EncodeToString(noise)); i < 5 {
+						w.say(kai, "archive", base64.StdEncoding.EncodeToString(noise))
+					}
+				}
+				time.Sleep(time.Minute)
+				thin.Store(true)
+				w.net.Heal()
+				time.Sleep(40 * time.Second)
+				var sends []time.Duration
+				for start := time.Now(); len(w.nodes["fra-1"].node.ContentsOf(t, room.ID{App: "demo", Room: "plant/line"})) <= backlog; time.Sleep(time.Second) {
+					sent := time.Now()
+					w.say(pia, "office", "beside")
+					if sends = append(sends, time.Since(sent)); time.Since(start) > 8*time.Minute {
+						t.Fatal("the copy does not catch up")
+					}
+				}
+				slices.Sort(sends)
+				p95 := sends[len(sends)*95/100]
+				if t.Logf("the p95 of %d sends is %v", len(sends), p95); p95 > 5*time.Second {
+					t.Error("the copy delays chat")
+				}
+				seen := w.observe(t.Context(), pia, "archive")
+				time.Sleep(time.Minute)
+				w.expect("5", func() string { return fmt.Sprint(len(seen.events(t))) })
+			})
+		})
+	}
+}
+
+func liveBytes() float64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties the pools
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc + m.StackInuse)
+}
+
+// TestFleet measures a cluster with -sites sites of one app, which must all return after a restart
+// of the cloud. Its figures are valid only if it runs alone.
+func TestFleet(t *testing.T) {
+	profile := make(chan bool) // the profiler must run outside of virtual time
+	go profileBetween(t, profile)
+	defer close(profile)
+	withCopies(t, "fra fra fra", func(t *testing.T, w *world) {
+		cloud := []string{"fra-1", "fra-2", "fra-3"}
+		startCloud := func(context.Context) {
+			for _, node := range cloud {
+				w.start(node)
+			}
+		}
+		w.survive, w.noLogs = geo.SurviveNode, true
+		meter := w.meterUplink("plant", false)
+		pprof.Do(t.Context(), pprof.Labels("side", "cloud"), startCloud)
+		boxes := append(w.addSite("plant", 1, "demo"), w.addShops(*fleetSites-1)...)
+		time.Sleep(90 * time.Second)
+		profile <- true
+		w.expectIdleUplink(meter)
+		profile <- false
+
+		before := liveBytes()
+		for _, node := range cloud {
+			w.kill(node, 100)
+		}
+		time.Sleep(time.Minute)
+		t.Logf("stopping the cloud freed %.0f of %.0f MB", (before-liveBytes())/1e6, before/1e6)
+		startCloud(t.Context())
+		start := time.Now()
+		time.Sleep(10 * time.Second)
+		w.addKey("demo", "after")
+		for _, box := range boxes {
+			(&homesWorld{world: w}).expect(box+" true true", func() string {
+				state := w.nodes[box].node.Directory()
+				_, hasKey := state.KeyOf("demo", "after")
+				site, _ := state.SiteOfNode(box)
+				g := state.SiteGroups(site.Name)[0]
+				leader, _ := operateOn(w, g.Replicas().Learners[0], admin.ExplainGroup, admin.GroupPlanArgs{Group: g.ID})
+				return fmt.Sprint(box, " ", hasKey, leader.Leader == box)
+			})
+		}
+		t.Logf("all %d sites were back within %v", len(boxes), time.Since(start).Round(time.Second))
+	})
+}
+
+// profileBetween writes the CPU profile of the time between two signals to -idleprofile.
+func profileBetween(t *testing.T, signals <-chan bool) {
+	if <-signals && *fleetProfile != "" {
+		f, err := os.Create(*fleetProfile)
+		if err == nil {
+			defer f.Close()
+			defer pprof.StopCPUProfile()
+			err = pprof.StartCPUProfile(f)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	<-signals
+}
