@@ -131,12 +131,15 @@ func TestUplinkBytesPerMessage(t *testing.T) {
 func TestSiteLeavesOutdatedNode(t *testing.T) {
 	withCopies(t, "fra fra fra", func(t *testing.T, w *world) {
 		box := w.startPlant(1)[0]
+		time.Sleep(10 * time.Second) // for the directory to get three voters
 		order := geo.Rank(box, []string{"fra-1", "fra-2", "fra-3"})
 		for i, alone := range order {
 			w.net.Cut([]string{w.host(alone)}, []string{w.host(order[(i+1)%3]), w.host(order[(i+2)%3])})
 			time.Sleep(5 * time.Second)
-			_, err := operateOn(w, order[(i+1)%3], admin.PutAppKey, admin.PutAppKeyArgs{ID: alone, App: "demo", Key: alone})
-			ok(t, err)
+			(&homesWorld{world: w}).expect("<nil>", func() string {
+				_, err := operateOn(w, order[(i+1)%3], admin.PutAppKey, admin.PutAppKeyArgs{ID: alone, App: "demo", Key: alone})
+				return fmt.Sprint(err)
+			})
 			time.Sleep(12 * time.Second)
 			w.expectKeyAt(box, alone, true)
 			w.net.Heal()

@@ -74,7 +74,7 @@ func (d *Directory) readHeads(ctx context.Context, last map[room.ID]string) map[
 			continue // only its site has it
 		}
 		if page, err := d.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0); err == nil {
-			heads[id] = fmt.Sprint(page.Epoch, page.HeadSeq)
+			heads[id] = fmt.Sprint(page.Epoch, page.HeadSeq, d.cfg.Router.LikelyGroup(id))
 		}
 	}
 	return heads

@@ -106,7 +106,8 @@ func (s *Service) runMirrors(ctx context.Context) {
 func (s *Service) awaitMirrorsDue(ctx context.Context, apps []directory.App, changed <-chan struct{}, quiet bool) {
 	due := func(app directory.App) bool {
 		at, oldKey := s.mirrorPosition(app.Name)
-		return at.seq > 0 && oldKey || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(roomOf(app.Name)))
+		g, _ := s.cfg.Cluster.State().Group(s.cfg.Router.LikelyGroup(roomOf(app.Name)))
+		return at.seq > 0 && (oldKey || !g.Allows(s.cfg.Cluster.Region)) || s.cfg.Replicas.Has(g.ID)
 	}
 	for start := time.Now(); ; {
 		select {
