@@ -84,6 +84,9 @@ type Config struct {
 	// Reachability and Proxy are of links between nodes; clients reach a node as they may.
 	Reachability string `koanf:"reachability" help:"full or outbound; an outbound node, such as one behind NAT or a firewall, accepts no links and dials all other nodes"`
 	Proxy        string `koanf:"proxy" help:"http://host:port of an HTTP proxy for links to other nodes, over TCP"`
+	// UplinkBulkKbps and UplinkRegions apply to the node of a site, from feature level 4.
+	UplinkBulkKbps int      `koanf:"uplink_bulk_kbps,omitempty" help:"at a site: limit for files and snapshots on this node's uplink, in kbit/s per direction; default: none"`
+	UplinkRegions  []string `koanf:"uplink_regions,omitempty" help:"at a site: the only regions to which this node connects its uplink; default: all"`
 	// Costs are of links of this node; those that are not named are free.
 	Costs    []Cost `koanf:"costs" help:"price per GB on this node's links: to, price"`
 	Traces   string `koanf:"traces" help:"http[s]://host:port of an OpenTelemetry collector for sampled message traces; default: $OTEL_EXPORTER_OTLP_ENDPOINT, if set"`

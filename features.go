@@ -125,6 +125,7 @@ func (a *assembly) buildAttachments() (err error) {
 			if err := a.peers.CheckUplink(node); err != nil {
 				return nil, err
 			}
+			a.mesh.Reach(node)
 			return a.mesh.Open(ctx, node, mesh.StreamFiles)
 		},
 	})

@@ -100,6 +100,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
 		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll, LastRun: pki.LastRun(cfg.Data),
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
+		UplinkRegions: cfg.UplinkRegions, UplinkBulkRate: cfg.UplinkBulkKbps * 125,
 		Version: a.env.Version, Clients: a.door.ServeQUIC, Clock: a.systemClock, Now: a.cluster.Clock.Latest, Log: a.log,
 	})
 	if err != nil {

@@ -16,6 +16,8 @@ type Admission struct {
 	Nodes map[string]Admitted
 	// Revoked is the set of IDs of nodes whose certificates are revoked.
 	Revoked map[string]bool
+	// FullMesh makes a site node link to every node instead of one hub, as release 0.3.0 requires.
+	FullMesh bool
 }
 
 // Admitted is the registered identity of an enrolled node.
@@ -73,30 +75,42 @@ func (a *Admission) checkMeta(cluster, node string, announced meta) error {
 // longer admitted, and accepts nodes whose gossip arrived before their enrollment was known.
 func (m *Mesh) Admit(a Admission) {
 	m.table.listAdmitted(&a) // first, so that no site node is ever listed as an ordinary one
-	m.admitted.Store(&a)
+	old := m.admitted.Swap(&a)
 	m.closeUnadmitted()
 	m.table.reverify(func(id string, announced meta) error { return a.checkMeta(m.cfg.Cluster, id, announced) })
+	if m.site {
+		m.readmit(old, &a)
+	}
 }
 
 // closeUnadmitted closes the links and carriers to nodes that are not admitted.
 func (m *Mesh) closeUnadmitted() {
-	a := m.admitted.Load()
 	for _, l := range m.table.links() {
-		cert := l.conn.ConnectionState().TLS.PeerCertificates[0]
-		name, err := identity.NameOf(cert, m.cfg.Cluster)
-		if err == nil {
-			err = a.check(name, cert.PublicKey)
-		}
-		if err != nil {
-			m.reportRejection(l.conn.RemoteAddr(), err)
-			_ = l.conn.CloseWithError(closeNotAdmitted, err.Error())
-		}
+		m.checkLink(l)
 	}
 	for _, c := range m.tunnels.carriers() {
-		if err := a.check(c.name, c.conn.ConnectionState().PeerCertificates[0].PublicKey); err != nil {
-			m.reportRejection(c.conn.RemoteAddr(), err)
-			_ = c.conn.Close()
-		}
+		m.checkCarrier(c)
+	}
+}
+
+func (m *Mesh) checkLink(l *link) {
+	if l.shared != nil {
+		return // see readmit
+	}
+	name, err := identity.NameOf(l.cert, m.cfg.Cluster)
+	if err == nil {
+		err = m.admitted.Load().check(name, l.cert.PublicKey)
+	}
+	if err != nil {
+		m.reportRejection(l.addr(), err)
+		_ = l.conn.CloseWithError(closeNotAdmitted, err.Error())
+	}
+}
+
+func (m *Mesh) checkCarrier(c *carrier) {
+	if err := m.admitted.Load().check(c.name, c.conn.ConnectionState().PeerCertificates[0].PublicKey); err != nil {
+		m.reportRejection(c.conn.RemoteAddr(), err)
+		_ = c.conn.Close()
 	}
 }
 
@@ -106,5 +120,6 @@ func (m *Mesh) Renew(cert tls.Certificate) error {
 		return err
 	}
 	m.cert.Store(&cert)
+	signal(m.leaf.retry)
 	return nil
 }

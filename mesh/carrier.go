@@ -38,6 +38,11 @@ func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, e
 	if err != nil {
 		return "", err
 	}
+	return t.startCarrier(ctx, raw, node)
+}
+
+// startCarrier is dialCarrier for an open TCP connection.
+func (t *tunnels) startCarrier(ctx context.Context, raw net.Conn, node string) (string, error) {
 	c := &carrier{conn: tls.Client(raw, t.m.dialTLS(alpnCarrier, node))}
 	if err := c.handshake(ctx, t.m.cfg.Cluster); err != nil {
 		_ = raw.Close()
@@ -47,7 +52,7 @@ func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, e
 		_ = raw.Close()
 		return c.name.Node, nil
 	}
-	if _, err := (timeoutConn{c.conn}).Write(t.m.notice(t.m.process.announce()).append(nil)); err != nil {
+	if _, err := t.timed(c).Write(t.m.notice(t.m.process.announce()).append(nil)); err != nil {
 		_ = raw.Close()
 		return "", err
 	}
@@ -97,13 +102,13 @@ func (t *tunnels) carry(ctx context.Context, p *pipe) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = c.conn.Close() })()
-	t.m.closeUnadmitted() // the peer may have been revoked since the handshake
+	t.m.checkCarrier(c) // the peer may have been revoked since the handshake
 	t.m.log.Info("carrier up", "peer", p.node, "addr", c.conn.RemoteAddr().String())
 	t.m.wg.Go(func() {
 		defer cancel()
-		p.write(ctx, timeoutConn{c.conn})
+		p.write(ctx, t.timed(c), pipeIdle+t.timed(c).extra)
 	})
-	t.read(p.node, p, timeoutConn{c.conn})
+	t.read(p.node, p, t.timed(c))
 	cancel()
 	t.drop(p)
 	t.m.log.Info("carrier down", "peer", p.node)
@@ -162,22 +167,36 @@ func (t *tunnels) carriers() (all []*carrier) {
 // closeCarriers closes the carriers to a node, when they are stalled or no longer needed. It skips
 // the TLS close_notify alert, which would wait for a blocked writer.
 func (t *tunnels) closeCarriers(node string) {
-	for _, c := range t.carriers() {
-		if c.name.Node == node {
-			_ = c.conn.NetConn().Close()
+	t.mu.Lock()
+	pipes := slices.Clone(t.pipes[node])
+	t.mu.Unlock()
+	for _, p := range pipes {
+		if p.carrier != nil {
+			_ = p.carrier.conn.NetConn().Close()
 		}
 	}
 }
 
 // timeoutConn sets a deadline for each read and write.
-type timeoutConn struct{ net.Conn }
+type timeoutConn struct {
+	net.Conn
+	extra time.Duration
+}
+
+// timed gives more time to the carrier of a site, which may be slow and has rare keep-alives.
+func (t *tunnels) timed(c *carrier) timeoutConn {
+	if t.m.site != c.name.Site {
+		return timeoutConn{c.conn, slowTimeout}
+	}
+	return timeoutConn{c.conn, 0}
+}
 
 func (c timeoutConn) Read(b []byte) (int, error) {
-	_ = c.SetReadDeadline(time.Now().Add(carrierReadTimeout))
+	_ = c.SetReadDeadline(time.Now().Add(carrierReadTimeout + c.extra))
 	return c.Conn.Read(b)
 }
 
 func (c timeoutConn) Write(b []byte) (int, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(carrierWriteTimeout))
+	_ = c.SetWriteDeadline(time.Now().Add(carrierWriteTimeout + c.extra))
 	return c.Conn.Write(b)
 }

@@ -30,7 +30,7 @@ func (p packet) notice() string {
 func (t *tunnels) serveAdmitted(ctx context.Context, c *carrier) {
 	defer context.AfterFunc(ctx, func() { _ = c.conn.Close() })()
 	began := time.Now().Add(-dialTimeout) // the dialer would have given up an earlier handshake
-	first, err := readPacket(timeoutConn{c.conn})
+	first, err := readPacket(t.timed(c))
 	if err == nil {
 		err = t.m.admitProcess(ctx, c.name.Node, parseProcess(first.notice(), began), c.conn.RemoteAddr())
 	}

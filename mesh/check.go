@@ -15,6 +15,9 @@ func (m *Mesh) Check() error {
 func (t *table) check() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.batch != nil {
+		t.publish()
+	}
 	view := t.view.Load()
 	if len(view.Members) != len(t.all) || t.all[t.self] == nil {
 		return fmt.Errorf("the cluster view has %d nodes and the node table has %d: the counts differ, or this node is missing", len(view.Members), len(t.all))

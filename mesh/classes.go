@@ -41,7 +41,7 @@ func (c Class) urgency() int8 {
 // classOf returns the class of the streams of a kind.
 func classOf(kind byte) Class {
 	switch kind {
-	case StreamGossip, StreamKeys, streamMembers, streamPing:
+	case StreamGossip, StreamKeys, streamMembers, streamPing, streamVisit, streamClock:
 		return Gossip
 	case StreamRaft:
 		return Raft
@@ -57,7 +57,7 @@ func classOf(kind byte) Class {
 // first, and streams of equal urgency round-robin.
 func newStream(l *link, kind byte, qs *quic.Stream) *Stream {
 	class := classOf(kind)
-	s := &Stream{s: qs}
+	s := &Stream{s: qs, leaf: l.leaf()}
 	if l.traffic != nil {
 		s.out, s.in = newTally(kind, &l.traffic[class].sent), newTally(kind, &l.traffic[class].received)
 	}
@@ -65,6 +65,9 @@ func newStream(l *link, kind byte, qs *quic.Stream) *Stream {
 	if class == Bulk {
 		s.pacer = &l.pacer
 		s.conn = l.conn
+	}
+	if l.uplink != nil {
+		s.useUplink(l.uplink, kind)
 	}
 	return s
 }

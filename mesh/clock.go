@@ -21,6 +21,11 @@ func (m *Mesh) AskClock(ctx context.Context, node string, earliest time.Time) (s
 	if !known || !m.dialable(to) {
 		return system, "", ErrNoWay
 	}
+	if m.isLeaf() && !to.Site {
+		if answer, asked, err := m.askClockOverUplink(ctx, node); asked {
+			return time.Unix(0, answer.Time), answer.Doubt, err
+		}
+	}
 	config := probeTLS()
 	config.ServerName = identity.ServerName(m.cfg.Cluster)
 	config.VerifyConnection = func(s tls.ConnectionState) error {
@@ -40,6 +45,29 @@ func (m *Mesh) AskClock(ctx context.Context, node string, earliest time.Time) (s
 		answer, err = m.askClockTCP(ctx, to.Addr, config)
 	}
 	return time.Unix(0, answer.Time), answer.Doubt, err
+}
+
+// askClockOverUplink waits for the link to a node, and asks over it. Further handshakes would fill a
+// thin line, so asked is false only if that of the uplink fails, as it does with a wrong clock.
+func (m *Mesh) askClockOverUplink(ctx context.Context, node string) (_ Probed, asked bool, _ error) {
+	for m.table.to(node) == nil && ctx.Err() == nil {
+		if m.leaf.failing.Load() || !m.isLeaf() {
+			return Probed{}, false, nil
+		}
+		sleep(ctx, uplinkRetryMin)
+	}
+	s, err := m.Open(ctx, node, streamClock)
+	if err != nil {
+		return Probed{}, true, err
+	}
+	defer s.Close()
+	defer context.AfterFunc(ctx, func() { _ = s.SetReadDeadline(time.Now()) })()
+	answer, err := probeOnce(s)
+	return answer, true, err
+}
+
+func (m *Mesh) serveClock(_ context.Context, node string, s *Stream) {
+	m.answerProbe(s, nodeAddr(node))
 }
 
 func (m *Mesh) askClockUDP(ctx context.Context, addr string, config *tls.Config) (Probed, error) {

@@ -203,7 +203,11 @@ func (m *Mesh) awaitChosen(ctx context.Context, conn *quic.Conn) bool {
 func (m *Mesh) dialWelcomed(ctx context.Context, over *quic.Transport, to net.Addr, alpn, node string) (*quic.Conn, error) {
 	config, a, began := m.dialTLS(alpn, node), new(attempt), time.Now()
 	config.NextProtos = append(config.NextProtos, m.process.announce())
-	conn, err := over.Dial(context.WithValue(ctx, attemptKey{}, a), to, config, dialConfig())
+	settings := dialConfig()
+	if alpn == alpnUplink {
+		settings, config.NextProtos = uplinkConfig(), append(config.NextProtos, alpnOutbound) // for an earlier release
+	}
+	conn, err := over.Dial(context.WithValue(ctx, attemptKey{}, a), to, config, settings)
 	if err != nil {
 		return nil, err
 	}

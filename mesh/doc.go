@@ -30,8 +30,11 @@
 // # Sites
 //
 // A node whose certificate names a site is not fully trusted. It takes no part in gossip, relays no
-// packets, dials all its links to ordinary nodes, and is alive while its link is up. Handlers must
-// check what it sends; see [Mesh.Site].
+// packets, and is alive while its link is up. Handlers must check what it sends; see [Mesh.Site].
+//
+// Such a node is a leaf: its only connection out of the site is its uplink to one ordinary node, its
+// hub. The hub splices streams, so that the leaf and all ordinary nodes see links to each other.
+// Other sites are linked on demand, by [Mesh.Reach]. See docs/adr/0053-a-site-is-a-leaf.md.
 //
 // # Terms
 //

@@ -88,10 +88,10 @@ func (m *Mesh) admitProcess(ctx context.Context, node string, p process, from ne
 		return errContested
 	}
 	l := m.table.to(node)
-	if l == nil || l.process.id == p.id || l.successor.Load() == p.id {
+	if l == nil || l.shared != nil || l.process.id == p.id || l.successor.Load() == p.id {
 		return nil
 	}
-	if _, udp := from.(*net.UDPAddr); udp && from.String() == l.conn.RemoteAddr().String() {
+	if _, udp := from.(*net.UDPAddr); udp && from.String() == l.addr().String() {
 		return nil // it has taken over the socket
 	}
 	running, err := l.ping(ctx)
@@ -102,20 +102,20 @@ func (m *Mesh) admitProcess(ctx context.Context, node string, p process, from ne
 		l.successor.Store(p.id)
 		return nil
 	case p.follows(l.process):
-		m.reportDuplicate(node, l.conn.RemoteAddr(), from, "")
+		m.reportDuplicate(node, l.addr(), from, "")
 		return errCopy
 	case !p.alive.After(l.since): // it may be the delayed handshake of a predecessor
 		return errUndecided
 	case l.process.follows(p):
-		m.reportDuplicate(node, from, l.conn.RemoteAddr(), "")
+		m.reportDuplicate(node, from, l.addr(), "")
 		closeRefused(l.conn, errCopy)
 		return nil
 	case m.linkedBefore(l, p, from):
-		m.reportDuplicate(node, from, l.conn.RemoteAddr(), l.process.id)
+		m.reportDuplicate(node, from, l.addr(), l.process.id)
 		closeRefused(l.conn, errContested)
 		return nil
 	}
-	m.reportDuplicate(node, l.conn.RemoteAddr(), from, p.id)
+	m.reportDuplicate(node, l.addr(), from, p.id)
 	return errContested
 }
 
@@ -138,7 +138,7 @@ func (m *Mesh) recordLink(l *link) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.newcomer = false
-	m.linked.add(l.node, l.process.key(l.conn.RemoteAddr()))
+	m.linked.add(l.node, l.process.key(l.addr()))
 }
 
 // key identifies a process, by its address if it has no ID.
@@ -149,7 +149,7 @@ func (m *Mesh) linkedBefore(l *link, p process, from net.Addr) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := slices.Index(m.linked[l.node], p.key(from))
-	return i >= 0 && i < slices.Index(m.linked[l.node], l.process.key(l.conn.RemoteAddr()))
+	return i >= 0 && i < slices.Index(m.linked[l.node], l.process.key(l.addr()))
 }
 
 // ping reports whether the link's process answers. It keeps waiting while other packets arrive.
@@ -157,14 +157,7 @@ func (l *link) ping(ctx context.Context) (answered bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	answer := make(chan error, 1)
-	go func() {
-		s, err := openStream(ctx, l, streamPing)
-		if err == nil {
-			context.AfterFunc(ctx, func() { _ = s.Close() })
-			_, err = s.Read(make([]byte, 1))
-		}
-		answer <- err
-	}()
+	go func() { answer <- l.exchangePing(ctx) }()
 	for {
 		received := l.conn.ConnectionStats().PacketsReceived
 		select {
@@ -181,26 +174,38 @@ func (l *link) ping(ctx context.Context) (answered bool, _ error) {
 	}
 }
 
+// exchangePing returns io.EOF once the link's process has answered. The caller must end ctx.
+func (l *link) exchangePing(ctx context.Context) error {
+	s, err := openStream(ctx, l, streamPing)
+	if err == nil {
+		context.AfterFunc(ctx, func() { _ = s.Close() })
+		_, err = s.Read(make([]byte, 1))
+	}
+	return err
+}
+
 // servePing answers by closing the stream.
 func servePing(context.Context, string, *Stream) {}
 
 // reportDuplicate records a refusal. contested is the ID of the refused process if it may keep running.
 func (m *Mesh) reportDuplicate(node string, kept, refused net.Addr, contested string) {
-	origin := func(addr net.Addr) string {
-		if _, tunnelled := addr.(nodeAddr); !tunnelled {
-			return addr.String()
-		}
-		if c := m.tunnels.carrierTo(node); c != nil {
-			return c.conn.RemoteAddr().String()
-		}
-		return "a relayed address"
-	}
-	d := Duplicate{Node: node, Kept: origin(kept), Refused: origin(refused), At: time.Now()}
+	d := Duplicate{Node: node, Kept: m.origin(node, kept), Refused: m.origin(node, refused), At: time.Now()}
 	m.mu.Lock()
 	m.duplicates[node] = d
 	m.contested.add(node, contested)
 	m.mu.Unlock()
 	m.reportRejection(stringAddr(d.Refused), fmt.Errorf("%w: %s already runs at %s", ErrSameNode, node, d.Kept))
+}
+
+// origin describes where a connection of a node comes from.
+func (m *Mesh) origin(node string, addr net.Addr) string {
+	if _, tunnelled := addr.(nodeAddr); !tunnelled {
+		return addr.String()
+	}
+	if c := m.tunnels.carrierTo(node); c != nil {
+		return c.conn.RemoteAddr().String()
+	}
+	return "a relayed address"
 }
 
 // watchRefusal calls yield if the peer closes conn because this process is a duplicate.

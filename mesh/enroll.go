@@ -23,8 +23,9 @@ const (
 	// forwarded over a link. Both are in bytes.
 	maxEnrollRequest  = 16 << 10
 	maxEnrollResponse = wire.NodeFrame
-	// enrollTimeout limits one enrollment exchange.
-	enrollTimeout = 8 * time.Second
+	// enrollTimeout limits the arrival and handling of a request. Its response gets enrollPerByte
+	// more for each byte, because only the holder of a token gets a long one.
+	enrollTimeout, enrollPerByte = 8 * time.Second, time.Millisecond
 )
 
 // withRoot returns this node's certificate chain including the root, for a peer that has only the
@@ -37,15 +38,19 @@ func (m *Mesh) withRoot() *tls.Certificate {
 
 // serveEnroll serves one enrollment request over QUIC.
 func (m *Mesh) serveEnroll(ctx context.Context, conn *quic.Conn) {
+	defer context.AfterFunc(ctx, func() { _ = conn.CloseWithError(wire.CloseNormal, "") })()
 	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
+	deadline, _ := ctx.Deadline()
 	s, err := conn.AcceptStream(ctx)
 	if err == nil {
-		deadline, _ := ctx.Deadline()
 		_ = s.SetDeadline(deadline)
 		var request []byte
 		if request, err = readAll(s, maxEnrollRequest); err == nil {
-			_, err = s.Write(m.cfg.Enroll(ctx, conn.RemoteAddr(), request))
+			response := m.cfg.Enroll(ctx, conn.RemoteAddr(), request)
+			deadline = deadline.Add(time.Duration(len(response)) * enrollPerByte)
+			_ = s.SetDeadline(deadline)
+			_, err = s.Write(response)
 			_ = s.Close()
 		}
 	}
@@ -56,7 +61,7 @@ func (m *Mesh) serveEnroll(ctx context.Context, conn *quic.Conn) {
 	}
 	select { // the requester closes once it has the response
 	case <-conn.Context().Done():
-	case <-ctx.Done():
+	case <-time.After(time.Until(deadline)):
 	}
 	_ = conn.CloseWithError(wire.CloseNormal, "")
 }
@@ -79,7 +84,9 @@ func (m *Mesh) serveEnrollTCP(conn *tls.Conn) {
 	_ = conn.SetDeadline(deadline)
 	request, err := readAll(conn, maxEnrollRequest)
 	if err == nil {
-		_, err = conn.Write(m.cfg.Enroll(ctx, conn.RemoteAddr(), request))
+		response := m.cfg.Enroll(ctx, conn.RemoteAddr(), request)
+		_ = conn.SetDeadline(deadline.Add(time.Duration(len(response)) * enrollPerByte))
+		_, err = conn.Write(response)
 	}
 	if err != nil {
 		m.log.Debug("could not answer an enrollment request", "remote", conn.RemoteAddr().String(), "err", err)
@@ -119,16 +126,18 @@ func (m *Mesh) EnrollAgain(ctx context.Context, addr string, request []byte) ([]
 	return Enroll(ctx, q)
 }
 
-// enrollUDPTimeout limits the UDP dial before TCP is tried. The two never run in parallel, because
-// a token must not be used twice.
-const enrollUDPTimeout = 2 * time.Second
+// progressReader fails only if nothing arrives for a long time.
+type progressReader struct{ s *quic.Stream }
+
+func (r progressReader) Read(b []byte) (int, error) {
+	_ = r.s.SetReadDeadline(time.Now().Add(2 * slowTimeout))
+	return r.s.Read(b)
+}
 
 // Enroll sends an enrollment request to q.Addr and returns the response. It verifies that the
 // responder is a node of the cluster, and returns identity.ErrPin if the root does not match q.Pin.
-// It falls back to TCP only if the request was not sent over UDP.
+// It falls back to TCP only if the request was not sent over UDP, because a token works once.
 func Enroll(ctx context.Context, q Question) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
-	defer cancel()
 	answer, sent, err := q.overUDP(ctx)
 	if err != nil && !sent && q.DialTCP != nil && !errors.Is(err, identity.ErrPin) && !isRejection(wrapRejection(err)) {
 		var tcpErr error
@@ -168,13 +177,11 @@ func (q Question) overUDP(ctx context.Context) (answer []byte, sent bool, err er
 		transport = &quic.Transport{Conn: q.Conn}
 		defer transport.Close()
 	}
-	to, err := new(resolver).resolve(ctx, q.Addr)
+	to, err := (&resolver{extra: dialTimeout}).resolve(ctx, q.Addr)
 	if err != nil {
 		return nil, false, err
 	}
-	dialling, cancel := context.WithTimeout(ctx, enrollUDPTimeout)
-	defer cancel()
-	c, err := transport.Dial(dialling, to, q.tls(), dialConfig())
+	c, err := transport.Dial(ctx, to, q.tls(), dialConfig())
 	if err != nil {
 		return nil, false, err
 	}
@@ -183,25 +190,26 @@ func (q Question) overUDP(ctx context.Context) (answer []byte, sent bool, err er
 	if err != nil {
 		return nil, false, err
 	}
-	deadline, _ := ctx.Deadline()
-	_ = s.SetDeadline(deadline)
+	defer context.AfterFunc(ctx, func() { _ = c.CloseWithError(wire.CloseNormal, "") })()
+	_ = s.SetWriteDeadline(time.Now().Add(slowTimeout))
 	if _, err := s.Write(q.Request); err != nil {
 		return nil, true, err
 	}
 	_ = s.Close()
-	answer, err = readAll(s, maxEnrollResponse)
+	answer, err = readAll(progressReader{s}, maxEnrollResponse)
 	return answer, true, err
 }
 
 func (q Question) overTCP(ctx context.Context) ([]byte, error) {
-	raw, err := q.DialTCP(ctx, q.Addr)
+	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	raw, err := q.DialTCP(dialing, q.Addr)
 	if err != nil {
 		return nil, err
 	}
 	defer raw.Close()
-	deadline, _ := ctx.Deadline()
-	_ = raw.SetDeadline(deadline)
-	c := tls.Client(raw, q.tls())
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	c := tls.Client(timeoutConn{raw, 0}, q.tls())
 	if _, err := c.Write(q.Request); err != nil {
 		return nil, err
 	}

@@ -66,6 +66,7 @@ const (
 	resetUnknownKind
 	resetNewerVersion
 	resetHeader
+	resetNoRoute
 )
 
 // Codes that close a connection between nodes, besides those of package wire.
@@ -149,6 +150,8 @@ func streamError(err error) error {
 	switch reset.ErrorCode {
 	case resetUnknownKind:
 		return fmt.Errorf("%w: %w", ErrUnknownKind, err)
+	case resetNoRoute:
+		return fmt.Errorf("%w: %w", ErrNoWay, err)
 	case resetNewerVersion:
 		return fmt.Errorf("%w: %w", ErrNewerVersion, err)
 	}

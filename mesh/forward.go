@@ -93,6 +93,9 @@ func (f *forwarder) addrOf(t tag) (netip.AddrPort, bool) {
 // necessary, and returns its length and original sender. Otherwise it forwards the packet and
 // returns 0.
 func (f *forwarder) inbound(p []byte, from netip.AddrPort) (int, netip.AddrPort) {
+	if s := f.m.leaf.search.Load(); s != nil {
+		s.received(from)
+	}
 	switch {
 	case len(p) <= connectionIDBytes:
 	case p[0]&0xc0 == 0x40: // short header; handshake packets belong to the node that receives them

@@ -143,3 +143,16 @@ func (m *Mesh) endHandshake(a *attempt, err error) {
 		m.reportRejection(a.remote, err)
 	}
 }
+
+// patient gives handshakes the time that a site's slow line needs, while few are in progress.
+func (m *Mesh) patient(config *quic.Config) *quic.Config {
+	quick, slow := config.Clone(), config.Clone()
+	slow.HandshakeIdleTimeout = uplinkConfig().HandshakeIdleTimeout
+	config.GetConfigForClient = func(*quic.ClientInfo) (*quic.Config, error) {
+		if m.handshakes.count() < handshakesRetry/2 {
+			return slow, nil
+		}
+		return quick, nil
+	}
+	return config
+}

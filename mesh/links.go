@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -12,96 +11,6 @@ import (
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/wire"
 )
-
-// link is the connection to another node.
-type link struct {
-	node       string
-	conn       *quic.Conn
-	tunnelPath func(node string) string // describes the path of a tunneled link
-	pacer      pacer
-	traffic    *traffic
-	lost       atomic.Uint64 // see packets
-	site       bool          // one end or both are site nodes
-	since      time.Time
-	process    process      // at the other end
-	successor  atomic.Value // ID of a process that was admitted because this link was silent
-}
-
-func (m *Mesh) newLink(node string, conn *quic.Conn) *link {
-	return &link{node: node, conn: conn, tunnelPath: m.tunnels.path, traffic: m.meter.of(node), site: m.involvesSite(conn), since: time.Now(), process: m.processOf(conn)}
-}
-
-// path returns the value for Member.Path.
-func (l *link) path() string {
-	if l.tunnelled() {
-		return l.tunnelPath(l.node)
-	}
-	return PathUDP
-}
-
-// tunnelled reports whether the link uses a tunnel instead of direct UDP.
-func (l *link) tunnelled() bool { return tunnelled(l.conn) }
-
-func tunnelled(c *quic.Conn) bool {
-	_, is := c.RemoteAddr().(nodeAddr)
-	return is
-}
-
-func (l *link) rtt() time.Duration { return l.conn.ConnectionStats().SmoothedRTT }
-
-// packets returns the numbers of packets sent and lost. Spurious losses stay counted, because
-// monitoring would read a decrease as a counter reset.
-func (l *link) packets() (sent, lost uint64) {
-	s := l.conn.ConnectionStats()
-	for {
-		had := l.lost.Load()
-		if s.PacketsLost <= had || l.lost.CompareAndSwap(had, s.PacketsLost) {
-			return s.PacketsSent, max(had, s.PacketsLost)
-		}
-	}
-}
-
-// LeastRTT returns the minimum round-trip time seen on the link to a node, or 0 if there is no
-// link. Unlike the smoothed RTT, it does not rise under load.
-func (m *Mesh) LeastRTT(node string) time.Duration {
-	l := m.table.to(node)
-	if l == nil {
-		return 0
-	}
-	return l.conn.ConnectionStats().MinRTT
-}
-
-// PacketsFrom returns the number of packets received on the link to a node, or 0 if there is no link.
-func (m *Mesh) PacketsFrom(node string) uint64 {
-	if l := m.table.to(node); l != nil {
-		return l.conn.ConnectionStats().PacketsReceived
-	}
-	return 0
-}
-
-// Open opens a stream of the given kind, such as StreamRaft, to a node. If there is no link to the
-// node, it waits for one, and returns ErrNoLink if ctx ends first.
-func (m *Mesh) Open(ctx context.Context, node string, kind byte) (*Stream, error) {
-	for {
-		view := m.View()
-		l := m.table.to(node)
-		if l != nil {
-			s, err := openStream(ctx, l, kind)
-			if err == nil || ctx.Err() != nil || l.conn.Context().Err() == nil {
-				return s, err
-			}
-			// The link just closed; serveLink will publish a new view.
-		}
-		if l != nil && m.table.to(node) != l {
-			continue
-		}
-		select {
-		case <-view.Next():
-		case <-ctx.Done():
-			return nil, fmt.Errorf("%w to %s: %w", ErrNoLink, node, context.Cause(ctx))
-		}
-	}
-}
 
 // dials reports whether this node is the one that dials the link to p. If exactly one of the two is
 // a site node, or else outbound-only, it dials; otherwise the smaller ID does.
@@ -115,6 +24,11 @@ func (m *Mesh) dials(p Member) bool {
 	return m.cfg.Node < p.ID
 }
 
+// keepsLink reports whether maintainLink is responsible for p. A leaf dials only within its site.
+func (m *Mesh) keepsLink(p Member) bool {
+	return p.ID != m.cfg.Node && m.dials(p) && (!m.isLeaf() || p.Region == m.cfg.Region)
+}
+
 // maintainLinks maintains a link to each member that this node dials.
 func (m *Mesh) maintainLinks(ctx context.Context) {
 	kept := make(map[string]bool)
@@ -123,7 +37,10 @@ func (m *Mesh) maintainLinks(ctx context.Context) {
 		view := m.View()
 		m.updateParents(view)
 		for _, p := range view.Members {
-			if _, wanted := m.table.wanted(p.ID); p.ID == m.cfg.Node || !m.dials(p) || kept[p.ID] || !wanted {
+			if kept[p.ID] || !m.keepsLink(p) {
+				continue
+			}
+			if _, wanted := m.table.wanted(p.ID); !wanted {
 				continue
 			}
 			kept[p.ID] = true
@@ -151,7 +68,7 @@ func (m *Mesh) maintainLink(ctx context.Context, id string) {
 	for ctx.Err() == nil {
 		view := m.View()
 		p, wanted := m.table.wanted(id)
-		if !wanted || !m.dials(p) {
+		if !wanted || !m.keepsLink(p) {
 			return
 		}
 		began := time.Now()
@@ -161,6 +78,10 @@ func (m *Mesh) maintainLink(ctx context.Context, id string) {
 			conn = nil
 		}
 		for addr := p.Addr; conn != nil; {
+			if !m.keepsLink(p) { // this node became a leaf during the dial
+				_ = conn.CloseWithError(closeMoved, "not chosen")
+				return
+			}
 			conn, addr = m.serveUntilMoved(ctx, id, addr, conn)
 		}
 		if time.Since(began) > stableAfter && err == nil {
@@ -288,9 +209,19 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 	if err == nil && isLink && m.dials(Member{ID: node, Site: name.Site, Outbound: state.NegotiatedProtocol == alpnOutbound}) {
 		err = fmt.Errorf("%w: %s", ErrNotDialler, node)
 	}
+	isUplink, isProxy := state.NegotiatedProtocol == alpnUplink, state.NegotiatedProtocol == alpnProxy
+	if err == nil && (isUplink && (m.site || !name.Site) || isProxy && (m.site || name.Site) || isLink && m.isLeaf() && name.Region != m.cfg.Region) {
+		err = fmt.Errorf("%w: %s", ErrNotDialler, node)
+	}
 	if err != nil {
 		m.reportRejection(conn.RemoteAddr(), err)
 		_ = conn.CloseWithError(closeNotDialler, "the other node must dial this link")
+		return
+	}
+	if isProxy {
+		if err := m.serveProxy(ctx, node, conn); err != nil {
+			closeRefused(conn, err)
+		}
 		return
 	}
 	m.watchRefusal(conn)
@@ -299,6 +230,10 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 	}
 	if err := sendWelcome(conn, m.process); err != nil {
 		_ = conn.CloseWithError(wire.CloseProtocol, err.Error())
+		return
+	}
+	if isUplink {
+		m.serveHub(ctx, node, conn)
 		return
 	}
 	if isLink && !m.awaitChosen(ctx, conn) {
@@ -316,27 +251,33 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 	m.serveStreams(ctx, m.newLink(node, conn), map[byte]Handler{StreamGossip: m.handlers[StreamGossip], StreamKeys: m.handlers[StreamKeys], streamMembers: m.serveMembers})
 }
 
+// replaceLink makes l the link to its node.
+func (m *Mesh) replaceLink(l *link) {
+	if old := m.table.linkUp(l); old != nil {
+		_ = old.conn.CloseWithError(closeReplaced, "replaced by a newer link")
+	}
+}
+
 // serveLink makes l the link to its node and serves it until it ends.
 func (m *Mesh) serveLink(ctx context.Context, l *link) {
 	m.recordLink(l)
 	m.linkConns.Store(l.conn, true)
 	defer m.linkConns.Delete(l.conn)
-	if old := m.table.linkUp(l); old != nil {
-		_ = old.conn.CloseWithError(closeReplaced, "replaced by a newer link")
-	}
-	m.closeUnadmitted() // the peer may have been revoked since the handshake
-	if !l.tunnelled() {
+	m.replaceLink(l)
+	m.checkLink(l) // the peer may have been revoked since the handshake
+	if !l.tunnelled() && l.far.Load() == nil {
 		m.tunnels.closeCarriers(l.node)
 	}
-	m.log.Info("link up", "peer", l.node, "addr", l.conn.RemoteAddr().String())
-	if l.site {
+	m.log.Info("link up", "peer", l.node, "addr", l.addr().String())
+	if m.site && l.uplink != nil {
+		m.wg.Go(func() { m.followRoutes(l) })
+	} else if l.site {
 		m.wg.Go(func() { m.followMembers(ctx, l) })
 	}
 	m.serveStreams(ctx, l, m.handlers)
 	cause := context.Cause(l.conn.Context())
 	var app *quic.ApplicationError
-	graceful := errors.As(cause, &app) && app.Remote && app.ErrorCode == wire.CloseShuttingDown
-	m.table.linkDown(l, graceful)
+	m.table.linkDown(l, closedWith(l.conn, wire.CloseShuttingDown))
 	if errors.As(cause, &app) && app.Remote && app.ErrorCode == closeNotAdmitted {
 		m.log.Error("another node refuses this node's connections; check whether this node was revoked", "peer", l.node, "reason", app.ErrorMessage)
 	}
@@ -345,18 +286,22 @@ func (m *Mesh) serveLink(ctx context.Context, l *link) {
 	}
 }
 
-// serveStreams serves the streams that a node opens until the connection ends.
-func (m *Mesh) serveStreams(ctx context.Context, l *link, handlers map[byte]Handler) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(l.conn.Context(), cancel)()
+// acceptStreams dispatches the streams that a node opens until the connection or ctx ends.
+func (m *Mesh) acceptStreams(ctx context.Context, l *link, handlers map[byte]Handler) {
 	for {
 		s, err := l.conn.AcceptStream(ctx)
 		if err != nil {
-			break
+			return
 		}
 		m.wg.Go(func() { m.dispatch(ctx, l, handlers, s) })
 	}
+}
+
+// serveStreams serves the streams that a node opens until the connection ends.
+func (m *Mesh) serveStreams(ctx context.Context, l *link, handlers map[byte]Handler) {
+	ctx, cancel := during(ctx, l.conn)
+	defer cancel()
+	m.acceptStreams(ctx, l, handlers)
 	if yielded(ctx) {
 		_ = l.conn.CloseWithError(closeReplaced, "this process is a duplicate")
 	}

@@ -55,6 +55,11 @@ type Config struct {
 	// fallback. TCPOnly makes dials skip UDP, and requires DialTCP.
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
 	TCPOnly bool
+	// UplinkRegions, if set, are the only regions in which a site node chooses its hub.
+	UplinkRegions []string
+	// UplinkBulkRate, if positive, caps files and snapshots on a site node's uplink, in bytes per
+	// second and direction.
+	UplinkBulkRate int
 	// Sockets, if positive, lowers the connection limit of Mesh.LimitTCP from 4,096.
 	Sockets int
 	// Version is the software version advertised to peers.
@@ -134,6 +139,7 @@ type Mesh struct {
 	admitted atomic.Pointer[Admission]
 	site     bool     // this node belongs to a site
 	sites    sync.Map // see Site
+	leaf     leaf
 	gossip   *gossip
 	keyring  *memberlist.Keyring
 	tunnels  *tunnels
@@ -173,6 +179,9 @@ func New(cfg Config) (*Mesh, error) {
 	m := &Mesh{cfg: cfg, site: name.Site, log: cfg.Log, handlers: make(map[byte]Handler), seeds: slices.Clone(cfg.Seeds)}
 	m.process, m.newcomer = newProcess(cfg)
 	m.duplicates, m.linked, m.contested = map[string]Duplicate{}, processLog{}, processLog{}
+	if m.leaf.retry = make(chan struct{}, 1); m.site {
+		m.resolver.extra = dialTimeout
+	}
 	var peers []Member
 	for _, p := range cfg.Peers {
 		if p.ID == cfg.Node {
@@ -224,9 +233,9 @@ func (m *Mesh) Run(ctx context.Context) error {
 	defer net.stop()
 	m.handlers[StreamGossip], m.handlers[StreamKeys] = net.serve, m.serveKeys
 	m.handlers[StreamTunnel], m.handlers[streamMembers] = m.tunnels.serve, m.serveMembers
-	m.handlers[streamPing] = servePing
+	m.handlers[streamPing], m.handlers[streamVisit], m.handlers[streamClock] = servePing, m.serveVisit, m.serveClock
 	defer m.forwarder.open()()
-	listener, err := m.transport.Listen(m.listenTLS(), listenConfig(m.isLink))
+	listener, err := m.transport.Listen(m.listenTLS(), m.patient(listenConfig(m.isLink)))
 	if err != nil {
 		return fmt.Errorf("mesh: listen: %w", err)
 	}
@@ -268,6 +277,7 @@ func (m *Mesh) startMembership(ctx context.Context, net *gossipNet) (stop func()
 	if m.site {
 		m.gossip.updateMeta(func(self *meta) { self.instance = uint64(m.cfg.Now().UnixNano()) })
 		m.wg.Go(func() { m.consultSeeds(ctx) })
+		m.wg.Go(func() { m.maintainUplink(ctx) })
 		return func() error { return nil }, nil // closing the links does that
 	}
 	ml, err := m.startGossip(net)

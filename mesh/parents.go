@@ -19,7 +19,7 @@ func (g *gossip) parents() []string {
 // updateParents chooses and advertises the nodes that relay packets to this node, if it is
 // outbound-only.
 func (m *Mesh) updateParents(view *View) {
-	if !m.cfg.Outbound {
+	if !m.cfg.Outbound || m.isLeaf() {
 		return
 	}
 	was := m.gossip.parents()

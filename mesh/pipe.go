@@ -29,16 +29,16 @@ func (p *pipe) put(k packet) bool {
 	}
 }
 
-// write writes queued packets until w fails, ctx ends, or the pipe is idle for pipeIdle.
-func (p *pipe) write(ctx context.Context, w io.Writer) {
+// write writes queued packets until w fails, ctx ends, or the pipe is idle for maxIdle.
+func (p *pipe) write(ctx context.Context, w io.Writer, maxIdle time.Duration) {
 	buf := bufio.NewWriterSize(w, 16<<10)
 	var b []byte
-	idle := time.NewTimer(pipeIdle)
+	idle := time.NewTimer(maxIdle)
 	defer idle.Stop()
 	for {
 		select {
 		case k := <-p.queue:
-			idle.Reset(pipeIdle)
+			idle.Reset(maxIdle)
 			b = k.append(b[:0])
 			if _, err := buf.Write(b); err != nil {
 				return
@@ -68,7 +68,7 @@ func (t *tunnels) overLink(ctx context.Context, p *pipe, l *link) {
 	}
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { _ = s.SetWriteDeadline(time.Now()) })()
-	p.write(ctx, s)
+	p.write(ctx, s, pipeIdle)
 }
 
 // serve handles a tunnel stream that a neighbor opened.

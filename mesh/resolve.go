@@ -24,6 +24,7 @@ const (
 // for every packet.
 type resolver struct {
 	dns   net.Resolver
+	extra time.Duration // added to resolveTimeout
 	mu    sync.Mutex
 	names map[string]resolved
 }
@@ -90,7 +91,7 @@ func (r *resolver) host(ctx context.Context, addr string) (string, error) {
 }
 
 func (r *resolver) lookUp(ctx context.Context, addr string, now time.Time) resolved {
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout+r.extra)
 	defer cancel()
 	answer := resolved{at: now}
 	addr, err := r.host(ctx, addr)

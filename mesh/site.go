@@ -11,12 +11,14 @@ import (
 
 // siteKinds are the only kinds of streams on a connection to or from a site node. The handler of
 // each one must check what that node sends; see [Mesh.Site].
-var siteKinds = []byte{StreamRaft, StreamSnapshot, StreamRelay, StreamTunnel, StreamHistory, StreamFiles, streamMembers, streamPing}
+var siteKinds = []byte{StreamRaft, StreamSnapshot, StreamRelay, StreamTunnel, StreamHistory, StreamFiles, streamMembers, streamPing, streamVisit, streamClock}
 
 // carries reports whether streams of a kind may use the link.
-func (l *link) carries(kind byte) bool { return !l.site || slices.Contains(siteKinds, kind) }
+func (l *link) carries(kind byte) bool {
+	return !l.site || slices.Contains(siteKinds, kind) && (kind != StreamTunnel || !l.leaf())
+}
 
-// Site returns the site in the certificate that a node has presented last, or "" if it is an
+// Site returns the site in the certificate that a node has presented last, here or to its hub, or "" if it is an
 // ordinary node or has never connected. The answer outlasts the node's link and its admission, as
 // its requests in progress may.
 func (m *Mesh) Site(node string) string {

@@ -19,17 +19,21 @@ type siteCluster struct {
 
 // startBox starts a node of the site plant, with a secret of its own.
 func (w siteCluster) startBox(id, addr string, prepare ...func(*Mesh)) *node {
+	return start(w.t, w.boxConfig(id, "plant", addr), prepare...)
+}
+
+func (w siteCluster) boxConfig(id, site, addr string) Config {
 	cfg := w.config(id, addr, "10.0.0.1:7400")
 	key, _ := identity.NewKey()
-	chain, _ := w.plant.Sign(identity.Request{Node: id, Region: "plant", Key: key.Public()}, time.Now())
+	chain, _ := w.plant.Sign(identity.Request{Node: id, Region: site, Key: key.Public()}, time.Now())
 	keyText, _ := identity.EncodeKey(key)
 	var err error
 	if cfg.Credentials, err = identity.NewCredentials(w.ca.RootPEM(), chain, keyText); err != nil {
 		w.t.Fatal(err)
 	}
-	cfg.Region, cfg.Secret = "plant", slices.Repeat([]byte{99}, 32)
+	cfg.Region, cfg.Secret = site, slices.Repeat([]byte{99}, 32)
 	cfg.GossipKeys = [][]byte{cfg.Secret}
-	return start(w.t, cfg, prepare...)
+	return cfg
 }
 
 // startSite starts an ordinary node and two site nodes. The registered address of the former is out
@@ -58,6 +62,8 @@ func TestSiteMembershipFollowsLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, cloud, box := startSite(t)
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.1.1", "10.0.1.2"})
+		cloud.open("p1", streamPing) // a cut shows when something is sent
+		box.open("a", streamPing)
 		cloud.wait(20*time.Second, "the cut", is("p1", Failed))
 		box.wait(20*time.Second, "the cut", is("a", Failed))
 		time.Sleep(20 * time.Second)

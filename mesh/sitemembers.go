@@ -61,7 +61,7 @@ func (m *Mesh) serveMembers(ctx context.Context, _ string, s *Stream) {
 		if body := m.gossip.body(); !bytes.Equal(body, own) {
 			own, b = body, appendMember(b, m.cfg.Node, m.gossip.NodeMeta(0))
 		}
-		if !m.site {
+		if !m.site && !s.leaf {
 			b = m.table.appendChanged(b, sent)
 		}
 		if _, err := s.Write(b); err != nil {
@@ -91,10 +91,14 @@ func (t *table) appendChanged(b []byte, sent map[string][]byte) []byte {
 	for id, e := range t.all {
 		if e.State.Here() && !bytes.Equal(sent[id], e.meta.signed) {
 			sent[id] = e.meta.signed
-			b = appendMember(b, id, slices.Concat(e.meta.signed, []byte{byte(len(e.meta.signature))}, e.meta.signature))
+			b = e.appendRecord(b)
 		}
 	}
 	return b
+}
+
+func (e *entry) appendRecord(b []byte) []byte {
+	return appendMember(b, e.ID, slices.Concat(e.meta.signed, []byte{byte(len(e.meta.signature))}, e.meta.signature))
 }
 
 // followMembers applies the metadata that the peer of l sends, until the connection ends. A site
@@ -106,7 +110,7 @@ func (m *Mesh) followMembers(ctx context.Context, l *link) {
 	}
 	defer s.Close()
 	fromSite := m.Site(l.node) != ""
-	for r := bufio.NewReader(s); ; {
+	for r := bufio.NewReaderSize(s, 256); ; {
 		id, announced, err := readMember(r)
 		if err != nil || fromSite && id != l.node {
 			return
@@ -138,17 +142,17 @@ func (t *table) describe(id string, m meta, from *link) {
 	if l != nil && !e.unverified {
 		e.State, e.since = m.state(), time.Now()
 	}
-	t.publish()
+	t.publishFor(from)
 }
 
-// consultSeeds asks the seeds for the members while this site node has no uplink. All addresses may
-// have changed during a cut, or the node may have lost its copy of the directory.
+// consultSeeds asks the seeds for the members while this site node of a full mesh has no link to an
+// ordinary node. All addresses may have changed during a cut.
 func (m *Mesh) consultSeeds(ctx context.Context) {
 	for failures := 0; len(m.seeds) > 0; failures++ {
 		view := m.View()
 		var changed <-chan struct{}
 		var due <-chan time.Time
-		if slices.ContainsFunc(view.Members, func(p Member) bool { return p.Linked && !p.Site }) {
+		if m.isLeaf() || slices.ContainsFunc(view.Members, func(p Member) bool { return p.Linked && !p.Site }) {
 			changed, failures = view.Next(), 0
 		} else {
 			if failures > 1 || len(view.Members) == 1 { // the known addresses come first

@@ -28,10 +28,15 @@ const (
 	alpnJoin = "join/1"
 	// alpnOutbound is a link dialed by an outbound-only node.
 	alpnOutbound = "mesh-outbound/1"
+	// alpnUplink is a leaf's connection to its hub, and alpnProxy the hub's to another node for it.
+	alpnUplink, alpnProxy = "uplink/1", "site-proxy/1"
 	// alpnEnroll is one enrollment request from a peer without a certificate. The node's chain
 	// includes the root, which the peer checks against its pin.
 	alpnEnroll = "enroll/1"
 )
+
+// nodeALPNs are the protocols that require a node's certificate, in order of preference.
+var nodeALPNs = []string{alpnUplink, alpnProxy, ALPNLink, alpnOutbound, alpnJoin}
 
 // linkALPN is the protocol of the links that this node dials.
 func (m *Mesh) linkALPN() string {
@@ -44,7 +49,7 @@ func (m *Mesh) linkALPN() string {
 // offersNodeALPN reports whether hello requests a node-to-node protocol.
 func offersNodeALPN(hello *tls.ClientHelloInfo) bool {
 	return slices.ContainsFunc(hello.SupportedProtos, func(p string) bool {
-		return p == ALPNLink || p == alpnOutbound || p == alpnJoin
+		return slices.Contains(nodeALPNs, p)
 	})
 }
 
@@ -90,7 +95,7 @@ func (m *Mesh) listenTLS() *tls.Config {
 	clients.NextProtos = append(clients.NextProtos, ALPNWeb)
 	m.tickets.use(clients)
 	enroll, probe, hashed := m.enrollTLS(), m.anonymousTLS(alpnProbe), m.hashedTLS()
-	nodes := m.nodesTLS(ALPNLink, alpnOutbound, alpnJoin)
+	nodes := m.nodesTLS(nodeALPNs...)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {

@@ -153,7 +153,7 @@ func (m *Mesh) nodeAt(addr netip.AddrPort) string {
 			c.member[m.resolver.cached(p.Addr)] = p.ID
 		}
 		for _, l := range m.table.links() {
-			c.member[addrPort(l.conn.RemoteAddr())] = l.node
+			c.member[addrPort(l.addr())] = l.node
 		}
 		delete(c.member, netip.AddrPort{})
 	}
@@ -163,6 +163,7 @@ func (m *Mesh) nodeAt(addr netip.AddrPort) string {
 // tally counts one direction of a stream.
 type tally struct {
 	to      *counter
+	also    *atomic.Uint64 // counts the bytes too; may be nil
 	frames  wire.Counter
 	counted bool // the stream has no frames; it has been counted as one message
 	framed  bool
@@ -184,4 +185,7 @@ func (t *tally) count(b []byte) {
 		t.counted, messages = true, 1
 	}
 	t.to.add(len(b), messages)
+	if t.also != nil {
+		t.also.Add(uint64(len(b)))
+	}
 }

@@ -23,12 +23,17 @@ const (
 	StreamFiles    byte = 9  // HTTP requests for attachments
 	streamMembers  byte = 10 // members' metadata, sent to the stream's opener; see serveMembers
 	streamPing     byte = 11 // empty; see link.ping
+	streamControl  byte = 12 // control messages; the first stream of an uplink or a proxy connection
+	streamRouted   byte = 13 // the header continues; see openRouted
+	streamSpare    byte = 14 // see uplink.open
+	streamVisit    byte = 15 // see siteVisit
+	streamClock    byte = 16 // as in a probe
 )
 
 // kindNames names the kinds in logs and errors.
 var kindNames = map[byte]string{
 	StreamGossip: "gossip", StreamRaft: "raft", StreamSnapshot: "snapshot", StreamRelay: "relay", StreamKeys: "keys", StreamTunnel: "tunnel",
-	StreamHistory: "history", StreamFiles: "files", streamMembers: "members", streamPing: "ping",
+	StreamHistory: "history", StreamFiles: "files", streamMembers: "members", streamPing: "ping", streamVisit: "visit", streamClock: "clock",
 }
 
 func kindName(kind byte) string {
@@ -50,6 +55,12 @@ type Stream struct {
 	conn    *quic.Conn
 	pacer   *pacer // nil unless the class is Bulk
 	out, in tally
+	leaf    bool // it crosses an uplink
+
+	uplink  *uplink // set if the stream uses its sendWindow
+	turn    chan struct{}
+	capped  bool // the operator's cap applies
+	writeBy deadline
 }
 
 // Read implements io.Reader. It returns io.EOF after the peer has closed the stream.
@@ -70,6 +81,8 @@ func (s *Stream) Write(p []byte) (int, error) {
 	write := s.s.Write
 	if s.pacer != nil {
 		write = s.writePaced
+	} else if s.uplink != nil {
+		write = s.writeWindowed
 	}
 	n, err := write(p)
 	s.out.count(p[:n])
@@ -98,7 +111,12 @@ func (s *Stream) reset(code quic.StreamErrorCode) {
 func (s *Stream) SetReadDeadline(t time.Time) error { return s.s.SetReadDeadline(t) }
 
 // SetWriteDeadline sets the deadline for current and future writes.
-func (s *Stream) SetWriteDeadline(t time.Time) error { return s.s.SetWriteDeadline(t) }
+func (s *Stream) SetWriteDeadline(t time.Time) error {
+	if s.uplink != nil {
+		s.writeBy.set(t)
+	}
+	return s.s.SetWriteDeadline(t)
+}
 
 // Context returns a context that is canceled when the stream is no longer writable: after Close, a
 // reset by the peer, or the loss of the link.
@@ -111,15 +129,36 @@ type Handler func(ctx context.Context, node string, s *Stream)
 // openStream opens a stream over a link and writes its header, which tells the
 // peer that the stream exists.
 func openStream(ctx context.Context, l *link, kind byte) (*Stream, error) {
+	if l.shared == nil {
+		return openRouted(ctx, l, kind, "")
+	}
+	s, err := openRouted(ctx, l, kind, l.node)
+	if err == nil && kind != StreamFiles { // a transfer may outlast a visit
+		stop := context.AfterFunc(l.shared, func() { s.reset(resetNoRoute) })
+		context.AfterFunc(s.Context(), func() { stop() })
+	}
+	return s, err
+}
+
+// openRouted is openStream with the name of a third node, unless that is empty: the destination of
+// a stream from a leaf, or the source of a stream to one.
+func openRouted(ctx context.Context, l *link, kind byte, node string) (*Stream, error) {
 	if !l.carries(kind) {
 		return nil, fmt.Errorf("%w: site nodes have no %s streams", ErrUnknownKind, kindName(kind))
 	}
-	qs, err := l.conn.OpenStreamSync(ctx)
+	open, header := l.conn.OpenStreamSync, []byte{streamVersion, kind}
+	if l.uplink != nil {
+		open = l.uplink.open
+	}
+	if node != "" {
+		header = append([]byte{streamVersion, streamRouted, kind, byte(len(node))}, node...)
+	}
+	qs, err := open(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("mesh: open a %s stream to %s: %w", kindName(kind), l.node, err)
 	}
 	s := newStream(l, kind, qs)
-	if _, err := qs.Write([]byte{streamVersion, kind}); err != nil {
+	if _, err := qs.Write(header); err != nil {
 		err = streamError(err)
 		s.reset(resetHeader)
 		return nil, fmt.Errorf("mesh: open a %s stream to %s: %w", kindName(kind), l.node, err)
@@ -130,19 +169,25 @@ func openStream(ctx context.Context, l *link, kind byte) (*Stream, error) {
 // dispatch reads the header of an accepted stream and hands it to its handler.
 func (m *Mesh) dispatch(ctx context.Context, l *link, handlers map[byte]Handler, qs *quic.Stream) {
 	s := &Stream{s: qs}
-	var header [2]byte
-	_ = s.SetReadDeadline(time.Now().Add(headerTimeout))
-	if _, err := io.ReadFull(s, header[:]); err != nil {
+	version, kind, third, err := readHeader(l, qs)
+	if err != nil {
 		s.reset(resetHeader)
 		return
 	}
-	_ = s.SetReadDeadline(time.Time{})
-	version, kind := header[0], header[1]
 	handler := handlers[kind]
+	if third != "" {
+		handler = func(ctx context.Context, _ string, s *Stream) { l.routed(ctx, third, kind, s) }
+	}
 	switch {
 	case version > streamVersion:
 		m.log.Warn("reset a stream of a newer version", "peer", l.node, "version", version)
 		s.reset(resetNewerVersion)
+	case kind == streamSpare && m.site && l.uplink != nil:
+		select {
+		case l.uplink.spare <- qs:
+		case <-time.After(backoffMin): // the opener has given up
+			s.reset(resetClosed)
+		}
 	case version != streamVersion || handler == nil || !l.carries(kind):
 		m.log.Warn("reset a stream of an unknown kind", "peer", l.node, "kind", kind)
 		s.reset(resetUnknownKind)
@@ -151,4 +196,24 @@ func (m *Mesh) dispatch(ctx context.Context, l *link, handlers map[byte]Handler,
 		handler(ctx, l.node, s)
 		_ = s.Close()
 	}
+}
+
+// readHeader reads what openRouted writes. Only a link that routes streams accepts a third node.
+func readHeader(l *link, s *quic.Stream) (version, kind byte, third string, err error) {
+	timeout := headerTimeout
+	if l.uplink != nil {
+		timeout = 2 * slowTimeout
+	}
+	_ = s.SetReadDeadline(time.Now().Add(timeout))
+	defer s.SetReadDeadline(time.Time{})
+	var b [2]byte
+	if _, err = io.ReadFull(s, b[:]); err != nil || l.routed == nil || b != [2]byte{streamVersion, streamRouted} {
+		return b[0], b[1], "", err
+	}
+	if _, err = io.ReadFull(s, b[:]); err != nil {
+		return 0, 0, "", err
+	}
+	name := make([]byte, b[1])
+	_, err = io.ReadFull(s, name)
+	return streamVersion, b[0], string(name), err
 }

@@ -58,12 +58,12 @@ func (t *tunnels) listen(ctx context.Context) (*quic.Listener, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ctx = ctx
-	config := t.m.nodesTLS(ALPNLink, alpnOutbound, alpnJoin)
+	config := t.m.nodesTLS(nodeALPNs...)
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		t.m.recordProcess(hello)
 		return nil, nil
 	}
-	return t.transport.Listen(config, listenConfig(func(*quic.Conn) bool { return true }))
+	return t.transport.Listen(config, t.m.patient(listenConfig(func(*quic.Conn) bool { return true })))
 }
 
 // end prevents new goroutines from joining Run. memberlist keeps dialing briefly after its
@@ -103,6 +103,9 @@ func (t *tunnels) receive(p packet, from string) {
 			t.m.meter.tunnel.Add(1)
 		}
 	case p.hops > 0 && !t.m.site:
+		if l := t.m.table.to(p.to); l != nil && l.leaf() {
+			return // from a site of an earlier release
+		}
 		p.hops--
 		t.forward(p, from)
 	}
@@ -154,6 +157,9 @@ func (t *tunnels) reaches(node string) bool { return len(t.relaysTo(node)) > 0 }
 // relaysTo returns the neighbors that may forward packets to node: those among its parents, or else
 // this node's parents, which are linked to them.
 func (t *tunnels) relaysTo(node string) []string {
+	if t.m.isLeaf() {
+		return nil
+	}
 	to, _ := t.m.View().Member(node)
 	if !to.Outbound && !t.m.cfg.Outbound {
 		return nil // both are dialable, so a failed dial means a partition
@@ -178,7 +184,7 @@ func (t *tunnels) isNeighbor(node string) bool {
 		return true
 	}
 	l := t.m.table.to(node)
-	return l != nil && !l.tunnelled()
+	return l != nil && !l.tunnelled() && !l.leaf()
 }
 
 // pipe returns the pipe to a neighbor, creating it if needed, or nil if there is no direct

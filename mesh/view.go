@@ -91,10 +91,15 @@ type table struct {
 	all  map[string]*entry
 	link map[string]*link
 	view atomic.Pointer[View]
+
+	core      atomic.Pointer[coreView]
+	watched   map[string]*linkChange
+	batch     *time.Timer // set while changes wait for the next view
+	published time.Time
 }
 
 func newTable(self Member, peers []Member) *table {
-	t := &table{self: self.ID, all: make(map[string]*entry), link: make(map[string]*link)}
+	t := &table{self: self.ID, all: make(map[string]*entry), link: make(map[string]*link), watched: make(map[string]*linkChange)}
 	for _, p := range peers {
 		t.all[p.ID] = &entry{Member: Member{ID: p.ID, Region: p.Region, Addr: p.Addr}, static: true}
 	}
@@ -106,11 +111,16 @@ func newTable(self Member, peers []Member) *table {
 
 // publish replaces the view. The caller holds mu, or has exclusive access.
 func (t *table) publish() {
+	if t.published = time.Now(); t.batch != nil {
+		t.batch.Stop()
+		t.batch = nil
+	}
+	defer t.publishCore()
 	v := &View{Members: make([]Member, 0, len(t.all)), next: make(chan struct{})}
 	for id, e := range t.all {
 		m := e.Member
 		if l := t.link[id]; l != nil {
-			s := l.conn.ConnectionStats()
+			s := l.stats()
 			m.Path = l.path()
 			m.Linked, m.RTT, m.MinRTT, m.Jitter = true, s.SmoothedRTT, s.MinRTT, s.MeanDeviation
 		}
@@ -235,7 +245,7 @@ func (t *table) linkUp(l *link) *link {
 		t.all[l.node] = &entry{Member: Member{ID: l.node}, since: time.Now()}
 		t.evictDeparted()
 	}
-	t.publish()
+	t.linkChanged(l)
 	return old
 }
 
@@ -257,7 +267,7 @@ func (t *table) linkDown(l *link, graceful bool) {
 			t.evictDeparted()
 		}
 	}
-	t.publish()
+	t.linkChanged(l)
 }
 
 // wanted returns a member, and whether a link to it should be maintained.
@@ -286,6 +296,9 @@ func (t *table) measure() {
 	view := t.view.Load()
 	self, _ := view.Member(t.self)
 	for _, m := range view.Members {
+		if m.Site && !self.Site && time.Since(t.published) < siteRTTInterval {
+			continue
+		}
 		l := t.link[m.ID]
 		if l != nil && changed(l.rtt(), m.RTT) || t.moved(m, self) {
 			t.publish()

@@ -37,6 +37,8 @@ type SiteInfo struct {
 	Link        string  `json:"link,omitempty"`
 	RTT         float64 `json:"rtt_ms,omitzero"`
 	LastContact int64   `json:"last_contact,omitzero"`
+	// Traffic is that of the site's reachable nodes since each one started.
+	Traffic []SiteTraffic `json:"traffic,omitempty"`
 	// QueuedAtSite counts the sends that wait at the site, and QueuedForSite those that wait
 	// elsewhere for its rooms. A count from the far side of a cut is nil.
 	QueuedAtSite  *int `json:"queued_at_site"`
@@ -54,6 +56,14 @@ type SiteInfo struct {
 	Successor string `json:"successor,omitempty"`
 	// Ready reports that the site can create its rooms offline, and has the inboxes of its users.
 	Ready bool `json:"ready"`
+}
+
+// SiteTraffic is the number of bytes of one kind that a site has sent and received on its uplinks.
+type SiteTraffic struct {
+	// Kind is chat, copies, history, files or overhead.
+	Kind     string `json:"kind"`
+	Sent     uint64 `json:"sent"`
+	Received uint64 `json:"received"`
 }
 
 // AddSiteArgs are the arguments of [AddSite].

@@ -16,6 +16,8 @@ type HealthReport struct {
 	Links        []LinkHealth        `json:"links,omitempty"`
 	Replicas     []ReplicaHealth     `json:"replicas,omitempty"`
 	Certificates []CertificateHealth `json:"certificates,omitempty"`
+	// Uplink is the traffic of a site's node.
+	Uplink []admin.SiteTraffic `json:"uplink,omitempty"`
 	// UnconfirmedTime is the time that the node uses while it doubts Clock.
 	UnconfirmedTime time.Time `json:"unconfirmed_time,omitzero"`
 	// Signs lists the regions whose certificates the node signs.

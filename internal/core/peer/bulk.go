@@ -62,7 +62,7 @@ func (p *Peers) AskBulk(ctx context.Context, node string, f *wire.Frame) (*wire.
 }
 
 func (p *Peers) askBulk(ctx context.Context, node string, f *wire.Frame) (*wire.Frame, error) {
-	link := p.Link(node)
+	link := p.awaitLink(ctx, node)
 	if link == nil {
 		return nil, errUnreachable(node)
 	}

@@ -104,7 +104,7 @@ func (p *Peers) Ask(ctx context.Context, node string, f *wire.Frame) (*wire.Fram
 }
 
 func (p *Peers) askLink(ctx context.Context, node string, f *wire.Frame) (*wire.Frame, error) {
-	link := p.Link(node)
+	link := p.awaitLink(ctx, node)
 	if link == nil {
 		return nil, errUnreachable(node)
 	}

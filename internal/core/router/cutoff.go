@@ -31,6 +31,13 @@ func (rt *Router) GroupCutOff(group uint32) bool {
 	return !rt.cfg.Replicas.Has(group) || !rt.Reaches(rt.cfg.Replicas.Host().Leader(group))
 }
 
+// NeededGroupCutOff is [Router.GroupCutOff] for a group that the caller is about to use. At a site
+// it asks for links to another site's group, which counts as cut off without them.
+func (rt *Router) NeededGroupCutOff(group uint32) bool {
+	voters := rt.cfg.Cluster.Replicas(group).Voters
+	return 2*rt.cfg.Peers.Demand(voters...) <= len(voters) && rt.GroupCutOff(group)
+}
+
 // RoomCutOff reports whether a write to a room needs a group that is cut off. It does not block, and
 // is false while the node's links are coming up.
 func (rt *Router) RoomCutOff(id room.ID) bool {
@@ -53,17 +60,17 @@ func (rt *Router) needsCutOffGroup(id room.ID) bool {
 	loc, ok := rt.locations.get(id, state.Placement())
 	rt.mu.Unlock()
 	if ok {
-		return rt.GroupCutOff(loc.Group)
+		return rt.NeededGroupCutOff(loc.Group)
 	}
 	places, _ := state.Places(id.App, id.Room) // none if the app is gone
 	if state.Placement() > 0 {
 		for _, group := range places {
 			if loc, err := rt.probeLocal(group, id); err == nil && loc.Exists {
-				return rt.GroupCutOff(loc.Group)
+				return rt.NeededGroupCutOff(loc.Group)
 			}
 		}
 	}
-	return slices.ContainsFunc(places, rt.GroupCutOff)
+	return slices.ContainsFunc(places, rt.NeededGroupCutOff)
 }
 
 // MayStore reports whether a room's content may be written to this node's disk.

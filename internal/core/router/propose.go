@@ -9,8 +9,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Leader returns the leader of a group if it is this node or a connected peer.
+// Leader returns the leader of a group if it is this node or a peer that requests can reach.
 func (rt *Router) Leader(group uint32) (node string, err error) {
+	if leader, err := rt.cfg.Replicas.Leader(group); err == nil && rt.cfg.Peers.Demand(leader) > 0 {
+		return leader, nil
+	}
 	link, err := rt.leaderLink(group)
 	if err != nil {
 		return "", err
@@ -28,6 +31,7 @@ func (rt *Router) leaderLink(group uint32) (*peer.Link, error) {
 		rt.cfg.Replicas.SetLeaderHint(group, "")
 		return nil, rt.cfg.Peers.OfflineError(wire.CodeNotLeader)
 	}
+	rt.cfg.Peers.Demand(leader)
 	if link := rt.cfg.Peers.Link(leader); link != nil {
 		return link, nil
 	}

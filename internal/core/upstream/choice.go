@@ -124,6 +124,9 @@ func (u *Upstream) Hop(id room.ID, group uint32, duty geo.Duty) (geo.Hop, error)
 		return geo.Hop{}, cluster.NoGroup(group)
 	}
 	hop := geo.Hop{Self: geo.Site{Node: cl.Node, Region: cl.Region}, Room: id.App + "/" + id.Room, Duty: duty, Links: u.Links()}
+	if cl.AtSite() && !slices.ContainsFunc(replicas.Learners, cl.Reachable) { // no copy serves another site's group
+		u.cfg.Peers.Demand(replicas.Voters...)
+	}
 	local := u.cfg.Replicas.Has(group)
 	leader, _ := u.cfg.Replicas.Leader(group)
 	for _, m := range cl.View().Members {

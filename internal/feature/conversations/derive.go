@@ -59,7 +59,7 @@ func (s *Service) derive(ctx context.Context, items []*item) {
 const maxRequestSeqs = 20_000
 
 func (s *Service) deriveBatch(ctx context.Context, group uint32, batch []*item) error {
-	cutOff := s.cfg.Router.GroupCutOff(group)
+	cutOff := s.cfg.Router.NeededGroupCutOff(group)
 	for _, it := range batch {
 		it.cutOff = cutOff
 	}

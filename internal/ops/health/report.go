@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/failures"
@@ -53,6 +54,10 @@ func (s *Service) report() peerop.HealthReport {
 		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(),
 	}
 	r.Disk.Level = s.cfg.Cluster.OwnDiskLevel()
+	_, traffic := s.cfg.Mesh().Uplink()
+	for _, t := range traffic {
+		r.Uplink = append(r.Uplink, admin.SiteTraffic(t))
+	}
 	r.Avoids, _ = s.cfg.Avoided()
 	for _, status := range s.cfg.Replicas.Host().Status() {
 		r.Disk.Stalled = r.Disk.Stalled || status.State == "stalled"

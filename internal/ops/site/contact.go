@@ -132,8 +132,8 @@ func (s *Service) link(site string) (nearest mesh.Member) {
 	return nearest
 }
 
-// ask records the limits of a site, and returns its queued sends, or nil if no node answers.
-func (s *Service) ask(ctx context.Context, site string) *int {
+// ask records the limits of a site, and returns its queued sends and traffic, or nil if no node answers.
+func (s *Service) ask(ctx context.Context, site string) (_ *int, traffic []admin.SiteTraffic) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	var found limits
@@ -145,13 +145,27 @@ func (s *Service) ask(ctx context.Context, site string) *int {
 		if report, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Health, admin.NoArgs{}); err == nil {
 			queued, answered = queued+report.PendingSends, true
 			found.add(n, report)
+			traffic = addTraffic(traffic, report.Uplink)
 		}
 	}
 	if !answered {
-		return nil
+		return nil, nil
 	}
 	s.update(site, func(c *contact) { c.limits = found })
-	return &queued
+	return &queued, traffic
+}
+
+// maxTrafficKinds limits the kinds that a site's node can report.
+const maxTrafficKinds = 8
+
+func addTraffic(sum, more []admin.SiteTraffic) []admin.SiteTraffic {
+	for i, t := range more[:min(len(more), maxTrafficKinds)] {
+		if i == len(sum) {
+			sum = append(sum, admin.SiteTraffic{Kind: t.Kind})
+		}
+		sum[i].Sent, sum[i].Received = sum[i].Sent+t.Sent, sum[i].Received+t.Received
+	}
+	return sum
 }
 
 // certificateNames describes the kinds of peerop.CertificateHealth.

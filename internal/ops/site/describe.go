@@ -30,7 +30,7 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.SitesArgs) ([]
 	var calls sync.WaitGroup
 	for i := range sites {
 		calls.Go(func() {
-			sites[i].QueuedAtSite = s.ask(ctx, sites[i].Name)
+			sites[i].QueuedAtSite, sites[i].Traffic = s.ask(ctx, sites[i].Name)
 			s.setOfflineLimit(&sites[i])
 		})
 	}

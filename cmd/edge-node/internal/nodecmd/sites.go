@@ -87,6 +87,9 @@ func (a *app) printSite(s admin.SiteInfo) error {
 		link = fmt.Sprintf("%s, round trip %.1f ms", s.Link, s.RTT)
 	}
 	line("link", link)
+	for _, t := range s.Traffic {
+		line("traffic: "+cli.Printable(t.Kind), fmt.Sprintf("%.3f MB sent, %.3f MB received", float64(t.Sent)/1e6, float64(t.Received)/1e6))
+	}
 	line("last contact", lastContact(s))
 	line("queued sends", fmt.Sprintf("at the site: %s; for the site: %s", countText(s.QueuedAtSite), countText(s.QueuedForSite)))
 	line("ready for a cut", map[bool]string{true: "yes", false: "no"}[s.Ready])

@@ -1,0 +1,143 @@
+package mesh
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quic-go/quic-go"
+)
+
+// A hub serves the uplink of one leaf on an ordinary node.
+type hub struct {
+	m       *Mesh
+	leaf    *link
+	proxies sync.Map // *link by ordinary node
+	spares  semaphore
+}
+
+// serveHub serves an accepted uplink until it ends.
+func (m *Mesh) serveHub(ctx context.Context, node string, conn *quic.Conn) {
+	control, err := acceptControl(ctx, conn)
+	if err != nil {
+		_ = conn.CloseWithError(closeMoved, "no control stream")
+		return
+	}
+	h := &hub{m: m, leaf: m.newLink(node, conn), spares: make(semaphore, uplinkStreams/2)}
+	h.leaf.uplink, h.leaf.routed = newUplink(conn, control), h.fromLeaf
+	up, cancel := during(ctx, conn)
+	defer cancel()
+	m.wg.Go(func() { h.leaf.uplink.receive(func(kind byte, body []byte) { h.handle(up, kind, body) }) })
+	m.wg.Go(func() { m.closeWhenCut(h.leaf) })
+	m.wg.Go(func() { h.maintainProxies(up) })
+	m.serveLink(ctx, h.leaf)
+}
+
+func (h *hub) handle(ctx context.Context, kind byte, body []byte) {
+	switch kind {
+	case controlCap:
+		rate, _ := binary.Uvarint(body)
+		h.leaf.uplink.window.setCap(int(min(rate, math.MaxInt32)))
+	case controlSpare:
+		select {
+		case h.spares <- struct{}{}:
+			h.m.wg.Go(func() { h.serveSpare(ctx) })
+		default: // the leaf asks again
+		}
+	}
+}
+
+// serveSpare opens a stream, and serves it as if the leaf had opened it.
+func (h *hub) serveSpare(ctx context.Context) {
+	defer h.spares.release()
+	if s, err := h.leaf.conn.OpenStreamSync(ctx); err == nil {
+		_, _ = s.Write([]byte{streamVersion, streamSpare}) // after an error, dispatch fails too
+		h.m.dispatch(ctx, h.leaf, h.m.handlers, s)
+	}
+}
+
+// maintainProxies keeps a proxy connection beside each link to an ordinary node, and sends the leaf
+// this node's metadata.
+func (h *hub) maintainProxies(ctx context.Context) {
+	var own []byte
+	started := map[string]bool{}
+	for {
+		core := h.m.table.core.Load()
+		if body := h.m.gossip.body(); !bytes.Equal(body, own) {
+			own = body
+			h.announce(Alive, 0, appendMember(nil, h.m.cfg.Node, h.m.gossip.NodeMeta(0)))
+		}
+		for id := range core.nodes {
+			if !started[id] {
+				started[id] = true
+				h.m.wg.Go(func() { h.maintainProxy(ctx, id) })
+			}
+		}
+		select {
+		case <-core.next:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// announce sends the leaf a hubRoute.
+func (h *hub) announce(state State, rtt time.Duration, record []byte) {
+	h.leaf.uplink.send(controlRoute, append(binary.BigEndian.AppendUint32([]byte{byte(state)}, uint32(rtt.Microseconds())), record...))
+}
+
+// visitKinds are the only kinds of streams between two sites.
+var visitKinds = []byte{streamVisit, StreamRelay, StreamHistory, StreamFiles}
+
+// fromLeaf passes a stream of the leaf on to an ordinary node, or to the leaf of another site.
+func (h *hub) fromLeaf(ctx context.Context, to string, kind byte, s *Stream) {
+	if proxy, ok := h.proxies.Load(to); ok {
+		splice(ctx, s, proxy.(*link), kind, "")
+	} else if l := h.m.table.to(to); l != nil && l != h.leaf && l.leaf() && slices.Contains(visitKinds, kind) {
+		splice(ctx, s, l, kind, h.leaf.node)
+	} else {
+		s.reset(resetNoRoute)
+	}
+}
+
+// splice continues s on a new stream of l, in the name of the node from, until both directions end.
+func splice(ctx context.Context, s *Stream, l *link, kind byte, from string) {
+	opening, cancel := context.WithTimeout(ctx, slowTimeout)
+	next, err := openRouted(opening, l, kind, from)
+	cancel()
+	if err != nil {
+		s.reset(resetNoRoute)
+		return
+	}
+	size := 2 * windowPacket
+	if classOf(kind) == Bulk {
+		size = maxWindowChunk
+	}
+	var back sync.WaitGroup
+	back.Go(func() { copyStream(s, next, size) })
+	copyStream(next, s, size)
+	back.Wait()
+}
+
+// copyStream copies one direction. It passes resets on, so that truncated data never ends with io.EOF.
+func copyStream(to, from *Stream, buffer int) {
+	defer context.AfterFunc(to.Context(), func() { from.s.CancelRead(resetCode(context.Cause(to.Context()))) })()
+	if _, err := io.CopyBuffer(to, from, make([]byte, buffer)); err != nil {
+		to.s.CancelWrite(resetCode(err))
+		from.s.CancelRead(resetCode(err))
+	}
+	_ = to.s.Close()
+}
+
+func resetCode(err error) quic.StreamErrorCode {
+	if reset, ok := errors.AsType[*quic.StreamError](err); ok {
+		return reset.ErrorCode
+	}
+	return resetNoRoute
+}
