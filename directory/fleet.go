@@ -8,6 +8,9 @@ import (
 // fleetFactor multiplies the limits of sites, nodes, groups and join tokens from feature level 4.
 const fleetFactor = 8
 
+// hiddenAddr stands for the address of another site's node, which is reached only through the cloud.
+const hiddenAddr = "0.0.0.0:0"
+
 func (s *State) fleetLimit(limit int) int {
 	if s.level >= LevelDerivedLists {
 		return fleetFactor * limit

@@ -22,6 +22,9 @@ func TestSitesJoinWithoutSettling(t *testing.T) {
 			s = withChanges(t, s, directory.Change{PutRule: directory.AppRule{App: "works", Rule: directory.Rule{Pattern: "shop*", Homes: []string{"depot"}}}})
 		}
 	}
+	if other, _ := plantView(t, s).Node("shop0-1"); other.Addr == "b:1" {
+		t.Error("a site gets the address of another")
+	}
 	settled := withChanges(t, s, directory.Change{Settle: s.Placement()})
 	for i := range sites {
 		name := fmt.Sprint("shop", i)

@@ -57,6 +57,9 @@ func (s *State) copyRegions(from *State, site Site) {
 	s.loadSite(site)
 	visible := func(region string) bool { return s.IsSite(region) || !from.IsSite(region) }
 	for id, n := range from.nodes {
+		if n.Region != site.Name && from.IsSite(n.Region) && from.level >= LevelDerivedLists {
+			n.Addr = hiddenAddr
+		}
 		if visible(n.Region) {
 			s.nodes[id] = n
 		}

@@ -127,6 +127,25 @@ func TestUplinkBytesPerMessage(t *testing.T) {
 	})
 }
 
+// A site's connections count toward a quota between its reports.
+func TestQuotaCoversQuietSite(t *testing.T) {
+	withHomesWorld(t, nil, func(t *testing.T, w *homesWorld) {
+		_, err := operateOn(w.world, "fra-1", admin.SetApp, admin.SetAppArgs{ID: "q", App: "demo", Settings: []string{"connections=4"}})
+		ok(t, err)
+		for _, node := range []int{viaBox, viaCloud} {
+			for i := range 6 {
+				if c := w.come(fmt.Sprint("u", node, i), node); c != nil {
+					w.clients = append(w.clients, c)
+				}
+				time.Sleep(1500 * time.Millisecond)
+			}
+			if time.Sleep(25 * time.Second); len(w.clients) != 4 {
+				t.Fatalf("%d clients are connected, want 4", len(w.clients))
+			}
+		}
+	})
+}
+
 // A site does not wait for long at a node that is cut off from the directory.
 func TestSiteLeavesOutdatedNode(t *testing.T) {
 	withCopies(t, "fra fra fra", func(t *testing.T, w *world) {
