@@ -69,6 +69,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/threads.md":         followThreads,
 	"docs/guide/troubleshooting.md": troubleshoot,
 	"docs/guide/tutorial.md":        followTutorial,
+	"docs/guide/uplinks.md":         func(*testing.T, *document) {}, // no commands
 	"docs/guide/usage.md":           priceUsage,
 	"docs/guide/upgrade.md":         upgrade,
 }

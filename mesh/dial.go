@@ -212,6 +212,8 @@ func (m *Mesh) dialWelcomed(ctx context.Context, over *quic.Transport, to net.Ad
 		return nil, err
 	}
 	m.watchRefusal(conn)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout+10*conn.ConnectionStats().SmoothedRTT)
+	defer cancel()
 	welcome, err := conn.AcceptUniStream(ctx)
 	if err == nil {
 		deadline, _ := ctx.Deadline()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 // maintainUplink keeps an uplink whenever this node is a leaf. It runs one handshake at a time.
 func (m *Mesh) maintainUplink(ctx context.Context) {
 	failed := map[candidate]bool{}
-	for failures := 0; ctx.Err() == nil; {
+	for failures, timeouts := 0, 0; ctx.Err() == nil; {
 		if view := m.View(); !m.isLeaf() {
 			select {
 			case <-view.Next():
@@ -30,8 +31,12 @@ func (m *Mesh) maintainUplink(ctx context.Context) {
 			}
 			continue
 		}
-		r, ok := m.findHub(ctx, avoidRounds, func(c candidate) bool { return !failed[c] })
+		// A path can pass knocks and drop handshakes, so TCP gets every third attempt.
+		r, ok := m.findHub(ctx, avoidRounds, func(c candidate) bool { return !failed[c] && (c.tcp || timeouts%3 != 2) })
 		if !ok {
+			if len(m.cfg.UplinkRegions) > 0 {
+				m.log.Warn("no node of the regions that are allowed for the uplink answers", "regions", m.cfg.UplinkRegions)
+			}
 			clear(failed)
 			if r, ok = m.findHub(ctx, -1, func(candidate) bool { return true }); !ok {
 				continue
@@ -41,8 +46,11 @@ func (m *Mesh) maintainUplink(ctx context.Context) {
 		if m.leaf.failing.Store(err != nil); err != nil {
 			if failed[r.candidate] = true; isRejection(err) {
 				failed[candidate{r.node, r.addr, !r.tcp}] = true
+			} else {
+				timeouts++
 			}
 		} else {
+			timeouts = 0
 			clear(failed)
 			began := time.Now()
 			if m.serveUplinks(ctx, l); time.Since(began) > stableAfter {
@@ -107,22 +115,29 @@ func (m *Mesh) serveUplinks(ctx context.Context, l *link) {
 		if l = <-better; ctx.Err() == nil && (l == nil || l.node != old.node) {
 			m.tunnels.closeCarriers(old.node)
 		}
+		if closedWith(old.conn, wire.CloseShuttingDown) {
+			m.leaf.stopping, m.leaf.stoppedAt = old.node, time.Now()
+		}
 	}
 }
 
 // improveUplink returns a replacement for l, or nil once l has ended. It looks for one while the hub
-// is silent, reaches no majority of the ordinary nodes, or is connected over TCP.
+// is silent, drains, reaches no majority of the ordinary nodes, or is connected over TCP.
 func (m *Mesh) improveUplink(ctx context.Context, l *link) *link {
 	up, cancel := during(ctx, l.conn)
 	defer cancel()
 	pause, fine := improveMin, time.Now()
 	for sleep(up, pathCheckInterval); up.Err() == nil; sleep(up, pathCheckInterval) {
 		silent, isolated := m.judgeHub()
+		state := func(id string) State { p, _ := m.View().Member(id); return p.State }
+		draining := state(l.node) == Draining
 		var keep func(candidate) bool
 		switch {
 		case silent:
 			keep = func(c candidate) bool { return c.node != "" && c.node != l.node && c.tcp == l.tunnelled() }
-		case !isolated && !l.tunnelled():
+		case draining && (pause == improveMin || time.Since(fine) > pause):
+			keep = func(c candidate) bool { return state(c.node) == Alive }
+		case !draining && !isolated && !l.tunnelled():
 			pause, fine = improveMin, time.Now()
 			continue
 		case time.Since(fine) < pause+10*l.rtt():

@@ -36,6 +36,7 @@ func (m *Mesh) serveHub(ctx context.Context, node string, conn *quic.Conn) {
 	m.wg.Go(func() { h.leaf.uplink.receive(func(kind byte, body []byte) { h.handle(up, kind, body) }) })
 	m.wg.Go(func() { m.closeWhenCut(h.leaf) })
 	m.wg.Go(func() { h.maintainProxies(up) })
+	m.wg.Go(func() { h.announceSelf(up) })
 	m.serveLink(ctx, h.leaf)
 }
 
@@ -62,17 +63,11 @@ func (h *hub) serveSpare(ctx context.Context) {
 	}
 }
 
-// maintainProxies keeps a proxy connection beside each link to an ordinary node, and sends the leaf
-// this node's metadata.
+// maintainProxies keeps a proxy connection beside each link to an ordinary node.
 func (h *hub) maintainProxies(ctx context.Context) {
-	var own []byte
 	started := map[string]bool{}
 	for {
 		core := h.m.table.core.Load()
-		if body := h.m.gossip.body(); !bytes.Equal(body, own) {
-			own = body
-			h.announce(Alive, 0, appendMember(nil, h.m.cfg.Node, h.m.gossip.NodeMeta(0)))
-		}
 		for id := range core.nodes {
 			if !started[id] {
 				started[id] = true
@@ -87,10 +82,35 @@ func (h *hub) maintainProxies(ctx context.Context) {
 	}
 }
 
+// announceSelf sends the leaf this node's metadata, and each change to it.
+func (h *hub) announceSelf(ctx context.Context) {
+	h.m.awaitSite(ctx, h.leaf.node)
+	for own := []byte(nil); ctx.Err() == nil; {
+		core := h.m.table.core.Load()
+		if body := h.m.gossip.body(); !bytes.Equal(body, own) {
+			own = body
+			h.announce(Alive, 0, appendMember(nil, h.m.cfg.Node, h.m.gossip.NodeMeta(0)))
+		}
+		select {
+		case <-core.next:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (m *Mesh) awaitSite(ctx context.Context, node string) {
+	if m.cfg.AwaitSite != nil {
+		m.cfg.AwaitSite(ctx, node)
+	}
+}
+
 // announce sends the leaf a hubRoute.
 func (h *hub) announce(state State, rtt time.Duration, record []byte) {
 	h.leaf.uplink.send(controlRoute, append(binary.BigEndian.AppendUint32([]byte{byte(state)}, uint32(rtt.Microseconds())), record...))
 }
+
+// sitePrefix marks the source of a routed stream as a site's node. No node's name contains it.
+const sitePrefix = "/"
 
 // visitKinds are the only kinds of streams between two sites.
 var visitKinds = []byte{streamVisit, StreamRelay, StreamHistory, StreamFiles}
@@ -100,7 +120,7 @@ func (h *hub) fromLeaf(ctx context.Context, to string, kind byte, s *Stream) {
 	if proxy, ok := h.proxies.Load(to); ok {
 		splice(ctx, s, proxy.(*link), kind, "")
 	} else if l := h.m.table.to(to); l != nil && l != h.leaf && l.leaf() && slices.Contains(visitKinds, kind) {
-		splice(ctx, s, l, kind, h.leaf.node)
+		splice(ctx, s, l, kind, sitePrefix+h.leaf.node)
 	} else {
 		s.reset(resetNoRoute)
 	}

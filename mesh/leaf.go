@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,9 @@ type leaf struct {
 	// moved and moves slow down the switching between hubs that are all poor. See improveUplink.
 	moved time.Time
 	moves int
+	// stopping is the last hub that shut down. It answers knocks for a moment after that.
+	stopping  string
+	stoppedAt time.Time
 
 	mu       sync.Mutex // locked before table.mu
 	hub      *link
@@ -142,9 +146,10 @@ func (m *Mesh) recognize(id string) bool {
 
 // fromHub serves a stream that the hub has passed on from another node.
 func (m *Mesh) fromHub(ctx context.Context, from string, kind byte, s *Stream) {
+	from, site := strings.CutPrefix(from, sitePrefix)
 	// A new ordinary node can be faster than the directory that names it.
-	for view := m.View(); !m.recognize(from); view = m.View() {
-		if kind == streamVisit || s.Context().Err() != nil {
+	for view := m.View(); !m.recognize(from) || site != (m.Site(from) != ""); view = m.View() {
+		if site || s.Context().Err() != nil {
 			s.reset(resetNoRoute)
 			return
 		}

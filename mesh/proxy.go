@@ -178,10 +178,9 @@ func (m *Mesh) serveProxy(ctx context.Context, from string, conn *quic.Conn) err
 	if err != nil {
 		return err
 	}
-	if _, err := control.Write([]byte{streamVersion}); err != nil {
-		return err
-	}
 	m.wg.Go(func() {
+		m.awaitSite(conn.Context(), l.node)
+		_, _ = control.Write([]byte{streamVersion}) // the acceptance; it fails only with conn
 		for {
 			v, err := readVoucher(r)
 			if err != nil {

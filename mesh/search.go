@@ -111,7 +111,8 @@ func (m *Mesh) candidates(tcp bool, keep func(candidate) bool) (all []candidate)
 			continue
 		}
 		seeds = slices.DeleteFunc(seeds, func(addr string) bool { return addr == p.Addr })
-		if !p.Site && !p.Outbound && p.Addr != "" && m.allowsHub(p.Region) {
+		stopping := p.ID == m.leaf.stopping && time.Since(m.leaf.stoppedAt) < leaveTimeout*3/2
+		if !p.Site && !p.Outbound && p.Addr != "" && !stopping && m.allowsHub(p.Region) {
 			all = append(all, candidate{p.ID, p.Addr, tcp})
 		}
 	}

@@ -50,14 +50,31 @@ func TestLeafReachesAllNodesAndFailsOver(t *testing.T) {
 	})
 }
 
-func TestLeafLeavesIsolatedHub(t *testing.T) {
+func TestLeafLeavesDrainingOrIsolatedHub(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFleet(t, 1)
+		box := w.online(0)
+		draining, _ := w.hubOf(box)
+		draining.SetDraining(true)
+		time.Sleep(2 * time.Second)
+		hub, other := w.hubOf(box)
+		if hub == draining {
+			t.Error("the leaf stays at a draining hub")
+		}
+		w.net.Cut([]string{hub.host()}, cloudHosts)
+		time.Sleep(30 * time.Second)
+		box.checkEcho(other.cfg.Node, time.Second)
+	})
+}
+
+func TestLeafLeavesStoppedHubAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFleet(t, 1)
 		box := w.online(0)
 		hub, other := w.hubOf(box)
-		w.net.Cut([]string{hub.host()}, cloudHosts)
-		time.Sleep(30 * time.Second)
-		box.checkEcho(other.cfg.Node, time.Second)
+		hub.stop()
+		time.Sleep(500 * time.Millisecond)
+		box.wait(0, "another hub", linked(other.cfg.Node))
 	})
 }
 
@@ -236,7 +253,9 @@ func TestChatBesideTransfer(t *testing.T) {
 					if _, err := io.ReadFull(chat, message); err != nil {
 						t.Fatal(err)
 					}
-					sends = append(sends, time.Since(sent))
+					if c.then == nil || sent.Sub(began) > time.Minute { // the old window must drain first
+						sends = append(sends, time.Since(sent))
+					}
 				}
 				slices.Sort(sends)
 				took, p95, cost := time.Since(began), sends[len(sends)*95/100], float64(w.bytes.Load()-before)/size

@@ -62,9 +62,9 @@ func (p *Peers) AskBulk(ctx context.Context, node string, f *wire.Frame) (*wire.
 }
 
 func (p *Peers) askBulk(ctx context.Context, node string, f *wire.Frame) (*wire.Frame, error) {
-	link := p.awaitLink(ctx, node)
+	link := p.AwaitLink(ctx, node)
 	if link == nil {
-		return nil, errUnreachable(node)
+		return nil, p.errNoLink(node)
 	}
 	p.stamp(f)
 	if p.refusesBulk(node) {

@@ -104,9 +104,9 @@ func (p *Peers) Ask(ctx context.Context, node string, f *wire.Frame) (*wire.Fram
 }
 
 func (p *Peers) askLink(ctx context.Context, node string, f *wire.Frame) (*wire.Frame, error) {
-	link := p.awaitLink(ctx, node)
+	link := p.AwaitLink(ctx, node)
 	if link == nil {
-		return nil, errUnreachable(node)
+		return nil, p.errNoLink(node)
 	}
 	p.stamp(f)
 	return p.ask(ctx, node, link.Session, f)

@@ -19,6 +19,8 @@ const (
 	// longer, without any packet. A link itself takes ten seconds to time out.
 	minProbes      = 3
 	silenceTimeout = 1300 * time.Millisecond
+	// queueFactor times the queuing delay is added, because a lost packet takes that long to replace.
+	queueFactor = 4
 	// dialGrace is how long a starting node may take to get its first link.
 	dialGrace = 2 * time.Second
 )
@@ -42,7 +44,8 @@ func (p *Peers) Offline() bool { return p.OnPremises() && p.observeUplink(false)
 func (p *Peers) observeUplink(waiting bool) (offline bool) {
 	u, now := &p.uplink, time.Now()
 	var links []*Link
-	hasCloud, timeout := false, silenceTimeout
+	hasCloud, timeout, interval := false, silenceTimeout, probeInterval
+	hub, _ := p.mesh.Uplink()
 	state := p.cfg.Cluster.State()
 	u.mu.Lock()
 	for _, m := range p.mesh.View().Members {
@@ -51,7 +54,11 @@ func (p *Peers) observeUplink(waiting bool) (offline bool) {
 		}
 		hasCloud = true
 		if link, n := p.Link(m.ID), p.mesh.PacketsFrom(m.ID); link != nil && n > 0 {
-			if links, timeout = append(links, link), max(timeout, 2*m.MinRTT); n != u.packets[m.ID] {
+			if m.ID != hub && p.Connected(hub) { // it shares the hub's connection
+				continue
+			}
+			timeout, interval = max(timeout, 2*m.MinRTT+queueFactor*(m.RTT-m.MinRTT)), max(interval, m.RTT/3)
+			if links = append(links, link); n != u.packets[m.ID] {
 				u.packets[m.ID], u.active, u.probes = n, now, 0
 			}
 		}
@@ -60,7 +67,7 @@ func (p *Peers) observeUplink(waiting bool) (offline bool) {
 	if len(links) == 0 {
 		offline = hasCloud && (len(u.packets) > 0 || !u.started.IsZero() && now.Sub(u.started) >= dialGrace)
 	}
-	ping := (waiting || offline) && now.Sub(u.active) >= probeInterval
+	ping := (waiting || offline) && now.Sub(u.active) >= interval
 	if ping {
 		if u.active, u.probes = now, u.probes+1; u.probes == 1 {
 			u.firstProbe = now

@@ -36,7 +36,20 @@ func (rt *Router) leaderLink(group uint32) (*peer.Link, error) {
 		return link, nil
 	}
 	rt.cfg.Replicas.SetLeaderHint(group, "")
+	if err := rt.cfg.Peers.OtherSiteOffline(leader, wire.CodeNotLeader); err != nil {
+		return nil, err
+	}
 	return nil, retryable(wire.CodeNotLeader, "the leader %q of group %d cannot be reached now", leader, group)
+}
+
+// awaitDemandedLink waits while the link from this site to a leader at another one comes up.
+func (rt *Router) awaitDemandedLink(ctx context.Context, group uint32) {
+	if !rt.cfg.Cluster.AtSite() {
+		return
+	}
+	if leader, err := rt.cfg.Replicas.Leader(group); err == nil {
+		rt.cfg.Peers.AwaitLink(ctx, leader)
+	}
 }
 
 // awaitedLink is leaderLink for a group that owes this node an answer.
@@ -108,6 +121,7 @@ func (rt *Router) Propose(group uint32, generation uint64, command []byte, done 
 
 // ProposeWait proposes a command in a group and waits for the outcome.
 func (rt *Router) ProposeWait(ctx context.Context, group uint32, c room.Command) (*wire.Ack, error) {
+	rt.awaitDemandedLink(ctx, group)
 	return Await(ctx, func(done Done) { rt.Propose(group, rt.Generation(), c.Append(nil), done) })
 }
 

@@ -97,6 +97,9 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 
 // SendWait sends a command of the cluster's own and waits for the outcome.
 func (rt *Router) SendWait(ctx context.Context, c room.Command) (*wire.Ack, error) {
+	if rt.cfg.Cluster.AtSite() {
+		rt.awaitDemandedLink(ctx, rt.LikelyGroup(c.ID))
+	}
 	return Await(ctx, func(done Done) { rt.Send(c, rt.Generation(), done) })
 }
 
