@@ -40,6 +40,9 @@ func (n *testNode) Commit(ctx context.Context, c room.Command) error {
 	return err
 }
 
+// LinkedTo reports whether another node is up and linked to this one.
+func (n *testNode) LinkedTo(node string) bool { return n.parts.Cluster.Reachable(node) }
+
 // CommitIn proposes a command in a group, wherever its room belongs.
 func (n *testNode) CommitIn(ctx context.Context, group uint32, c room.Command) error {
 	_, err := n.parts.Router.ProposeWait(ctx, group, c)
