@@ -89,6 +89,12 @@ func (n *testNode) ContentsOf(t *testing.T, id room.ID) (contents []string) {
 	return contents
 }
 
+// NearestHead returns the head of a room of the app demo in the nearest replica, or 0.
+func (n *testNode) NearestHead(t *testing.T, name string) uint64 {
+	page, _ := n.parts.Router.Read(t.Context(), room.ID{App: "demo", Room: name}, &wire.History{Limit: 1}, wire.PageBytes)
+	return page.GetHeadSeq()
+}
+
 // Directory returns the node's copy of the directory.
 func (n *testNode) Directory() *directory.State { return n.parts.Cluster.State() }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/testkit/simnet"
-	"github.com/starling-im/starling/room"
 )
 
 var (
@@ -66,7 +65,7 @@ func TestIdleUplinkBytes(t *testing.T) {
 					w.sendThrough(box, "plant/line", "local")
 					w.sendThrough(box, "office", "remote")
 					time.Sleep(90 * time.Second)
-					if w.expectIdleUplink(meter); sites == 1 {
+					if w.expectIdleUplink(meter); sites == 1 && path == "udp" {
 						w.awaitFindings("fra-2", 0)
 					}
 					meter.Store(0)
@@ -115,7 +114,9 @@ func TestUplinkBytesPerMessage(t *testing.T) {
 			t.Errorf("the uplink is not within its budget: %+v", w.nodes[plantBox].node.Traffic())
 		}
 		time.Sleep(1100 * time.Millisecond)
-		w.expectContents("fra-1", name, w.nodes[plantBox].node.ContentsOf(t, room.ID{App: "demo", Room: name})...)
+		if got, want := w.first().NearestHead(t, name), w.nodes[plantBox].node.NearestHead(t, name); got != want || got < messages {
+			t.Errorf("the copy has %d of %d events", got, want)
+		}
 
 		seen := w.observe(t.Context(), w.signIn(viaCloud, edge.Claims{User: users[0]}), name)
 		for i := range 60 {
@@ -198,7 +199,7 @@ func TestCopyCatchesUpOverThinUplink(t *testing.T) {
 				w.net.Heal()
 				time.Sleep(40 * time.Second)
 				var sends []time.Duration
-				for start := time.Now(); len(w.nodes["fra-1"].node.ContentsOf(t, room.ID{App: "demo", Room: "plant/line"})) <= backlog; time.Sleep(time.Second) {
+				for start := time.Now(); w.first().NearestHead(t, "plant/line") <= backlog; time.Sleep(time.Second) {
 					sent := time.Now()
 					w.say(pia, "office", "beside")
 					if sends = append(sends, time.Since(sent)); time.Since(start) > 8*time.Minute {

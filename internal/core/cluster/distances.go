@@ -69,5 +69,5 @@ func (c *Cluster) UplinkDelay(node string) time.Duration {
 		return 0
 	}
 	m, _ := c.View().Member(node)
-	return min(3*m.RTT, maxUplinkDelay)
+	return min(3*max(m.RTT, m.MinRTT), maxUplinkDelay)
 }

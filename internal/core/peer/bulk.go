@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/client"
@@ -36,7 +37,8 @@ type bulkSession struct {
 	opened   chan struct{} // closed once session is set
 	ended    chan struct{}
 	session  *client.Session
-	lastUsed time.Time // guarded by Peers.bulkMu
+	lastUsed time.Time    // guarded by Peers.bulkMu
+	active   atomic.Int32 // requests in progress
 }
 
 type subscribersKey struct{}
@@ -79,6 +81,8 @@ func (p *Peers) askBulk(ctx context.Context, node string, f *wire.Frame) (*wire.
 		return nil, wire.Errorf(wire.CodeUnavailable, "too many concurrent history requests to node %q; retry later", node).After(cluster.RetryDelay)
 	}
 	defer b.requests.release()
+	b.active.Add(1)
+	defer b.active.Add(-1)
 	select {
 	case <-b.opened:
 		answer, err := p.ask(ctx, node, b.session, f)
@@ -169,6 +173,9 @@ func (p *Peers) awaitIdle(ctx context.Context, node string, b *bulkSession) {
 	for left := bulkIdleTimeout; left > 0 && ctx.Err() == nil; {
 		backoff.Sleep(ctx, left)
 		p.bulkMu.Lock()
+		if b.active.Load() > 0 { // a page can take minutes across an uplink
+			b.lastUsed = time.Now()
+		}
 		left = bulkIdleTimeout - time.Since(b.lastUsed)
 		if left <= 0 && p.bulk[node] == b {
 			delete(p.bulk, node)

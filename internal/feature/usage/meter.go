@@ -3,7 +3,6 @@ package usage
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -148,17 +147,7 @@ func (m *Meter) Run(ctx context.Context) error {
 	defer wg.Wait()
 	wg.Go(func() { m.measureStorage(ctx) })
 	wg.Go(func() { m.users.report(ctx) })
-	wg.Go(func() {
-		var last time.Time
-		for ctx.Err() == nil {
-			backoff.Sleep(ctx, replicateInterval)
-			m.expire()
-			if !m.cfg.Cluster.QuietSite() || time.Since(last) >= siteIdleInterval || !slices.Equal(m.ring, m.cfg.Cluster.Coordinators()) {
-				last = time.Now()
-				m.replicate(ctx)
-			}
-		}
-	})
+	wg.Go(func() { m.keepReplicating(ctx) })
 	saved := time.Now()
 	for ctx.Err() == nil {
 		backoff.Sleep(ctx, sampleInterval)

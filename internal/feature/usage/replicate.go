@@ -30,6 +30,27 @@ func holders(node string, alive []string) []string {
 	return ring[:min(replicationFactor, len(ring))]
 }
 
+// keepReplicating expires and replicates counters until ctx ends. A site replicates rarely, but at
+// once while it is being removed.
+func (m *Meter) keepReplicating(ctx context.Context) {
+	c := m.cfg.Cluster
+	var last time.Time
+	for tick := time.Tick(replicateInterval); ctx.Err() == nil; {
+		due := false
+		select {
+		case <-c.Changed():
+		case <-ctx.Done():
+		case <-tick:
+			m.expire()
+			due = !c.QuietSite() || time.Since(last) >= siteIdleInterval || !slices.Equal(m.ring, c.Coordinators())
+		}
+		if site, _ := c.State().Site(c.Region); due || site.Successor != "" {
+			last = time.Now()
+			m.replicate(ctx)
+		}
+	}
+}
+
 // replicate sends other nodes the records that they should hold and have not
 // received from this node. It also forwards replicas, so the counters of a node
 // that has left reach nodes that join later.
