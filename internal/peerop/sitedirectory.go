@@ -3,7 +3,7 @@ package peerop
 import (
 	"encoding/json"
 
-	"github.com/starling-im/starling/internal/delta"
+	"github.com/starling-im/starling/internal/core/dirsync/delta"
 )
 
 // SiteDirectoryArgs describe the directory that a site node has.

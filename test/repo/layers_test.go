@@ -50,10 +50,10 @@ var layers = map[int][]string{
 	},
 	layerFormat: {
 		"api/v1", "blob", "identity", "wire",
-		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/delta", "internal/picture", "internal/realip",
+		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/search/fulltext", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
-		"internal/core/space/budget",
+		"internal/core/dirsync/delta", "internal/core/space/budget",
 		"examples/functions", // the templates of "functions init"
 	},
 	layerAdmin:  {"api/admin"},

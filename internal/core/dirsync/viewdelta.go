@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/delta"
+	"github.com/starling-im/starling/internal/core/dirsync/delta"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )

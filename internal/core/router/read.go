@@ -135,6 +135,11 @@ func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id 
 	timeout, ask := bulkPageTimeout, rt.cfg.Peers.AskBulk
 	if h.Linearizable {
 		timeout = pageTimeout
+	} else if rt.cfg.Cluster.BeyondUplink(node) {
+		ask = func(ctx context.Context, node string, f *wire.Frame) (answer *wire.Frame, err error) {
+			answer, start, err = rt.askAcrossUplink(ctx, node, f)
+			return answer, err
+		}
 	}
 	if h.Limit == HeadOnly || h.Entries && h.AfterSeq > 0 { // a live list must not wait for bulk traffic
 		timeout, ask = pageTimeout, rt.cfg.Peers.Ask

@@ -49,6 +49,8 @@ type Config struct {
 
 // Router routes commands and reads to the groups of their rooms.
 type Router struct {
+	slowPages sync.Map // the *slowPage without a caller, by request
+
 	cfg     Config
 	pending *pending.Queue
 

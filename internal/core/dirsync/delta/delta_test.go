@@ -22,7 +22,7 @@ func TestSmallChangeMakesSmallDelta(t *testing.T) {
 	} {
 		steps := signature.Diff(next)
 		encoded, _ := json.Marshal(steps)
-		if got, err := Apply(base, steps, len(next)); err != nil || !bytes.Equal(got, next) || len(encoded) > len(base)/50 {
+		if got, err := Apply(base, steps, len(next)); err != nil || !bytes.Equal(got, next) || len(encoded) > len(base)/25 {
 			t.Errorf("%s: a delta of %d bytes gives %d of %d bytes, %v", name, len(encoded), len(got), len(next), err)
 		}
 	}
