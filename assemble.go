@@ -251,6 +251,7 @@ func (a *assembly) buildCore() {
 		Cluster: a.cluster, Log: a.log, Ask: a.gate.WithoutRefused(a.peers.Ask),
 		Leader:          func(group uint32) (string, error) { return a.router.Leader(group) },
 		NoteLeaderError: func(group uint32, err error) { a.replicas.NoteLeaderError(group, err) },
+		SeekLeader:      func(group uint32) { a.tasks.Go(func() { a.replicas.SeekLeader(a.tasks.Context(), group) }) },
 		Throttle:        func(app string) error { return a.usage.ThrottleChange(app) },
 	})
 	a.keyring = keyring.New(a.secret, cfg.Data, a.cluster.State)

@@ -247,7 +247,7 @@ func TestChatBesideTransfer(t *testing.T) {
 				began, before := time.Now(), w.bytes.Load()
 				go func() { _, _ = file.Write(make([]byte, size)) }()
 				var sends []time.Duration
-				for message := make([]byte, 100); w.stored.Load() < size && time.Since(began) <= c.limit; time.Sleep(c.limit / 200) {
+				for message := make([]byte, 100); w.stored.Load() < size && time.Since(began) <= c.limit; time.Sleep(c.limit / 600) {
 					sent := time.Now()
 					_, _ = chat.Write(message)
 					if _, err := io.ReadFull(chat, message); err != nil {

@@ -15,10 +15,14 @@ const (
 	maxWindowChunk                    = 24 * windowPacket
 	// A write of up to smallWrite bytes, such as a heartbeat, may exceed the window by startWindow.
 	smallWrite = 512
-	// The tolerated queue is two packets and an eighth of the round trip, but at least minQueueDelay.
+	// The tolerated queue is one packet and an eighth of the round trip, but at least minQueueDelay.
 	minQueueDelay = 20 * time.Millisecond
+	// The window grows fast after calmRounds without a queue.
+	calmRounds = 4
 	// baseDelayLife is how often the window drains to measure the delay of the empty line.
 	baseDelayLife = 30 * time.Second
+	// If that has grown by suspectDelay, retransmissions may be filling the line.
+	suspectDelay = 250 * time.Millisecond
 	// windowIdle is the pause after which the window starts small again.
 	windowIdle = 5 * time.Second
 )
@@ -38,6 +42,7 @@ type sendWindow struct {
 	base, least     time.Duration // the lowest delay since based, and in this round
 	based, lastEcho time.Time
 	round           time.Time // when this round began
+	calm            int       // rounds since the last one with a queue
 	sampled, full   bool      // in this round, an echo arrived; a writer had to wait
 
 	rate    int       // the operator's cap in bytes per second; 0 = none
@@ -50,7 +55,7 @@ type mark struct {
 	alone bool // no other was in flight
 }
 
-func newSendWindow() *sendWindow { return &sendWindow{size: startWindow} }
+func newSendWindow() *sendWindow { return &sendWindow{size: startWindow, calm: calmRounds} }
 
 func (w *sendWindow) setCap(rate int) {
 	w.mu.Lock()
@@ -137,7 +142,10 @@ func (w *sendWindow) echoed(arrived time.Time, minRTT time.Duration) {
 	m, now := w.marks[0], time.Now()
 	w.marks, w.flying, w.lastEcho = w.marks[1:], w.flying-m.bytes, now
 	delay := arrived.Sub(m.sent)
-	if delay <= w.base || m.alone && now.Sub(w.based) > baseDelayLife {
+	if w.base = min(w.base, delay); m.alone && now.Sub(w.based) > baseDelayLife {
+		if delay-w.base > suspectDelay {
+			w.size, w.calm = min(w.size, startWindow), 0
+		}
 		w.base, w.based = delay, now
 	}
 	if !w.sampled || delay < w.least {
@@ -148,12 +156,15 @@ func (w *sendWindow) echoed(arrived time.Time, minRTT time.Duration) {
 	}
 	queue, target := w.least-w.base, max(minQueueDelay, minRTT/8)
 	share := min(1, max(0, queue-target).Seconds()/max(now.Sub(m.sent), time.Millisecond).Seconds())
-	switch excess := int(share*float64(w.size)) - minWindow; {
+	if w.calm++; queue > target/2 {
+		w.calm = 0
+	}
+	switch excess := int(share*float64(w.size)) - windowPacket; {
 	case excess > 0:
 		w.size -= excess
-	case w.full && queue < target/2:
+	case w.full && w.calm > calmRounds:
 		w.size += w.size / 2
-	case w.full && excess < -windowPacket:
+	case w.full && queue < target:
 		w.size += max(windowPacket/2, w.size/16)
 	}
 	w.size = min(max(w.size, minWindow), maxWindow)

@@ -53,3 +53,12 @@ func (p *Peers) OtherSiteOffline(node, code string) error {
 func (p *Peers) errNoLink(node string) error {
 	return cmp.Or(p.CheckUplink(node), p.OtherSiteOffline(node, wire.CodeUnavailable), errUnreachable(node))
 }
+
+// OfflineCause is [Peers.OfflineError], but names the site that err names, if any.
+func (p *Peers) OfflineCause(err error, code string) *wire.Error {
+	e := p.OfflineError(code)
+	if cause := wire.AsError(err); cause.OfflineSite != "" && cause.OfflineSite != e.OfflineSite {
+		e.Message, e.OfflineSite = cause.Message, cause.OfflineSite
+	}
+	return e
+}

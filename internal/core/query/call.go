@@ -38,7 +38,9 @@ func CallLeader[A, R any](ctx context.Context, r *Registry, group uint32, op adm
 	if err == nil || leader == r.cfg.Cluster.Node {
 		return result, err
 	}
-	if ctx.Err() != nil { // the leader is silent: try another voter next time
+	if ctx.Err() != nil && r.cfg.Cluster.AtSite() && r.cfg.Cluster.BeyondUplink(leader) {
+		r.cfg.SeekLeader(group) // the line may only be slow, and trying another voter would abandon the sends in flight
+	} else if ctx.Err() != nil { // the leader is silent: try another voter next time
 		r.cfg.NoteLeaderError(group, wire.Errorf(wire.CodeNotLeader, "no response from %s", leader))
 	} else {
 		r.cfg.NoteLeaderError(group, err)

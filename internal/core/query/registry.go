@@ -52,6 +52,8 @@ type Config struct {
 	Leader func(group uint32) (string, error)
 	// NoteLeaderError learns from the error of a request to a group's leader.
 	NoteLeaderError func(group uint32, err error)
+	// SeekLeader asks a group's other voters for its leader, in the background.
+	SeekLeader func(group uint32)
 	// Throttle refuses a throttled operation if an app has called too many.
 	Throttle func(app string) error
 }

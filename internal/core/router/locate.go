@@ -170,7 +170,7 @@ func (rt *Router) lookup(ctx context.Context, id room.ID, groups []uint32, place
 	for _, g := range groups[1:] {
 		loc, err := rt.probeAndFence(ctx, g, id, placement)
 		if rt.cfg.Peers.IsOffline(err) {
-			return Location{}, rt.cfg.Peers.OfflineError(wire.CodeNotLeader)
+			return Location{}, rt.cfg.Peers.OfflineCause(err, wire.CodeNotLeader)
 		}
 		if err != nil {
 			return Location{}, retryable(wire.CodeNotLeader, "room %q may be in group %d, which is not responding: %v", id.Room, g, err)
