@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/mesh"
@@ -35,7 +37,8 @@ type bulkSession struct {
 	opened   chan struct{} // closed once session is set
 	ended    chan struct{}
 	session  *client.Session
-	lastUsed time.Time // guarded by Peers.bulkMu
+	lastUsed time.Time    // guarded by Peers.bulkMu
+	active   atomic.Int32 // requests in progress
 }
 
 type subscribersKey struct{}
@@ -62,9 +65,9 @@ func (p *Peers) AskBulk(ctx context.Context, node string, f *wire.Frame) (*wire.
 }
 
 func (p *Peers) askBulk(ctx context.Context, node string, f *wire.Frame) (*wire.Frame, error) {
-	link := p.Link(node)
+	link := p.AwaitLink(ctx, node)
 	if link == nil {
-		return nil, errUnreachable(node)
+		return nil, p.errNoLink(node)
 	}
 	p.stamp(f)
 	if p.refusesBulk(node) {
@@ -78,6 +81,8 @@ func (p *Peers) askBulk(ctx context.Context, node string, f *wire.Frame) (*wire.
 		return nil, wire.Errorf(wire.CodeUnavailable, "too many concurrent history requests to node %q; retry later", node).After(cluster.RetryDelay)
 	}
 	defer b.requests.release()
+	b.active.Add(1)
+	defer b.active.Add(-1)
 	select {
 	case <-b.opened:
 		answer, err := p.ask(ctx, node, b.session, f)
@@ -148,7 +153,7 @@ func (p *Peers) runBulk(ctx context.Context, node string, b *bulkSession) error 
 		return err
 	}
 	b.session = client.NewSession(client.SessionConfig{
-		Commands: bulkStream{s, p, node}, MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
+		Commands: bulkStream{p.watched(node, s), p, node}, MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
 	})
 	close(b.opened)
 	var wg sync.WaitGroup
@@ -168,6 +173,9 @@ func (p *Peers) awaitIdle(ctx context.Context, node string, b *bulkSession) {
 	for left := bulkIdleTimeout; left > 0 && ctx.Err() == nil; {
 		backoff.Sleep(ctx, left)
 		p.bulkMu.Lock()
+		if b.active.Load() > 0 { // a page can take minutes across an uplink
+			b.lastUsed = time.Now()
+		}
 		left = bulkIdleTimeout - time.Since(b.lastUsed)
 		if left <= 0 && p.bulk[node] == b {
 			delete(p.bulk, node)
@@ -179,7 +187,7 @@ func (p *Peers) awaitIdle(ctx context.Context, node string, b *bulkSession) {
 // bulkStream records that a node refused the stream kind before the waiting
 // requests fail, so that they can fall back to the link.
 type bulkStream struct {
-	*mesh.Stream
+	consensus.Stream
 	peers *Peers
 	node  string
 }

@@ -135,11 +135,16 @@ func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id 
 	timeout, ask := bulkPageTimeout, rt.cfg.Peers.AskBulk
 	if h.Linearizable {
 		timeout = pageTimeout
+	} else if rt.cfg.Cluster.BeyondUplink(node) {
+		ask = func(ctx context.Context, node string, f *wire.Frame) (answer *wire.Frame, err error) {
+			answer, start, err = rt.askAcrossUplink(ctx, node, f)
+			return answer, err
+		}
 	}
 	if h.Limit == HeadOnly || h.Entries && h.AfterSeq > 0 { // a live list must not wait for bulk traffic
 		timeout, ask = pageTimeout, rt.cfg.Peers.Ask
 	}
-	attempt, cancel := context.WithTimeout(ctx, timeout)
+	attempt, cancel := rt.cfg.Peers.WithTimeout(ctx, node, timeout)
 	defer cancel()
 	answer, err := ask(attempt, node, &wire.Frame{Body: &wire.Frame_History{History: request}})
 	if err != nil {

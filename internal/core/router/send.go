@@ -97,13 +97,16 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 
 // SendWait sends a command of the cluster's own and waits for the outcome.
 func (rt *Router) SendWait(ctx context.Context, c room.Command) (*wire.Ack, error) {
+	if rt.cfg.Cluster.AtSite() {
+		rt.awaitDemandedLink(ctx, rt.LikelyGroup(c.ID))
+	}
 	return Await(ctx, func(done Done) { rt.Send(c, rt.Generation(), done) })
 }
 
 // runSearch finds a room and then drains its queue. Sends that arrive meanwhile
 // join the queue, so none overtakes another.
 func (rt *Router) runSearch(id room.ID, s *search) {
-	ctx, cancel := context.WithTimeout(rt.cfg.Tasks.Context(), searchTimeout)
+	ctx, cancel := rt.cfg.Peers.WithTimeout(rt.cfg.Tasks.Context(), "", searchTimeout)
 	defer cancel()
 	loc, err := rt.Find(ctx, id)
 	if err == nil && loc.Unconfirmed {

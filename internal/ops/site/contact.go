@@ -120,20 +120,25 @@ func (s *Service) contact(site string) contact {
 // link returns the nearest node that is linked to this one across a site's uplink, or the zero Member.
 func (s *Service) link(site string) (nearest mesh.Member) {
 	c := s.cfg.Cluster
-	for _, m := range c.View().Members {
-		across := m.Region == site && !c.State().IsRevoked(m.ID)
-		if c.Region == site {
-			across = ordinary(c.State(), m.ID)
+	view := c.View()
+	members := view.Members
+	if c.Region != site {
+		members = nil
+		for _, n := range c.State().SiteNodes(site) {
+			m, _ := view.Member(n.ID)
+			members = append(members, m)
 		}
-		if across && m.Linked && m.State.Here() && (!nearest.Linked || m.RTT < nearest.RTT) {
+	}
+	for _, m := range members {
+		if across := c.Region != site || ordinary(c.State(), m.ID); across && m.Linked && m.State.Here() && (!nearest.Linked || m.RTT < nearest.RTT) {
 			nearest = m
 		}
 	}
 	return nearest
 }
 
-// ask records the limits of a site, and returns its queued sends, or nil if no node answers.
-func (s *Service) ask(ctx context.Context, site string) *int {
+// ask records the limits of a site, and returns its queued sends and traffic, or nil if no node answers.
+func (s *Service) ask(ctx context.Context, site string) (_ *int, traffic []admin.SiteTraffic) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	var found limits
@@ -145,13 +150,27 @@ func (s *Service) ask(ctx context.Context, site string) *int {
 		if report, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Health, admin.NoArgs{}); err == nil {
 			queued, answered = queued+report.PendingSends, true
 			found.add(n, report)
+			traffic = addTraffic(traffic, report.Uplink)
 		}
 	}
 	if !answered {
-		return nil
+		return nil, nil
 	}
 	s.update(site, func(c *contact) { c.limits = found })
-	return &queued
+	return &queued, traffic
+}
+
+// maxTrafficKinds limits the kinds that a site's node can report.
+const maxTrafficKinds = 8
+
+func addTraffic(sum, more []admin.SiteTraffic) []admin.SiteTraffic {
+	for i, t := range more[:min(len(more), maxTrafficKinds)] {
+		if i == len(sum) {
+			sum = append(sum, admin.SiteTraffic{Kind: t.Kind})
+		}
+		sum[i].Sent, sum[i].Received = sum[i].Sent+t.Sent, sum[i].Received+t.Received
+	}
+	return sum
 }
 
 // certificateNames describes the kinds of peerop.CertificateHealth.
