@@ -32,6 +32,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/cluster.md":         firstCluster,
 	"docs/guide/cluster-secret.md":  func(*testing.T, *document) {}, // no commands; test/compat rotates the secret
 	"docs/guide/disk-space.md":      func(*testing.T, *document) {}, // no commands; TestFullDisks follows the runbook
+	"docs/guide/site-files.md":      func(*testing.T, *document) {}, // no commands
 	"docs/guide/functions.md":       deployFunctions,
 	"docs/guide/forecasting.md":     tryForecasts,
 	"docs/guide/hardening.md":       harden,

@@ -9,33 +9,28 @@ import (
 
 // content reads a file from its parts.
 type content struct {
-	ctx        context.Context
-	files      *Files
-	source     Source
-	copies     *failover // if set, it is read instead of source
-	record     Record
-	offset     int64
-	part       []byte // cached part with index n-1; none if n is 0
-	n          int
-	beforePart func() // called before each part is fetched; may be nil
+	ctx    context.Context
+	files  *Files
+	source Source
+	copies *failover // if set, it is read instead of source
+	record Record
+	offset int64
+	part   []byte // what has arrived of the part with index n-1; none if n is 0
+	n      int
 }
 
 func (c *content) Read(b []byte) (int, error) {
 	if c.offset >= c.record.Size {
 		return 0, io.EOF
 	}
-	n := int(c.offset / PartBytes)
-	if c.n != n+1 {
-		if c.beforePart != nil {
-			c.beforePart()
-		}
-		data, err := c.fetch(n)
+	n, from := int(c.offset/PartBytes), int(c.offset%PartBytes)
+	if c.n != n+1 || from >= len(c.part) {
+		data, err := c.fetch(n, from+1)
 		if err != nil {
 			return 0, err
 		}
 		c.part, c.n = data, n+1
 	}
-	from := int(c.offset % PartBytes)
 	if from >= len(c.part) {
 		return 0, io.ErrUnexpectedEOF
 	}
@@ -44,9 +39,9 @@ func (c *content) Read(b []byte) (int, error) {
 	return read, nil
 }
 
-func (c *content) fetch(n int) ([]byte, error) {
+func (c *content) fetch(n, need int) ([]byte, error) {
 	if c.copies != nil {
-		return c.copies.part(c.ctx, n)
+		return c.copies.part(c.ctx, n, need)
 	}
 	if n >= len(c.record.Parts) {
 		return nil, fmt.Errorf("file %s is missing part %d", c.record.File, n)

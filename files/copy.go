@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -45,7 +46,7 @@ func (f *Files) CopyFrom(ctx context.Context, node string, id room.ID, file stri
 	}
 	stored, err := f.intactContent(ctx, id, file, o.Verify)
 	if err == nil && stored.File == "" {
-		if stored, err = f.copyContent(ctx, f.source(node), source); err != nil {
+		if stored, err = f.copyContent(ctx, node, source); err != nil {
 			return Record{}, err
 		}
 		// A transfer takes time, in which the file or its uploader may have been erased.
@@ -92,7 +93,7 @@ func (f *Files) intactContent(ctx context.Context, id room.ID, file string, veri
 
 // copyContent stores the parts and the thumbnail of a file in a new folder, without doneMarker. A
 // folder's name is never used twice, so a copy cannot collide with the deletion of an earlier one.
-func (f *Files) copyContent(ctx context.Context, from Source, source Record) (Record, error) {
+func (f *Files) copyContent(ctx context.Context, node string, source Record) (Record, error) {
 	l := Signed{App: source.App, Room: source.Room, File: source.File, Size: source.Size, User: source.User}
 	dir, base := path.Split(f.uploadFolder(l, "copy"))
 	l.Parts = dir + copyPrefix + base
@@ -104,7 +105,7 @@ func (f *Files) copyContent(ctx context.Context, from Source, source Record) (Re
 		return Record{}, err
 	}
 	u.imported = true
-	v := &verifier{files: f, source: from, record: source}
+	v := &verifier{files: f, source: f.source(node), node: node, record: source}
 	for u.offset() < l.Size {
 		if err := u.copyPart(ctx, v); err != nil {
 			return Record{}, err
@@ -117,7 +118,7 @@ func (f *Files) copyContent(ctx context.Context, from Source, source Record) (Re
 	if r.Folder, r.Parts = u.folder, append(slices.Clip(u.parts), doneMarker); !r.Thumb {
 		return r, nil
 	}
-	image, err := v.thumbnail(ctx)
+	image, err := v.fetchThumbnail(ctx)
 	if errors.Is(err, ErrDamaged) {
 		r.Thumb = false
 		err = f.inspect(ctx, &r, l)
@@ -129,6 +130,13 @@ func (f *Files) copyContent(ctx context.Context, from Source, source Record) (Re
 
 // copyPart copies the next part. Taking a slot per part lets small files pass large ones.
 func (u *upload) copyPart(ctx context.Context, from *verifier) error {
+	if read := u.files.openPart(ctx, from.node, from.record, len(u.parts)); read != nil { // it may take minutes, so it gets no slot
+		data, err := read(ctx, math.MaxInt)
+		if err != nil {
+			return err
+		}
+		return u.storePart(ctx, data, len(data))
+	}
 	select {
 	case u.files.copySlots <- struct{}{}:
 		defer func() { <-u.files.copySlots }()

@@ -3,7 +3,9 @@ package files
 import (
 	"errors"
 	"io"
+	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/wire"
@@ -13,8 +15,9 @@ const (
 	// readTimeout limits a client's idle time, and partTimeout the time to upload one part.
 	readTimeout = 30 * time.Second
 	partTimeout = 10 * time.Minute
-	// writeTimeout limits the time that a client takes to read a part or a response.
+	// writeTimeout limits the time that a client takes to read writeStep bytes or a response.
 	writeTimeout = 2 * time.Minute
+	writeStep    = 32 << 10
 	// replicateTimeout limits how long a request waits for the copies of a complete upload.
 	replicateTimeout = 100 * time.Second
 )
@@ -47,4 +50,20 @@ func (p *deadlineReader) Read(b []byte) (int, error) {
 		err = wire.Errorf(wire.CodeUnavailable, "the upload is too slow: get the offset with HEAD and resume from there").After(busyRetryDelay)
 	}
 	return n, err
+}
+
+// deadlineWriter writes a download for as long as the client makes progress.
+type deadlineWriter struct{ http.ResponseWriter }
+
+func (w deadlineWriter) Write(b []byte) (written int, _ error) {
+	conn := http.NewResponseController(w.ResponseWriter)
+	for step := range slices.Chunk(b, writeStep) {
+		_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+		n, err := w.ResponseWriter.Write(step)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	_ = conn.SetWriteDeadline(time.Time{})
+	return written, nil
 }

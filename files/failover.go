@@ -17,6 +17,9 @@ type failover struct {
 	copy    *verifier
 	others  []string // nodes to try next
 	located bool     // others has been looked up
+
+	arriving     PartReader // of the current copy
+	arrivingPart int
 }
 
 // openDownload finds a copy of a file: in this store, else in that of node, else anywhere.
@@ -45,7 +48,7 @@ func (o *failover) use(node string, r Record) {
 	if !o.located && (f.cfg.MayCache == nil || f.cfg.MayCache(o.id)) {
 		source = f.cachedSource(node)
 	}
-	o.node, o.copy = node, &verifier{files: f, source: source, record: r}
+	o.node, o.arriving, o.copy = node, nil, &verifier{files: f, node: node, source: source, record: r}
 }
 
 // advance moves to the next copy. If there is none, it returns cause or a better explanation.
@@ -81,12 +84,21 @@ func (o *failover) try(ctx context.Context, read func() ([]byte, error)) ([]byte
 	}
 }
 
-func (o *failover) part(ctx context.Context, n int) ([]byte, error) {
-	return o.try(ctx, func() ([]byte, error) { return o.copy.part(ctx, n) })
+// part returns part n, or at least its first need bytes.
+func (o *failover) part(ctx context.Context, n, need int) ([]byte, error) {
+	return o.try(ctx, func() ([]byte, error) {
+		if o.arriving == nil || o.arrivingPart != n {
+			o.arriving, o.arrivingPart = o.files.openPart(ctx, o.node, o.copy.record, n), n
+		}
+		if o.arriving != nil {
+			return o.arriving(ctx, need)
+		}
+		return o.copy.part(ctx, n)
+	})
 }
 
 func (o *failover) thumbnail(ctx context.Context) ([]byte, error) {
-	return o.try(ctx, func() ([]byte, error) { return o.copy.thumbnail(ctx) })
+	return o.try(ctx, func() ([]byte, error) { return o.copy.fetchThumbnail(ctx) })
 }
 
 // content returns a reader of the file.

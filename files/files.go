@@ -122,6 +122,11 @@ type Config struct {
 	Changed func(Record)
 	// MayServe returns an error if a stored file must not be downloaded with a URL.
 	MayServe func(context.Context, Signed, Record) error
+	// OpenPart, if it returns a reader, replaces Far and Cache for part n of a node's copy, which is the
+	// named object. Part -1 is the thumbnail.
+	OpenPart func(ctx context.Context, node string, r Record, n int, object string) PartReader
+	// SlowCopies reports whether Replicate may take any time for a room, and detects a stall itself.
+	SlowCopies func(room.ID) bool
 
 	// NameKey, if set, returns the key for object names, instead of the one derived from Secret.
 	NameKey func() []byte

@@ -46,7 +46,7 @@ func (f *Files) Sweep(ctx context.Context, apps []string, visit func(Record)) er
 	index, indexErr := f.cfg.Store.List(ctx, f.index())
 	records, err := f.cfg.Store.List(ctx, f.records())
 	if err == nil && len(records) > 0 {
-		err = t.refreshApps(ctx)
+		err = t.refreshApps(ctx, f.records(), records)
 	}
 	if err != nil {
 		return f.summarize([]error{err})
@@ -64,8 +64,14 @@ func (f *Files) Sweep(ctx context.Context, apps []string, visit func(Record)) er
 }
 
 // refreshApps follows each listing, which may have objects of an app that is newer than the pass.
-func (t *gcPass) refreshApps(ctx context.Context) error {
+func (t *gcPass) refreshApps(ctx context.Context, folder string, listed []blob.Listed) error {
 	f := t.files
+	if t.visit != nil && !slices.ContainsFunc(listed, func(l blob.Listed) bool {
+		hashed, _, _ := strings.Cut(strings.TrimPrefix(l.Name, folder+"/"), "/")
+		return t.apps[hashed] == ""
+	}) {
+		return nil // nothing will be deleted for lack of its app
+	}
 	if f.cfg.CheckApps != nil {
 		if err := f.cfg.CheckApps(ctx); err != nil {
 			return err
@@ -149,7 +155,7 @@ func (t *gcPass) deleteUnused(ctx context.Context) []error {
 	f := t.files
 	all, err := f.cfg.Store.List(ctx, f.parts())
 	if err == nil && len(all) > 0 {
-		err = t.refreshApps(ctx)
+		err = t.refreshApps(ctx, f.parts(), all)
 	}
 	if err != nil {
 		return []error{err}

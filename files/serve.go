@@ -148,9 +148,14 @@ func (f *Files) serveUpload(w http.ResponseWriter, r *http.Request, l Signed) er
 	h.Set("Cache-Control", "no-store")
 	offset, err := f.receiveRequest(conn, r, l)
 	if err == nil && offset == l.Size && f.cfg.Replicate != nil {
-		ctx, cancel := context.WithTimeout(r.Context(), replicateTimeout)
+		timeout := replicateTimeout
+		if f.cfg.SlowCopies != nil && f.cfg.SlowCopies(room.ID{App: l.App, Room: l.Room}) {
+			timeout = UploadLife
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), timeout)
 		defer cancel()
-		_ = conn.SetReadDeadline(time.Now().Add(writeTimeout)) // its expiry would cancel the request
+		until := time.Now().Add(timeout + writeTimeout) // the expiry of a deadline would cancel the request
+		_, _ = conn.SetReadDeadline(until), conn.SetWriteDeadline(until)
 		err = f.cfg.Replicate(ctx, l)
 	}
 	if err != nil {
@@ -227,8 +232,9 @@ func (f *Files) serveDownload(w http.ResponseWriter, r *http.Request, l Signed, 
 	}
 	h, conn := w.Header(), http.NewResponseController(w)
 	c, record := copies.content(r.Context()), copies.copy.record
-	c.beforePart = func() { _ = conn.SetWriteDeadline(time.Now().Add(writeTimeout)) }
-	c.beforePart()
+	_ = conn.SetWriteDeadline(time.Time{}) // a wait for the store is not the client's fault
+	defer func() { _ = conn.SetWriteDeadline(time.Now().Add(writeTimeout)) }()
+	w = deadlineWriter{w}
 	h.Set("Cache-Control", "private, max-age="+strconv.Itoa(int(URLLife.Seconds())))
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
 	if thumb {

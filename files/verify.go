@@ -39,6 +39,7 @@ func (f *Files) writesChecksums() bool { return f.cfg.Replicated == nil || f.cfg
 type verifier struct {
 	files  *Files
 	source Source
+	node   string // of source; only for Config.OpenPart
 	record Record
 	sum    []byte // the SHA-256 state before the part next
 	next   int
@@ -50,6 +51,11 @@ func (v *verifier) part(ctx context.Context, n int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return v.check(ctx, n, h, data)
+}
+
+// check returns data if it is the intact content of part n.
+func (v *verifier) check(ctx context.Context, n int, h partHeader, data []byte) (_ []byte, err error) {
 	valid := h.CRC == crc32.ChecksumIEEE(data)
 	if h.CRC == 0 {
 		if valid, err = v.continuesHash(ctx, n, h, data); err != nil {

@@ -36,6 +36,9 @@ type groupAudit struct {
 	// digests holds those of the nodes asked so far, with nil for a failure. If it is nil, none are used.
 	digests map[string]*digestAnswer
 
+	requested bool                // by an operator
+	members   map[string][]string // by app; see nodesToAsk
+
 	status admin.FileStatusInfo
 	marks  []uint64  // of the files that are known to have been stored
 	absent []fileRef // the lost and the unreachable files
@@ -57,7 +60,7 @@ func (s *Service) audit(ctx context.Context) (result peerop.FileAudit, absent []
 		return s.bucket.files.Index(ctx)
 	})
 	for id, index := range s.ledIndexes() {
-		a := &groupAudit{Service: s, index: index, survey: survey, listBucket: listBucket}
+		a := &groupAudit{Service: s, index: index, survey: survey, listBucket: listBucket, requested: requested, members: map[string][]string{}}
 		a.group, _ = s.cfg.Cluster.State().Group(id)
 		complete := s.updateIndex(ctx, index)
 		if !requested || index.size.Load() > maxDirectAudit {
@@ -114,10 +117,9 @@ func (a *groupAudit) check(ctx context.Context, batch []auditItem) {
 		a.ask(ctx, item, replicas)
 	}
 	a.survey.flush(ctx)
-	members := a.members()
 	for _, item := range items {
 		if len(item.intact()) < 2 {
-			a.ask(ctx, item, members)
+			a.ask(ctx, item, a.nodesToAsk(item))
 		}
 	}
 	a.survey.flush(ctx)
@@ -125,9 +127,21 @@ func (a *groupAudit) check(ctx context.Context, batch []auditItem) {
 		if holders := item.intact(); len(holders) > 0 {
 			a.countCopies(item, holders)
 		} else if sent, err := a.refersTo(a.group.ID, item.fileRef, item.seq); sent || err != nil { // and not deleted meanwhile
-			a.countAbsent(ctx, item, a.cfg.Cluster.Serving(members, item.App))
+			a.countAbsent(ctx, item, a.nodesToAsk(item))
 		}
 	}
+}
+
+// nodesToAsk returns the nodes that may have a file. Only an audit on request costs other sites traffic.
+func (a *groupAudit) nodesToAsk(item auditItem) []string {
+	if a.members[item.App] == nil {
+		usual, others := a.nodesFor(item.id())
+		if !a.requested {
+			others = slices.DeleteFunc(others, a.cfg.Cluster.Reachable)
+		}
+		a.members[item.App] = append(usual, others...)
+	}
+	return a.members[item.App]
 }
 
 // ask finds out which nodes have a file. If this node has it, so has each node with the same digest

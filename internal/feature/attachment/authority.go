@@ -26,6 +26,12 @@ import (
 // sendCheckTimeout limits the wait for a room's leader when the right to use a URL is checked.
 const sendCheckTimeout = 900 * time.Millisecond
 
+// uplinkRecheckInterval is how often a running transfer checks that right across an uplink. The context
+// of its request has the time of the last check under roomCheckKey.
+const uplinkRecheckInterval = 30 * time.Second
+
+type roomCheckKey struct{}
+
 // urlGrant is the authority under which a URL was issued. The URL carries it encrypted, because
 // users pass download links on.
 type urlGrant struct {
@@ -102,6 +108,12 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 		}
 	}
 	id := room.ID{App: l.App, Room: l.Room}
+	if last, ok := ctx.Value(roomCheckKey{}).(*time.Time); ok && s.beyondUplink(id) && !s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
+		if time.Since(*last) < uplinkRecheckInterval {
+			return nil
+		}
+		*last = time.Now()
+	}
 	switch {
 	case g.Backend:
 		return nil
@@ -114,7 +126,7 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 // checkMayRead refuses a user who can no longer read a room. If the room is unreachable, the check
 // that was made when the link was issued stands.
 func (s *Service) checkMayRead(ctx context.Context, id room.ID, user string) error {
-	ctx, cancel := context.WithTimeout(ctx, sendCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeoutFor(id, sendCheckTimeout))
 	defer cancel()
 	_, err := s.readableHead(ctx, relay.Peer{App: id.App, User: user}, id)
 	if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeDeleted {
@@ -170,7 +182,7 @@ func (s *Service) checkMaySend(ctx context.Context, id room.ID, user string) err
 	if user == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, sendCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeoutFor(id, sendCheckTimeout))
 	defer cancel()
 	loc, err := s.cfg.Router.Find(ctx, id)
 	if err != nil {

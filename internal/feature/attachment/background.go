@@ -86,6 +86,7 @@ func (s *Service) watchChanges(ctx context.Context) {
 		if time.Since(tidied) >= minPassInterval {
 			tidied = time.Now()
 			s.cache.Tidy()
+			s.parts.tidy()
 			s.saveRemoved(ctx)
 			s.outages.beginPass(s.cfg.Cluster.Now())
 		}

@@ -43,7 +43,10 @@ func (r fileRef) id() room.ID { return room.ID{App: r.App, Room: r.Room} }
 // peerMux serves all requests of other nodes.
 func (s *Service) peerMux() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", peerHandler(s.files, servedStore{s.local.objects, s}))
+	objects := peerHandler(s.files, servedStore{s.local.objects, s})
+	mux.Handle("/", objects)
+	mux.Handle("GET "+objectsPath+"{name...}", s.withPieces(objects))
+	mux.HandleFunc("POST "+partPath, s.servePart)
 	handleCall(mux, surveyPath, s.answerSurvey)
 	handleCall(mux, fetchPath, s.fetch)
 	handleCall(mux, verifyPath, s.verifyNow)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -16,6 +17,8 @@ import (
 type digestRequest struct {
 	Group uint32 `json:"group"`
 	Tag   uint64 `json:"tag,omitzero"`
+	// Changed is set across an uplink if the sender's own digest has changed since its last request.
+	Changed bool `json:"changed,omitzero"`
 }
 
 // A digestAnswer has no Ranges if its Tag is that of the request.
@@ -23,6 +26,14 @@ type digestAnswer struct {
 	Tag        uint64 `json:"tag"`
 	Generation uint64 `json:"generation"`
 	Ranges     digest `json:"ranges,omitempty"`
+}
+
+// A knownDigest is a node's latest answer. Across an uplink, one that has come twice is reused for
+// verifyInterval, or until the digest of either node changes.
+type knownDigest struct {
+	digestAnswer
+	ownTag uint64
+	until  time.Time
 }
 
 type replicaKey struct {
@@ -36,6 +47,17 @@ func (s *Service) answerDigest(ctx context.Context, q digestRequest) (a digestAn
 		if g, _ := s.cfg.Cluster.State().Group(q.Group); g.Region != site || !s.spansUplink(g) {
 			return a, errOtherApp
 		}
+	}
+	if q.Changed {
+		g, _ := s.cfg.Cluster.State().Group(q.Group)
+		for _, node := range replicasOf(g) {
+			if value, ok := s.digests.Load(replicaKey{node, g.ID}); ok {
+				known := value.(knownDigest)
+				known.until = time.Time{}
+				s.digests.Store(replicaKey{node, g.ID}, known)
+			}
+		}
+		s.comparisons.wake()
 	}
 	if a.Ranges, a.Generation = s.inventory.digest(q.Group); a.Generation == 0 {
 		return a, wire.Errorf(wire.CodeUnavailable, "node %s is still listing its files", s.local.node)
@@ -53,13 +75,26 @@ func (s *Service) digestOf(ctx context.Context, node string, group uint32) (dige
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	cached, _ := s.digests.Load(replicaKey{node, group})
-	previous, _ := cached.(digestAnswer)
-	a, err := callNode(ctx, s, node, digestPath, s.answerDigest, digestRequest{group, previous.Tag})
-	if err != nil || a.Tag == previous.Tag {
-		return previous, err
+	previous, _ := cached.(knownDigest)
+	var own digestAnswer
+	if c := s.cfg.Cluster; c.BeyondUplink(node) && c.Reachable(node) && s.hasGateways() {
+		own, _ = s.answerDigest(ctx, digestRequest{Group: group}) // no tag until the files are listed
+		if own.Tag == previous.ownTag && time.Now().Before(previous.until) {
+			return previous.digestAnswer, nil
+		}
 	}
-	s.digests.Store(replicaKey{node, group}, a)
-	return a, nil
+	a, err := callNode(ctx, s, node, digestPath, s.answerDigest, digestRequest{group, previous.Tag, own.Tag != previous.ownTag})
+	if err != nil {
+		return previous.digestAnswer, err
+	}
+	known := knownDigest{digestAnswer: a, ownTag: own.Tag}
+	if a.Tag == previous.Tag {
+		if known.digestAnswer = previous.digestAnswer; own.Tag == previous.ownTag {
+			known.until = time.Now().Add(verifyInterval)
+		}
+	}
+	s.digests.Store(replicaKey{node, group}, known)
+	return known.digestAnswer, nil
 }
 
 // A difference is the amount by which one range of a replica's digest differs from this node's.
@@ -115,8 +150,15 @@ type comparison struct {
 func (s *Service) keepComparing(ctx context.Context) {
 	var c comparison
 	s.comparisons.repeat(ctx, s.leastIdlePause, func() bool {
-		if now := s.placement(); now != c.placement || time.Since(c.began) > verifyInterval {
+		if now := s.placement(); time.Since(c.began) > verifyInterval {
 			c = comparison{Service: s, placement: now, began: time.Now(), relist: map[uint32]time.Time{}}
+		} else if now != c.placement {
+			c.placement = now
+			clear(c.relist)
+			maps.DeleteFunc(c.rounds, func(d difference, _ int) bool { // one site's change must not cost the others
+				g, _ := s.cfg.Cluster.State().Group(d.group)
+				return !s.spansUplink(g)
+			})
 		}
 		return !s.replicated() || c.run(ctx)
 	})
@@ -129,7 +171,9 @@ func (c *comparison) run(ctx context.Context) (done bool) {
 	c.rounds, done = map[difference]int{}, true
 	for _, g := range c.cfg.Cluster.State().Groups() {
 		own, _ := c.inventory.digest(g.ID)
-		if len(own) == 0 {
+		listed := c.cfg.Cluster.Listed(g.ID)
+		announces := listed && c.spansUplink(g) && c.hasGateways()            // even the loss of all files; see knownDigest
+		if len(own) == 0 && !announces || c.cfg.Cluster.AtSite() && !listed { // sweeps queue the latter's files
 			continue
 		}
 		found, all, err := c.differences(ctx, g, own)

@@ -3,6 +3,7 @@ package attachment
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -53,6 +54,7 @@ func (s *Service) eraseLocalFiles(ctx context.Context, _ relay.Peer, a admin.Era
 	if err := s.checkNames(); err != nil {
 		return admin.ErasedFilesInfo{}, err
 	}
+	s.parts.dropIf(func(ref fileRef, f *cachedFile) bool { return ref.App == a.App && slices.Contains(f.uploaders, a.User) })
 	if err := s.cfg.Router.CatchUpRecent(ctx, a.App); err != nil {
 		return admin.ErasedFilesInfo{}, err
 	}

@@ -50,9 +50,17 @@ const (
 
 var errUnreferenced = errors.New("no message refers to the file")
 
+// copyTimeout limits a copy to or from a node. Across an uplink, a client waits until its upload stalls.
+func (s *Service) copyTimeout(node string, req fetchRequest) time.Duration {
+	if req.Upload && s.hasGateways() && s.cfg.Cluster.BeyondUplink(node) {
+		return files.UploadLife
+	}
+	return fetchTimeout
+}
+
 // requestFetch sends a fetchRequest to a node, which may be this one.
 func (s *Service) requestFetch(ctx context.Context, node string, req fetchRequest) (outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.copyTimeout(node, req))
 	defer cancel()
 	release, err := s.fetchSlots.acquire(ctx, node, maxFetchesPerNode)
 	if err != nil {
@@ -89,7 +97,7 @@ func (s *Service) lockContent(ctx context.Context, ref fileRef) (unlock func(), 
 
 // copyTo carries out a fetchRequest for one of this node's stores.
 func (s *Service) copyTo(ctx context.Context, to *store, req fetchRequest) (outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.copyTimeout(req.From, req))
 	defer cancel()
 	unlock, err := s.lockContent(ctx, req.fileRef)
 	if err != nil {
@@ -101,6 +109,9 @@ func (s *Service) copyTo(ctx context.Context, to *store, req fetchRequest) (outc
 		options.Select = func(r files.Record) (files.Record, error) { return s.referencedPart(ctx, r, req.Unsent) }
 	}
 	r, err := to.files.CopyFrom(ctx, req.From, req.id(), req.File, options)
+	if err == nil || errors.Is(err, errUnreferenced) || errors.Is(err, files.ErrDamaged) {
+		s.parts.drop(req.fileRef)
+	}
 	switch {
 	case errors.Is(err, errUnreferenced):
 		return fetchUnreferenced, nil

@@ -39,10 +39,12 @@ type referenceIndex struct {
 	scanned atomic.Bool   // each room has been read, or is in unread
 	reading chan struct{} // held by readUnread
 
-	mu      sync.Mutex
-	rooms   map[room.ID]*roomIndex // those that mention files, or were asked about one
-	unread  map[room.ID]uint64     // rooms with events after this seq that may not be indexed
-	changed map[fileRef]bool       // see notifyStores
+	mu       sync.Mutex
+	rooms    map[room.ID]*roomIndex // those that mention files, or were asked about one
+	unread   map[room.ID]uint64     // rooms with events after this seq that may not be indexed
+	changed  map[fileRef]bool       // see notifyStores
+	watchers map[fileRef][]string   // see watch
+	watches  int                    // their total
 }
 
 func newReferenceIndex(group uint32, term uint64) *referenceIndex {
@@ -221,7 +223,7 @@ func (s *Service) observer() replica.Observer {
 }
 
 // findFileReference handles peerop.FindFileReference.
-func (s *Service) findFileReference(ctx context.Context, _ relay.Peer, a peerop.LocateFileArgs) (found peerop.FileReference, _ error) {
+func (s *Service) findFileReference(ctx context.Context, p relay.Peer, a peerop.LocateFileArgs) (found peerop.FileReference, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
 	defer cancel()
 	ref := fileRef{a.App, a.Room, a.FileID}
@@ -233,6 +235,9 @@ func (s *Service) findFileReference(ctx context.Context, _ relay.Peer, a peerop.
 			moved.Node, err = leader, moved
 		}
 		return found, err
+	}
+	if s.cfg.Cluster.BeyondUplink(p.Node) && !slices.Contains(replicasOf(g), p.Node) {
+		x.watch(ref, p.Node)
 	}
 	pages := 1
 	r, err := s.catchUp(ctx, x, ref.id(), func() {
@@ -260,7 +265,7 @@ func (s *Service) findFileReference(ctx context.Context, _ relay.Peer, a peerop.
 
 // lookUp asks the index of a room's leader about a file.
 func (s *Service) lookUp(ctx context.Context, ref fileRef) (peerop.FileReference, error) {
-	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeoutFor(ref.id(), roomReadTimeout))
 	defer cancel()
 	return query.CallLeader(ctx, s.cfg.Registry, s.cfg.Router.LikelyGroup(ref.id()), peerop.FindFileReference, peerop.LocateFileArgs{App: ref.App, Room: ref.Room, FileID: ref.File})
 }

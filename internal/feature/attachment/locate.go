@@ -92,7 +92,7 @@ func (s *Service) nodesFor(id room.ID) (usual, otherSites []string) {
 
 // locateOn is locations for the stores of other nodes.
 func (s *Service) locateOn(ctx context.Context, nodes []string, args peerop.LocateFileArgs, all bool) (found []peerop.FileLocation) {
-	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeoutFor(room.ID{App: args.App, Room: args.Room}, query.GatherTimeout))
 	defer cancel()
 	var mu sync.Mutex
 	var calls sync.WaitGroup

@@ -49,6 +49,9 @@ func (p *repairPass) moveToReplicas(ctx context.Context, item repairItem) error 
 	if failed != nil {
 		return failed
 	}
+	if !excluded {
+		p.keepAtSite(ctx, item.record)
+	}
 	// Two nodes with different views must not each delete their copy because the other has one.
 	return p.release(ctx, item, func() bool {
 		return p.cfg.Cluster.State().Version() == version && p.likelyGroup(item.id()).ID == g.ID

@@ -24,7 +24,7 @@ func (s *Service) likelyGroup(id room.ID) directory.Group {
 
 // groupOf returns the group of a room. With an error, the result is likelyGroup.
 func (s *Service) groupOf(ctx context.Context, id room.ID) (directory.Group, error) {
-	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeoutFor(id, roomReadTimeout))
 	defer cancel()
 	_, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0) // follows a move
 	return s.likelyGroup(id), err
@@ -100,8 +100,12 @@ func (s *Service) uploadNode(ctx context.Context, id room.ID, file string) (stri
 	} else if s.bucket != nil && (!s.replicated() || s.migrates(g) && s.bucketUp()) {
 		return "", nil
 	}
+	has := s.locate(ctx, id, file)
+	if has.Record == nil && s.cfg.Cluster.BeyondUplink(has.Node) { // the client would send it all across the uplink
+		has.Node = ""
+	}
 	// A node that has the content need not store it again.
-	for _, node := range []string{s.locate(ctx, id, file).Node, s.local.node, s.firstReplica(g)} {
+	for _, node := range []string{has.Node, s.local.node, s.firstReplica(g)} {
 		if node != "" && s.mayStore(node, g) {
 			return s.withSpace(node, g), nil
 		}

@@ -26,6 +26,7 @@ type appIdentity struct{ name, id string }
 func (s *Service) registerPurge() {
 	s.purges = make(chan appIdentity, maxQueuedPurges)
 	s.cfg.Cluster.OnAppEnded(func(app string) {
+		s.parts.dropIf(func(ref fileRef, _ *cachedFile) bool { return ref.App == app })
 		for _, st := range s.stores {
 			st.files.ForgetApp(app)
 		}

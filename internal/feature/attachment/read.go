@@ -32,6 +32,9 @@ func (s *Service) Find(ctx context.Context, p relay.Peer, roomID, fileID string)
 	if err == nil {
 		err = s.checkInUse(ctx, r, p.User)
 	}
+	if wire.Code(err) == wire.CodeNotFound {
+		s.parts.drop(fileRef{id.App, id.Room, fileID})
+	}
 	if err != nil {
 		return File{}, err
 	}

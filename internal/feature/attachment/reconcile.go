@@ -43,6 +43,7 @@ func (s *Service) recordChanged(st *store, r files.Record) {
 	default:
 		st.written.Store(ref, &r)
 	}
+	s.revisits.Delete(ref)
 	st.marked.Delete(ref)
 	st.reviews.add(ref, uploadDelay)
 }
@@ -77,6 +78,7 @@ func (s *Service) keepReviewing(ctx context.Context, st *store) {
 func (s *Service) reconcile(ctx context.Context, st *store, ref fileRef) error {
 	state := s.cfg.Cluster.State()
 	if _, exists := state.App(ref.App); !exists || ctx.Err() != nil { // see purgeApps
+		s.revisits.Delete(ref)
 		st.written.Delete(ref)
 		st.marked.Delete(ref)
 		return nil

@@ -88,6 +88,7 @@ type Service struct {
 	local, bucket *store   // bucket may be nil
 	stores        []*store // local first
 	cache         *blob.Cache
+	parts         *partCache
 	files         *files.Files // of local; it also serves the files of all other stores
 	transport     *peerTransport
 	handedOff     map[handoffKey]bool
@@ -100,7 +101,8 @@ type Service struct {
 	verifying      sync.Map   // see suspect
 	pacer          pacer
 	inventory      inventory
-	digests        sync.Map // digestAnswer by replicaKey
+	digests        sync.Map // knownDigest by replicaKey
+	revisits       sync.Map // revisit by fileRef
 	moved          sync.Map // the rooms that have entered or left a local replica
 	auditRequested atomic.Bool
 	indexes        sync.Map // *referenceIndex by group
@@ -126,10 +128,14 @@ func New(cfg Config) (*Service, error) {
 	if s.cache, err = blob.NewCache(filepath.Join(cfg.DataDir, "files.cache"), fileCache, fileCacheLife); err != nil {
 		return nil, err
 	}
+	if s.parts, err = newPartCache(filepath.Join(cfg.DataDir, "files.cache", "uplink")); err != nil {
+		return nil, err
+	}
 	s.transport = newPeerTransport(s.dial)
 	err = s.openStores(files.Config{
 		NameKey: cfg.Keyring.ObjectNames, URLSecrets: cfg.Keyring.FileURLs, Rotated: func() bool { return cfg.Keyring.State().Version > 0 },
-		Cache: s.cache, Far: s.source, Pass: s.proxy,
+		Cache: s.cache, Far: s.source, Pass: s.proxy, OpenPart: s.openPart,
+		SlowCopies: func(id room.ID) bool { return s.hasGateways() && s.beyondUplink(id) },
 		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, MayServe: s.mayServe, DeletedApps: s.deletedApps,
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
 		MayCache: func(id room.ID) bool { return s.likelyGroup(id).Allows(cfg.Cluster.Region) },
@@ -199,9 +205,9 @@ func (s *Service) Run(ctx context.Context) error {
 
 // ServeHTTP serves the uploads and downloads of clients below files.Path.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	paced := *r
+	paced := r.WithContext(context.WithValue(r.Context(), roomCheckKey{}, new(time.Time)))
 	paced.Body = pacedBody{r.Body, s.pacer.waiter(r.Context())}
-	s.files.ServeHTTP(w, &paced)
+	s.files.ServeHTTP(w, paced)
 }
 
 // Refuse writes an error as an HTTP response.

@@ -50,8 +50,10 @@ func (f guardedFolder) Delete(ctx context.Context, name string) error {
 func (s *Service) adaptToSpace(level budget.Level) {
 	if level == budget.Normal {
 		s.cache.SetLimit(fileCache)
+		s.parts.disk.SetLimit(fileCache)
 	} else {
 		s.cache.SetLimit(0)
+		s.parts.disk.SetLimit(0)
 	}
 	if level < budget.NoFiles {
 		s.comparisons.wake()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -50,9 +51,13 @@ func (s *Service) keepSweeping(ctx context.Context, st *store) {
 
 func (s *Service) sweep(ctx context.Context, st *store, visit func(files.Record)) {
 	var visited atomic.Bool
-	err := s.checkDirectory(ctx)
+	var err error
+	if c := s.cfg.Cluster; !c.AtSite() || !c.BeyondUplink(c.Coordinators()[0]) { // a connected site asks only before it deletes
+		err = s.checkDirectory(ctx)
+	}
 	if err != nil {
 		s.outages.add(room.ID{})
+		s.revisits.Clear()
 		s.cfg.Log.Debug("postponed the deletion of unused files", "err", err)
 	} else if err = st.files.Sweep(ctx, s.appNames(), func(r files.Record) { visited.Store(true); visit(r) }); err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("cannot delete all unused files; the next pass retries", "err", err)
@@ -70,16 +75,42 @@ func (s *Service) sweep(ctx context.Context, st *store, visit func(files.Record)
 func (s *Service) visitLocal(ctx context.Context, r files.Record) {
 	ref := refOf(r)
 	g := s.likelyGroup(ref.id())
-	if s.upToDate(r, g.ID) {
+	current, misplaced := s.upToDate(r, g.ID), s.misplaced(s.local, g)
+	due := (!current || misplaced) && s.revisitDue(ref, g)
+	if current && !misplaced {
+		s.revisits.Delete(ref)
+	}
+	if current {
 		s.inventory.setGroup(ref.id(), g.ID)
-	} else {
+	} else if due {
 		s.local.reviews.add(ref, 0)
 	}
 	if _, err := s.local.files.Intact(ctx, ref.id(), ref.File); !errors.Is(err, fs.ErrNotExist) {
-		if s.inventory.put(r, g.ID, err == nil); err != nil || s.misplaced(s.local, g) {
+		if s.inventory.put(r, g.ID, err == nil); err != nil || misplaced && due {
 			s.local.repairs.add(ref, 0)
 		}
 	}
+}
+
+// maxRevisitPause limits the pause between two reviews that sweeps start across an uplink.
+const maxRevisitPause = 6 * time.Hour
+
+type revisit struct{ first, next time.Time }
+
+// revisitDue reports whether a sweep should queue a file. Where that costs uplink traffic, the pause
+// doubles for as long as the file stays undecided, except after an outage.
+func (s *Service) revisitDue(ref fileRef, g directory.Group) bool {
+	if !s.cfg.Cluster.AtSite() && !s.spansUplink(g) {
+		return true
+	}
+	now := s.cfg.Cluster.Now()
+	value, _ := s.revisits.LoadOrStore(ref, revisit{now, now})
+	v := value.(revisit)
+	if now.Before(v.next) {
+		return false
+	}
+	s.revisits.Store(ref, revisit{v.first, now.Add(min(now.Sub(v.first), maxRevisitPause))})
+	return true
 }
 
 // visitShared reconciles a file of the bucket at once, so that the sweep's pause covers that work.
