@@ -3,7 +3,6 @@ package mesh_test
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -113,8 +112,9 @@ func TestFileCrossesUplinkOnce(t *testing.T) {
 					u.read(u.inCloud, room, f)
 					time.Sleep(30 * time.Second)
 				}
+				_, usage := u.nodes[u.box].node.parts.Mesh.Uplink()
 				ratio := float64(u.bytes.Load()) / size
-				if t.Logf("%.3f times its size in %v", ratio, time.Since(start)); ratio < 1 || ratio > 1.2 {
+				if t.Logf("%.3f times its size in %v; since the node's start: %v", ratio, time.Since(start), usage); ratio < 1 || ratio > 1.2 {
 					t.Error("want 1 to 1.2")
 				}
 				for _, p := range u.peers {
@@ -167,9 +167,10 @@ func TestIdleSiteIsSilentAboutFiles(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		kai, pia := w.dial("kai", 0), w.dial("pia", 1)
 		traffic := func() (bytes uint64) {
-			for _, t := range w.nodes[box].node.Traffic() {
-				if fmt.Sprint(t.Class) == "files" {
-					bytes += t.Sent.Bytes + t.Received.Bytes
+			_, usage := w.nodes[box].node.parts.Mesh.Uplink()
+			for _, u := range usage {
+				if u.Kind == "files" {
+					bytes += u.Sent + u.Received
 				}
 			}
 			return bytes

@@ -109,7 +109,7 @@ func (s *Service) copyTo(ctx context.Context, to *store, req fetchRequest) (outc
 		options.Select = func(r files.Record) (files.Record, error) { return s.referencedPart(ctx, r, req.Unsent) }
 	}
 	r, err := to.files.CopyFrom(ctx, req.From, req.id(), req.File, options)
-	if err == nil || errors.Is(err, errUnreferenced) || errors.Is(err, files.ErrDamaged) {
+	if err == nil || errors.Is(err, files.ErrDamaged) { // an upload without a message may still resume
 		s.parts.drop(req.fileRef)
 	}
 	switch {
