@@ -3,6 +3,7 @@ package mesh_test
 import (
 	"bytes"
 	"context"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -38,7 +39,7 @@ func withFileUplink(t *testing.T, line simnet.Line, rtt time.Duration, test func
 		}})
 		w.before = func(s *nodeSetup) {
 			if s.Config.Region == "plant" {
-				s.Env.Conn = meteredConn{s.Env.Conn, &u.bytes}
+				s.Env.Conn = fileUplinkConn{s.Env.Conn, &u.bytes}
 			}
 		}
 		u.box = w.startPlant(1)[0]
@@ -202,4 +203,26 @@ func TestIdleSiteIsSilentAboutFiles(t *testing.T) {
 		w.start(box)
 		w.awaitHolders("local", "fra-1", box)
 	})
+}
+
+type fileUplinkConn struct {
+	net.PacketConn
+	bytes *atomic.Int64
+}
+
+func (c fileUplinkConn) count(n int, err error) {
+	const headers = 28 // IPv4 and UDP
+	if err == nil {
+		c.bytes.Add(int64(n + headers))
+	}
+}
+
+func (c fileUplinkConn) WriteTo(p []byte, to net.Addr) (n int, err error) {
+	defer func() { c.count(n, err) }()
+	return c.PacketConn.WriteTo(p, to)
+}
+
+func (c fileUplinkConn) ReadFrom(p []byte) (n int, from net.Addr, err error) {
+	defer func() { c.count(n, err) }()
+	return c.PacketConn.ReadFrom(p)
 }
