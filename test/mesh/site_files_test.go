@@ -88,7 +88,9 @@ func TestFileCrossesUplinkOnce(t *testing.T) {
 	t.Parallel()
 	const size = 3_000_000
 	line, rtt, cutAfter := simnet.Line{Rate: 1_000_000 / 8, Queue: 32 << 10}, 100*time.Millisecond, 12*time.Second
+	maxRatio := 1.2
 	if os.Getenv("STARLING_LONG") != "" {
+		maxRatio = 1.3 // lost packets are sent again
 		line, rtt, cutAfter = simnet.Line{Rate: 32_000 / 8, Queue: 32 << 10, Loss: 0.02}, 800*time.Millisecond, 6*time.Minute
 	}
 	for name, room := range map[string]string{"download": "office", "upload": "office", "copy": "plant/line"} {
@@ -115,8 +117,8 @@ func TestFileCrossesUplinkOnce(t *testing.T) {
 				}
 				_, usage := u.nodes[u.box].node.parts.Mesh.Uplink()
 				ratio := float64(u.bytes.Load()) / size
-				if t.Logf("%.3f times its size in %v; since the node's start: %v", ratio, time.Since(start), usage); ratio < 1 || ratio > 1.2 {
-					t.Error("want 1 to 1.2")
+				if t.Logf("%.3f times its size in %v; since the node's start: %v", ratio, time.Since(start), usage); ratio < 1 || ratio > maxRatio {
+					t.Errorf("want 1 to %v", maxRatio)
 				}
 				for _, p := range u.peers {
 					if has := len(u.fileRecords(p.ID)) > 0; has != slices.Contains(u.replicasOfRoom(room), p.ID) {
