@@ -132,6 +132,7 @@ packages: ## build deb, rpm and apk packages in bin/packages
 e2e-packages: ## test package install, upgrade, rollback and removal (root, Debian; 2 min)
 	deploy/packages/e2e
 	deploy/packages/e2e-alpine
+	deploy/packages/e2e-sites
 
 e2e-ansible: ## test cluster creation and upgrade with Ansible (root, Debian)
 	deploy/ansible/e2e

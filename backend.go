@@ -76,6 +76,9 @@ func (b *backend) finalIfOffline(err error) error {
 		return err
 	}
 	e := b.peers.OfflineError(wire.CodeUnavailable)
+	if cause := wire.AsError(err); cause.OfflineSite != "" && cause.OfflineSite != e.OfflineSite {
+		e.Message, e.OfflineSite = cause.Message, cause.OfflineSite
+	}
 	e.Retryable, e.RetryAfterMs = false, 0
 	return e
 }

@@ -98,7 +98,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 	a.mesh, err = mesh.New(mesh.Config{
 		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn,
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
-		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll, LastRun: pki.LastRun(cfg.Data),
+		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll, AwaitSite: a.cluster.AwaitRelease, LastRun: pki.LastRun(cfg.Data),
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
 		Version: a.env.Version, Clients: a.door.ServeQUIC, Clock: a.systemClock, Now: a.cluster.Clock.Latest, Log: a.log,
 	})

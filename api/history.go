@@ -32,7 +32,7 @@ func (service) ListMessages(ctx context.Context, r *apiv1.ListMessagesRequest) (
 		return nil, err
 	}
 	answer := &apiv1.ListMessagesResponse{NewerPageToken: fmt.Sprint(newer, page.LastSeq)}
-	answer.Stale = h.Linearizable && (page.AgeMs == nil || *page.AgeMs > 0)
+	answer.Stale = h.Linearizable && page.Stale
 	if page.FirstSeq > page.CutSeq+1 {
 		answer.OlderPageToken = fmt.Sprint(older, page.FirstSeq)
 	}
@@ -65,16 +65,23 @@ func errPage(token string) error {
 	return wire.Errorf(wire.CodeBadRequest, "invalid page_token %q: use a token that this list returned", token)
 }
 
-// history reads a page of a room that exists. An offline site answers from its copy.
+// history reads a page of a room that exists. If an uplink is cut, it reads the copy on this side.
 func history(ctx context.Context, h *wire.History) (*wire.Page, error) {
-	answer, err := ask(ctx, &wire.Frame{Body: &wire.Frame_History{History: h}})
+	page, err := exactHistory(ctx, h)
 	if err != nil && h.Linearizable && wire.AsError(err).OfflineSite != "" {
 		local := proto.CloneOf(h)
 		local.Linearizable = false
-		if page, failed := history(ctx, local); failed == nil { // a copy cannot tell that a room does not exist
+		if page, failed := exactHistory(ctx, local); failed == nil { // a copy cannot tell that a room does not exist
+			page.Stale = true
 			return page, nil
 		}
 	}
+	return page, err
+}
+
+// exactHistory is history without the fallback.
+func exactHistory(ctx context.Context, h *wire.History) (*wire.Page, error) {
+	answer, err := ask(ctx, &wire.Frame{Body: &wire.Frame_History{History: h}})
 	if err != nil {
 		return nil, err
 	}
@@ -147,6 +154,7 @@ func around(ctx context.Context, h *wire.History, seq uint64) (*wire.Page, error
 		return nil, err
 	}
 	page.Events, page.LastSeq = append(page.Events, next.Events...), next.LastSeq
+	page.Stale = page.Stale || next.Stale
 	return page, nil
 }
 

@@ -19,6 +19,9 @@ func eventAt(ctx context.Context, room string, seq uint64) (*wire.Event, error) 
 		if len(page.Events) > 0 && page.Events[0].Seq == seq {
 			return page.Events[0], nil
 		}
+		if page.Stale && seq > page.HeadSeq {
+			return nil, &wire.Error{Code: wire.CodeUnavailable, Message: "the site is offline, and the copy of the room ends before this message"}
+		}
 	}
 	return nil, errNoMessage(room, seq)
 }

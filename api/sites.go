@@ -19,7 +19,7 @@ func siteOf(s admin.SiteInfo) *apiv1.Site {
 	return &apiv1.Site{
 		Name: s.Name, State: s.State, Apps: s.Apps, Nodes: convertAll(s.Nodes, func(m admin.MemberInfo) string { return m.ID }),
 		Link: s.Link, RttMs: s.RTT, LastContact: timeOf(s.LastContact), QueuedAtSite: count(s.QueuedAtSite), QueuedForSite: count(s.QueuedForSite),
-		OfflineUntil: timeOf(s.OfflineUntil), OfflineLimit: s.OfflineLimit,
+		OfflineUntil: timeOf(s.OfflineUntil), OfflineLimit: s.OfflineLimit, Releases: s.Releases, Outdated: s.Outdated,
 		Groups: s.Groups, Uncopied: s.Uncopied, Unrecovered: s.Unrecovered, Successor: s.Successor, Ready: s.Ready,
 	}
 }

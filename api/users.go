@@ -102,7 +102,7 @@ type export struct {
 // the next one begins.
 func (e *export) room(ctx context.Context, room string, after uint64) error {
 	for {
-		p, err := history(ctx, &wire.History{Room: room, AfterSeq: after, Linearizable: true})
+		p, err := exactHistory(ctx, &wire.History{Room: room, AfterSeq: after, Linearizable: true})
 		if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeDeleted {
 			return nil // it is not for the caller any more
 		}

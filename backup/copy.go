@@ -100,7 +100,9 @@ func (c *creation) omissions() (all []string) {
 		}
 	}
 	for _, g := range c.stale {
-		all = append(all, g.describe(time.Now()))
+		if g.Site == "" {
+			all = append(all, g.describe(time.Now()))
+		}
 	}
 	if c.groupsToRecopy(); len(c.moved) > 0 {
 		all = append(all, fmt.Sprintf("rooms that kept moving during the backup: %d", len(c.moved)))
@@ -137,9 +139,10 @@ func (c *creation) copyGroups(groups []uint32) {
 // groups that have failed.
 func (c *creation) groupsToRecopy() (groups []uint32) {
 	for id, g := range c.moved {
-		if _, lacks := c.skipped[g]; lacks || c.isStale(g) || c.archived[id].seen {
+		stale := slices.IndexFunc(c.stale, func(s StaleGroup) bool { return s.Group == g })
+		if _, lacks := c.skipped[g]; lacks || stale >= 0 && c.stale[stale].Site == "" || c.archived[id].seen {
 			delete(c.moved, id)
-		} else if !slices.Contains(groups, g) {
+		} else if stale < 0 && !slices.Contains(groups, g) {
 			groups = append(groups, g)
 		}
 	}

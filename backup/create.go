@@ -58,8 +58,8 @@ type Progress struct {
 
 // Create backs up a cluster. Unless o.Full is set, it copies only the events that the last backup
 // with the same o.App lacks. If some groups cannot be copied, Create still succeeds and lists them
-// in Manifest.Lacks. It does the same for a group that it copies without its leader. It fails if no
-// group can be copied.
+// in Manifest.Lacks. It does the same for a group that it copies without its leader, except at an
+// offline site. It fails if no group can be copied.
 func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Manifest, error) {
 	began := time.Now().UTC()
 	m := &Manifest{Format: initialFormat, Name: began.Format("20060102T150405.000Z"), Began: began, App: o.App, Encrypted: a.key != nil}

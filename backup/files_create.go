@@ -132,12 +132,17 @@ const auditTimeout = 30 * time.Second
 // audit makes the cluster look for lost and unreachable files, which it then lists with the others.
 // It returns the offline nodes that the search has covered.
 func (b *fileBackup) audit(ctx context.Context) []string {
+	offline := map[uint32]bool{} // a site's files may be as far behind as its rooms
+	for _, g := range b.stale {
+		offline[g.Group] = g.Site != ""
+	}
 	for start := time.Now(); time.Since(start) < auditTimeout; pause(ctx, fileRetryDelay) {
 		status, err := call(ctx, b.cluster, admin.FileStatus, admin.NoArgs{})
 		if err != nil || len(status.Offline) == 0 || len(b.omissions()) > 0 {
 			break // there is nothing to cover, or the backup is incomplete anyway
 		}
-		if len(status.Unchecked) == 0 && status.AgeMs <= time.Since(start).Milliseconds() {
+		pending := slices.ContainsFunc(status.Unchecked, func(g uint32) bool { return !offline[g] && !b.siteOffline(g) })
+		if !pending && status.AgeMs <= time.Since(start).Milliseconds() {
 			return status.Offline
 		}
 	}

@@ -23,7 +23,7 @@ type Manifest struct {
 	// Name identifies the backup by its start time in UTC, such as 20260131T120000.000Z.
 	Name string `json:"name"`
 	// Began and Ended are the start and end times, by the clock of the machine that made the
-	// backup. The backup has every event acknowledged before Began, except as listed in Lacks.
+	// backup. The backup has every event acknowledged before Began, except as listed in Lacks and Stale.
 	Began time.Time `json:"began"`
 	Ended time.Time `json:"ended"`
 	// App is the only app in the backup, or empty for a backup of all apps.
@@ -42,7 +42,7 @@ type Manifest struct {
 	Layers []Layer `json:"layers"`
 	// Files describes the attachments. It is nil if the backup was made without them.
 	Files *Files `json:"files,omitempty"`
-	// Stale lists the groups that were copied without their leader. Lacks describes them too.
+	// Stale lists the groups that were copied without their leader. Lacks describes those without a Site.
 	Stale []StaleGroup `json:"stale,omitempty"`
 	// Replaced lists the apps that are not the apps of the same name in the previous backup. The
 	// backup has no rooms of those.

@@ -16,6 +16,9 @@ import (
 // leaderTimeout is how long a backup waits for a group's leader before it uses another replica.
 const leaderTimeout = 15 * time.Second
 
+// offlineSiteTimeout replaces leaderTimeout for an offline site. The request only detects a refusal.
+const offlineSiteTimeout = 100 * time.Millisecond
+
 var errNoLeader = errors.New("the group's leader is unreachable")
 
 // StaleGroup is a group that was copied from another replica than its leader, and may lack recent
@@ -25,6 +28,8 @@ type StaleGroup struct {
 	Node  string `json:"node"`
 	// LastChange is the time of the newest change that the replica had, or zero if that is unknown.
 	LastChange time.Time `json:"last_change,omitzero"`
+	// Site is set if the replica is the copy of an offline site. That does not make a backup incomplete.
+	Site string `json:"site,omitempty"`
 }
 
 func (g StaleGroup) describe(now time.Time) string {
@@ -41,7 +46,11 @@ func (c *creation) openAtLeader(group uint32) (name string, _ error) {
 	if c.caller == nil {
 		return "", nil
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, leaderTimeout)
+	timeout := leaderTimeout
+	if c.siteOffline(group) {
+		timeout = offlineSiteTimeout
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	// The response is empty, so the timeout does not depend on the bandwidth.
 	page, err := c.mesh.Copy(ctx, &wire.Copy{Group: group, Gone: true, App: string(utf8.MaxRune)})
@@ -69,7 +78,7 @@ func (c *creation) copyLeaderless() {
 			c.skipped[group] = err.Error()
 			continue
 		}
-		stale := StaleGroup{Group: group, Node: export.Node}
+		stale := StaleGroup{Group: group, Node: export.Node, Site: export.Site}
 		if export.LastChange > 0 {
 			stale.LastChange = time.UnixMilli(export.LastChange).UTC()
 		}
@@ -78,6 +87,13 @@ func (c *creation) copyLeaderless() {
 	}
 }
 
-func (c *creation) isStale(group uint32) bool {
-	return slices.ContainsFunc(c.stale, func(g StaleGroup) bool { return g.Group == group })
+// siteOffline reports whether a group belongs to an offline site.
+func (c *creation) siteOffline(group uint32) bool {
+	if c.caller == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, leaderTimeout)
+	defer cancel()
+	export, _ := admin.ExportReplica.Call(ctx, c.caller, admin.ExportReplicaArgs{Group: group, DryRun: true}) // older nodes refuse the flag
+	return export.Site != ""
 }

@@ -59,6 +59,9 @@ type Config struct {
 	Sockets int
 	// Version is the software version advertised to peers.
 	Version string
+	// AwaitSite, if set, is called for each link from a site's node. Until it returns, that node does
+	// not count this one as alive. ctx ends with the link.
+	AwaitSite func(ctx context.Context, node string)
 	// Clients serves an accepted client connection and must close it. It may continue in goroutines
 	// started with spawn, which Run waits for. ctx is canceled when the mesh stops. If Clients is
 	// nil, clients are rejected.

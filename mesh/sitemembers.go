@@ -52,7 +52,10 @@ func readMember(r io.Reader) (id string, announced meta, err error) {
 }
 
 // serveMembers sends metadata, and then each change to it.
-func (m *Mesh) serveMembers(ctx context.Context, _ string, s *Stream) {
+func (m *Mesh) serveMembers(ctx context.Context, node string, s *Stream) {
+	if m.cfg.AwaitSite != nil && !m.site && m.table.to(node) != nil {
+		m.cfg.AwaitSite(s.Context(), node)
+	}
 	var own []byte
 	sent := map[string][]byte{}
 	for {

@@ -91,6 +91,8 @@ type Survivor struct {
 	Removed bool   `json:"removed,omitempty"`
 	// Installing means that it has received a snapshot, which the indexes do not include yet.
 	Installing bool `json:"installing,omitempty"`
+	// Filled means that it has finished its initial copy. Releases up to 0.3.0 never set it.
+	Filled bool `json:"filled,omitempty"`
 }
 
 // Votes reports whether the replica is a voter.
@@ -117,3 +119,6 @@ type NodeLevel struct {
 
 // FeatureLevel shows the cluster's feature level.
 var FeatureLevel = Define[NoArgs, LevelInfo](Spec{Name: "level", Permission: OperatorRead})
+
+// RaiseLevel raises the feature level without waiting for offline sites, and returns the skipped nodes.
+var RaiseLevel = Define[NoArgs, []string](Spec{Name: "level.raise", Permission: OperatorManage, Audit: AuditAllArgs})

@@ -40,7 +40,11 @@ type AppHistory struct {
 }
 
 // ExportReplicaArgs are the arguments of [ExportReplica].
-type ExportReplicaArgs struct{ Group uint32 }
+type ExportReplicaArgs struct {
+	Group uint32
+	// DryRun opens nothing, and sets only Site, whether or not there is a copy.
+	DryRun bool `arg:"flag=dry-run"`
+}
 
 // ReplicaExport is the result of [ExportReplica].
 type ReplicaExport struct {
@@ -48,6 +52,8 @@ type ReplicaExport struct {
 	Node string `json:"node"`
 	// LastChange is the time of the replica's newest change in Unix milliseconds, or 0 if it is unknown.
 	LastChange int64 `json:"last_change_ms,omitzero"`
+	// Site is set if the replica is the filled copy of an offline site's group.
+	Site string `json:"site,omitempty"`
 }
 
 // RestoreAppArgs are the arguments of [RestoreApp].

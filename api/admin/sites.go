@@ -33,6 +33,10 @@ type SiteInfo struct {
 	State string       `json:"state"`
 	Apps  []string     `json:"apps"`
 	Nodes []MemberInfo `json:"nodes"`
+	// Releases lists the different versions that the nodes ran at their last contact.
+	Releases []string `json:"releases,omitempty"`
+	// Outdated means that a release is too old for the feature level, so the site counts as offline.
+	Outdated bool `json:"outdated,omitzero"`
 	// Link is the route of the uplink while the site is online; see MemberInfo.Path.
 	Link        string  `json:"link,omitempty"`
 	RTT         float64 `json:"rtt_ms,omitzero"`

@@ -34,6 +34,10 @@ type Site struct {
 	State string   `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	Apps  []string `protobuf:"bytes,3,rep,name=apps,proto3" json:"apps,omitempty"`
 	Nodes []string `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// The different versions that the nodes ran at their last contact.
+	Releases []string `protobuf:"bytes,40,rep,name=releases,proto3" json:"releases,omitempty"`
+	// A release is too old for the feature level, so the site counts as offline.
+	Outdated bool `protobuf:"varint,41,opt,name=outdated,proto3" json:"outdated,omitempty"`
 	// The route of the uplink, such as udp or tcp. Empty while offline.
 	Link string `protobuf:"bytes,5,opt,name=link,proto3" json:"link,omitempty"`
 	// The round-trip time of the uplink.
@@ -116,6 +120,20 @@ func (x *Site) GetNodes() []string {
 		return x.Nodes
 	}
 	return nil
+}
+
+func (x *Site) GetReleases() []string {
+	if x != nil {
+		return x.Releases
+	}
+	return nil
+}
+
+func (x *Site) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
 }
 
 func (x *Site) GetLink() string {
@@ -818,12 +836,14 @@ var File_sites_proto protoreflect.FileDescriptor
 
 const file_sites_proto_rawDesc = "" +
 	"\n" +
-	"\vsites.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb3\x04\n" +
+	"\vsites.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xeb\x04\n" +
 	"\x04Site\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
 	"\x04apps\x18\x03 \x03(\tR\x04apps\x12\x14\n" +
-	"\x05nodes\x18\x04 \x03(\tR\x05nodes\x12\x12\n" +
+	"\x05nodes\x18\x04 \x03(\tR\x05nodes\x12\x1a\n" +
+	"\breleases\x18( \x03(\tR\breleases\x12\x1a\n" +
+	"\boutdated\x18) \x01(\bR\boutdated\x12\x12\n" +
 	"\x04link\x18\x05 \x01(\tR\x04link\x12\x15\n" +
 	"\x06rtt_ms\x18\x06 \x01(\x01R\x05rttMs\x12=\n" +
 	"\flast_contact\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\vlastContact\x12)\n" +

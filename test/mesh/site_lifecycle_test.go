@@ -78,13 +78,13 @@ func TestOfflineSiteIsNotAFailure(t *testing.T) {
 
 		cut := time.Now()
 		w.cutSite("plant")
-		w.awaitFindings("fra-1", 0, "warning site_offline: site plant")
+		w.awaitFindings("fra-1", 0, "info site_offline: site plant")
 		time.Sleep(35 * time.Second)
 		w.stop("fra-1")
 		w.start("fra-1")
 		time.Sleep(3 * time.Second)
-		for _, at := range []string{"fra-1", box} {
-			w.expectText(w.awaitFindings(at, 0, "warning site_offline: site plant")[0], "last contact was", "can stay offline until")
+		for at, severity := range map[string]string{"fra-1": "info", box: "warning"} {
+			w.expectText(w.awaitFindings(at, 0, severity+" site_offline: site plant")[0], "last contact was", "can stay offline until")
 			if s := w.showPlant(at); s.State != admin.SiteOffline || time.UnixMilli(s.LastContact).Sub(cut).Abs() > 25*time.Second {
 				t.Errorf("%s, after a cut at %d: %+v", at, cut.UnixMilli(), s)
 			}

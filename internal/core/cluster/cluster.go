@@ -81,9 +81,12 @@ type Cluster struct {
 
 	mu       sync.Mutex
 	zones    map[string]string
-	levels   map[string]Advertisement
 	observed map[string]observation
 	located  locatedGroup
+
+	levelsMu sync.RWMutex
+	levels   map[string]Advertisement
+	lagging  map[string][]string // by region, the nodes that have advertised less than directory.MaxLevel
 }
 
 // Copy is the directory after a number of changes.
@@ -100,7 +103,8 @@ func New(cfg Config) *Cluster {
 	c := &Cluster{
 		Node: cfg.Node, Region: cfg.Region, Version: cfg.Version, Started: time.Now(), cfg: cfg,
 		zones: map[string]string{cfg.Node: cfg.Zone}, observed: map[string]observation{},
-		levels: map[string]Advertisement{cfg.Node: {Level: cfg.MaxLevel, Held: cfg.MaxLevel < directory.MaxLevel, Version: cfg.Version}},
+		lagging: map[string][]string{},
+		levels:  map[string]Advertisement{cfg.Node: {Level: cfg.MaxLevel, Held: cfg.MaxLevel < directory.MaxLevel, Version: cfg.Version}},
 	}
 	if c.Clock = cfg.Clock; c.Clock == nil {
 		c.Clock = clock.Trusting(cfg.Now)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -14,22 +15,34 @@ type Advertisement struct {
 	Level   directory.Level `json:"level"`
 	Held    bool            `json:"held,omitzero"`
 	Version string          `json:"version"`
+	// At is when a site's node answered, in Unix milliseconds. It orders the records of several nodes.
+	At int64 `json:"at,omitzero"`
 }
 
-// Advertise records a node's advertisement and reports whether it changed.
+// Advertise records a node's advertisement and reports whether more than its time changed.
 func (c *Cluster) Advertise(node string, a Advertisement) (changed bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.levelsMu.Lock()
+	defer c.levelsMu.Unlock()
 	old, known := c.levels[node]
 	c.levels[node] = a
+	if n, _ := c.State().Node(node); a.Level < directory.MaxLevel && !slices.Contains(c.lagging[n.Region], node) {
+		c.lagging[n.Region] = append(c.lagging[n.Region], node)
+	}
+	old.At = a.At
 	return !known || old != a
+}
+
+// Advertised returns a node's last advertisement.
+func (c *Cluster) Advertised(node string) (a Advertisement, known bool) {
+	c.levelsMu.RLock()
+	defer c.levelsMu.RUnlock()
+	a, known = c.levels[node]
+	return a, known
 }
 
 // NodeLevel returns the highest feature level that a node is known to support.
 func (c *Cluster) NodeLevel(node string) admin.NodeLevel {
-	c.mu.Lock()
-	a, known := c.levels[node]
-	c.mu.Unlock()
+	a, known := c.Advertised(node)
 	m, _ := c.View().Member(node)
 	if node != c.Node && (!known || m.State.Here() && m.Version != a.Version) {
 		// The node's current release has not answered yet. Assume LevelChat, or a
@@ -55,12 +68,12 @@ func (c *Cluster) NodeLevels(state *directory.State) []admin.NodeLevel {
 }
 
 // NodesBelow returns the nodes that keep the cluster below a level. A stored
-// level needs every node's confirmation, so for those any offline node counts.
+// level needs each ordinary node's confirmation, so for those an offline one counts.
 func (c *Cluster) NodesBelow(level directory.Level) []string {
 	names := []string{}
 	if state := c.State(); state.Level() < level {
 		for _, n := range c.NodeLevels(state) {
-			if n.Supports < level || level >= directory.LevelConsumers && !n.Online {
+			if n.Supports < level || level >= directory.LevelConsumers && !n.Online && !c.InSite(n.Node) {
 				names = append(names, n.Node)
 			}
 		}

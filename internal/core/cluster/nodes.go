@@ -71,10 +71,10 @@ func (c *Cluster) ServingNodes(load map[string]int) (nodes []geo.NodeState) {
 	return nodes
 }
 
-// Reachable reports whether a node is this one, or is up and linked to it.
+// Reachable reports whether a node is this one, or is up, linked to it and not outdated.
 func (c *Cluster) Reachable(node string) bool {
 	m, _ := c.View().Member(node)
-	return node == c.Node || m.State.Here() && m.Linked
+	return node == c.Node || m.State.Here() && m.Linked && !c.outdated(m)
 }
 
 // Draining reports whether a node is draining.
@@ -87,7 +87,7 @@ func (c *Cluster) Draining(node string) bool {
 func (c *Cluster) Alive() []string {
 	names := []string{c.Node}
 	for _, m := range c.View().Members {
-		if m.ID != c.Node && m.Linked && m.State.Here() {
+		if m.ID != c.Node && m.Linked && m.State.Here() && !c.outdated(m) {
 			names = append(names, m.ID)
 		}
 	}

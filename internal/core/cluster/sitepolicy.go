@@ -54,6 +54,15 @@ func (c *Cluster) CutOffSite(group uint32) (name string, ok bool) {
 		slices.ContainsFunc(nodes, func(n directory.Node) bool { return slices.Contains(c.Replicas(group).Voters, n.ID) })
 }
 
+// RemoteSite returns the site that has all voters of a group, or "". It is always "" on a site's node.
+func (c *Cluster) RemoteSite(group uint32) string {
+	site, ok := c.State().SiteOfGroup(group)
+	if !ok || site.Removed != 0 || c.AtSite() || slices.ContainsFunc(c.Replicas(group).Voters, func(node string) bool { return !c.InSite(node) }) {
+		return ""
+	}
+	return site.Name
+}
+
 // CanHome returns a function that reports whether a region can be a home of an app's rooms.
 func (c *Cluster) CanHome(app string) func(region string) bool {
 	return func(region string) bool {

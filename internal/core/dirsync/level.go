@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +35,10 @@ func (d *Directory) serveLevels() {
 	query.Handle(d.cfg.Registry, peerop.Level, func(context.Context, relay.Peer, admin.NoArgs) (admin.NodeLevel, error) {
 		return c.NodeLevel(c.Node), nil
 	})
-	query.Handle(d.cfg.Registry, admin.FeatureLevel, func(context.Context, relay.Peer, admin.NoArgs) (admin.LevelInfo, error) {
+	query.Handle(d.cfg.Registry, peerop.SiteLevels, d.siteLevels)
+	query.Handle(d.cfg.Registry, admin.RaiseLevel, d.raiseWithoutSites)
+	query.Handle(d.cfg.Registry, admin.FeatureLevel, func(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (admin.LevelInfo, error) {
+		d.GatherSiteLevels(ctx)
 		info := admin.LevelInfo{Level: c.Level(), Supported: directory.MaxLevel, WaitingFor: c.NodesBelow(directory.MaxLevel)}
 		left := query.MaxListBytes
 		info.WaitingFor = query.FitWithin(info.WaitingFor, &left)
@@ -83,13 +87,15 @@ func (d *Directory) Introduce(ctx context.Context, node string) {
 			backoff.Sleep(ctx, introduceRetryDelay)
 			continue
 		}
-		if a.Version = member.Version; d.cfg.Cluster.Advertise(node, a) {
-			if a.Level < directory.MaxLevel {
+		if a.Version = member.Version; member.Site {
+			a.At = d.cfg.Cluster.Now().UnixMilli()
+		}
+		if changed := d.cfg.Cluster.Advertise(node, a); changed || member.Site {
+			if changed && a.Level < directory.MaxLevel {
 				d.cfg.Log.Info("a node supports only a lower feature level; run edge-node level for details", "peer", node, "supports", a.Level, "held", a.Held)
 			}
-			value, _ := json.Marshal(a) // cannot fail
 			// A failed write stops the node through the store.
-			_ = d.cfg.Replicas.Host().Keep(consensus.Note{Key: append([]byte{noteLevel}, node...), Value: value})
+			_ = d.cfg.Replicas.Host().Keep(levelNote(node, a))
 		}
 		for member.Version == a.Version && ctx.Err() == nil {
 			select {
@@ -102,11 +108,20 @@ func (d *Directory) Introduce(ctx context.Context, node string) {
 	}
 }
 
+func levelNote(node string, a cluster.Advertisement) consensus.Note {
+	value, _ := json.Marshal(a) // cannot fail
+	return consensus.Note{Key: append([]byte{noteLevel}, node...), Value: value}
+}
+
 // askLevel asks a node which feature level it supports. Releases before
 // LevelConsumers do not know the question, and are told apart by an operation
 // that came with LevelChat.
 func (d *Directory) askLevel(ctx context.Context, node string) (cluster.Advertisement, error) {
-	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	timeout := query.GatherTimeout
+	if d.cfg.Cluster.BeyondUplink(node) {
+		timeout = viewWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	answer, err := query.Call(ctx, d.cfg.Registry, node, peerop.Level, admin.NoArgs{})
 	if wire.Code(err) != wire.CodeNotFound {
@@ -122,27 +137,39 @@ func (d *Directory) askLevel(ctx context.Context, node string) (cluster.Advertis
 // raiseLoop raises the feature level, on the leader of group 0, once every node supports a higher one.
 func (d *Directory) raiseLoop(ctx context.Context) {
 	c := d.cfg.Cluster
+	var gathered time.Time
 	for ; c.State().Level() < directory.MaxLevel && ctx.Err() == nil; backoff.Sleep(ctx, levelInterval) {
+		if time.Since(gathered) >= siteLevelsInterval && d.leadsDirectory() {
+			d.GatherSiteLevels(ctx)
+			gathered = time.Now()
+		}
 		next := max(c.State().Level()+1, directory.LevelConsumers)
 		for next < directory.MaxLevel && len(c.NodesBelow(next+1)) == 0 {
 			next++
 		}
-		if c.State().Version() > 0 && d.leadsDirectory() && len(c.NodesBelow(next)) == 0 && d.raise(ctx, next) {
+		if c.State().Version() > 0 && d.leadsDirectory() && len(c.NodesBelow(next)) == 0 && d.raise(ctx, next, nil) {
 			d.cfg.Log.Info("the feature level rose; releases that do not support it can no longer run in this cluster", "feature_level", next)
 		}
 	}
 }
 
 // raise stores a feature level and reports whether it succeeded. This cannot be
-// undone, so it does not rely on saved advertisements: every node must confirm
-// its support now, and the list of nodes must be the newest.
-func (d *Directory) raise(ctx context.Context, level directory.Level) bool {
+// undone, so every ordinary node must confirm its support now, and the list of nodes
+// must be the newest. A site's node counts with its last advertisement, unless it is skipped.
+func (d *Directory) raise(ctx context.Context, level directory.Level, skipped []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	current := d.cfg.Cluster.Copy()
 	var checks sync.WaitGroup
 	var unconfirmed atomic.Bool
+	unconfirmed.Store(!d.GatherSiteLevels(ctx))
 	for _, n := range d.cfg.Cluster.NodeLevels(current.State) {
+		if d.cfg.Cluster.InSite(n.Node) {
+			if n.Supports < level && !slices.Contains(skipped, n.Node) {
+				unconfirmed.Store(true)
+			}
+			continue
+		}
 		checks.Go(func() {
 			if a, err := d.askLevel(ctx, n.Node); err != nil || a.Level < level {
 				unconfirmed.Store(true)

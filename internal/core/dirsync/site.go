@@ -2,7 +2,6 @@ package dirsync
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -101,10 +100,7 @@ func (d *Directory) fetchView(ctx context.Context, node string, a peerop.SiteDir
 	if len(view.State) > 0 {
 		next.State, err = directory.Restore(view.State, geo.Rank)
 	}
-	if errors.Is(err, &directory.Refusal{Code: directory.CodeNewerFormat}) {
-		d.cfg.Stop(err)
-	}
-	if err != nil {
+	if err != nil { // also for a newer format: the site keeps serving with its copy
 		return cluster.WireError(err)
 	}
 	select {

@@ -61,7 +61,8 @@ type Peers struct {
 	sentMu sync.Mutex
 	sent   map[string]uint64 // events sent, by receiving node
 
-	uplink uplink
+	uplink     uplink
+	siteProbes sync.Map // *siteProbe by node
 }
 
 // New registers the handlers for relay, bulk and Raft streams with the mesh.

@@ -14,7 +14,7 @@ const linkGrace = 1500 * time.Millisecond
 
 // Reaches reports whether a node is linked to this one, and not behind an uplink that has gone silent.
 func (rt *Router) Reaches(node string) bool {
-	return rt.cfg.Cluster.Reachable(node) && rt.cfg.Peers.CheckUplink(node) == nil
+	return rt.cfg.Cluster.Reachable(node) && rt.cfg.Peers.CheckUplink(node) == nil && !rt.cfg.Peers.SiteSilent(node)
 }
 
 // GroupCutOff reports whether this node reaches neither a group's leader nor a majority of its voters.

@@ -130,7 +130,12 @@ func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 	if by, _ := state.Why(id.App, id.Room); by == directory.ByException && !loc.Exists {
 		// The room was moved there, and a lagging replica may not have it yet.
 		// That replica would describe a new room, with the wrong epoch.
-		current, err := rt.Probe(ctx, loc.Group, id, true)
+		current, err := UnlessSiteOffline(ctx, rt, loc.Group, func(ctx context.Context) (Location, error) { return rt.Probe(ctx, loc.Group, id, true) })
+		if err != nil && rt.OfflineSite(loc.Group) != "" {
+			if copied, _ := rt.Probe(ctx, loc.Group, id, false); copied.Exists {
+				current, err = copied, nil
+			}
+		}
 		if err != nil {
 			return loc, err
 		}

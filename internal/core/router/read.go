@@ -112,11 +112,7 @@ func (rt *Router) ReadGroup(ctx context.Context, id room.ID, group uint32, h *wi
 			return nil, err
 		}
 	} else if !rt.cfg.Replicas.Has(group) {
-		node, err := rt.cfg.Nearest(id, group)
-		if err != nil {
-			return nil, err
-		}
-		return rt.readRemote(ctx, node, group, id, h, maxBytes)
+		return rt.readNearest(ctx, id, group, h, maxBytes)
 	}
 	return rt.readLocal(id, group, h, maxBytes)
 }

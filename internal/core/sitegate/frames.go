@@ -27,6 +27,9 @@ func (g *Gate) Receive(node string, f *wire.Frame) error {
 	s := g.scopeOf(node)
 	err := s.checkFrame(f, fromSite)
 	if err == nil {
+		err = g.checkRelease(node, f, fromSite)
+	}
+	if err == nil {
 		return g.limitChanges(s.site.Name, f.GetQuery())
 	}
 	if wire.Code(err) == wire.CodeForbidden {
@@ -43,6 +46,9 @@ func (g *Gate) Receive(node string, f *wire.Frame) error {
 // Send implements peer.Gate.
 func (g *Gate) Send(node string, f *wire.Frame) error {
 	err := g.scopeOf(node).checkFrame(f, toSite)
+	if err == nil {
+		return g.checkRelease(node, f, toSite)
+	}
 	if wire.Code(err) == wire.CodeForbidden {
 		return wire.Errorf(wire.CodeForbidden, "node %s belongs to a site, which is not trusted with this %s request", node, describe(f))
 	}

@@ -46,6 +46,7 @@ type search struct {
 	file       fileRef
 	upload     files.Upload
 	anyMessage bool // and not only the uploader's
+	useCopy    bool // a backup reads the copy of an offline site
 
 	found    files.Found
 	deleted  []room.Event // the uploader's deleted messages that weigh has yet to see
@@ -70,6 +71,8 @@ func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
 }
 
 func (q *search) run(ctx context.Context) error {
+	rt := q.service.cfg.Router
+	q.useCopy = ctx.Value(backupKey{}) != nil && rt.OfflineSite(rt.LikelyGroup(q.file.id())) != ""
 	err := q.scan(ctx)
 	if u := q.upload; err == nil && q.found.Seq == 0 && !q.found.Gone && !u.Said {
 		q.found.Gone = q.service.erased(ctx, q.file.App, u.User, u.Since)
@@ -83,7 +86,10 @@ func (q *search) scan(ctx context.Context) error {
 	if err != nil || q.found.Seq > 0 || page.HeadSeq == 0 {
 		return err
 	}
-	ref, _ := q.service.lookUp(ctx, q.file) // a failure leaves no Mentions
+	var ref peerop.FileReference
+	if !q.useCopy {
+		ref, _ = q.service.lookUp(ctx, q.file) // a failure leaves no Mentions
+	}
 	index := ref.Mentions
 	if index == nil || index.Epoch != page.Epoch {
 		index = &peerop.FileMentions{}
@@ -124,7 +130,7 @@ func (q *search) advance(ctx context.Context, limit uint32) (*wire.Page, error) 
 // read examines up to limit events after a seq.
 func (q *search) read(ctx context.Context, after uint64, limit uint32) (*wire.Page, error) {
 	s, id, u := q.service, q.file.id(), q.upload
-	page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: after, Limit: limit, Linearizable: true}, wire.PageBytes)
+	page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: after, Limit: limit, Linearizable: !q.useCopy}, wire.PageBytes)
 	if err == nil && page.HeadSeq == 0 {
 		err = s.checkAbsence(ctx, id)
 	}

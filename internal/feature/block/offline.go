@@ -23,6 +23,20 @@ func (s *Service) hasBlocked(ctx context.Context, app, user, other string) (bool
 	return err == nil && blocked[0], err
 }
 
+// refusesInvitation is hasBlocked, but uses the copy of the block list while the user's site is offline.
+func (s *Service) refusesInvitation(ctx context.Context, app, user, other string) (bool, error) {
+	rt := s.cfg.Router
+	group := rt.LikelyGroup(inboxOf(app, user))
+	blocked, err := router.UnlessSiteOffline(ctx, rt, group, func(ctx context.Context) (bool, error) { return s.hasBlocked(ctx, app, user, other) })
+	if err == nil || rt.OfflineSite(group) == "" {
+		return blocked, err
+	}
+	if records, err := rt.Records(ctx, app, user, room.RecordBlocks, other, false); err == nil {
+		return len(records) > 0, nil
+	}
+	return s.hasBlocked(ctx, app, user, other)
+}
+
 // publishBan publishes a command of room.Block. A ban waits on this node if a home has put the room
 // out of reach.
 func (s *Service) publishBan(c room.Command, done router.Done) {

@@ -70,7 +70,11 @@ func (s *Service) refuseIfBlocked(user, other string, refusal error) router.Wait
 	return func(c room.Command) (room.Command, error) {
 		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), checkTimeout)
 		defer cancel()
-		blocked, err := s.hasBlocked(retry.ForClient(ctx), c.ID.App, user, other)
+		check := s.hasBlocked
+		if c.Kind == room.Invite {
+			check = s.refusesInvitation
+		}
+		blocked, err := check(retry.ForClient(ctx), c.ID.App, user, other)
 		switch {
 		case wire.Code(err) == wire.CodeNotFound: // the app was deleted; the room will say so
 			return c, nil

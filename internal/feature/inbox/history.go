@@ -36,6 +36,23 @@ func (s *Service) History(ctx context.Context, p relay.Peer, id room.ID, h *wire
 	if user, ok := listOwner(id, h); ok && p.Node == "" {
 		return s.list(ctx, id, user, h, maxBytes)
 	}
+	rt := s.cfg.Router
+	if !h.Linearizable {
+		page, err := s.readRoom(ctx, p, id, h, maxBytes)
+		if err == nil && page.HeadSeq > 0 && rt.OfflineSite(rt.LikelyGroup(id)) != "" {
+			page.Stale = true
+		}
+		return page, err
+	}
+	loc, err := rt.Find(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return router.UnlessSiteOffline(ctx, rt, loc.Group, func(ctx context.Context) (*wire.Page, error) { return s.readRoom(ctx, p, id, h, maxBytes) })
+}
+
+// readRoom reads a page of events or messages.
+func (s *Service) readRoom(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
 	if h.Folded && h.User != "" && !p.Guest && id.Room != room.InboxID(h.User) {
 		return s.readWithoutHidden(ctx, id, h, maxBytes)
 	}
@@ -82,7 +99,8 @@ func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.His
 	defer cancel()
 	var hidden room.Hidden
 	wg.Go(func() {
-		if c, err := s.conversation(inboxCtx, id, h.User, h.Linearizable); err == nil {
+		offline := s.cfg.Router.OfflineSite(s.cfg.Router.LikelyGroup(inboxOf(id.App, h.User))) != ""
+		if c, err := s.conversation(inboxCtx, id, h.User, h.Linearizable && !offline); err == nil {
 			hidden = c.GetHidden()
 		}
 	})

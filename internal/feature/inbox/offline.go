@@ -48,7 +48,10 @@ func (s *Service) list(ctx context.Context, inbox room.ID, user string, h *wire.
 	if s.cfg.Router.AwaitRoomCutOff(ctx, inbox) {
 		return s.offlineList(ctx, inbox, user, h, maxBytes), nil
 	}
-	page, err := s.readList(ctx, inbox, h, maxBytes)
+	loc, _ := s.cfg.Router.Cached(inbox)
+	page, err := router.UnlessSiteOffline(ctx, s.cfg.Router, loc.Group, func(ctx context.Context) (*wire.Page, error) {
+		return s.readList(ctx, inbox, h, maxBytes)
+	})
 	if (err != nil || page.Stale) && ctx.Err() == nil && s.cfg.Router.RoomCutOff(inbox) {
 		return s.offlineList(ctx, inbox, user, h, maxBytes), nil
 	}
@@ -170,6 +173,9 @@ func (s *Service) recount(ctx context.Context, inbox room.ID, user string, entri
 		reads.Go(func() {
 			defer func() { <-slots }()
 			e.Detail.Conversation = withThreadCounts(s.refreshed(ctx, inbox.App, user, c), stored)
+			if entry := e.Detail.Conversation; entry != nil {
+				entry.Stale = s.cfg.Router.RoomCutOff(room.ID{App: inbox.App, Room: c.Room})
+			}
 			e.TsMs = max(e.TsMs, e.Detail.Conversation.GetLast().GetTsMs())
 		})
 	}

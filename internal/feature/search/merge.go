@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/search/scan"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/wire"
 )
 
 // maxGapBytes limits the JSON of a page's list of unreachable rooms.
@@ -64,9 +65,10 @@ func (pg *page) withoutHidden(ctx context.Context, hits []admin.SearchHit) ([]ad
 	return slices.DeleteFunc(hits, func(h admin.SearchHit) bool { return pg.hidden[h.Room].Covers(h.Seq) }), nil
 }
 
-// sortedGaps returns the groups first, and then the rooms.
+// sortedGaps returns the groups first, then the rooms, and last the groups that are only stale.
 func (pg *page) sortedGaps() []admin.SearchGap {
 	return slices.SortedFunc(maps.Keys(pg.gaps), func(a, b admin.SearchGap) int {
-		return cmp.Or(cmp.Compare(a.Room, b.Room), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Code, b.Code))
+		rank := map[string]int{wire.CodeStale: 1}
+		return cmp.Or(rank[a.Code]-rank[b.Code], cmp.Compare(a.Room, b.Room), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Code, b.Code))
 	})
 }

@@ -135,7 +135,14 @@ func (pg *page) askGroups(ctx context.Context, rs requests) (missed []string) {
 		all = append(all, r)
 	}
 	forEach(all, func(r *peerop.SearchRequest) {
-		result, err := askReplica(ctx, pg.s, target{r.App, r.Group, r.Linearizable}, peerop.SearchGroup, pg.s.searchGroup, peerop.SearchGroupArgs{Request: *r})
+		result, stale, err := askOrCopy(ctx, pg.s, target{r.App, r.Group, r.Linearizable}, peerop.SearchGroup, pg.s.searchGroup, func(linearizable bool) peerop.SearchGroupArgs {
+			args := peerop.SearchGroupArgs{Request: *r}
+			args.Request.Linearizable = linearizable
+			return args
+		})
+		if stale {
+			pg.markStale(r.Group)
+		}
 		if err != nil {
 			for _, named := range r.Rooms {
 				pg.fail(admin.SearchGap{Room: named.Room}, err)
@@ -159,6 +166,13 @@ func (pg *page) askGroups(ctx context.Context, rs requests) (missed []string) {
 		pg.results, missed = append(pg.results, result), append(missed, result.Elsewhere...)
 	})
 	return missed
+}
+
+// markStale records that a group of an offline site was read from its copy.
+func (pg *page) markStale(group uint32) {
+	pg.mu.Lock()
+	defer pg.mu.Unlock()
+	pg.gaps[admin.SearchGap{Group: group, Code: wire.CodeStale}], pg.usedCopy = nil, true
 }
 
 // searchCopy repeats a request at the local replica, if it has failed because the site is offline.

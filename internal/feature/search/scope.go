@@ -56,8 +56,13 @@ func (pg *page) conversations(ctx context.Context) (result peerop.SearchInboxRes
 		if err := pg.s.cfg.Cluster.CheckTransit(id, group); err != nil {
 			return peerop.SearchInboxResult{}, err
 		}
-		args := peerop.SearchInboxArgs{App: id.App, User: pg.request.Reader, Group: group, Linearizable: pg.request.Linearizable}
-		return askReplica(ctx, pg.s, target{id.App, group, args.Linearizable}, peerop.SearchInbox, pg.s.listInbox, args)
+		listed, stale, err := askOrCopy(ctx, pg.s, target{id.App, group, pg.request.Linearizable}, peerop.SearchInbox, pg.s.listInbox, func(linearizable bool) peerop.SearchInboxArgs {
+			return peerop.SearchInboxArgs{App: id.App, User: pg.request.Reader, Group: group, Linearizable: linearizable}
+		})
+		if stale {
+			pg.markStale(group)
+		}
+		return listed, err
 	}
 	location, err := pg.s.cfg.Router.Find(ctx, id)
 	if err != nil {
@@ -80,12 +85,28 @@ func (pg *page) conversations(ctx context.Context) (result peerop.SearchInboxRes
 func (pg *page) locate(ctx context.Context, id room.ID) (group uint32, exists bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	head, err := pg.s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, User: pg.request.Reader, Linearizable: pg.request.Linearizable}, 0)
+	head, err := pg.readHead(ctx, id, &wire.History{Limit: router.HeadOnly, User: pg.request.Reader, Linearizable: pg.request.Linearizable})
 	if err != nil || head.HeadSeq == 0 || head.Barred || head.Deleted {
 		return 0, false, err
 	}
 	location, err := pg.s.cfg.Router.Find(ctx, id)
 	return location.Group, true, err
+}
+
+// readHead reads a page without events, from the copy if the room's site is offline.
+func (pg *page) readHead(ctx context.Context, id room.ID, h *wire.History) (*wire.Page, error) {
+	rt := pg.s.cfg.Router
+	group := rt.LikelyGroup(id)
+	read := func(ctx context.Context) (*wire.Page, error) { return rt.Read(ctx, id, h, 0) }
+	head, err := router.UnlessSiteOffline(ctx, rt, group, read)
+	if err == nil || rt.OfflineSite(group) == "" {
+		return head, err
+	}
+	h.Linearizable = false
+	if head, err = read(ctx); err == nil {
+		pg.markStale(group)
+	}
+	return head, err
 }
 
 // lookUpHidden reads what the reader has hidden in rooms that pg.hidden does not have yet.
@@ -99,7 +120,7 @@ func (pg *page) lookUpHidden(ctx context.Context, rooms []string) (err error) {
 	defer cancel()
 	forEach(slices.DeleteFunc(distinct(rooms), func(name string) bool { _, known := pg.hidden[name]; return known }), func(name string) {
 		h := &wire.History{Limit: router.HeadOnly, User: user, Linearizable: pg.request.Linearizable, Conversation: &wire.Conversation{Room: name}}
-		entry, readErr := pg.s.cfg.Router.Read(ctx, pg.id(room.InboxID(user)), h, 0)
+		entry, readErr := pg.readHead(ctx, pg.id(room.InboxID(user)), h)
 		if pg.s.cfg.Peers.IsOffline(readErr) {
 			// Without a local replica, the user finds what they have hidden, as in history.
 			h.Linearizable, readErr = false, nil

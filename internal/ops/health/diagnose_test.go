@@ -150,6 +150,14 @@ var diagnoses = []struct {
 		}
 	}},
 	{"a site whose link has not timed out yet", "warning site_offline: site plant", func(c *snapshot) { c.addSite().report = nil }},
+	{"a site after a day offline", "info site_offline: site plant", func(c *snapshot) {
+		c.addSite().report = nil
+		c.sites[0].LastContact = c.now.Add(-24 * time.Hour).UnixMilli()
+	}},
+	{"a site after a long outage", "warning site_offline: site plant", func(c *snapshot) {
+		c.addSite().report = nil
+		c.sites[0].LastContact = c.now.Add(-normalOutage).UnixMilli()
+	}},
 	{"an offline site and a dead node", "warning node_down: node b; warning site_offline: site plant", func(c *snapshot) {
 		c.addSite()
 		c.kill("b", "e")

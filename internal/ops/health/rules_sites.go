@@ -8,6 +8,9 @@ import (
 	"github.com/starling-im/starling/api/admin"
 )
 
+// normalOutage is how long a site can be offline without a warning on the other nodes.
+const normalOutage = 3 * 24 * time.Hour
+
 // serves reports whether a node has the data of an app.
 func (c *snapshot) serves(n *node, app string) bool {
 	return !slices.ContainsFunc(c.sites, func(s admin.SiteInfo) bool { return s.Name == n.Region && !slices.Contains(s.Apps, app) })
@@ -69,9 +72,17 @@ func (c *snapshot) offlineSite(s admin.SiteInfo) admin.Finding {
 	if last := time.UnixMilli(s.LastContact); s.LastContact > 0 {
 		f.Summary = fmt.Sprintf("Site %s is offline. Its last contact was %s ago.", s.Name, span(max(time.Second, c.now.Sub(last))))
 		f.Evidence = append(f.Evidence, "last contact: "+last.UTC().Format(time.RFC3339))
+		if !c.atSite && !s.Outdated && c.now.Sub(last) < normalOutage {
+			f.Severity = admin.SeverityInfo
+		}
+	}
+	if s.Outdated {
+		f.Cause = "Its release is too old for the cluster's feature level. It keeps working locally, and catches up after its upgrade."
 	}
 	if until := time.UnixMilli(s.OfflineUntil); s.OfflineUntil > 0 {
-		f.Severity = severe(until.Sub(c.now) < criticalExpiry)
+		if left := until.Sub(c.now); left < normalOutage {
+			f.Severity = severe(left < criticalExpiry)
+		}
 		f.Evidence = append(f.Evidence, fmt.Sprintf("it can stay offline until %s, when %s expires", until.UTC().Format(time.RFC3339), s.OfflineLimit))
 	}
 	return f

@@ -113,6 +113,7 @@ func (s *Service) survivors(_ context.Context, _ relay.Peer, a peerop.SurvivorsA
 			Node: s.cfg.Cluster.Node, Region: s.cfg.Cluster.Region, Epoch: status.Epoch, Voters: status.Voters,
 			Last: status.LastIndex, Term: status.LastTerm, Committed: status.Commit, Applied: status.Applied, Doubt: status.Doubt, Removed: status.Removed,
 			Installing: status.Installing,
+			Filled:     slices.ContainsFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == s.cfg.Cluster.Node }),
 		}
 		if at, ok := host.LastStamp(a.Group); ok {
 			x.LastCommand = at.UnixMilli()

@@ -20,6 +20,9 @@ func (s *Service) exportReplica(ctx context.Context, _ relay.Peer, a admin.Expor
 	if a.Group == 0 {
 		return admin.ReplicaExport{}, errDirectoryGroup
 	}
+	if a.DryRun {
+		return admin.ReplicaExport{Site: s.cfg.Router.OfflineSite(a.Group)}, nil
+	}
 	replicas := slices.DeleteFunc(query.Gather(ctx, s.cfg.Registry, peerop.Survivors, peerop.SurvivorsArgs{Group: a.Group}), peerop.Blank)
 	slices.SortStableFunc(replicas, func(x, y admin.Survivor) int {
 		return cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.Applied, x.Applied))
@@ -28,7 +31,11 @@ func (s *Service) exportReplica(ctx context.Context, _ relay.Peer, a admin.Expor
 	for _, r := range replicas {
 		name, err := query.Call(ctx, s.cfg.Registry, r.Node, peerop.ExportReplica, a)
 		if err == nil {
-			return admin.ReplicaExport{Copy: name, Node: r.Node, LastChange: r.LastCommand}, nil
+			export := admin.ReplicaExport{Copy: name, Node: r.Node, LastChange: r.LastCommand}
+			if r.Filled && !r.Installing {
+				export.Site = s.cfg.Router.OfflineSite(a.Group)
+			}
+			return export, nil
 		}
 		reason = r.Node + ": " + err.Error()
 	}

@@ -51,7 +51,10 @@ func (s *Service) Describe(ctx context.Context, name string) []admin.SiteInfo {
 	if len(sites) == 0 {
 		return infos
 	}
+	var levels sync.WaitGroup
+	levels.Go(func() { s.cfg.Directory.GatherSiteLevels(ctx) })
 	uplinks := s.gatherUplinks(ctx, name)
+	levels.Wait()
 	state, members := s.cfg.Cluster.State(), s.cfg.Cluster.Members()
 	for _, site := range sites {
 		info, queued := recorded(state, site, members), 0
@@ -70,13 +73,28 @@ func (s *Service) Describe(ctx context.Context, name string) []admin.SiteInfo {
 		} else {
 			info.QueuedForSite = &queued
 		}
-		if info.State == admin.SiteOffline && info.Link != "" {
+		if s.setReleases(&info); info.State == admin.SiteOffline && info.Link != "" && !info.Outdated {
 			info.State = admin.SiteOnline
 		}
 		s.setOfflineLimit(&info)
 		infos = append(infos, info)
 	}
 	return infos
+}
+
+// setReleases sets the versions of a site's nodes. Those of offline nodes are remembered.
+func (s *Service) setReleases(info *admin.SiteInfo) {
+	c := s.cfg.Cluster
+	for i := range info.Nodes {
+		n := &info.Nodes[i]
+		if a, _ := c.Advertised(n.ID); a.Version != "" && !c.Reachable(n.ID) {
+			n.Version = a.Version
+		}
+		if n.Version != "" && !slices.Contains(info.Releases, n.Version) {
+			info.Releases = append(info.Releases, n.Version)
+		}
+		info.Outdated = info.Outdated || c.Outdated(n.ID)
+	}
 }
 
 // gatherUplinks asks the reachable nodes on this side of the uplinks.

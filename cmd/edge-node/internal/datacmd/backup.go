@@ -156,6 +156,9 @@ func (b BackupInfo) status() string {
 	if b.Incomplete {
 		marks = append(marks, "incomplete")
 	}
+	if slices.ContainsFunc(b.Stale, func(g backup.StaleGroup) bool { return g.Site != "" }) {
+		marks = append(marks, "site-copy")
+	}
 	if b.Files == nil {
 		marks = append(marks, "no-files")
 	}
@@ -185,7 +188,8 @@ are still in the archive.
 
 STATUS is "complete", or says what the backup lacks: "incomplete" if data was unreachable
 ("edge-node backup show" names it), "no-files" if it has no attachments, and "restricted"
-if some rooms are not allowed in the archive's region.`,
+if some rooms are not allowed in the archive's region. "site-copy" means that it has the
+copy of an offline site.`,
 		Example: "  edge-node backup list --from backups\n  edge-node backup list --from s3://bucket/starling --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -45,7 +45,8 @@ Attachments are included, and each is stored once. If one is lost or unreachable
 yet in the archive, the backup is incomplete and the exit status is 1.
 
 If a group's leader is unreachable, the command copies the most recent reachable replica
-and prints its age. Such a backup is also incomplete.
+and prints its age. Such a backup is also incomplete, unless the group belongs to an
+offline site.
 
 If a placement policy restricts rooms to certain regions, set --region to the archive's
 region. The backup skips rooms that are not allowed there. If that region is not part of
@@ -149,6 +150,7 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	}
 	a.reportBackupFiles(m, f.NoFiles)
 	a.warnReplaced(m)
+	a.warnOfflineSites(m)
 	if left := slices.Sorted(maps.Keys(mesh.barred)); len(left) > 0 {
 		fmt.Fprintf(a.Stderr, "edge-node: skipped rooms that are not allowed in %s (groups %s)\n", f.region, strings.Trim(fmt.Sprint(left), "[]"))
 	}
@@ -156,6 +158,20 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 		err = fmt.Errorf("backup %s is incomplete; missing: %s", i.Name, strings.Join(i.Lacks, "; "))
 	}
 	return m, err
+}
+
+// warnOfflineSites names the sites whose copy a backup has taken, and the age of each copy.
+func (a *app) warnOfflineSites(m *backup.Manifest) {
+	for _, g := range m.Stale {
+		if g.Site == "" {
+			continue
+		}
+		age := "whose age is unknown"
+		if !g.LastChange.IsZero() {
+			age = fmt.Sprintf("whose newest change was %v old", max(0, m.Began.Sub(g.LastChange)).Round(time.Second))
+		}
+		a.Warn(fmt.Sprintf("site %s was offline: the backup has the copy of group %d, %s", g.Site, g.Group, age))
+	}
 }
 
 // backupProgress reports progress until stop is called: in one line on a terminal, otherwise

@@ -41,6 +41,7 @@ func (a *app) reportRestore(m *backup.Manifest, o backup.RestoreOptions, done *b
 		a.Warn("this backup lacks the rooms that are not allowed in its region: restore them from their own archive")
 	}
 	a.warnReplaced(m)
+	a.warnOfflineSites(m)
 	var problems []string
 	if done.Failures > 0 {
 		problems = append(problems, cli.PluralIs(done.Failures, "room")+" not restored")

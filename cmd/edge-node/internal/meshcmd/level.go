@@ -11,7 +11,8 @@ import (
 )
 
 func (a *app) levelCommand() *cobra.Command {
-	return &cobra.Command{
+	var skip bool
+	cmd := &cobra.Command{
 		Use: "level", Short: "Show the cluster's feature level", GroupID: cli.GroupMesh,
 		Long: `Show the cluster's feature level, and the highest level that each node supports.
 
@@ -19,11 +20,23 @@ The level rises automatically when every registered node supports a higher level
 Offline nodes count until they are revoked. A level of 2 or higher never decreases.
 Releases that do not support the level cannot run in the cluster.
 
+An offline site counts with the release that it ran last. --skip-offline-sites raises the
+level without such sites. They then work as if offline until they are upgraded.
+
 To keep a rollback possible, set STARLING_MAX_FEATURE_LEVEL to the current level before
 you upgrade a node. HELD marks the nodes with that limit.`,
 		Example: "  edge-node level\n  edge-node level --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if skip {
+				skipped, err := cli.CallOp(cmd.Context(), a.App, admin.RaiseLevel, admin.NoArgs{})
+				if err != nil {
+					return err
+				}
+				if len(skipped) > 0 {
+					a.Warn("skipped " + strings.Join(skipped, ", "))
+				}
+			}
 			answer, err := a.Query(cmd.Context(), admin.FeatureLevel.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
@@ -50,4 +63,6 @@ you upgrade a node. HELD marks the nodes with that limit.`,
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&skip, "skip-offline-sites", false, "raise the level without the offline sites that it waits for; this cannot be undone")
+	return cmd
 }

@@ -33,7 +33,10 @@ func (a *app) sitesListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the sites",
 		Long: `List the sites. The state is waiting (for the first node), online, offline, removing,
-removed or stolen. A node of a site lists only that site.`,
+removed or stolen. A node of a site lists only that site.
+
+RELEASE is what the site ran at its last contact. An outdated site counts as offline until
+it is upgraded.`,
 		Example: "  edge-node sites list\n  edge-node sites list --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -41,8 +44,8 @@ removed or stolen. A node of a site lists only that site.`,
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "SITE STATE NODES APPS CONTACT", func(s admin.SiteInfo) []any {
-				return []any{s.Name, s.State, len(s.Nodes), cmp.Or(strings.Join(s.Apps, ","), "-"), lastContact(s)}
+			return cli.ShowTable(a.App, answer, "SITE STATE NODES APPS CONTACT RELEASE", func(s admin.SiteInfo) []any {
+				return []any{s.Name, s.State, len(s.Nodes), cmp.Or(strings.Join(s.Apps, ","), "-"), lastContact(s), releaseText(s)}
 			})
 		},
 	}
@@ -82,6 +85,7 @@ func (a *app) printSite(s admin.SiteInfo) error {
 	line("state", s.State)
 	line("apps", strings.Join(s.Apps, ", "))
 	line("nodes", strings.Join(nodes, ", "))
+	line("release", releaseText(s))
 	link := "down"
 	if s.Link != "" {
 		link = fmt.Sprintf("%s, round trip %.1f ms", s.Link, s.RTT)
@@ -105,6 +109,14 @@ func (a *app) printSite(s admin.SiteInfo) error {
 		line("successor", s.Successor)
 	}
 	return w.Flush()
+}
+
+func releaseText(s admin.SiteInfo) string {
+	text := cli.Printable(cmp.Or(strings.Join(s.Releases, ","), "-"))
+	if s.Outdated {
+		text += " (outdated)"
+	}
+	return text
 }
 
 func lastContact(s admin.SiteInfo) string {

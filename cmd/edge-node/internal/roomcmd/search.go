@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
+	"github.com/starling-im/starling/wire"
 )
 
 // maxGapsShown limits the unreachable rooms that an error names.
@@ -69,6 +71,11 @@ reached, the command prints the other hits, names those rooms and exits with sta
 			}
 			if result.RoomsLimited {
 				a.Warn("there are more rooms than one search covers: name the others with in: or --room")
+			}
+			stale := func(gap client.SearchGap) bool { return gap.Code == wire.CodeStale }
+			if slices.ContainsFunc(result.Unreachable, stale) {
+				a.Warn("a site is offline, so its recent changes may be missing")
+				result.Unreachable, result.MoreUnreachable = slices.DeleteFunc(result.Unreachable, stale), 0 // a page lists stale gaps last
 			}
 			return gapsError(result)
 		},

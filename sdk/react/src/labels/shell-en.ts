@@ -83,5 +83,6 @@ export const shellLabels = {
   siteOffline: (site: string) => `The site ${site} is offline. Local conversations work as usual.`,
   roomWaiting: (site: string) =>
     `The site ${site} is offline. This conversation is waiting: your messages will be delivered when it reconnects.`,
+  roomOffline: 'This conversation is offline: your messages will be delivered when it reconnects.',
   waitingForSite: 'Waiting for the site to reconnect',
 }

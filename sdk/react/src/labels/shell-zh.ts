@@ -83,5 +83,6 @@ export const chineseShellLabels: typeof shellLabels = {
   quietUntil: '结束',
   siteOffline: (site) => `站点 ${site} 已离线。本地会话可照常使用。`,
   roomWaiting: (site) => `站点 ${site} 已离线。此会话正在等待：你的消息会在恢复连接后送达。`,
+  roomOffline: '此会话已离线：你的消息会在恢复连接后送达。',
   waitingForSite: '等待站点恢复连接',
 }

@@ -60,6 +60,8 @@ function OpenRoom(props: RoomViewProps): ReactNode {
   const labels = useLabels()
   const { show } = useOverlays()
   const { uplink } = useContext(ListingContext)
+  const stale = useConversation(room).conversation?.stale
+  const notice = uplink.waiting.includes(room) ? labels.roomWaiting(uplink.site) : stale && labels.roomOffline
   const [side, setSide] = useState<Side>()
   const [autoFocus] = useState(
     () => typeof document !== 'undefined' && !isTouch() && !!document.activeElement?.matches('body, .starling *'),
@@ -78,9 +80,9 @@ function OpenRoom(props: RoomViewProps): ReactNode {
     <>
       <div className="starling-room">
         <Header {...props} onToggle={(panel) => setSide(side === panel ? undefined : panel)} />
-        {uplink.waiting.includes(room) && (
+        {notice && (
           <p className="starling-banner" role="status">
-            {labels.roomWaiting(uplink.site)}
+            {notice}
           </p>
         )}
         <MessageList

@@ -38,6 +38,7 @@ export function Sites() {
             ['Name', (site) => <TwoLines below={joined(site.nodes, '')}>{site.name}</TwoLines>],
             ['State', (site) => <State of={site.state} names={states} />],
             ['Apps', (site) => joined(site.apps)],
+            ['Version', (site) => <TwoLines below={site.outdated ? t('Needs an upgrade') : ''}>{joined(site.releases)}</TwoLines>],
             ['Last contact', (site) => <TwoLines below={site.link && `${site.link}, ${number(site.rttMs)} ms`}>{dateTime(site.lastContact)}</TwoLines>],
             ['Queued at the site', (site) => site.queuedAtSite ?? none, 'number'],
             ['Queued for the site', (site) => site.queuedForSite ?? none, 'number'],

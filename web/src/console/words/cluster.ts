@@ -180,6 +180,7 @@ export const cluster = {
   Removed: '已移除',
   Stolen: '已失窃',
   'Last contact': '最近联系',
+  'Needs an upgrade': '需要升级',
   'Queued at the site': '站点内排队',
   'Queued for the site': '待发往站点',
   'Can stay offline until': '可离线至',
