@@ -40,7 +40,7 @@ func TestCloudUsesCopyOfOfflineSite(t *testing.T) {
 		ok(t, pia.Block(w.soon(), "", "eve"))
 		w.group("spam", w.signIn(0, edge.Claims{User: "eve"}))
 		search := func(api *backend, user, room string) {
-			r, err := api.SearchMessages(w.soon(), &apiv1.SearchMessagesRequest{Query: "gasket", ActAs: user, Room: room})
+			r, err := apiv1.NewSearchServiceClient(api.http, api.url).SearchMessages(w.soon(), &apiv1.SearchMessagesRequest{Query: "gasket", ActAs: user, Room: room})
 			if err != nil || len(r.Hits) != 1 || len(r.Unreachable) != 1 || r.Unreachable[0].Code != wire.CodeStale {
 				t.Errorf("search as %s: %v, %v", user, r, err)
 			}
@@ -72,7 +72,6 @@ func TestCloudUsesCopyOfOfflineSite(t *testing.T) {
 				if requests[i](api); time.Since(start) > limit {
 					t.Errorf("request %d through node %d took %v", i, node, time.Since(start))
 				}
-				api.http.CloseIdleConnections()
 			}
 		}
 		for i := range requests { // the site still looks online
@@ -136,6 +135,7 @@ func TestLevelRisesWithOfflineSites(t *testing.T) {
 		ship := w.addSite("ship", 1, "demo")[0]
 		w.stop(ship)
 		w.stop(plantBox)
+		time.Sleep(time.Second)
 		expectRefusal(w.world, admin.RaiseLevel, admin.NoArgs{}, "waits for fra-1, fra-2:")
 		w.maxFeatureLevel = 0
 		w.before = func(s *nodeSetup) { s.Env.Version = "next" }

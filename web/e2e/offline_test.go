@@ -20,7 +20,8 @@ func TestOfflineSite(t *testing.T) {
 	}
 	m, home := &mesh{env: os.Environ()}, t.TempDir()
 	fra, plant := filepath.Join(home, "fra"), filepath.Join(home, "plant")
-	m.run(t, "cluster", "init", fra, "--regions", "fra", "--app", "works", "--listen", freeAddress(t))
+	cloudAddr := freeAddress(t)
+	m.run(t, "cluster", "init", fra, "--regions", "fra", "--app", "works", "--listen", cloudAddr)
 	file, _ := program() // built by run
 	cloud := exec.Command(file, "run", "--data", fra, "--groups-per-region", "1")
 	serve(t, cloud, "feature_level=")
@@ -29,7 +30,8 @@ func TestOfflineSite(t *testing.T) {
 		t.Fatal("sites add printed no token")
 	}
 	addr := freeAddress(t)
-	serve(t, exec.Command(file, "sites", "join", "--data", plant, "--token", string(token[1]), "--listen", addr, "--advertise", addr), "listens on")
+	box := exec.Command(file, "sites", "join", "--data", plant, "--token", string(token[1]), "--listen", addr, "--advertise", addr)
+	serve(t, box, "listens on")
 	link := strings.Fields(string(m.run(t, "apps", "chat-link", "works", "pia", "--data", plant)))[0]
 	pia := browse(t, "pia", link, chromedp.IgnoreCertErrors)
 	pia.sees("Choose a conversation")
@@ -64,4 +66,18 @@ func TestOfflineSite(t *testing.T) {
 	m.signal(t, cloud.Process.Pid, syscall.SIGCONT)
 	pia.shows(".starling-room", "never read here")
 	pia.until("sees the site online", `() => !document.body.innerText.includes('is offline')`)
+
+	m.run(t, "messages", "send", "dm/3/kai/pia", "from the plant", "--as", "pia", "--app", "works", "--data", plant)
+	link = strings.Fields(string(m.run(t, "apps", "chat-link", "works", "kai", "--url", "https://"+cloudAddr, "--data", fra)))[0]
+	kai := browse(t, "kai", link, chromedp.IgnoreCertErrors)
+	kai.sees("from the plant")
+	kai.fill("Search or start a conversation", "pia")
+	kai.keys("\r")
+	kai.shows(".starling-room", "from the plant")
+	m.signal(t, box.Process.Pid, syscall.SIGSTOP)
+	defer m.signal(t, box.Process.Pid, syscall.SIGCONT)
+	kai.say("queued for the plant")
+	kai.shows(".starling-room", "This conversation is offline")
+	m.signal(t, box.Process.Pid, syscall.SIGCONT)
+	kai.until("sees the conversation online", `() => !document.body.innerText.includes('is offline')`)
 }

@@ -117,11 +117,7 @@ func levelNote(node string, a cluster.Advertisement) consensus.Note {
 // LevelConsumers do not know the question, and are told apart by an operation
 // that came with LevelChat.
 func (d *Directory) askLevel(ctx context.Context, node string) (cluster.Advertisement, error) {
-	timeout := query.GatherTimeout
-	if d.cfg.Cluster.BeyondUplink(node) {
-		timeout = viewWait
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
 	defer cancel()
 	answer, err := query.Call(ctx, d.cfg.Registry, node, peerop.Level, admin.NoArgs{})
 	if wire.Code(err) != wire.CodeNotFound {

@@ -19,7 +19,7 @@ import (
 const viewWait = 12 * time.Second
 
 func (d *Directory) serveSites() {
-	query.Handle(d.cfg.Registry, peerop.SiteDirectory, d.serveView)
+	query.Handle(d.cfg.Registry, peerop.SiteDirectory, d.serveReadableView)
 	query.Handle(d.cfg.Registry, peerop.SiteChange, d.serveChange)
 }
 
@@ -51,7 +51,7 @@ func (d *Directory) serveView(ctx context.Context, p relay.Peer, a peerop.SiteDi
 		changed := d.cfg.Cluster.Changed()
 		if current := d.cfg.Cluster.Copy(); !current.Interim && after(current.Epoch, current.Seq, result.Epoch, result.Seq) {
 			view, err := viewFor(current.State, p.Node)
-			if err = cmp.Or(err, d.cfg.Cluster.CheckRelease(p.Node)); err != nil {
+			if err != nil {
 				return result, err
 			}
 			if result.Epoch, result.Seq = current.Epoch, current.Seq; view.Digest() != a.Digest {

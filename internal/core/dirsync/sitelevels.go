@@ -1,6 +1,7 @@
 package dirsync
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -95,4 +96,14 @@ func (d *Directory) canSkip(node string) bool {
 	return ok && site.Successor == "" &&
 		!slices.ContainsFunc(state.SiteNodes(site.Name), func(n directory.Node) bool { return c.Reachable(n.ID) }) &&
 		!slices.ContainsFunc(state.SiteGroups(site.Name), func(g directory.Group) bool { return c.RemoteSite(g.ID) == "" })
+}
+
+// serveReadableView is serveView for a node that supports the feature level, which may rise while
+// the request waits. Release 0.3.0 stops when it gets a directory of a higher level.
+func (d *Directory) serveReadableView(ctx context.Context, p relay.Peer, a peerop.SiteDirectoryArgs) (peerop.SiteView, error) {
+	view, err := d.serveView(ctx, p, a)
+	if err = cmp.Or(err, d.cfg.Cluster.CheckRelease(p.Node)); err != nil {
+		return peerop.SiteView{}, err
+	}
+	return view, nil
 }

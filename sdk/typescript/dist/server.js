@@ -357,7 +357,7 @@ var messages = {
   GetClusterSecretRequest: {},
   RotateClusterSecretRequest: { "graceSeconds": ["number"] },
   ClusterSecret: { "current": ["string"], "rotating": ["boolean"], "graceEnd": ["Date", "optional"], "waitingFor": ["string", "list"], "offline": ["string", "list"] },
-  Site: { "name": ["string"], "state": ["string"], "apps": ["string", "list"], "nodes": ["string", "list"], "link": ["string"], "rttMs": ["number"], "lastContact": ["Date", "optional"], "queuedAtSite": ["number", "optional"], "queuedForSite": ["number", "optional"], "offlineUntil": ["Date", "optional"], "offlineLimit": ["string"], "groups": ["number", "list"], "uncopied": ["number", "list"], "unrecovered": ["number", "list"], "successor": ["string"], "ready": ["boolean"] },
+  Site: { "name": ["string"], "state": ["string"], "apps": ["string", "list"], "nodes": ["string", "list"], "releases": ["string", "list"], "outdated": ["boolean"], "link": ["string"], "rttMs": ["number"], "lastContact": ["Date", "optional"], "queuedAtSite": ["number", "optional"], "queuedForSite": ["number", "optional"], "offlineUntil": ["Date", "optional"], "offlineLimit": ["string"], "groups": ["number", "list"], "uncopied": ["number", "list"], "unrecovered": ["number", "list"], "successor": ["string"], "ready": ["boolean"] },
   ListSitesRequest: { "site": ["string"] },
   ListSitesResponse: { "sites": ["Site", "list"] },
   AddSiteRequest: { "site": ["string"], "apps": ["string", "list"], "nodes": ["number"], "groups": ["number"], "lifeS": ["number"], "chatPage": ["boolean"], "signerChain": ["string"], "signerKey": ["string"] },

@@ -3330,6 +3330,10 @@ export interface Site {
   state: string
   apps: string[]
   nodes: string[]
+  /** The different versions that the nodes ran at their last contact. */
+  releases: string[]
+  /** A release is too old for the feature level, so the site counts as offline. */
+  outdated: boolean
   /** The route of the uplink, such as udp or tcp. Empty while offline. */
   link: string
   /** The round-trip time of the uplink. */
