@@ -67,11 +67,12 @@ func TestOfflineSite(t *testing.T) {
 	pia.shows(".starling-room", "never read here")
 	pia.until("sees the site online", `() => !document.body.innerText.includes('is offline')`)
 
-	m.run(t, "messages", "send", "dm/3/kai/pia", "from the plant", "--as", "pia", "--app", "works", "--data", plant)
+	m.run(t, "rooms", "create", "~plant/crew", "--access", "group", "--as", "kai", "--app", "works", "--data", plant)
+	m.run(t, "messages", "send", "~plant/crew", "from the plant", "--as", "kai", "--app", "works", "--data", plant)
 	link = strings.Fields(string(m.run(t, "apps", "chat-link", "works", "kai", "--url", "https://"+cloudAddr, "--data", fra)))[0]
 	kai := browse(t, "kai", link, chromedp.IgnoreCertErrors)
 	kai.sees("from the plant")
-	kai.fill("Search or start a conversation", "pia")
+	kai.fill("Search or start a conversation", "crew")
 	kai.keys("\r")
 	kai.shows(".starling-room", "from the plant")
 	m.signal(t, box.Process.Pid, syscall.SIGSTOP)
