@@ -22,7 +22,7 @@ const viewWait = 12 * time.Second
 func (d *Directory) serveSites() {
 	d.served.byNode, d.encoding = map[string][]servedView{}, make(chan struct{}, maxConcurrentViews)
 	d.watch.Store(&siteWatch{replaced: make(chan struct{})})
-	query.Handle(d.cfg.Registry, peerop.SiteDirectory, d.serveView)
+	query.Handle(d.cfg.Registry, peerop.SiteDirectory, d.serveReadableView)
 	query.Handle(d.cfg.Registry, peerop.SiteChange, d.serveChange)
 }
 

@@ -50,6 +50,7 @@ type search struct {
 	record     files.Record
 	upload     files.Upload
 	anyMessage bool // and not only the uploader's
+	useCopy    bool // a backup reads the copy of an offline site
 
 	found     files.Found
 	deleted   []room.Event // the uploader's deleted messages that weigh has yet to see
@@ -75,6 +76,8 @@ func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
 }
 
 func (q *search) run(ctx context.Context) error {
+	rt := q.service.cfg.Router
+	q.useCopy = ctx.Value(backupKey{}) != nil && rt.OfflineSite(rt.LikelyGroup(q.file.id())) != ""
 	err := q.scan(ctx)
 	if u := q.upload; err == nil && q.found.Seq == 0 && !q.found.Gone && !u.Said {
 		q.found.Gone = q.service.erased(ctx, q.file.App, u.User, u.Since)
@@ -116,7 +119,7 @@ func (q *search) scan(ctx context.Context) error {
 // offline reports whether the search must make do with the nearest replica. That can refuse a
 // download, but never deletes a file.
 func (q *search) offline(ctx context.Context) bool {
-	return ctx.Value(downloadKey{}) != nil && q.service.cfg.Router.RoomCutOff(q.file.id())
+	return q.useCopy || ctx.Value(downloadKey{}) != nil && q.service.cfg.Router.RoomCutOff(q.file.id())
 }
 
 // mentions returns what the leader's index has about the file. It is empty after a failure.
