@@ -86,7 +86,7 @@ type Config struct {
 	Proxy        string `koanf:"proxy" help:"http://host:port of an HTTP proxy for links to other nodes, over TCP"`
 	// UplinkBulkKbps and UplinkRegions apply to the node of a site, from feature level 4.
 	UplinkBulkKbps int      `koanf:"uplink_bulk_kbps,omitempty" help:"at a site: limit for files and snapshots on this node's uplink, in kbit/s per direction; default: none"`
-	UplinkRegions  []string `koanf:"uplink_regions,omitempty" help:"at a site: the only regions to which this node connects its uplink; default: all"`
+	UplinkRegions  []string `koanf:"uplink_regions,omitempty" help:"at a site: the only regions to which this node connects its uplink, overriding residency limits; default: all that they allow"`
 	// Costs are of links of this node; those that are not named are free.
 	Costs    []Cost `koanf:"costs" help:"price per GB on this node's links: to, price"`
 	Traces   string `koanf:"traces" help:"http[s]://host:port of an OpenTelemetry collector for sampled message traces; default: $OTEL_EXPORTER_OTLP_ENDPOINT, if set"`

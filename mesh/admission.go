@@ -18,6 +18,9 @@ type Admission struct {
 	Revoked map[string]bool
 	// FullMesh makes a site node link to every node instead of one hub, as release 0.3.0 requires.
 	FullMesh bool
+	// NoHubIn lists the regions that must not see a site node's traffic with other nodes. If that
+	// leaves no hub, it implies FullMesh. Config.UplinkRegions overrides it.
+	NoHubIn []string
 }
 
 // Admitted is the registered identity of an enrolled node.
@@ -74,6 +77,10 @@ func (a *Admission) checkMeta(cluster, node string, announced meta) error {
 // Admit replaces the list of enrolled and revoked nodes. It closes the links to nodes that are no
 // longer admitted, and accepts nodes whose gossip arrived before their enrollment was known.
 func (m *Mesh) Admit(a Admission) {
+	if !a.FullMesh && m.lacksHub(&a) {
+		a.FullMesh = true
+		m.log.Warn("residency limits allow no region as this site's hub, so it connects to every node; uplink_regions overrides this")
+	}
 	m.table.listAdmitted(&a) // first, so that no site node is ever listed as an ordinary one
 	old := m.admitted.Swap(&a)
 	m.closeUnadmitted()
@@ -104,6 +111,8 @@ func (m *Mesh) checkLink(l *link) {
 	if err != nil {
 		m.reportRejection(l.addr(), err)
 		_ = l.conn.CloseWithError(closeNotAdmitted, err.Error())
+	} else if m.site && l.uplink != nil && (!m.isLeaf() || !m.allowsHub(name.Region)) {
+		_ = l.conn.CloseWithError(closeMoved, "this hub is no longer allowed")
 	}
 }
 

@@ -34,8 +34,8 @@ func (m *Mesh) maintainUplink(ctx context.Context) {
 		// A path can pass knocks and drop handshakes, so TCP gets every third attempt.
 		r, ok := m.findHub(ctx, avoidRounds, func(c candidate) bool { return !failed[c] && (c.tcp || timeouts%3 != 2) })
 		if !ok {
-			if len(m.cfg.UplinkRegions) > 0 {
-				m.log.Warn("no node of the regions that are allowed for the uplink answers", "regions", m.cfg.UplinkRegions)
+			if excluded := m.admitted.Load().NoHubIn; m.isLeaf() && len(m.cfg.UplinkRegions)+len(excluded) > 0 {
+				m.log.Warn("no node of the regions that are allowed for the uplink answers", "uplink_regions", m.cfg.UplinkRegions, "excluded_by_residency", excluded)
 			}
 			clear(failed)
 			if r, ok = m.findHub(ctx, -1, func(candidate) bool { return true }); !ok {

@@ -174,7 +174,7 @@ func (m *Mesh) readmit(old, now *Admission) {
 	if old.FullMesh != now.FullMesh {
 		for _, l := range m.table.links() {
 			if m.Site(l.node) != m.cfg.Region {
-				_ = l.conn.CloseWithError(closeMoved, "the cluster's feature level has changed")
+				_ = l.conn.CloseWithError(closeMoved, "switching between an uplink and direct links")
 			}
 		}
 	}

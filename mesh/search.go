@@ -96,7 +96,20 @@ func (m *Mesh) connect(ctx context.Context, c candidate, found chan<- response) 
 
 // allowsHub reports whether the hub may be in a region.
 func (m *Mesh) allowsHub(region string) bool {
-	return len(m.cfg.UplinkRegions) == 0 || slices.Contains(m.cfg.UplinkRegions, region)
+	if len(m.cfg.UplinkRegions) > 0 {
+		return slices.Contains(m.cfg.UplinkRegions, region)
+	}
+	return !slices.Contains(m.admitted.Load().NoHubIn, region)
+}
+
+// lacksHub reports whether a.NoHubIn applies, and excludes all ordinary nodes.
+func (m *Mesh) lacksHub(a *Admission) bool {
+	for id, n := range a.Nodes {
+		if !n.Site && !a.Revoked[id] && !slices.Contains(a.NoHubIn, n.Region) {
+			return false
+		}
+	}
+	return len(a.NoHubIn) > 0 && len(m.cfg.UplinkRegions) == 0
 }
 
 // candidates returns the possible hubs that keep accepts, in random order. It includes the seeds,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -193,6 +194,61 @@ func TestFullMeshSiteBecomesLeaf(t *testing.T) {
 		if hub, _ := picky.Uplink(); hub != "" {
 			t.Errorf("the hub %s is outside the allowed regions", hub)
 		}
+	})
+}
+
+func TestHubObeysResidency(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFleet(t, 3)
+		x, y := w.online(0), w.online(1)
+		configured := w.online(2, func(c *Config) { c.UplinkRegions = []string{"eu"} })
+		limited := Admission{Nodes: w.admission.Nodes, NoHubIn: []string{"eu"}}
+		for _, n := range []*node{x, y, configured} {
+			n.Admit(limited)
+		}
+		time.Sleep(15 * time.Second)
+		w.hubOf(configured)
+		x.wait(0, "direct links", linked("a", "b", "c", "s1"))
+		if hub, _ := x.Uplink(); hub != "" {
+			t.Errorf("the hub is %s, although no region qualifies", hub)
+		}
+		x.Admit(w.admission)
+		time.Sleep(5 * time.Second)
+		w.hubOf(x)
+		limited.Nodes = maps.Clone(limited.Nodes)
+		limited.Nodes["d"] = Admitted{Region: "us", Addr: "10.0.0.4:7400"}
+		x.Admit(limited)
+		time.Sleep(15 * time.Second)
+		if hub, _ := x.Uplink(); hub != "" {
+			t.Errorf("the hub is %s while the allowed region is down", hub)
+		}
+	})
+}
+
+func TestSiteOfThreeBehindProxy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, tcp := newFleet(t, 3), &overTCP{nodes: map[string]*node{}}
+		w.admission.Nodes = maps.Clone(w.admission.Nodes)
+		for _, id := range []string{"s1", "s2"} {
+			w.admission.Nodes[id] = Admitted{Region: "site0", Site: true, Addr: w.admission.Nodes[id].Addr}
+		}
+		for _, n := range w.cloud {
+			n.Admit(w.admission)
+			tcp.add(n.cfg.Advertise, n)
+		}
+		var box *node
+		for i := range 3 {
+			box = w.online(i, func(c *Config) { *c = tcp.config(*c); c.TCPOnly = true })
+			tcp.add(box.cfg.Advertise, box)
+		}
+		box.wait(30*time.Second, "its site", linked("s0", "s1"))
+		hub, other := w.hubOf(box)
+		hub.kill()
+		time.Sleep(time.Minute)
+		for _, id := range []string{"s0", "s1", "s2"} {
+			other.checkEcho(id, time.Second)
+		}
+		box.checkEcho("s0", time.Second)
 	})
 }
 

@@ -48,10 +48,12 @@ func (m *Manager) updateMesh(old, state *directory.State) {
 			m.log.Error("the gossip keys could not be changed", "err", err)
 		}
 	}
-	if old.Version() > 0 && old.Level() == state.Level() && slices.Equal(old.Nodes(), state.Nodes()) && slices.Equal(old.Revoked(), state.Revoked()) {
+	noHubIn := m.excludedHubs(state)
+	if old.Version() > 0 && slices.Equal(m.excludedHubs(old), noHubIn) &&
+		old.Level() == state.Level() && slices.Equal(old.Nodes(), state.Nodes()) && slices.Equal(old.Revoked(), state.Revoked()) {
 		return
 	}
-	admission := mesh.Admission{Nodes: map[string]mesh.Admitted{}, Revoked: map[string]bool{}, FullMesh: state.Level() < directory.LevelDerivedLists}
+	admission := mesh.Admission{Nodes: map[string]mesh.Admitted{}, Revoked: map[string]bool{}, FullMesh: state.Level() < directory.LevelDerivedLists, NoHubIn: noHubIn}
 	for _, n := range state.Nodes() {
 		admission.Nodes[n.ID] = mesh.Admitted{Region: n.Region, Key: decodePublicKey(n.Key), Site: state.IsSite(n.Region), Addr: m.currentAddr(n.ID, n.Addr)}
 	}
