@@ -261,9 +261,10 @@ func (c *creation) needsEvents(p *wire.Part) (bool, error) {
 	defer c.stateMu.Unlock()
 	id := room.ID{App: p.App, Room: p.Room}
 	archived := c.archived[id]
-	archived.seen = true
+	ahead := c.fromReplica && cmp.Or(cmp.Compare(state.Epoch, archived.state.Epoch), cmp.Compare(state.Head, archived.state.Head)) < 0
+	archived.seen, archived.ahead = true, ahead && (archived.ahead || !archived.seen)
 	c.archived[id] = archived
-	if c.fromReplica && cmp.Or(cmp.Compare(state.Epoch, archived.state.Epoch), cmp.Compare(state.Head, archived.state.Head)) < 0 {
+	if ahead {
 		return false, nil // the archive is ahead of this replica
 	}
 	half, begun := c.partial[id]

@@ -92,6 +92,7 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	if err := c.finish(m, c.copyAll()); err != nil {
 		return nil, err
 	}
+	c.noteEarlier(baseOf(all, m))
 	m.New, m.Lacks, m.Stale = c.totals, c.omissions(), c.stale
 	if c.salted {
 		m.Format = saltedFormat

@@ -190,6 +190,9 @@ func (b *fileBackup) changed() (keys []fileKey) {
 		}
 	}
 	for k, e := range b.files {
+		if b.archived[k.room()].ahead {
+			continue // the replica may lack the file's message
+		}
 		if revision := b.listed[k]; b.archived[k.room()].seen && (revision == "" || revision != e.Revision || len(e.Unsent) > 0) {
 			keys = append(keys, k)
 		}

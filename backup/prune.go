@@ -38,9 +38,10 @@ func (a *Archive) keep(ctx context.Context, newest int, app string, missing []fi
 		return 0, err
 	}
 	old, spared := -max(1, newest), a.lastHolders(ctx, all, app, missing)
+	var stale []StaleGroup // of the newest backup
 	for _, m := range all {
 		if m.App == app {
-			old++
+			old, stale = old+1, m.Stale
 		}
 	}
 	return a.prune(ctx, all, func(m *Manifest) bool {
@@ -48,7 +49,7 @@ func (a *Archive) keep(ctx context.Context, newest int, app string, missing []fi
 			return false
 		}
 		old--
-		return !spared[m]
+		return !spared[m] && !slices.ContainsFunc(stale, func(g StaleGroup) bool { return g.Earlier == m.Name })
 	})
 }
 

@@ -86,6 +86,7 @@ type archivedRoom struct {
 	// Events in layers outside this range belong to another epoch or to an incomplete copy.
 	since, last int
 	seen        bool // the running backup has found the room in a snapshot
+	ahead       bool // and only at a replica that is behind the archive
 }
 
 // in reports whether a layer may hold events of the room's current history.

@@ -30,6 +30,23 @@ type StaleGroup struct {
 	LastChange time.Time `json:"last_change,omitzero"`
 	// Site is set if the replica is the copy of an offline site. That does not make a backup incomplete.
 	Site string `json:"site,omitempty"`
+	// Earlier names a backup that may be ahead of the site's copy, and that this one does not build
+	// on. Keep spares it.
+	Earlier string `json:"earlier,omitempty"`
+}
+
+// noteEarlier sets StaleGroup.Earlier. previous may be nil.
+func (c *creation) noteEarlier(previous *Manifest) {
+	for i, g := range c.stale {
+		if g.Site == "" || previous == nil {
+			continue
+		}
+		if at := slices.IndexFunc(previous.Stale, func(p StaleGroup) bool { return p.Group == g.Group && p.Earlier != "" }); at >= 0 {
+			c.stale[i].Earlier = previous.Stale[at].Earlier
+		} else if c.Full {
+			c.stale[i].Earlier = previous.Name
+		}
+	}
 }
 
 func (g StaleGroup) describe(now time.Time) string {

@@ -25,7 +25,7 @@ const (
 	proxyStreamStart = 32 << 10
 )
 
-// A voucher is what a hub says about a leaf. It is repeated when the round trip changes.
+// A voucher is what a hub says about a leaf. It is repeated when the round trip or Stalled changes.
 type voucher struct {
 	Cert    []byte `json:"cert"`
 	Process string `json:"process"`
@@ -34,15 +34,27 @@ type voucher struct {
 
 // farSide describes the part of a link that lies beyond the hub.
 type farSide struct {
-	Addr   string        `json:"addr"`
-	Path   string        `json:"path"`
-	RTT    time.Duration `json:"rtt"`
-	MinRTT time.Duration `json:"min_rtt"`
+	Addr    string        `json:"addr"`
+	Path    string        `json:"path"`
+	RTT     time.Duration `json:"rtt"`
+	MinRTT  time.Duration `json:"min_rtt"`
+	Stalled bool          `json:"stalled,omitzero"`
 }
 
-func (h *hub) vouch() []byte {
+// StalledAtHub reports whether a site's node has stopped answering its hub. ok is false unless that
+// hub is another node, in which case PacketsFrom counts the hub's packets and not the site's.
+func (m *Mesh) StalledAtHub(node string) (stalled, ok bool) {
+	if l := m.table.to(node); l != nil && !m.site {
+		if far := l.far.Load(); far != nil {
+			return far.Stalled, true
+		}
+	}
+	return false, false
+}
+
+func (h *hub) vouch(stalled bool) []byte {
 	l, stats := h.leaf, h.leaf.stats()
-	b, _ := json.Marshal(voucher{l.cert.Raw, l.process.announce(), farSide{h.m.origin(l.node, l.addr()), l.path(), stats.SmoothedRTT, stats.MinRTT}}) // no field can fail
+	b, _ := json.Marshal(voucher{l.cert.Raw, l.process.announce(), farSide{h.m.origin(l.node, l.addr()), l.path(), stats.SmoothedRTT, stats.MinRTT, stalled}}) // no field can fail
 	return b
 }
 
@@ -107,7 +119,8 @@ func (h *hub) runProxy(ctx context.Context, to *link) error {
 	proxy := &link{node: to.node, conn: conn, site: true, traffic: to.traffic}
 	proxy.routed = func(ctx context.Context, from string, kind byte, s *Stream) { splice(ctx, s, h.leaf, kind, from) }
 	h.m.wg.Go(func() { h.toLeaf(ctx, proxy) })
-	control, err := openControl(conn, controlVouch, h.vouch())
+	stalled := h.leaf.uplink.stall.Load()
+	control, err := openControl(conn, controlVouch, h.vouch(stalled.on))
 	if err == nil {
 		_, err = io.ReadFull(control, make([]byte, 1))
 	}
@@ -126,10 +139,13 @@ func (h *hub) runProxy(ctx context.Context, to *link) error {
 		select {
 		case <-core.next:
 		case <-conn.Context().Done():
+		case <-stalled.next:
+			stalled, rtt = h.leaf.uplink.stall.Load(), h.leaf.rtt()
+			_, _ = control.Write(appendControl(nil, controlVouch, h.vouch(stalled.on))) // fails only with conn
 		case <-tick:
 			if now := h.leaf.rtt(); changed(now, rtt) {
 				rtt = now
-				_, _ = control.Write(appendControl(nil, controlVouch, h.vouch())) // fails only with conn
+				_, _ = control.Write(appendControl(nil, controlVouch, h.vouch(stalled.on))) // fails only with conn
 			}
 		}
 	}

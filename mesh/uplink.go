@@ -67,11 +67,22 @@ type uplink struct {
 	usage   *usage            // nil at the hub
 	// overdue is how long sent packets have been unanswered.
 	overdue atomic.Int64
+	stall   atomic.Pointer[stall]
 }
+
+// A stall says whether an uplink's packets have been unanswered for stallRoundTrips.
+type stall struct {
+	on   bool
+	next chan struct{} // closed when that changes
+}
+
+const stallRoundTrips = 4
 
 func newUplink(conn *quic.Conn, control *quic.Stream) *uplink {
 	control.SetPriority(Gossip.urgency(), true)
-	return &uplink{conn: conn, control: control, writing: make(semaphore, 1), began: time.Now(), window: newSendWindow()}
+	u := &uplink{conn: conn, control: control, writing: make(semaphore, 1), began: time.Now(), window: newSendWindow()}
+	u.stall.Store(&stall{next: make(chan struct{})})
+	return u
 }
 
 // uplinkConfig is the QUIC configuration with which a leaf dials.
@@ -178,6 +189,9 @@ func (m *Mesh) closeWhenCut(l *link) {
 			quiet = now
 		}
 		l.uplink.overdue.Store(int64(now.Sub(quiet)))
+		if on := now.Sub(quiet) > stallRoundTrips*stats.SmoothedRTT; on != l.uplink.stall.Load().on {
+			close(l.uplink.stall.Swap(&stall{on, make(chan struct{})}).next)
+		}
 		limit := uplinkSilence + 3*stats.SmoothedRTT
 		if now.Sub(quiet) > limit || now.Sub(heard) > uplinkKeepAlive+limit || l.tunnelled() && m.tunnels.carrierTo(l.node) == nil {
 			_ = l.conn.CloseWithError(closeMoved, "nothing was received over the uplink")

@@ -1,9 +1,15 @@
 package mesh_test
 
 import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +21,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -150,6 +157,68 @@ func TestLevelRisesWithOfflineSites(t *testing.T) {
 		w.awaitDirectory("the highest level", func(s *directory.State) bool { return s.Level() == directory.MaxLevel })
 		if s := w.showPlant("fra-1"); s.State != admin.SiteOffline || s.Outdated || !slices.Equal(s.Releases, []string{"next"}) {
 			t.Errorf("the site is %+v", s)
+		}
+	})
+}
+
+// A backup from the site itself can be ahead of the copy.
+func TestFullBackupOfCopySparesEarlierBackup(t *testing.T) {
+	withSiteCopy(t, 0, func(t *testing.T, w *homesWorld) {
+		archive := backup.Open(blob.Folder(t.TempDir()), nil)
+		backUp := func(full bool, pruned int) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			m := w.backUpFiles(archive, operated{w.nodes["fra-1"].node}, backup.CreateOptions{Full: full}, 0, 0)
+			if n, err := archive.KeepAfter(t.Context(), m, 1); err != nil || n != pruned {
+				t.Errorf("deleted %d backups, want %d: %v", n, pruned, err)
+			}
+		}
+		backUp(false, 0)
+		w.cutSite("plant")
+		backUp(true, 0)
+		backUp(false, 1)
+		backUp(true, 1)
+		w.net.Heal()
+		backUp(false, 2)
+	})
+}
+
+// Neither the hub nor the other node takes a full line of 32 kbit/s for a cut.
+func TestBusyUplinkIsNotOffline(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &homesWorld{world: newWorld(t, "fra", "fra")}
+		defer w.close()
+		var thin atomic.Bool
+		w.uplinkRTT = 800 * time.Millisecond
+		w.net = simnet.New(t, simnet.Options{Latency: w.latency, Line: func(from, to netip.Addr) simnet.Line {
+			if !thin.Load() || w.region(from) == w.region(to) {
+				return simnet.Line{}
+			}
+			return simnet.Line{Rate: 32_000 / 8, Queue: 32 << 10}
+		}})
+		w.startPlant(1)
+		users := []*client.Client{w.signIn(0, edge.Claims{User: "kai"}), w.signIn(1, edge.Claims{User: "eve"})}
+		w.say(users[0], "plant/line", "first")
+		thin.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		for i, reader := range users {
+			time.Sleep(time.Minute)
+			var sends sync.WaitGroup
+			for range 2 {
+				sends.Go(func() {
+					noise := make([]byte, 20_000)
+					_, _ = rand.Read(noise)
+					_, _ = users[1-i].Room("plant/bulk").Send(ctx, base64.StdEncoding.EncodeToString(noise)) // only load
+				})
+			}
+			for range 10 {
+				if err := readingNewest(reader, "plant/line", client.Linearizable())(ctx); err != nil {
+					t.Errorf("a read through node %d: %v", i, err)
+				}
+			}
+			sends.Wait()
 		}
 	})
 }

@@ -34,7 +34,11 @@ func (p *Peers) SiteSilent(node string) bool {
 	probe := found.(*siteProbe)
 	probe.mu.Lock()
 	defer probe.mu.Unlock()
-	if n := p.mesh.PacketsFrom(node); n != probe.packets {
+	if stalled, ok := p.mesh.StalledAtHub(node); ok { // only the hub can tell a busy uplink from a cut one
+		if !stalled {
+			return false
+		}
+	} else if n := p.mesh.PacketsFrom(node); n != probe.packets {
 		probe.packets, probe.since = n, time.Now()
 	}
 	m, _ := p.mesh.View().Member(node)
