@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 )
 
@@ -47,6 +48,31 @@ func TestSitesAreLinkedOnlyWhileInUse(t *testing.T) {
 		began := time.Now()
 		if err := read(ctx); !strings.Contains(fmt.Sprint(err), `site "mill" is offline`) || time.Since(began) > 2*time.Second {
 			t.Errorf("a read of the offline site ended after %v with %v", time.Since(began), err)
+		}
+	})
+}
+
+// A live list at one site follows a room of another again after either of them was offline.
+func TestLiveListAcrossSitesRecovers(t *testing.T) {
+	withHomesWorld(t, nil, func(t *testing.T, w *homesWorld) {
+		mill := w.addSite("mill", 1, "demo")[0]
+		w.setHome("plant", "pia")
+		w.awaitHome("pia", "plant")
+		pia, kai := w.signIn(viaBox, edge.Claims{User: "pia"}), w.signIn(w.peerIndex(mill), edge.Claims{User: "kai"})
+		w.group("mill/floor", kai, pia)
+		live := watchLive(t.Context(), pia, "pia")
+		time.Sleep(10 * time.Second)
+		for i, site := range []string{"plant", "mill"} {
+			w.cutSite(site)
+			time.Sleep(time.Minute)
+			w.net.Heal()
+			w.say(kai, "mill/floor", "hello")
+			w.expect(fmt.Sprint("mill/floor=", i+1), func() (list string) {
+				for _, e := range live.entries() {
+					list += fmt.Sprintf("%s=%d%s", e.Room, e.Unread, staleMark(e.Stale))
+				}
+				return list
+			})
 		}
 	})
 }

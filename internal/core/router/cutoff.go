@@ -38,6 +38,14 @@ func (rt *Router) NeededGroupCutOff(group uint32) bool {
 	return 2*rt.cfg.Peers.Demand(voters...) <= len(voters) && rt.GroupCutOff(group)
 }
 
+// canProbe reports whether a group's nearest replica is worth asking. A site asks the copy of another
+// site's group, and needs a link to that site only without one.
+func (rt *Router) canProbe(group uint32) bool {
+	c := rt.cfg.Cluster
+	_, ofSite := c.State().SiteOfGroup(group)
+	return ofSite && c.AtSite() && slices.ContainsFunc(c.Replicas(group).Learners, rt.Reaches) || !rt.NeededGroupCutOff(group)
+}
+
 // RoomCutOff reports whether a write to a room needs a group that is cut off. It does not block, and
 // is false while the node's links are coming up.
 func (rt *Router) RoomCutOff(id room.ID) bool {

@@ -157,7 +157,7 @@ func (rt *Router) lookup(ctx context.Context, id room.ID, groups []uint32, place
 	home := Location{Group: groups[0], Placement: placement}
 	if len(groups) == 1 {
 		// After a delegation, only a redirect in the home group leads to an older room.
-		if len(rt.cfg.Cluster.State().Delegations(id.App)) > 0 && !rt.cfg.Replicas.Has(home.Group) && !rt.GroupCutOff(home.Group) {
+		if len(rt.cfg.Cluster.State().Delegations(id.App)) > 0 && !rt.cfg.Replicas.Has(home.Group) && rt.canProbe(home.Group) {
 			if loc, err := rt.Probe(ctx, home.Group, id, false); err == nil && loc.Unconfirmed {
 				return loc, nil
 			}

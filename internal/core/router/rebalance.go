@@ -28,7 +28,7 @@ func (rt *Router) aboutToMove(state *directory.State, id room.ID, group uint32) 
 // confirm checks the cached location of a room that is about to move. A node without a replica of
 // its group would not learn of that.
 func (rt *Router) confirm(ctx context.Context, state *directory.State, id room.ID, cached Location) Location {
-	if !cached.Exists || !rt.aboutToMove(state, id, cached.Group) || rt.cfg.Replicas.Has(cached.Group) || rt.GroupCutOff(cached.Group) {
+	if !cached.Exists || !rt.aboutToMove(state, id, cached.Group) || rt.cfg.Replicas.Has(cached.Group) || !rt.canProbe(cached.Group) {
 		return cached
 	}
 	current, err := rt.Probe(ctx, cached.Group, id, false)

@@ -35,7 +35,7 @@ func (s *Service) checkAbsence(ctx context.Context, id room.ID) error {
 		if !current.State.Serves(g.Region, id.App) {
 			continue
 		}
-		if !s.cfg.Router.GroupCutOff(g.ID) {
+		if !s.cfg.Router.NeededGroupCutOff(g.ID) {
 			if loc, err := s.cfg.Router.Probe(ctx, g.ID, id, true); err == nil && !loc.Exists && loc.Placement <= current.State.Placement() {
 				continue
 			}

@@ -201,6 +201,19 @@ func (l *liveLists) invalidate(match func(*entry) bool) {
 	}
 }
 
+// groups returns the groups of the watched entries.
+func (l *liveLists) groups() map[uint32]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	groups := map[uint32]bool{}
+	for _, first := range l.byRoom {
+		for e := first; e != nil; e = e.next {
+			groups[e.group] = true
+		}
+	}
+	return groups
+}
+
 func (l *liveLists) watching() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -108,8 +108,16 @@ func (s *Service) Run(ctx context.Context) error {
 // checkCuts marks the watched entries of the groups whose cut has begun or ended.
 func (s *Service) checkCuts() {
 	l, now := &s.live, map[uint32]bool{}
+	var needed map[uint32]bool
+	if s.cfg.Cluster.AtSite() && len(s.cfg.Cluster.State().Sites()) > 1 {
+		needed = l.groups() // nothing else would restore the link to another site after a cut
+	}
 	for _, g := range s.cfg.Cluster.State().Groups() {
-		if l.watching() && s.cfg.Router.GroupCutOff(g.ID) {
+		cutOff := s.cfg.Router.GroupCutOff
+		if needed[g.ID] {
+			cutOff = s.cfg.Router.NeededGroupCutOff
+		}
+		if l.watching() && cutOff(g.ID) {
 			now[g.ID] = true
 		}
 	}
