@@ -102,6 +102,41 @@ func TestBucketOutageStopsNoMessages(t *testing.T) {
 	})
 }
 
+// useCloudBucket is useBucket for the nodes of fra alone.
+func (w *world) useCloudBucket() *flakyBucket {
+	bucket := w.useBucket("fra")
+	configure := w.before
+	w.before = func(n *nodeSetup) {
+		if n.Config.Region == "fra" {
+			configure(n)
+		}
+	}
+	return bucket
+}
+
+// A site has no bucket, and must not take the files in an unreachable one for deleted.
+func TestBucketOutageStopsNoMessagesAtSite(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		bucket := w.useCloudBucket()
+		pia := w.dial("pia", w.peerIndex(w.startPlant(1)[0]))
+		defer closeAll(pia)
+		f, _ := w.sendLabeled(pia, "office", "moved")
+		w.awaitHolders("moved", "bucket")
+		bucket.down.Store(true)
+		time.Sleep(5 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+		defer cancel()
+		for _, m := range []client.Message{pendingWith("office", f), f.Message("office")} {
+			_, err := pia.Publish(ctx, m)
+			ok(t, err)
+		}
+		bucket.down.Store(false)
+		time.Sleep(10 * time.Second)
+		w.expectNextSeq(pia, "office", 4)
+		w.expectFile(pia, "office", f)
+	})
+}
+
 // Only its uploader can attach a deleted file. Once it is marked, their message keeps it from release.
 func TestAttachingDeletedFile(t *testing.T) {
 	withCopies(t, "fra", func(t *testing.T, w *world) {

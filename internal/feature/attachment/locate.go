@@ -161,9 +161,12 @@ func (s *Service) locateLocal(ctx context.Context, a peerop.LocateFileArgs) []pe
 }
 
 // locateForPeer handles peerop.LocateFile. A node that asks has not found the file in the bucket
-// itself, so it reads the bucket through this node.
-func (s *Service) locateForPeer(ctx context.Context, _ relay.Peer, a peerop.LocateFileArgs) ([]peerop.FileLocation, error) {
-	found := slices.DeleteFunc(s.locateLocal(ctx, a), func(l peerop.FileLocation) bool { return l.Node == "" && l.Unknown })
+// itself, so it reads the bucket through this node. Only a site needs to be told of the bucket's outage.
+func (s *Service) locateForPeer(ctx context.Context, p relay.Peer, a peerop.LocateFileArgs) ([]peerop.FileLocation, error) {
+	found := s.locateLocal(ctx, a)
+	if !s.cfg.Cluster.BeyondUplink(p.Node) {
+		found = slices.DeleteFunc(found, func(l peerop.FileLocation) bool { return l.Node == "" && l.Unknown })
+	}
 	for i := range found {
 		found[i].Node = s.local.node
 	}
