@@ -45,6 +45,8 @@ func contentDigest(content []byte) string {
 type servedViews struct {
 	mu     sync.Mutex
 	byNode map[string][]servedView
+
+	turns sync.Map // a lock for each node, so that its requests cannot crowd out those of other sites
 }
 
 type servedView struct {
@@ -80,6 +82,9 @@ func (s *servedViews) prune(state *directory.State) {
 
 // encodeView returns the response that takes a site node from its directory to current.
 func (d *Directory) encodeView(current cluster.Copy, node string, a peerop.SiteDirectoryArgs) (peerop.SiteView, error) {
+	turn, _ := d.served.turns.LoadOrStore(node, make(chan struct{}, 1))
+	turn.(chan struct{}) <- struct{}{}
+	defer func() { <-turn.(chan struct{}) }()
 	d.encoding <- struct{}{}
 	defer func() { <-d.encoding }()
 	result := peerop.SiteView{Epoch: current.Epoch, Seq: current.Seq}

@@ -28,6 +28,24 @@ type siteReport struct {
 	to           string
 	quotas       map[string]directory.Quota
 	local, total map[string]peerop.Demand // total is nil after a failure
+
+	egress  map[string]float64 // by app, the sum of the samples since then
+	samples int
+}
+
+// average records a sample, and returns it with the mean egress since the last report. The coordinator
+// applies a report until the next one, so it would multiply a burst of one second.
+func (r *siteReport) average(local map[string]peerop.Demand) map[string]peerop.Demand {
+	if r.samples++; r.egress == nil {
+		r.egress = map[string]float64{}
+	}
+	mean := maps.Clone(local)
+	for app, d := range local {
+		r.egress[app] += d.Egress
+		d.Egress = r.egress[app] / float64(r.samples)
+		mean[app] = d
+	}
+	return mean
 }
 
 // isShared reports whether a quota has a limit for all nodes together.
@@ -60,7 +78,7 @@ func (r *siteReport) estimate(local map[string]peerop.Demand) map[string]peerop.
 		sum.Open += now.Open - was.Open
 		sum.Refused += now.Refused - was.Refused
 		sum.Sends += now.Sends - was.Sends
-		sum.Egress += now.Egress - was.Egress
+		sum.Egress = now.Egress // the other nodes' sample holds for one second only
 		sum.Stored += now.Stored - was.Stored
 		sum.Files += now.Files - was.Files
 		total[app] = sum
@@ -73,6 +91,7 @@ func (m *Meter) exchangeDemand(ctx context.Context, coordinator string, local ma
 	next, timeout := siteReport{at: time.Now(), to: coordinator, local: local}, sampleInterval
 	if c := m.cfg.Cluster; c.QuietSite() && c.BeyondUplink(coordinator) {
 		next.quotas, timeout = map[string]directory.Quota{}, siteChangeInterval
+		next.local = m.reported.average(local)
 		for app := range local {
 			next.quotas[app] = m.quota(app)
 		}
@@ -82,7 +101,7 @@ func (m *Meter) exchangeDemand(ctx context.Context, coordinator string, local ma
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if total, err := query.Call(ctx, m.cfg.Registry, coordinator, peerop.ReportDemand, peerop.ReportDemandArgs{Apps: local}); err == nil {
+	if total, err := query.Call(ctx, m.cfg.Registry, coordinator, peerop.ReportDemand, peerop.ReportDemandArgs{Apps: next.local}); err == nil {
 		next.total = total
 	}
 	m.reported = next
