@@ -81,12 +81,23 @@ func (report *Report) eraseFiles(ctx context.Context, m Mesh, app, user string) 
 // who still says something has the last of it stay.
 const mostRounds = 5
 
+// maxTitleRounds replaces mostRounds while inboxes still show a title. A room pauses for seconds
+// between two updates of its inboxes.
+const maxTitleRounds = 15
+
+func (report *Report) maxRounds() int {
+	if len(report.Shown) > 0 && len(report.Unreached) == 0 {
+		return maxTitleRounds
+	}
+	return mostRounds
+}
+
 // rounds goes through all rooms until nothing of the user is found, and returns the groups that have
 // answered.
 func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]group, error) {
 	seen := map[uint32]bool{}
 	groups, err := newGroupsOf(ctx, m, app, seen)
-	for found, round := true, 0; found && err == nil && round < mostRounds; round++ {
+	for found, round := true, 0; found && err == nil && round < report.maxRounds(); round++ {
 		// After the last round nothing is left of what was said before its note.
 		var is admin.ErasedUser
 		if is, err = ask(ctx, m, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: app, User: user}); err != nil && !silent(err) {
