@@ -38,7 +38,7 @@ func (c *Cluster) outdated(m mesh.Member) bool {
 	defer c.levelsMu.RUnlock()
 	for _, node := range c.lagging[m.Region] {
 		if other, _ := c.View().Member(node); !other.State.Here() && state.IsSite(c.Region) {
-			continue // sites link on demand, so this one may never hear of that node's upgrade
+			continue // sites link on demand, so the saved release of an unlinked node may be outdated
 		}
 		if n, _ := state.Node(node); n.Region == m.Region && !state.IsRevoked(node) && c.tooOld(node) {
 			return true
