@@ -163,6 +163,12 @@ func TestFileInBucketAtBadMoments(t *testing.T) {
 		}
 		say(t, alice, f.Message("garden"))
 		w.expectFile(alice, "garden", f)
+
+		// The node has not noticed this outage yet.
+		bucket.down.Store(true)
+		time.AfterFunc(time.Second, func() { bucket.down.Store(false) })
+		say(t, alice, f.Message("attic"))
+		w.expectFile(alice, "attic", f)
 	})
 }
 

@@ -174,6 +174,9 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 	var err error
 	if !isRestricted(&c) {
 		source, err = s.findSource(ctx, p, ref.ID, isStored(&c))
+		if err == errFilesHidden && (!ref.explicit || r.File != "") {
+			err = nil
+		}
 	}
 	if source.Room == "" {
 		if err = cmp.Or(err, deleted); err == nil && ref.explicit && r.File == "" {
@@ -212,7 +215,10 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, sto
 		shared, err := roomsInStore(ctx, s.bucket, args)
 		if rooms = append(shared, rooms...); err != nil {
 			s.cfg.Log.Warn("cannot look up a forwarded file in the bucket", "app", p.App, "err", err)
+			transient = errFilesHidden
 		}
+	} else if s.bucket != nil {
+		transient = errFilesHidden
 	}
 	listed := map[string]bool{}
 	rooms = slices.DeleteFunc(rooms, func(source peerop.FileRoom) bool {
@@ -288,8 +294,10 @@ func (s *Service) linkFile(ctx context.Context, _ relay.Peer, a peerop.LinkFileA
 		defer cancel()
 		// A large file does not hold up its message: the source room's copies protect the content.
 		_ = s.replicate(ctx, room.ID{App: a.App, Room: a.Room}, a.FileID, a.Replaces)
-	} else if s.bucketUp() && wire.Code(err) == wire.CodeNotFound {
-		err = s.bucket.files.Link(ctx, a.Source, upload, a.Replaces)
+	} else if s.bucket != nil && wire.Code(err) == wire.CodeNotFound {
+		if err = errFilesHidden; s.bucketUp() {
+			err = s.bucket.files.Link(ctx, a.Source, upload, a.Replaces)
+		}
 	}
 	if err != nil && wire.Code(err) == "" {
 		err = wire.Errorf(wire.CodeUnavailable, "%v", err).After(time.Second)

@@ -113,7 +113,8 @@ var errBucketDown = wire.Errorf(wire.CodeUnavailable, "the bucket cannot be reac
 
 // bucketState is the result of the latest ping of the bucket.
 type bucketState struct {
-	pings singleflight.Group
+	pings    singleflight.Group
+	retrying atomic.Bool
 
 	mu      sync.Mutex
 	down    bool
@@ -127,9 +128,15 @@ func (b *bucketState) last() (down, fresh bool) {
 }
 
 // bucketUp reports whether there is a bucket that responds. During an outage it does not wait;
-// watchChanges notices the end.
+// a ping in the background notices the end.
 func (s *Service) bucketUp() bool {
 	down, fresh := s.bucketState.last()
+	if down && !fresh && !s.bucketState.retrying.Swap(true) {
+		s.cfg.Tasks.Go(func() {
+			defer s.bucketState.retrying.Store(false)
+			s.pingBucket()
+		})
+	}
 	return s.bucket != nil && !down && (fresh || s.pingBucket())
 }
 
