@@ -134,7 +134,7 @@ func TestPendingSendKeepsItsFiles(t *testing.T) {
 func (w *world) awaitRecords(store string, want int) (paths []string) {
 	w.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Second) {
-		if paths, _ = filepath.Glob(filepath.Join(w.filesFolder(store), "*", "files", "*", "*", "*")); len(paths) == want {
+		if paths, _ = filepath.Glob(filepath.Join(w.filesFolder(store), "*", "files", "*", "*", recordName)); len(paths) == want {
 			return paths
 		}
 	}

@@ -253,7 +253,7 @@ type fileRecord struct {
 }
 
 func (w *world) fileRecords(store string) (records []fileRecord) {
-	paths, _ := filepath.Glob(filepath.Join(w.filesFolder(store), "*", "files", "*", "*", "*"))
+	paths, _ := filepath.Glob(filepath.Join(w.filesFolder(store), "*", "files", "*", "*", recordName))
 	for _, path := range paths {
 		var r fileRecord
 		data, _ := os.ReadFile(path) // it may vanish meanwhile
@@ -263,3 +263,6 @@ func (w *world) fileRecords(store string) (records []fileRecord) {
 	}
 	return records
 }
+
+// recordName matches a file's record, but not the temporary file of one that is being written.
+const recordName = "[^.]*"
