@@ -65,7 +65,9 @@ var errFileAbsent = wire.Errorf(wire.CodeNotFound, "the room does not have it, a
 // have answered, and stored is set for a pending send.
 func (s *Service) checkAbsent(ctx context.Context, ref fileRef, found []peerop.FileLocation, stored bool) error {
 	switch {
-	case s.hidesFiles(ref.App), slices.ContainsFunc(found, func(l peerop.FileLocation) bool { return l.Unknown && (l.Node == "" || s.cfg.Cluster.Reachable(l.Node)) }):
+	case s.hidesFiles(ref.App), slices.ContainsFunc(found, func(l peerop.FileLocation) bool {
+		return l.Unknown && (l.Node == "" || s.cfg.Cluster.Reachable(l.Node))
+	}):
 		return errFilesHidden
 	case s.wasRemoved(ctx, ref):
 		return errFileDeleted
