@@ -23,7 +23,7 @@ func (e *tokenError) Unwrap() error { return e.err }
 func (c *Client) authenticate(addr string, timeout time.Duration) (*link, error) {
 	if resume := c.resumeToken(); resume != "" {
 		l, err := c.open(addr, timeout, &wire.Hello{Resume: resume})
-		if code := peerErrorOf(err).GetCode(); code != wire.CodeUnauthenticated && code != wire.CodeTokenExpired {
+		if !tokenRefused(err) {
 			return l, err
 		}
 		c.cfg.Log.Info("cannot resume the session", "addr", addr, "err", err)
@@ -40,6 +40,16 @@ func (c *Client) authenticate(addr string, timeout time.Duration) (*link, error)
 		return nil, &tokenError{errors.New("the result is not a JWT")}
 	}
 	return l, err
+}
+
+// tokenRefused reports whether a node refused a Hello for its token. On a lossy link, the close of
+// the connection can arrive without the Error frame before it.
+func tokenRefused(err error) bool {
+	if e := peerErrorOf(err); e != nil {
+		return e.Code == wire.CodeUnauthenticated || e.Code == wire.CodeTokenExpired
+	}
+	code, _ := closedWith(err)
+	return code == wire.CloseCode(ErrUnauthenticated) || code == wire.CloseCode(&wire.Error{Code: wire.CodeTokenExpired})
 }
 
 // jwtShape matches the three parts of a JWT.

@@ -197,3 +197,11 @@ func TestRenew(t *testing.T) {
 		c.Close()
 	})
 }
+
+func TestCloseCodeAloneRefusesAToken(t *testing.T) {
+	for code, want := range map[string]bool{wire.CodeUnauthenticated: true, wire.CodeTokenExpired: true, wire.CodeOverloaded: false} {
+		if got := tokenRefused(&webSocketClosed{code: wire.CloseCode(&wire.Error{Code: code})}); got != want {
+			t.Errorf("%s: got %v, want %v", code, got, want)
+		}
+	}
+}
