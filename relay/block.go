@@ -34,6 +34,16 @@ type chunk struct {
 	oldestTarget uint64        // that of the block
 }
 
+// above returns a chunk that ends at seq last without the events up to known. It keeps the access change.
+func (c chunk) above(known, last uint64) chunk {
+	if last-uint64(c.events) >= known {
+		return c
+	}
+	n := int(last - min(last, known))
+	c.run, c.events, c.traced = wire.Run(wire.SplitRun(c.run)[c.events-n:]), n, nil
+	return c
+}
+
 const (
 	// A room's first block has minBlockBytes, and each next one doubles, up to maxBlockBytes. Only
 	// a block with a single large event is bigger.

@@ -21,6 +21,7 @@ type cursor struct {
 	follow   uint64 // ID of the Follow frame
 	first    uint64 // as in Entry; set under the session's lock before delivery starts, then constant
 	checked  uint64 // the seq at which the right to signal was last checked; guarded by the session's lock
+	known    uint64 // events up to this seq are checked for access changes, but not sent
 	topic    *topic // nil until the subscription starts, then constant
 	ended    bool   // unsubscribed; guarded by the session's lock
 	signals  bool   // wants signals; likewise

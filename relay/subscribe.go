@@ -58,6 +58,8 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	}
 	if c.guarded { // do not skip access changes made after the check
 		c.after = min(c.after, entry.Upto)
+	} else if s.cfg.Peer.Reader() != "" && c.after > head.Seq { // a public room can ban, or become private
+		c.known, c.after = c.after, head.Seq
 	}
 	if entry.First > 0 { // earlier events are available from history, without their text
 		c.after = max(c.after, entry.First-1)

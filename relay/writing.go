@@ -134,6 +134,7 @@ func (s *Session) write(buf *[]byte) {
 			continue
 		}
 		got, more, err := c.advance(history)
+		got = got.above(c.known, c.after)
 		// A room's first event affects only subscriptions that predate the room.
 		recheck := err == nil && s.needsAccessCheck(c, got.accessChange) && (c.after > 1 || c.early)
 		delivered := got.events > 0 && !c.denied && !(recheck && c.early)
