@@ -34,7 +34,7 @@ type chunk struct {
 	oldestTarget uint64        // that of the block
 }
 
-// above returns a chunk that ends at seq last without the events up to known. It keeps the access change.
+// above drops the events up to seq known, but keeps their access change. last is the chunk's last seq.
 func (c chunk) above(known, last uint64) chunk {
 	if last-uint64(c.events) >= known {
 		return c

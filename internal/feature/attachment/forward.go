@@ -175,7 +175,7 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 	if !isRestricted(&c) {
 		source, err = s.findSource(ctx, p, ref.ID, isStored(&c))
 		if err == errFilesHidden && (!ref.explicit || r.File != "") {
-			err = nil
+			err = nil // only an attachment that the room lacks waits for the bucket
 		}
 	}
 	if source.Room == "" {
