@@ -14,11 +14,16 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
+// maxVisitStreams limits a leaf's streams to one node of another site, so that it cannot use up
+// that node's uplinkStreams.
+const maxVisitStreams = 32
+
 // A hub serves the uplink of one leaf on an ordinary node.
 type hub struct {
 	m       *Mesh
 	leaf    *link
 	proxies sync.Map // *link by ordinary node
+	visits  sync.Map // semaphore by node of another site
 	spares  semaphore
 }
 
@@ -120,10 +125,24 @@ func (h *hub) fromLeaf(ctx context.Context, to string, kind byte, s *Stream) {
 	if proxy, ok := h.proxies.Load(to); ok {
 		splice(ctx, s, proxy.(*link), kind, "")
 	} else if l := h.m.table.to(to); l != nil && l != h.leaf && l.leaf() && slices.Contains(visitKinds, kind) {
-		splice(ctx, s, l, kind, sitePrefix+h.leaf.node)
+		h.toOtherSite(ctx, s, l, kind)
 	} else {
 		s.reset(resetNoRoute)
 	}
+}
+
+// toOtherSite continues s on the link to another leaf, once it is within maxVisitStreams.
+func (h *hub) toOtherSite(ctx context.Context, s *Stream, to *link, kind byte) {
+	stored, _ := h.visits.LoadOrStore(to.node, make(semaphore, maxVisitStreams))
+	slots := stored.(semaphore)
+	waiting, cancel := context.WithTimeout(ctx, slowTimeout)
+	defer cancel()
+	if slots.acquire(waiting) != nil {
+		s.reset(resetNoRoute)
+		return
+	}
+	defer slots.release()
+	splice(ctx, s, to, kind, sitePrefix+h.leaf.node)
 }
 
 // splice continues s on a new stream of l, in the name of the node from, until both directions end.
