@@ -3,7 +3,9 @@
 package compat
 
 import (
+	"crypto/tls"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -52,6 +54,7 @@ func TestSiteOfOlderRelease(t *testing.T) {
 			c.awaitOutput("messages list plant/new --as kai --app works", "local")
 			c.awaitOutput("sites show plant --data plant-1", "at the site: 1")
 			c.awaitOutput("sites show plant", "for the site: 1")
+			c.checkDisconnectAtSite()
 
 			c.restart("plant-1", current(t))
 			for _, room := range []string{"plant/line", "office"} {
@@ -76,6 +79,24 @@ func clusterWithOldSite(t *testing.T) *cluster {
 	c.start("plant-1", c.cli)
 	c.awaitOutput("sites show plant --data plant-1", `(?s)ready for a cut +yes.*groups +group \d+\n$`)
 	return c
+}
+
+// checkDisconnectAtSite requires that a disconnect in the cloud revokes a token at the site.
+func (c *cluster) checkDisconnectAtSite() {
+	c.t.Helper()
+	send := "messages send plant/new hi --as eve --app works --data plant-1 --token " + c.do("token eve --app works")
+	c.retry(send)
+	req, err := http.NewRequest(http.MethodPost, "https://"+c.nodes["fra-1"].addr+"/starling.api.v1.UserService/DisconnectUser", strings.NewReader(`{"user":"eve"}`))
+	must(c.t, err)
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(c.do("token backend --act-as-any --app works")))
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	resp, err := (&http.Client{Transport: transport, Timeout: waitTimeout}).Do(req)
+	must(c.t, err)
+	defer resp.Body.Close()
+	if _, err := c.try(send); !strings.Contains(fmt.Sprint(err), "revoked") {
+		c.t.Errorf("a send after the disconnect (%s): %v", resp.Status, err)
+	}
 }
 
 // exchangeWithSite sends a message across the uplink in each direction, and reads it back.

@@ -11,7 +11,7 @@ import (
 const outdatedRetryDelay = 5 * time.Second
 
 // checkRelease keeps the formats of the feature level from a node whose release is too old. That node
-// gets no revocations either, so its requests are refused too. Queued sends survive these errors.
+// gets no directory, and so misses revocations: its requests are refused too. Queued sends survive these errors.
 func (g *Gate) checkRelease(node string, f *wire.Frame, d direction) error {
 	c := g.cfg.Cluster
 	unconfirmed := c.CheckRelease(node)
@@ -21,6 +21,7 @@ func (g *Gate) checkRelease(node string, f *wire.Frame, d direction) error {
 	m, _ := c.View().Member(node)
 	what := f.GetQuery().GetWhat()
 	if !m.State.Here() || !c.Outdated(node) || what == peerop.Level.Name || what == peerop.Node.Name ||
+		d == toSite && what == peerop.DisconnectUser.Name ||
 		f.GetPing() != nil || f.GetCompression() != nil || f.GetUnfollow() != nil {
 		return nil
 	}
