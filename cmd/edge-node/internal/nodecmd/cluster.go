@@ -134,7 +134,9 @@ func (o *clusterOptions) check() error {
 
 // createAtomically creates a cluster in an empty or missing folder. On failure it leaves nothing behind.
 func (o *clusterOptions) createAtomically() (dir string, cfg starling.Config, err error) {
-	if entries, err := os.ReadDir(o.dir); err == nil && len(entries) > 0 {
+	entries, err := dataEntries(o.dir)
+	existed := err == nil
+	if len(entries) > 0 {
 		return "", cfg, fmt.Errorf("%s is not empty: specify an empty or new folder", o.dir)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", cfg, err
@@ -142,10 +144,29 @@ func (o *clusterOptions) createAtomically() (dir string, cfg starling.Config, er
 	if dir, err = filepath.Abs(o.dir); err != nil {
 		return "", cfg, err
 	}
-	if cfg, err = o.make(dir); err != nil {
+	if cfg, err = o.make(dir); err != nil && existed {
+		return "", cfg, errors.Join(err, emptyDataFolder(dir))
+	} else if err != nil {
 		return "", cfg, errors.Join(err, os.RemoveAll(dir))
 	}
 	return dir, cfg, nil
+}
+
+// dataEntries lists a data folder, without the entries that a new file system already has.
+func dataEntries(dir string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(dir)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+		return e.IsDir() && slices.Contains([]string{"lost+found", ".snapshot", ".zfs"}, e.Name())
+	}), err
+}
+
+// emptyDataFolder deletes the contents of a folder, which may be a mount point.
+func emptyDataFolder(dir string) error {
+	entries, err := dataEntries(dir)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
 }
 
 // initCluster creates a cluster and prints the next steps.

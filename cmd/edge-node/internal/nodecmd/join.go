@@ -28,6 +28,7 @@ import (
 // joinOptions are the flags with which run creates a new node.
 type joinOptions struct {
 	init      []string
+	noApp     bool
 	join      string
 	token     string
 	tokenFile string
@@ -38,6 +39,7 @@ type joinOptions struct {
 
 func (o *joinOptions) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&o.init, "init", nil, "create a new cluster with these regions, starting with this node's region (ignored after the first start)")
+	f.BoolVar(&o.noApp, "no-app", false, "with --init, do not create the open app demo (ignored after the first start)")
 	f.StringVar(&o.join, "join", "", "host:port of a cluster node to join through ($STARLING_JOIN; default: the address in the token)")
 	f.StringVar(&o.token, "token", "", `join token from "edge-node join-token create" ($STARLING_TOKEN)`)
 	f.StringVar(&o.tokenFile, "token-file", "", "file that contains the join token")
@@ -60,7 +62,7 @@ func (o *joinOptions) initFirstNode(l *loaded) error {
 	}
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
-		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, certLife: life,
+		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, noApp: o.noApp, certLife: life,
 	}
 	if l.from["groups_per_region"] != fromDefault {
 		c.groups = cfg.GroupsPerRegion
