@@ -9,6 +9,9 @@ var (
 	ExportApps = Define[ExportAppsArgs, []directory.App](Spec{Name: "apps.copy", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// ImportApp creates an app, either a new one or one from a backup.
 	ImportApp = Define[ImportAppArgs, AdoptedInfo](Spec{Name: "apps.adopt", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// RecordBackup reports that a complete backup of all apps has just ended. It returns the nodes
+	// whose metrics now show that.
+	RecordBackup = Define[NoArgs, []string](Spec{Name: "backup.record", Permission: OperatorManage, Audit: AuditAllArgs})
 )
 
 // ExportAppsArgs are the arguments of [ExportApps].

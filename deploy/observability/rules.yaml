@@ -312,10 +312,20 @@ groups:
           description: "The node uses keys fetched {{ $value | humanizeDuration }} ago. They expire after key_set_life."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingKeysStale.md
       - alert: StarlingBackupOld
-        expr: time() - starling_backup_last_success_timestamp_seconds > 2 * 24 * 3600
+        expr: |
+          time() - starling_backup_last_success_timestamp_seconds > 2 * 24 * 3600
+          or time() - (max by (job) (starling_last_backup_timestamp_seconds) != 0) > 2 * 24 * 3600
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: "No recent backup"
-          description: "The last successful backup started {{ $value | humanizeDuration }} ago."
+          description: "The last successful backup was {{ $value | humanizeDuration }} ago."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingBackupOld.md
+      - alert: StarlingBackupMissing
+        expr: max by (job) (starling_last_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: {severity: ticket}
+        annotations:
+          summary: "No backup has ever succeeded"
+          description: "No node of {{ $labels.job }} knows of a complete backup."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingBackupMissing.md

@@ -224,3 +224,20 @@ tests:
           - {labels: '{alertname="StarlingLinksDrifting", job="ill", instance="a"}', value: 1}
           - {labels: '{alertname="StarlingAnomaly", job="ill", instance="a"}', value: 1}
           - {labels: '{alertname="StarlingAnomaly", job="ill"}', value: 1}
+
+  - name: backups are missing or old, unless any node knows of a recent one
+    interval: 4m
+    input_series:
+      - {series: 'starling_last_backup_timestamp_seconds{job="never", instance="a"}', values: '0x400'}
+      - {series: 'starling_last_backup_timestamp_seconds{job="stopped", instance="a"}', values: '-100000x400'}
+      - {series: 'starling_last_backup_timestamp_seconds{job="well", instance="new"}', values: '0x400'}
+      - {series: 'starling_last_backup_timestamp_seconds{job="well", instance="a"}', values: '1+240x400'}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20h
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 26h30m
+        exp_samples:
+          - {labels: '{alertname="StarlingBackupMissing", job="never"}', value: 1}
+          - {labels: '{alertname="StarlingBackupOld", job="stopped"}', value: 1}

@@ -7,6 +7,8 @@ var (
 	RecoveredFiles = define[admin.NoArgs, []admin.RecoveredInfo]("groups.recovered.here")
 	// RoomDigests returns the history digests of a page of a group's rooms. The group's leader serves it.
 	RoomDigests = define[RoomDigestsArgs, DigestPage]("rooms.heads.here")
+	// RecordBackup serves admin.RecordBackup for one node.
+	RecordBackup = define[admin.NoArgs, []string]("backup.record.here")
 )
 
 // RoomDigestsArgs are the arguments of [RoomDigests].

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/appstore"
@@ -47,7 +48,8 @@ type Service struct {
 	exportsMu sync.Mutex
 	exports   map[string]*export // by name
 
-	histories histories
+	histories  histories
+	lastBackup atomic.Uint64 // in Unix seconds
 }
 
 // New returns a Service and registers its operations.
@@ -69,5 +71,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.RestoreRevocations, s.restoreRevocations)
 	query.Handle(reg, admin.CompareRooms, s.compareRooms)
 	query.Handle(reg, admin.EndRestore, s.endRestore)
+	query.Handle(reg, admin.RecordBackup, s.recordBackup)
+	query.Handle(reg, peerop.RecordBackup, s.recordBackupLocally)
 	return s
 }

@@ -15,9 +15,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/wire"
 )
 
 // createFlags are the flags of backup create.
@@ -156,8 +158,19 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	}
 	if len(i.Lacks) > 0 {
 		err = fmt.Errorf("backup %s is incomplete; missing: %s", i.Name, strings.Join(i.Lacks, "; "))
+	} else if f.App == "" {
+		a.recordBackup(ctx, mesh)
 	}
 	return m, err
+}
+
+// recordBackup updates the nodes' backup metric. Nodes of 0.3.0 and earlier have none.
+func (a *app) recordBackup(ctx context.Context, cluster admin.Caller) {
+	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
+	defer cancel()
+	if _, err := admin.RecordBackup.Call(ctx, cluster, admin.NoArgs{}); err != nil && wire.Code(err) != wire.CodeNotFound {
+		a.Warn("the backup is complete, but the nodes' metrics do not show it: " + cli.ErrorLine(err))
+	}
 }
 
 // warnOfflineSites names the sites whose copy a backup has taken, and the age of each copy.
