@@ -312,6 +312,7 @@ func (a *assembly) buildOps() {
 	moves := add(a, migration.New(migration.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
 		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: cfg.MovesPerHour,
+		HomeRegion: func(ctx context.Context, id room.ID) (string, error) { return a.homes.RegionOf(ctx, id) },
 		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival,
 	}))
 	if cfg.GroupsPerRegion == 0 {

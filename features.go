@@ -90,7 +90,10 @@ func (a *assembly) buildFeatures() error {
 		KnownUser: func(ctx context.Context, app, user string) (bool, error) { return a.profiles.Known(ctx, app, user) },
 	}))
 	a.local = add(a, localstore.New(localstore.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router}))
-	a.homes = add(a, home.New(home.Config{Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Local: a.local, Log: a.log}))
+	a.homes = add(a, home.New(home.Config{
+		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
+		Local: a.local, Log: a.log,
+	}))
 	a.profiles = add(a, profile.New(profile.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage, Directory: a.directory, Local: a.local,

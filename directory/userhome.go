@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// MaxUserHomes limits the users of one app who have a home, or had one recently.
+	// MaxUserHomes limits the homes of one app in the directory, including recently removed ones.
 	MaxUserHomes = 8192
 	// MaxHomesPerChange limits the users in one UserHomes.
 	MaxHomesPerChange = 100
@@ -39,6 +39,8 @@ type UserHomes struct {
 	Homes []UserHome `json:"homes"`
 	// Force also replaces homes that were chosen later.
 	Force bool `json:"force,omitzero"`
+	// InInboxes, without Homes, makes [State.HomesInInboxes] true for good. It needs feature level 4.
+	InInboxes bool `json:"in_inboxes,omitzero"`
 }
 
 // appHomes holds the homes and delegations of one app.
@@ -47,7 +49,8 @@ type appHomes struct {
 	Delegations []Delegation          `json:"delegations,omitempty"` // oldest first, without App and At
 	Changed     uint64                `json:"changed,omitzero"`      // the placement version of the last new home or lock-out
 	// Lost has the sites whose groups may lack redirects, with the placement version of their lock-out.
-	Lost map[string]uint64 `json:"lost,omitempty"`
+	Lost      map[string]uint64 `json:"lost,omitempty"`
+	InInboxes bool              `json:"in_inboxes,omitzero"`
 }
 
 type homeRecord struct {
@@ -175,6 +178,9 @@ func (s *State) checkUserHome(app, region string) *Refusal {
 }
 
 func (s *State) setUserHomes(c UserHomes, erased bool) *Refusal {
+	if c.InInboxes {
+		return s.outgrowHomes(c)
+	}
 	if len(c.Homes) == 0 || len(c.Homes) > MaxHomesPerChange {
 		return refuse(CodeBadRequest, "the change has %d homes: must have between 1 and %d", len(c.Homes), MaxHomesPerChange)
 	}
@@ -202,11 +208,7 @@ func (s *State) setUserHomes(c UserHomes, erased bool) *Refusal {
 	}
 	homes.Users, s.placement = users, max(s.placement, homes.Changed)
 	s.setAppHomes(c.App, homes)
-	total := 0
-	for _, other := range s.homes {
-		total += len(other.Users)
-	}
-	if len(users) > MaxUserHomes || total > maxAllUserHomes {
+	if len(users) > MaxUserHomes || s.countHomes() > maxAllUserHomes {
 		return refuse(CodeTooMany, "too many users have a home: the limit is %d in an app, and %d in all apps", MaxUserHomes, maxAllUserHomes)
 	}
 	return nil
@@ -226,7 +228,7 @@ func (s *State) setAppHomes(app string, homes appHomes) {
 	}
 	all := map[string]appHomes{}
 	maps.Copy(all, s.homes)
-	if all[app] = homes; len(homes.Users)+len(homes.Delegations)+len(homes.Lost) == 0 {
+	if all[app] = homes; len(homes.Users)+len(homes.Delegations)+len(homes.Lost) == 0 && !homes.InInboxes {
 		delete(all, app)
 	}
 	if s.homes = all; len(all) == 0 {

@@ -107,3 +107,22 @@ func TestLockOutVoidsDelegation(t *testing.T) {
 	s = withChanges(t, s, delegation(s, "fra", "plant", "depot"))
 	expectPlaces(t, s, map[string]string{"depot/x": "depot"})
 }
+
+func TestOutgrowingHomes(t *testing.T) {
+	outgrow := directory.Change{SetHomes: directory.UserHomes{App: "works", InInboxes: true}}
+	s := threeSites(t)
+	if _, err := s.Apply(outgrow); err == nil || s.OutgrowsHomes("works", directory.MaxUserHomes+1) || outgrow.Level() != directory.LevelDerivedLists {
+		t.Errorf("an app can outgrow the directory at level %d", s.Level())
+	}
+	s = withChanges(t, s, directory.Change{RaiseLevel: directory.LevelRaise{To: directory.LevelDerivedLists, Version: s.Version()}}, setHome("pia", "plant", 10))
+	if s.OutgrowsHomes("works", directory.MaxUserHomes-1) || !s.OutgrowsHomes("works", directory.MaxUserHomes) || s.MayFollowHome("works", "inbox/kai") {
+		t.Error("the app outgrows the directory too early or too late")
+	}
+	s = withChanges(t, s, outgrow, outgrow)
+	for _, view := range []*directory.State{s, plantView(t, s)} {
+		if !view.MayFollowHome("works", "inbox/kai") || view.FollowsHome("works", "inbox/kai") || view.MayFollowHome("works", "office") {
+			t.Error("the wrong rooms may follow a home")
+		}
+	}
+	expectPlaces(t, s, map[string]string{"inbox/pia": "plant fra", "inbox/kai": "fra"})
+}

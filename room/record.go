@@ -20,6 +20,8 @@ const (
 	RecordDevices = "devices"
 	// RecordNotifications has the default notification level and the quiet hours. It needs feature level 3.
 	RecordNotifications = "notifications"
+	// RecordHome has the home of a user whose app has outgrown the directory. It needs feature level 4.
+	RecordHome = "home"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
@@ -30,7 +32,7 @@ const (
 	maxNotificationRecords = 8
 )
 
-var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords}
+var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords, RecordHome: 1}
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
 // it if value is empty. Only nodes can send the command.

@@ -37,6 +37,8 @@ type AppHistory struct {
 	Complete bool `json:"complete,omitzero"`
 	// Homes are the homes of the app's users.
 	Homes []directory.UserHome `json:"homes,omitempty"`
+	// InboxHomes reports that the app's inboxes may hold further homes.
+	InboxHomes bool `json:"inbox_homes,omitzero"`
 }
 
 // ExportReplicaArgs are the arguments of [ExportReplica].

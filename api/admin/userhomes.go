@@ -29,13 +29,16 @@ type SetUserHomesArgs struct {
 type RestoreUserHomesArgs struct {
 	App   string
 	Homes []directory.UserHome `arg:"json"`
+	// Users are those whose restored inboxes may hold a home; see [AppHistory.InboxHomes].
+	Users []string
 }
 
 // UserHome is the home of a user.
 type UserHome struct {
 	User string `json:"user"`
 	Home string `json:"home"` // "" if the app's placement rules apply
-	// Ready means that the home holds its users' rooms, and can create new ones while it is offline.
+	// Ready means that the home holds its users' rooms. A home in the directory can also create new ones
+	// while it is offline.
 	Ready bool `json:"ready"`
 	// SiteRemoved means that the home is a removed site, whose rooms pass to its successor.
 	SiteRemoved bool `json:"site_removed,omitzero"`

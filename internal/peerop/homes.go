@@ -6,7 +6,34 @@ var (
 	DelegateRooms = define[DelegateRoomsArgs, DelegatePage]("placement.delegate.here")
 	// ListedRooms returns the rooms of a replica that belong in a user's conversation list.
 	ListedRooms = define[ListedRoomsArgs, []ListedRoom]("rooms.listed.here")
+	// StoreHomes sets the homes of users, and returns those users whose inbox is unreachable. An
+	// ordinary node serves it.
+	StoreHomes = define[StoreHomesArgs, []string]("homes.store.here")
+	// FollowHomes moves an inbox or direct conversation to where the homes in its users' inboxes
+	// place it, and reports whether it is there. An ordinary node serves it.
+	FollowHomes = define[FollowHomesArgs, bool]("homes.follow.here")
 )
+
+// StoreHomesArgs are the arguments of [StoreHomes].
+type StoreHomesArgs struct {
+	App   string
+	Homes []HomeChoice `arg:"json"`
+	// Force also replaces homes that were chosen later.
+	Force bool `arg:"flag=force"`
+}
+
+// HomeChoice is the home that was chosen for a user at a time, in Unix milliseconds.
+type HomeChoice struct {
+	User   string `json:"user"`
+	Region string `json:"region,omitzero"`
+	At     int64  `json:"at"`
+}
+
+// FollowHomesArgs are the arguments of [FollowHomes].
+type FollowHomesArgs struct {
+	App  string
+	Room string
+}
 
 // DelegateRoomsArgs are the arguments of [DelegateRooms].
 type DelegateRoomsArgs struct {

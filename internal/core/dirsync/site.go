@@ -42,9 +42,9 @@ func (d *Directory) sources() (cloud, siblings []string) {
 	return cloud, siblings
 }
 
-// uplink returns a reachable node of an ordinary region. It stays the same while that node confirms
+// Uplink returns a reachable node of an ordinary region. It stays the same while that node confirms
 // its directory, because only that node can send deltas. Sites start at different nodes.
-func (d *Directory) uplink() (string, error) {
+func (d *Directory) Uplink() (string, error) {
 	cloud, _ := d.sources()
 	if len(cloud) == 0 {
 		return "", d.cfg.Peers.OfflineError(wire.CodeUnavailable)
@@ -56,7 +56,7 @@ func (d *Directory) uplink() (string, error) {
 func (d *Directory) followView(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
 		links := d.cfg.Cluster.View()
-		node, err := d.uplink()
+		node, err := d.Uplink()
 		if err != nil {
 			d.askSiblings(ctx, links.Next())
 			failures = 0
@@ -186,7 +186,7 @@ func (d *Directory) install(next cluster.Copy) error {
 
 // changeFromSite is Change on a site node.
 func (d *Directory) changeFromSite(ctx context.Context, a peerop.SiteChangeArgs) error {
-	node, err := d.uplink()
+	node, err := d.Uplink()
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (d *Directory) changeFromSite(ctx context.Context, a peerop.SiteChangeArgs)
 
 // catchUpSite is CatchUp on a site node.
 func (d *Directory) catchUpSite(ctx context.Context) error {
-	node, err := d.uplink()
+	node, err := d.Uplink()
 	if err != nil {
 		return err
 	}

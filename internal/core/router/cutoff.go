@@ -64,10 +64,7 @@ func (rt *Router) AwaitRoomCutOff(ctx context.Context, id room.ID) bool {
 
 func (rt *Router) needsCutOffGroup(id room.ID) bool {
 	state := rt.cfg.Cluster.State()
-	rt.mu.Lock()
-	loc, ok := rt.locations.get(id, state.Placement())
-	rt.mu.Unlock()
-	if ok {
+	if loc, ok := rt.known(state, id); ok {
 		return rt.NeededGroupCutOff(loc.Group)
 	}
 	places, _ := state.Places(id.App, id.Room) // none if the app is gone

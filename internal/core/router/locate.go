@@ -61,13 +61,40 @@ func (rt *Router) LikelyGroup(id room.ID) uint32 {
 }
 
 func (rt *Router) lastKnownGroup(id room.ID) (uint32, error) {
-	rt.mu.Lock()
-	loc, ok := rt.locations.get(id, rt.cfg.Cluster.State().Placement())
-	rt.mu.Unlock()
-	if ok {
+	if loc, ok := rt.Known(id); ok {
 		return loc.Group, nil
 	}
 	return rt.Home(id)
+}
+
+// Known returns the location of a room if this node knows it without asking another.
+func (rt *Router) Known(id room.ID) (Location, bool) { return rt.known(rt.cfg.Cluster.State(), id) }
+
+func (rt *Router) known(state *directory.State, id room.ID) (Location, bool) {
+	rt.preferOwnRoom(state, id)
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.locations.get(id, state.Placement())
+}
+
+// preferOwnRoom caches the location of a room that has followed a home in an inbox to this site. The
+// redirect that leads there is beyond the uplink, and a lookup may have run before the replica was open.
+func (rt *Router) preferOwnRoom(state *directory.State, id room.ID) {
+	c := rt.cfg.Cluster
+	if !state.HomesInInboxes(id.App) || !c.AtSite() || !state.MayFollowHome(id.App, id.Room) {
+		return
+	}
+	rt.mu.Lock()
+	cached, ok := rt.locations.get(id, state.Placement())
+	rt.mu.Unlock()
+	if g, _ := state.Group(cached.Group); ok && g.Region == c.Region {
+		return
+	}
+	for _, g := range state.SiteGroups(c.Region) {
+		if loc, err := rt.probeLocal(g.ID, id); err == nil && loc.Exists && !loc.Unconfirmed {
+			rt.relocate(id, loc)
+		}
+	}
 }
 
 // Remember caches the location of a room.
@@ -85,10 +112,13 @@ func (rt *Router) Cached(id room.ID) (Location, bool) {
 		group, err := rt.Home(id)
 		return Location{Group: group}, err == nil
 	}
+	loc, ok := rt.known(state, id)
+	if ok {
+		return loc, true
+	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	loc, ok := rt.locations.get(id, state.Placement())
-	if !ok && !rt.prefetching[id] && len(rt.prefetching) < maxPrefetches {
+	if !rt.prefetching[id] && len(rt.prefetching) < maxPrefetches {
 		rt.prefetching[id] = true
 		rt.cfg.Tasks.Go(func() {
 			ctx, cancel := context.WithTimeout(rt.cfg.Tasks.Context(), searchTimeout)
@@ -99,7 +129,7 @@ func (rt *Router) Cached(id room.ID) (Location, bool) {
 			delete(rt.prefetching, id)
 		})
 	}
-	return loc, ok
+	return loc, false
 }
 
 // Find returns where a room is, or where it may be created.
@@ -110,9 +140,7 @@ func (rt *Router) Cached(id room.ID) (Location, bool) {
 // (docs/adr/0006-room-lookup-before-creation.md).
 func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 	state := rt.cfg.Cluster.State()
-	rt.mu.Lock()
-	loc, ok := rt.locations.get(id, state.Placement())
-	rt.mu.Unlock()
+	loc, ok := rt.known(state, id)
 	if ok {
 		return rt.confirm(ctx, state, id, loc), nil
 	}

@@ -60,7 +60,9 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 		done(nil, err)
 		return
 	}
-	id, placement := c.ID, rt.cfg.Cluster.State().Placement()
+	state := rt.cfg.Cluster.State()
+	id, placement := c.ID, state.Placement()
+	rt.preferOwnRoom(state, id)
 	var loc Location
 	if placement == 0 {
 		group, err := rt.Home(id)

@@ -33,6 +33,8 @@ var appRules = []rule{
 	ofApp(peerop.RoomTraffic, bothWays),
 	ofApp(peerop.EraseUser, bothWays),
 	ofApp(peerop.ForgetUser, fromSite),
+	ofApp(peerop.StoreHomes, fromSite),
+	ofApp(peerop.FollowHomes, fromSite),
 	ofApp(peerop.EraseFiles, bothWays),
 	ofApp(peerop.LocateFile, bothWays),
 	ofApp(peerop.FileRooms, bothWays),

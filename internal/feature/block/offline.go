@@ -15,7 +15,8 @@ import (
 // hasBlocked reports whether user has blocked other. If the block list is cut off and other has a
 // home, the ban in their direct room decides.
 func (s *Service) hasBlocked(ctx context.Context, app, user, other string) (bool, error) {
-	if s.cfg.Cluster.State().UserHome(app, other).Region != "" && s.cfg.Router.RoomCutOff(inboxOf(app, user)) {
+	state := s.cfg.Cluster.State()
+	if (state.UserHome(app, other).Region != "" || state.HomesInInboxes(app)) && s.cfg.Router.RoomCutOff(inboxOf(app, user)) {
 		page, err := s.cfg.Router.Read(ctx, room.ID{App: app, Room: room.DirectID(user, other)}, &wire.History{Limit: router.HeadOnly, User: other, Linearizable: true}, 0)
 		return page.GetSilenced(), err
 	}
@@ -40,7 +41,7 @@ func (s *Service) refusesInvitation(ctx context.Context, app, user, other string
 // publishBan publishes a command of room.Block. A ban waits on this node if a home has put the room
 // out of reach.
 func (s *Service) publishBan(c room.Command, done router.Done) {
-	if rt := s.cfg.Router; !c.Detail.Undo && s.cfg.Cluster.State().FollowsHome(c.ID.App, c.ID.Room) && rt.RoomCutOff(c.ID) {
+	if rt := s.cfg.Router; !c.Detail.Undo && s.cfg.Cluster.State().MayFollowHome(c.ID.App, c.ID.Room) && rt.RoomCutOff(c.ID) {
 		rt.Accept(c, rt.Generation(), done, func(*wire.Ack, error) bool { return true })
 	} else {
 		rt.Publish(c, rt.Generation(), done)

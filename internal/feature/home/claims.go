@@ -3,6 +3,7 @@ package home
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -11,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -21,7 +23,7 @@ const (
 	claimRetryDelay = 10 * time.Second
 )
 
-// claim is the stored form of a home claim that the directory does not have yet.
+// claim is the stored form of a home claim that has not been applied yet.
 type claim struct {
 	Home   string `json:"home"`
 	Issued int64  `json:"issued_ms"`
@@ -33,9 +35,9 @@ func parseClaim(value string) (c claim) {
 	return c
 }
 
-// applies reports whether a claim changes a user's home.
-func (c claim) applies(state *directory.State, app, user string) bool {
-	current := state.UserHome(app, user)
+// applies reports whether a claim changes a user's home, as far as this node knows it.
+func (s *Service) applies(c claim, app, user string) bool {
+	state, current := s.cfg.Cluster.State(), s.localHomeOf(app, user)
 	return c.Home != current.Region && c.Issued > current.At && !state.Leaked(app, c.Signer) && checkHome(state, app, user, c.Home) == nil
 }
 
@@ -43,7 +45,7 @@ func (c claim) applies(state *directory.State, app, user string) bool {
 // ignores an invalid home, and a token that is older than the user's current home.
 func (s *Service) TakeClaim(id edge.Identity, home string, issued time.Time) {
 	c := claim{Home: home, Issued: issued.UnixMilli(), Signer: id.Signer}
-	if id.Reader() == "" || id.Lacks&grant.Send != 0 || !c.applies(s.cfg.Cluster.State(), id.App, id.User) {
+	if id.Reader() == "" || id.Lacks&grant.Send != 0 || !s.applies(c, id.App, id.User) {
 		return
 	}
 	err := s.cfg.Local.Update(localstore.HomeClaim.Key(id.App, id.User), func(old string) (string, error) {
@@ -62,8 +64,9 @@ func (s *Service) TakeClaim(id edge.Identity, home string, issued time.Time) {
 	}
 }
 
-// Run writes the waiting claims to the directory until ctx ends.
+// Run applies the waiting claims until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	waits := 0 // rounds in a row that found only unreachable inboxes
 	for backoff.Sleep(ctx, claimInterval); ctx.Err() == nil; backoff.Sleep(ctx, claimInterval) {
 		batches, failed := map[string][]localstore.Key{}, false
 		for _, k := range s.cfg.Local.Keys(localstore.HomeClaim) {
@@ -71,56 +74,68 @@ func (s *Service) Run(ctx context.Context) error {
 				batches[k.App] = append(batches[k.App], k)
 			}
 		}
+		stored := 0
 		for app, keys := range batches {
-			failed = s.storeClaims(ctx, app, keys) != nil || failed
+			n, err := s.storeClaims(ctx, app, keys)
+			stored, failed = stored+n, failed || err != nil
 		}
-		if failed {
+		var retry <-chan time.Time
+		switch {
+		case failed:
 			backoff.Sleep(ctx, claimRetryDelay)
+			continue
+		case stored > 0:
+			waits = 0
+			continue
+		case len(batches) > 0:
+			retry = time.After(backoff.Exponential(claimRetryDelay, maxFollowRetryDelay, waits))
+			waits++
 		}
-		if len(batches) == 0 {
-			select {
-			case <-s.claimed:
-			case <-ctx.Done():
-			}
+		select {
+		case <-s.claimed:
+		case <-retry:
+		case <-ctx.Done():
 		}
 	}
 	return nil
 }
 
-// storeClaims writes claims of one app. They stay queued if it returns an error.
-func (s *Service) storeClaims(ctx context.Context, app string, keys []localstore.Key) error {
+// storeClaims writes claims of one app. It returns how many have left the queue.
+func (s *Service) storeClaims(ctx context.Context, app string, keys []localstore.Key) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	if err := s.cfg.Directory.CatchUp(ctx); err != nil {
-		return err
+		return 0, err
 	}
 	if err := s.cfg.Local.ApplyErasures(ctx, app); err != nil {
-		return err
+		return 0, err
 	}
-	change, taken := directory.UserHomes{App: app}, map[localstore.Key]string{}
+	change, taken := peerop.StoreHomesArgs{App: app}, map[localstore.Key]string{}
 	for _, k := range keys {
 		taken[k] = s.cfg.Local.Get(k)
-		if c := parseClaim(taken[k]); c.applies(s.cfg.Cluster.State(), app, k.User) {
-			change.Homes = append(change.Homes, directory.NewUserHome(k.User, c.Home, c.Issued))
+		if c := parseClaim(taken[k]); s.applies(c, app, k.User) {
+			change.Homes = append(change.Homes, peerop.HomeChoice{User: k.User, Region: c.Home, At: c.Issued})
 		}
 	}
+	var unreachable []string
 	if len(change.Homes) > 0 {
-		if err := s.submit(ctx, change); err != nil && (ctx.Err() != nil || wire.AsError(err).Retryable) {
-			return err
+		var err error
+		if unreachable, err = s.store(ctx, change); err != nil && (ctx.Err() != nil || wire.AsError(err).Retryable) {
+			return 0, err
 		} else if err != nil {
 			s.cfg.Log.Warn("the home claims of tokens were refused", "app", app, "users", len(change.Homes), "err", err)
 		}
 	}
 	for k, value := range taken {
 		err := s.cfg.Local.Update(k, func(current string) (string, error) {
-			if current == value {
+			if current == value && !slices.Contains(unreachable, k.User) {
 				return "", nil
 			}
 			return current, nil
 		})
 		if err != nil {
-			return err
+			return 0, err
 		}
 	}
-	return nil
+	return len(keys) - len(unreachable), nil
 }

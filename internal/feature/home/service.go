@@ -1,9 +1,9 @@
 // Package home sets the homes of users. A home is the site or region that stores a user's inbox and
 // direct conversations.
 //
-// Homes are part of the directory (directory.UserHome). This package writes them for a backend or a
-// token's claim, and package migration then delegates and moves the rooms.
-// docs/adr/0041-homes-and-delegation.md explains the design.
+// An app's first homes are in the directory (directory.UserHome), and package migration delegates
+// and moves their rooms; see docs/adr/0041-homes-and-delegation.md. Further homes are records in
+// their users' inboxes, and this package moves their rooms; see docs/adr/0056-homes-in-inboxes.md.
 package home
 
 import (
@@ -15,9 +15,13 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -28,6 +32,9 @@ type Config struct {
 	Cluster   *cluster.Cluster
 	Registry  *query.Registry
 	Directory *dirsync.Directory
+	Replicas  *replica.Replicas
+	Router    *router.Router
+	Consumers *consumers.Set
 	Local     *localstore.Store
 	Log       *slog.Logger
 }
@@ -44,52 +51,68 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.ShowUserHome, s.show)
 	query.Handle(cfg.Registry, admin.SetUserHomes, s.set)
 	query.Handle(cfg.Registry, admin.RestoreUserHomes, s.restore)
+	query.Handle(cfg.Registry, peerop.StoreHomes, s.storeHere)
+	query.Handle(cfg.Registry, peerop.FollowHomes, s.followHere)
+	cfg.Consumers.Add(consumers.Consumer{
+		Name: consumerName, Wants: s.wants, Visit: s.visit, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentRooms, WaitsForRestore: true,
+	})
 	return s
 }
 
 // show handles admin.ShowUserHome.
-func (s *Service) show(_ context.Context, _ relay.Peer, a admin.ShowUserHomeArgs) (admin.UserHome, error) {
-	state := s.cfg.Cluster.State()
-	if _, exists := state.App(a.App); !exists {
+func (s *Service) show(ctx context.Context, _ relay.Peer, a admin.ShowUserHomeArgs) (admin.UserHome, error) {
+	if _, exists := s.cfg.Cluster.State().App(a.App); !exists {
 		return admin.UserHome{}, cluster.NoApp(a.App)
 	}
-	return describe(state, a.App, a.User), checkUser(a.User)
+	if err := checkUser(a.User); err != nil {
+		return admin.UserHome{}, err
+	}
+	h, err := s.homeOf(ctx, a.App, a.User)
+	return describe(s.cfg.Cluster.State(), a.User, h), err
 }
 
-func describe(state *directory.State, app, user string) admin.UserHome {
-	region := state.UserHome(app, user).Region
-	if site, _ := state.Site(region); site.Removed != 0 {
-		return admin.UserHome{User: user, Home: region, SiteRemoved: true}
+func describe(state *directory.State, user string, h record) admin.UserHome {
+	if site, _ := state.Site(h.Region); site.Removed != 0 {
+		return admin.UserHome{User: user, Home: h.Region, SiteRemoved: true}
 	}
-	return admin.UserHome{User: user, Home: region, Ready: region != "" && state.Delegated(app, region)}
+	return admin.UserHome{User: user, Home: h.Region, Ready: h.Region != "" && h.Ready}
 }
 
 // set handles admin.SetUserHomes.
 func (s *Service) set(ctx context.Context, _ relay.Peer, a admin.SetUserHomesArgs) (homes []admin.UserHome, _ error) {
-	if len(a.Users) == 0 || len(a.Users) > directory.MaxHomesPerChange {
-		return nil, wire.Errorf(wire.CodeBadRequest, "the request names %d users: must name between 1 and %d", len(a.Users), directory.MaxHomesPerChange)
+	if len(a.Users) == 0 {
+		return nil, errBatchSize(0)
 	}
 	if err := s.cfg.Cluster.Require(directory.LevelLifecycle, "setting the home of a user"); err != nil {
 		return nil, err
 	}
-	change := directory.UserHomes{App: a.App, Force: true}
+	args := peerop.StoreHomesArgs{App: a.App, Force: true}
 	for _, user := range a.Users {
-		if err := checkHome(s.cfg.Cluster.State(), a.App, user, a.Home); err != nil {
-			return nil, err
-		}
-		change.Homes = append(change.Homes, directory.NewUserHome(user, a.Home, s.cfg.Cluster.Now().UnixMilli()))
+		args.Homes = append(args.Homes, peerop.HomeChoice{User: user, Region: a.Home, At: s.cfg.Cluster.Now().UnixMilli()})
 	}
-	if err := s.submit(ctx, change); err != nil {
+	unreachable, err := s.store(ctx, args)
+	if err != nil {
 		return nil, err
 	}
+	if len(unreachable) > 0 {
+		return nil, wire.Errorf(wire.CodeUnavailable, "cannot set the home of %d users, such as %q, because their inboxes are unreachable; the other homes are set", len(unreachable), unreachable[0]).After(cluster.RetryDelay)
+	}
+	state := s.cfg.Cluster.State()
 	for _, user := range a.Users {
-		homes = append(homes, describe(s.cfg.Cluster.State(), a.App, user))
+		h, known := inDirectory(state, a.App, user)
+		if !known {
+			h.Region = a.Home
+		}
+		homes = append(homes, describe(state, user, h))
 	}
 	return homes, nil
 }
 
 // restore handles admin.RestoreUserHomes.
 func (s *Service) restore(ctx context.Context, _ relay.Peer, a admin.RestoreUserHomesArgs) (leftOut int, _ error) {
+	if len(a.Users) > 0 {
+		return s.restoreInboxHomes(ctx, a.App, a.Users)
+	}
 	state, all := s.cfg.Cluster.State(), len(a.Homes)
 	homes := slices.DeleteFunc(a.Homes, func(h directory.UserHome) bool { return state.CheckUserHome(a.App, h.Region) != nil })
 	if len(homes) == 0 {

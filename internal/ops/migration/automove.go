@@ -89,7 +89,7 @@ func (a *autoMover) mayMoveHere(id room.ID) bool {
 	c := a.cfg.Cluster
 	location, ok := a.cfg.Router.Cached(id)
 	g, _ := c.Group(location.Group)
-	return ok && g.ID != 0 && !c.State().FollowsHome(id.App, id.Room) && g.Region != c.Region && slices.Contains(c.State().Homes(id.App, id.Room), c.Region)
+	return ok && g.ID != 0 && !c.State().MayFollowHome(id.App, id.Room) && g.Region != c.Region && slices.Contains(c.State().Homes(id.App, id.Room), c.Region)
 }
 
 // advisedHere reports whether complete measurements favor this region among those that the app allows.

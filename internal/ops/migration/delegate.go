@@ -80,7 +80,7 @@ func (d *delegator) run(ctx context.Context) {
 // needsDelegation reports whether an app has a site, users with a home, or a rule for a region
 // behind NAT.
 func needsDelegation(state *directory.State, view *mesh.View, app directory.App) bool {
-	return state.HasUserHomes(app.Name) ||
+	return state.HasUserHomes(app.Name) || state.HomesInInboxes(app.Name) ||
 		slices.ContainsFunc(state.Sites(), func(s directory.Site) bool { return s.HasApp(app.Name) }) ||
 		app.Name != directory.SystemApp && slices.ContainsFunc(view.Members, func(m mesh.Member) bool {
 			return m.Outbound && slices.ContainsFunc(app.Rules, func(r directory.Rule) bool { return slices.Contains(r.Homes, m.Region) })

@@ -87,13 +87,26 @@ func (s *Service) observeDelegations(a dirsync.Applied) {
 
 // checkMove refuses a move that the directory could not record, or that a round would undo.
 func checkMove(dir *directory.State, id room.ID, to uint32, region string) error {
-	if !dir.FollowsHome(id.App, id.Room) {
+	if !dir.MayFollowHome(id.App, id.Room) {
 		_, err := locationChange(dir, id, to)
 		return err
 	}
 	group, _ := dir.Locate(id.App, id.Room)
-	if home, _ := dir.Group(group); home.Region != region {
-		return wire.Errorf(wire.CodeConflict, "room %q follows the homes of its users to %s: change them with edge-node users home", id.Room, home.Region)
+	if home, _ := dir.Group(group); home.Region != region && dir.FollowsHome(id.App, id.Room) {
+		return errFollowsHome(id, home.Region)
 	}
 	return nil
+}
+
+// checkInboxHomes refuses a move that the homes in its users' inboxes would undo.
+func (s *Service) checkInboxHomes(ctx context.Context, id room.ID, region string) error {
+	home, err := s.cfg.HomeRegion(ctx, id)
+	if err == nil && home != "" && home != region {
+		return errFollowsHome(id, home)
+	}
+	return err
+}
+
+func errFollowsHome(id room.ID, region string) error {
+	return wire.Errorf(wire.CodeConflict, "room %q follows the homes of its users to %s: change them with edge-node users home", id.Room, region)
 }

@@ -58,6 +58,9 @@ func (s *Service) findRoom(ctx context.Context, id room.ID) (g directory.Group, 
 // placementReason says why a room is in group g.
 func placementReason(dir *directory.State, id room.ID, g directory.Group) string {
 	if group, err := dir.Locate(id.App, id.Room); err != nil || group != g.ID {
+		if dir.HomesInInboxes(id.App) && dir.MayFollowHome(id.App, id.Room) {
+			return "it followed the home of its users, or was created there under earlier rules or groups"
+		}
 		return "it was created there under earlier rules or groups"
 	}
 	switch by, pattern := dir.Why(id.App, id.Room); by {

@@ -32,6 +32,8 @@ type Config struct {
 
 	// ExplainGroup returns the plan of any group; see placement.Reconciler.Explain.
 	ExplainGroup func(ctx context.Context, group uint32) (admin.GroupPlan, error)
+	// HomeRegion is home.Service.RegionOf.
+	HomeRegion func(ctx context.Context, id room.ID) (string, error)
 	// MovesPerHour limits the rooms that this node moves to its region by itself. Zero disables that.
 	MovesPerHour int
 

@@ -195,7 +195,7 @@ func (m *migrator) migrate(ctx context.Context, mv *move) error {
 // follows its users' homes is found through them and through redirects.
 func (m *migrator) recordLocation(ctx context.Context, id room.ID, group uint32) error {
 	dir := m.cfg.Cluster.State()
-	if places, err := dir.Places(id.App, id.Room); err == nil && len(places) == 1 && places[0] == group || dir.FollowsHome(id.App, id.Room) {
+	if places, err := dir.Places(id.App, id.Room); err == nil && len(places) == 1 && places[0] == group || dir.MayFollowHome(id.App, id.Room) {
 		return nil
 	}
 	change, err := locationChange(dir, id, group)

@@ -28,6 +28,9 @@ func (s *Service) moveRoom(ctx context.Context, from relay.Peer, a admin.MoveRoo
 		return progress, wire.Errorf(wire.CodeForbidden, "rooms of the app %q cannot be moved", directory.SystemApp)
 	}
 	if a.From == nil {
+		if err := s.checkInboxHomes(ctx, id, a.Region); err != nil {
+			return progress, err
+		}
 		location, err := s.cfg.Router.Find(ctx, id)
 		if err != nil {
 			return progress, err

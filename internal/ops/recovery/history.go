@@ -145,7 +145,8 @@ func (s *Service) exportHistory(ctx context.Context, _ relay.Peer, a admin.AppHi
 		app = h.ended[len(h.ended)-1]
 	}
 	return admin.AppHistory{
-		Revocations: state.Revocations(a.App), Homes: state.UserHomes(a.App), DeletedKeys: appendRecent(h.deletedKeys(state, app)),
+		Revocations: state.Revocations(a.App), Homes: state.UserHomes(a.App), InboxHomes: state.HomesInInboxes(a.App),
+		DeletedKeys: appendRecent(h.deletedKeys(state, app)),
 		NameDeleted: len(h.ended) > 0 || state.LastDeletionOf(a.App) > 0, Complete: err == nil,
 	}, nil
 }
