@@ -1,6 +1,7 @@
 package mesh_test
 
 import (
+	"crypto/sha256"
 	"flag"
 	"fmt"
 	"io"
@@ -8,8 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/backup"
@@ -23,7 +22,11 @@ import (
 
 var manyHomes = flag.Int("homes", 100, "the homes that TestHomesOutgrowDirectory sets beyond the directory's limit")
 
-func userID(name string) string { return uuid.NewSHA1(uuid.NameSpaceOID, []byte(name)).String() }
+// userID returns a fixed ID in the form of a UUID.
+func userID(name string) string {
+	h := sha256.Sum256([]byte(name))
+	return fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
+}
 
 // outgrow makes the app store new homes in inboxes, as if it had filled the directory.
 func (w *homesWorld) outgrow() {
@@ -198,7 +201,7 @@ func TestHomesOutgrowDirectory(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.expectIn("depot", client.InboxRoom(last))
 		perHour := float64(bystander.Load()) / time.Since(start).Hours()
-		t.Logf("%d homes: another site's uplink carried %.3f MB per hour", users, perHour/1e6)
+		t.Logf("%d homes: another site's uplink carried %d bytes in %v", users, bystander.Load(), time.Since(start).Round(time.Second))
 		if got := w.first().Directory().Version(); got != version || perHour > 150e3 {
 			t.Errorf("the directory went from version %d to %d, and another site spent %.0f bytes per hour", version, got, perHour)
 		}
