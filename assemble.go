@@ -39,6 +39,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/home"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -134,6 +135,7 @@ type assembly struct {
 	pushSender  *provider.Sender
 	profiles    *profile.Service
 	homes       *home.Service
+	limited     *limited.Service
 	local       *localstore.Store
 
 	pki      *pki.Manager
@@ -256,7 +258,10 @@ func (a *assembly) buildCore() {
 	})
 	a.keyring = keyring.New(a.secret, cfg.Data, a.cluster.State)
 	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Keyring: a.keyring, Log: a.log}))
-	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space}))
+	a.replicas = add(a, replica.New(replica.Config{
+		Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space,
+		FeedsFrom: func(id room.ID, group uint32) bool { return a.upstream.FeedsFrom(id, group) },
+	}))
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
 		Tasks: &a.tasks, Log: a.log, AutoGroups: a.cfg.GroupsPerRegion == 0, SkipRoomLookup: a.hooks.SkipRoomLookup,

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
+	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/offline"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
@@ -35,6 +36,7 @@ import (
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // preSendSteps lists the steps that a client's command passes before it is proposed, in order.
@@ -70,6 +72,7 @@ func (a *assembly) buildFeatures() error {
 		Connections: func() map[string]int { return a.door.Apps() },
 		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
+	a.buildLimited()
 	if err := a.buildAttachments(); err != nil {
 		return err
 	}
@@ -90,7 +93,7 @@ func (a *assembly) buildFeatures() error {
 		KnownUser: func(ctx context.Context, app, user string) (bool, error) { return a.profiles.Known(ctx, app, user) },
 	}))
 	a.local = add(a, localstore.New(localstore.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router}))
-	a.homes = add(a, home.New(home.Config{Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Local: a.local, Log: a.log}))
+	a.homes = add(a, home.New(home.Config{Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Local: a.local, Log: a.log, ClaimLimited: a.limited.Claim}))
 	a.profiles = add(a, profile.New(profile.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage, Directory: a.directory, Local: a.local,
@@ -110,11 +113,35 @@ func (a *assembly) buildFeatures() error {
 	return nil
 }
 
+func (a *assembly) buildLimited() {
+	a.limited = limited.New(limited.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
+		HomeOf: a.homeOf, Nearest: a.upstream.Nearest,
+		Reserved: func(app, user string) (bool, error) {
+			_, guest := a.usage.Users().Account(user)
+			if !a.bots.Current(app) {
+				return false, wire.Errorf(wire.CodeUnavailable, "the bots of app %q have not reached this node yet", app)
+			}
+			return guest || a.bots.Has(app, user), nil
+		},
+		Mark: func(c *room.Command) {
+			c.Owed = a.webhooks.Owed(c)
+			a.consumers.Mark(c)
+		},
+	})
+	a.gate.SetUsers(a.limited)
+}
+
+// homeOf is limited.Config.HomeOf.
+func (a *assembly) homeOf(_ context.Context, app, user string) (region string, err error) {
+	return a.cluster.State().UserHome(app, user).Region, nil
+}
+
 func (a *assembly) buildAttachments() (err error) {
 	a.attachments, err = attachment.New(attachment.Config{
 		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
 		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring, Space: a.space,
-		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, CatchUp: a.directory.CatchUp,
+		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, SiteAccess: a.limited.Access, CatchUp: a.directory.CatchUp,
 		Replicas: a.replicas, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
 		Closed:         func() error { return a.drain.Closed() },

@@ -19,7 +19,7 @@ func siteOf(s admin.SiteInfo) *apiv1.Site {
 	return &apiv1.Site{
 		Name: s.Name, State: s.State, Apps: s.Apps, Nodes: convertAll(s.Nodes, func(m admin.MemberInfo) string { return m.ID }),
 		Link: s.Link, RttMs: s.RTT, LastContact: timeOf(s.LastContact), QueuedAtSite: count(s.QueuedAtSite), QueuedForSite: count(s.QueuedForSite),
-		OfflineUntil: timeOf(s.OfflineUntil), OfflineLimit: s.OfflineLimit, Releases: s.Releases, Outdated: s.Outdated,
+		OfflineUntil: timeOf(s.OfflineUntil), OfflineLimit: s.OfflineLimit, Releases: s.Releases, Outdated: s.Outdated, Limited: s.Limited,
 		Groups: s.Groups, Uncopied: s.Uncopied, Unrecovered: s.Unrecovered, Successor: s.Successor, Ready: s.Ready,
 	}
 }
@@ -31,7 +31,8 @@ func (service) ListSites(ctx context.Context, r *apiv1.ListSitesRequest) (*apiv1
 
 func (service) AddSite(ctx context.Context, r *apiv1.AddSiteRequest) (*apiv1.AddSiteResponse, error) {
 	added, err := query(ctx, admin.AddSite, admin.AddSiteArgs{Site: r.Site, Apps: r.Apps, Options: admin.SiteOptions{
-		Nodes: int(r.Nodes), Groups: int(r.Groups), TokenSeconds: int64(r.LifeS), ChatPage: r.ChatPage, SignerChain: r.SignerChain, SignerKey: r.SignerKey,
+		Nodes: int(r.Nodes), Groups: int(r.Groups), TokenSeconds: int64(r.LifeS), ChatPage: r.ChatPage, Limited: r.Limited,
+		SignerChain: r.SignerChain, SignerKey: r.SignerKey,
 	}})
 	return &apiv1.AddSiteResponse{Site: siteOf(added.Site), Tokens: convertAll(added.Tokens, func(t admin.TokenInfo) string { return t.Token })}, err
 }

@@ -39,6 +39,8 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
+	case c.PutSite.Limited:
+		return LevelDerivedLists
 	case d.V >= 8:
 		return LevelLifecycle
 	case d.V == 7 && d.Op != opLevelRaise:

@@ -28,6 +28,8 @@ type Site struct {
 	// so that a later app of that name does not belong to the site.
 	Apps        []string `json:"apps,omitempty"`
 	DeletedApps []string `json:"deleted_apps,omitempty"`
+	// Limited restricts the site to its own rooms and users. It never changes. From feature level 4.
+	Limited bool `json:"limited,omitzero"`
 	// Groups is the number of groups that are created when the first node joins.
 	Groups int `json:"groups"`
 	// Signer identifies the site's current certificate authority.
@@ -135,7 +137,7 @@ func (s *State) checkSites() *Refusal {
 			return r
 		}
 	}
-	return nil
+	return s.checkLimitedSites()
 }
 
 func (s *State) checkSite(site Site) *Refusal {

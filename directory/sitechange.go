@@ -46,6 +46,8 @@ func (s *State) putSite(p Site) *Refusal {
 		return refuse(CodeBadRequest, "site %q needs at least one app", p.Name)
 	case !exists && (isRegion || hasToken):
 		return refuse(CodeConflict, "%q is an ordinary region, whose nodes know all apps: choose another name for the site", p.Name)
+	case exists && p.Limited && !site.Limited:
+		return refuse(CodeConflict, "site %q was added without limits, and has had its apps' keys: add a limited site under another name", p.Name)
 	case site.Removed != 0 && site.Signer != "" && (p.Signer == "" || p.Signer == site.Signer):
 		return refuse(CodeConflict, "site %q was removed, and needs a new signer", p.Name)
 	}
@@ -63,6 +65,7 @@ func (s *State) putSite(p Site) *Refusal {
 		site.Successor = ""
 	}
 	site.Apps, site.DeletedApps = apps, slices.DeleteFunc(slices.Clone(site.DeletedApps), p.HasApp)
+	site.Limited = site.Limited || p.Limited
 	site.Groups, site.Signer = cmp.Or(site.Groups, p.Groups), cmp.Or(p.Signer, site.Signer)
 	if r := first(s.checkSite(site), s.checkSiteRules(site, added)); r != nil {
 		return r
@@ -159,7 +162,7 @@ func (s *State) removeSite(r SiteRemoval) *Refusal {
 	case r.Stolen && r.At == 0:
 		return refuse(CodeBadRequest, "the stolen site %q must be locked out", r.Name)
 	}
-	if r.Stolen && !site.Stolen {
+	if r.Stolen && !site.Stolen && !site.Limited {
 		site.StolenKeys = s.keyFingerprints(site.Apps)
 	}
 	site.Successor, site.Removed, site.Stolen = r.Successor, cmp.Or(site.Removed, r.At), site.Stolen || r.Stolen

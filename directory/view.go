@@ -24,7 +24,7 @@ func (s *State) NameIn(region string, d Deletion) string {
 // has only a key that is valid at the site. ok is false if the site is removed or has no node.
 //
 // ForSite copies only what it names, so a new field of State stays away from sites until it is
-// added here. All fields of an App reach the app's sites.
+// added here. All fields of an App reach the app's sites, except the limited ones.
 func (s *State) ForSite(name string) (view *State, ok bool) {
 	site, ok := s.sites[name]
 	if !ok || site.Removed != 0 || len(s.SiteNodes(name)) == 0 {
@@ -51,7 +51,7 @@ func (s *State) copyRegions(from *State, site Site) {
 	for _, other := range from.sites {
 		shared := slices.DeleteFunc(slices.Clone(other.Apps), func(app string) bool { return !site.HasApp(app) })
 		if len(shared) > 0 {
-			s.loadSite(Site{Name: other.Name, Apps: shared, Groups: other.Groups, Signer: other.Signer, Successor: other.Successor, Removed: other.Removed})
+			s.loadSite(Site{Name: other.Name, Apps: shared, Limited: other.Limited, Groups: other.Groups, Signer: other.Signer, Successor: other.Successor, Removed: other.Removed})
 		}
 	}
 	s.loadSite(site)
@@ -78,7 +78,7 @@ func (s *State) copyRegions(from *State, site Site) {
 
 func (s *State) copyApps(from *State, site Site) {
 	for _, app := range site.Apps {
-		s.apps[app] = from.apps[app]
+		s.apps[app] = from.appForSite(site, app)
 		s.setAppHomes(app, from.homes[app])
 		if list, ok := from.earlier[app]; ok {
 			s.earlier[app] = list

@@ -91,6 +91,8 @@ type Config struct {
 	GuestSecret func() []byte
 	// AtSite, if set, reports whether the node belongs to a site; see SiteClockSkew.
 	AtSite func() bool
+	// CheckKeyUser returns unauthenticated unless a key with a Site is valid for a user. It may block.
+	CheckKeyUser func(key Key, user string) error
 	// OnHomeClaim is like OnProfileClaims, for a token that has a home claim.
 	OnHomeClaim func(id Identity, home string, issued time.Time)
 }

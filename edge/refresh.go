@@ -26,6 +26,7 @@ func (d *Door) refresher(w *sessionWatch) func(token string) (Identity, time.Tim
 			w.revoke(err)
 			return Identity{}, time.Time{}, "", err
 		}
+		d.watchKeyUser(w)
 		d.reportProfile(fresh)
 		return fresh.Identity, d.until(fresh), d.resumeToken(fresh), nil
 	}

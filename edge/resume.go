@@ -150,6 +150,12 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	if err := d.checkUnknownTime(c); err != nil {
 		return nil, err
 	}
+	if err := d.checkKeyUser(k, c.Subject); err != nil {
+		return nil, err
+	}
+	if k.Site != "" { // a site cannot give its user another home
+		c.Home = ""
+	}
 	if d.outlives(c.ExpiresAt.Time, d.cfg.TokenLife) { // only an issuer's token can
 		c.ExpiresAt = jwt.NewNumericDate(d.cfg.Now().Add(d.cfg.TokenLife))
 	}

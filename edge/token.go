@@ -18,6 +18,8 @@ type Key struct {
 	Lacks grant.Scope
 	// OtherSecrets also verify the key's tokens. Mint does not use them.
 	OtherSecrets [][]byte
+	// Site is set in the key of a limited site; see Config.CheckKeyUser.
+	Site string
 }
 
 // Claims are a token's user, permissions and expiry. The app comes from the signing Key.

@@ -65,6 +65,13 @@ func (t *watchTable) remove(w *watch) {
 	}
 }
 
+func (t *watchTable) has(w *watch) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, ok := t.byApp[w.apps[0]][w]
+	return ok
+}
+
 // of returns a copy of an app's watches, so that checking them delays nobody else.
 func (t *watchTable) of(app string) []*watch {
 	t.mu.Lock()
@@ -100,7 +107,8 @@ func (d *Door) Disconnect(app string, match func(user string) bool) (ended int) 
 // A sessionWatch watches the newest token of a session.
 type sessionWatch struct {
 	watch
-	caller atomic.Pointer[caller]
+	caller     atomic.Pointer[caller]
+	rechecking atomic.Bool // see watchKeyUser
 }
 
 func (d *Door) newSessionWatch(c *caller, end func(error)) *sessionWatch {
@@ -119,5 +127,6 @@ func (pl *connSlot) watchSession(c *caller) error {
 	if pl.door.watches.add(&pl.watch.watch) != nil {
 		return errChangedMeanwhile
 	}
+	pl.door.watchKeyUser(pl.watch)
 	return nil
 }

@@ -28,6 +28,8 @@ type cursor struct {
 	admitted bool   // the user has access to the room; likewise
 	silenced bool   // the user is blocked or muted; likewise
 	guarded  bool   // the room is access-controlled
+	limited  bool   // see SessionConfig.Limited
+	public   bool   // with limited: all users may read the room
 	early    bool   // the room did not exist when the subscription began
 	denied   bool   // the user may not read the room, so no event is sent
 	unwatch  func() // stops the Pending and ListUpdate frames, or nil; guarded by the session's lock

@@ -115,6 +115,8 @@ type SessionConfig struct {
 	// Both may be nil.
 	Stamp      func(*wire.Frame)
 	CheckStamp func(*wire.Frame) error
+	// Limited reports whether the peer, a node, may subscribe only as Backend.Admit allows. It may be nil.
+	Limited func() bool
 	// LongPolls names the queries that limit their own duration.
 	LongPolls []string
 	// Defers reports whether a send gets the ack level "accepted" although it asked for a commit. It

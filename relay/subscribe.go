@@ -33,10 +33,11 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	live, startList := s.prepareList(ctx, f)
 	head, err := s.attach(ctx, c, f)
 	var entry Entry
-	if err == nil && head.Guarded && s.cfg.Peer.Reader() != "" {
+	c.limited = s.cfg.Limited != nil && s.cfg.Limited()
+	if err == nil && (c.limited || head.Guarded && s.cfg.Peer.Reader() != "") {
 		c.guarded = true
 		entry, err = s.cfg.Backend.Admit(ctx, s.cfg.Peer, c.topic.id)
-		c.denied = entry.Barred
+		c.denied, c.public = entry.Barred, !head.Guarded && !entry.Barred && head.Seq >= entry.Upto
 	}
 	if err == nil && !c.denied {
 		err = s.checkReplayLimit(f, head)
@@ -64,7 +65,10 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	if entry.First > 0 { // earlier events are available from history, without their text
 		c.after = max(c.after, entry.First-1)
 	}
-	if c.denied { // respond as if the room did not exist
+	recovered := f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch
+	if c.denied && c.limited { // the node's subscribers may have missed the event that ended their access
+		c.after, recovered = entry.Upto, recovered && (f.FromHead || f.AfterSeq >= head.Seq)
+	} else if c.denied { // respond as if the room did not exist
 		c.after, head.Seq = entry.Upto, 0
 	}
 	checked := entry.Upto
@@ -83,10 +87,13 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	s.mu.Unlock()
 	noSignals := s.listen(c, f.Signals && !c.denied && !entry.Silenced)
 	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
-		Recovered: f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals, List: live,
+		Recovered: recovered, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals, List: live,
 	}}})
-	s.watch(c, f.Pending && !c.denied)
+	s.watch(c, f.Pending && !c.denied && !c.limited)
 	s.watchList(c, startList)
+	if c.limited {
+		s.keepChecking(c, entry)
+	}
 	if s.cfg.Events == nil && s.replies.Flush(s.ctx) != nil {
 		return nil // the session ends
 	}

@@ -202,7 +202,7 @@ func (c *cursor) finalError(run []byte) error {
 // needsAccessCheck reports whether r requires a new check of the subscriber's read access.
 func (s *Session) needsAccessCheck(c *cursor, r *accessChange) bool {
 	if r == nil || s.cfg.Peer.Node != "" {
-		return false
+		return r != nil && c.limited && r.concernsLimited(c)
 	}
 	if r.everyone || r.user != s.cfg.Peer.User {
 		return r.everyone

@@ -86,16 +86,32 @@ func Purges(r Reader) (all []Purge) {
 }
 
 // WithoutApps returns a view of r that has no rooms of the apps for which hide returns true.
-func WithoutApps(r Reader, hide func(app string) bool) Reader { return appFilter{r, hide} }
+func WithoutApps(r Reader, hide func(app string) bool) Reader { return appFilter{r, hide, false} }
+
+// WithoutRooms returns a view of r that has none of the rooms, of any app, for which hide returns true.
+func WithoutRooms(r Reader, hide func(room string) bool) Reader { return appFilter{r, hide, true} }
 
 type appFilter struct {
-	all  Reader
-	hide func(app string) bool
+	all    Reader
+	hide   func(name string) bool
+	byRoom bool
+}
+
+// cut returns the name in a key that hide decides about, and the length of the key up to its end.
+func (f appFilter) cut(key []byte) (name []byte, end int) {
+	name, rest, found := bytes.Cut(key[1:], []byte{0})
+	if f.byRoom && len(name) > 0 {
+		name, rest, found = bytes.Cut(rest, []byte{0})
+	}
+	if !found {
+		return nil, 0
+	}
+	return name, len(key) - len(rest)
 }
 
 func (f appFilter) hidden(key []byte) bool {
-	app, _, found := bytes.Cut(key[1:], []byte{0})
-	return found && len(app) > 0 && f.hide(string(app))
+	name, _ := f.cut(key)
+	return len(name) > 0 && f.hide(string(name))
 }
 
 func (f appFilter) Get(key []byte) ([]byte, bool) {
@@ -115,8 +131,8 @@ func (f appFilter) Last(from, to []byte) ([]byte, bool) {
 		if !ok || !f.hidden(key) {
 			return key, ok
 		}
-		// Continue before the app's first key in this table.
-		if to = bytes.Clone(key[:bytes.IndexByte(key, 0)+1]); bytes.Compare(to, from) <= 0 {
+		_, end := f.cut(key) // continue before the first key of the app or room in this table
+		if to = bytes.Clone(key[:end]); bytes.Compare(to, from) <= 0 {
 			return nil, false
 		}
 	}

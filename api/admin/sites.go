@@ -33,6 +33,8 @@ type SiteInfo struct {
 	State string       `json:"state"`
 	Apps  []string     `json:"apps"`
 	Nodes []MemberInfo `json:"nodes"`
+	// Limited is as in SiteOptions.
+	Limited bool `json:"limited,omitzero"`
 	// Releases lists the different versions that the nodes ran at their last contact.
 	Releases []string `json:"releases,omitempty"`
 	// Outdated means that a release is too old for the feature level, so the site counts as offline.
@@ -85,6 +87,8 @@ type SiteOptions struct {
 	TokenSeconds int64 `json:"token_s,omitzero"`
 	// ChatPage turns on the chat page of the apps.
 	ChatPage bool `json:"chat_page,omitzero"`
+	// Limited restricts a new site to its own rooms and users, for good. It needs feature level 4.
+	Limited bool `json:"limited,omitzero"`
 	// SignerChain and SignerKey are the site's certificate authority in PEM; see
 	// identity.Authority.ForSite. A new or removed site needs them, and a complete one ignores them.
 	SignerChain string `json:"signer_chain,omitzero"`

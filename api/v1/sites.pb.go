@@ -38,6 +38,8 @@ type Site struct {
 	Releases []string `protobuf:"bytes,40,rep,name=releases,proto3" json:"releases,omitempty"`
 	// A release is too old for the feature level, so the site counts as offline.
 	Outdated bool `protobuf:"varint,41,opt,name=outdated,proto3" json:"outdated,omitempty"`
+	// The site is limited to its own rooms and users.
+	Limited bool `protobuf:"varint,42,opt,name=limited,proto3" json:"limited,omitempty"`
 	// The route of the uplink, such as udp or tcp. Empty while offline.
 	Link string `protobuf:"bytes,5,opt,name=link,proto3" json:"link,omitempty"`
 	// The round-trip time of the uplink.
@@ -132,6 +134,13 @@ func (x *Site) GetReleases() []string {
 func (x *Site) GetOutdated() bool {
 	if x != nil {
 		return x.Outdated
+	}
+	return false
+}
+
+func (x *Site) GetLimited() bool {
+	if x != nil {
+		return x.Limited
 	}
 	return false
 }
@@ -329,7 +338,10 @@ type AddSiteRequest struct {
 	// Required for a new or removed site, and ignored if it lacks no node.
 	SignerChain string `protobuf:"bytes,7,opt,name=signer_chain,json=signerChain,proto3" json:"signer_chain,omitempty"`
 	// The private key of the signer, in PEM.
-	SignerKey     string `protobuf:"bytes,8,opt,name=signer_key,json=signerKey,proto3" json:"signer_key,omitempty"`
+	SignerKey string `protobuf:"bytes,8,opt,name=signer_key,json=signerKey,proto3" json:"signer_key,omitempty"`
+	// Limits a new site to its own rooms and users, for good. It needs feature
+	// level 4.
+	Limited       bool `protobuf:"varint,9,opt,name=limited,proto3" json:"limited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -418,6 +430,13 @@ func (x *AddSiteRequest) GetSignerKey() string {
 		return x.SignerKey
 	}
 	return ""
+}
+
+func (x *AddSiteRequest) GetLimited() bool {
+	if x != nil {
+		return x.Limited
+	}
+	return false
 }
 
 // The site and its new join tokens.
@@ -836,14 +855,15 @@ var File_sites_proto protoreflect.FileDescriptor
 
 const file_sites_proto_rawDesc = "" +
 	"\n" +
-	"\vsites.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xeb\x04\n" +
+	"\vsites.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x85\x05\n" +
 	"\x04Site\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
 	"\x04apps\x18\x03 \x03(\tR\x04apps\x12\x14\n" +
 	"\x05nodes\x18\x04 \x03(\tR\x05nodes\x12\x1a\n" +
 	"\breleases\x18( \x03(\tR\breleases\x12\x1a\n" +
-	"\boutdated\x18) \x01(\bR\boutdated\x12\x12\n" +
+	"\boutdated\x18) \x01(\bR\boutdated\x12\x18\n" +
+	"\alimited\x18* \x01(\bR\alimited\x12\x12\n" +
 	"\x04link\x18\x05 \x01(\tR\x04link\x12\x15\n" +
 	"\x06rtt_ms\x18\x06 \x01(\x01R\x05rttMs\x12=\n" +
 	"\flast_contact\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\vlastContact\x12)\n" +
@@ -862,7 +882,7 @@ const file_sites_proto_rawDesc = "" +
 	"\x10ListSitesRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\"@\n" +
 	"\x11ListSitesResponse\x12+\n" +
-	"\x05sites\x18\x01 \x03(\v2\x15.starling.api.v1.SiteR\x05sites\"\xdc\x01\n" +
+	"\x05sites\x18\x01 \x03(\v2\x15.starling.api.v1.SiteR\x05sites\"\xf6\x01\n" +
 	"\x0eAddSiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x12\n" +
 	"\x04apps\x18\x02 \x03(\tR\x04apps\x12\x14\n" +
@@ -872,7 +892,8 @@ const file_sites_proto_rawDesc = "" +
 	"\tchat_page\x18\x06 \x01(\bR\bchatPage\x12!\n" +
 	"\fsigner_chain\x18\a \x01(\tR\vsignerChain\x12\x1d\n" +
 	"\n" +
-	"signer_key\x18\b \x01(\tR\tsignerKey\"T\n" +
+	"signer_key\x18\b \x01(\tR\tsignerKey\x12\x18\n" +
+	"\alimited\x18\t \x01(\bR\alimited\"T\n" +
 	"\x0fAddSiteResponse\x12)\n" +
 	"\x04site\x18\x01 \x01(\v2\x15.starling.api.v1.SiteR\x04site\x12\x16\n" +
 	"\x06tokens\x18\x02 \x03(\tR\x06tokens\"s\n" +

@@ -35,6 +35,8 @@ type AppKeys struct {
 	AppID string `json:"app_id,omitzero"`
 	Sign  []byte `json:"sign"`
 	Store []byte `json:"store"`
+	// Avatars is set for a limited site, whose Sign and Store are its own.
+	Avatars []byte `json:"avatars,omitempty"`
 }
 
 // SecretProgress is the result of [SecretHere].

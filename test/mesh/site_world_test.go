@@ -36,7 +36,13 @@ func operateOn[A, R any](w *world, node string, op admin.Op[A, R], args A) (resu
 func (w *world) addSite(name string, nodes int, apps ...string) (ids []string) {
 	w.t.Helper()
 	w.awaitDirectory("feature level 3", func(s *directory.State) bool { return s.Level() >= directory.LevelLifecycle })
-	added, err := operateOn(w, w.first().ID(), admin.AddSite, w.siteArgs(name, nodes, apps...))
+	return w.addSiteWith(w.siteArgs(name, nodes, apps...))
+}
+
+func (w *world) addSiteWith(args admin.AddSiteArgs) (ids []string) {
+	w.t.Helper()
+	name, nodes := args.Site, args.Options.Nodes
+	added, err := operateOn(w, w.first().ID(), admin.AddSite, args)
 	ok(w.t, err)
 	for _, token := range added.Tokens {
 		ids = append(ids, w.enrollSiteNode(name, token.Token))

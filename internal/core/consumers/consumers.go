@@ -109,7 +109,7 @@ func (s *Set) Add(c Consumer) {
 		panic(fmt.Sprintf("consumers: cannot add %q: %v", c.Name, err))
 	}
 	if len(s.all) == 0 {
-		s.cfg.Router.MarkWith(s.mark)
+		s.cfg.Router.MarkWith(s.Mark)
 		s.cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.moved})
 	}
 	n, maxRooms := &named{Consumer: c}, cmp.Or(c.MaxRooms, maxConsumerRooms)
@@ -148,7 +148,7 @@ func (s *Set) checkName(name string) error {
 func (s *Set) PreSend() router.Step { return router.Step{Name: "consumers", Plan: s.plan} }
 
 func (s *Set) plan(c room.Command) (router.Plan, error) {
-	s.mark(&c)
+	s.Mark(&c)
 	return router.Plan{Command: c}, nil
 }
 
@@ -165,9 +165,9 @@ func (s *Set) Run(ctx context.Context) error {
 	return nil
 }
 
-// mark names the consumers that want a command's event. Below their feature level some replica
+// Mark names the consumers that want a command's event. Below their feature level some replica
 // could not apply such a command.
-func (s *Set) mark(c *room.Command) {
+func (s *Set) Mark(c *room.Command) {
 	imported := c.Detail.Imported()
 	if imported || c.Kind >= room.Claim || !s.cfg.Cluster.Supports(directory.LevelConsumers) {
 		return

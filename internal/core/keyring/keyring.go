@@ -10,6 +10,7 @@ package keyring
 
 import (
 	"crypto/hkdf"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
@@ -126,10 +127,30 @@ func (r *Ring) Transport() [][]byte {
 	return r.keys(c, func(s peerop.Secret) []byte { return derive(s.Value, "transport") }, c.State.Current, c.State.Next, c.State.Previous)
 }
 
-// App returns the secrets for an app's resume tokens and avatar URLs.
+// App returns the secrets for an app's resume tokens. A limited site has its own.
 func (r *Ring) App(app string) [][]byte {
 	c := r.content.Load()
 	return r.keys(c, r.signingKey(app), c.State.Current, c.State.Next, r.previous(c))
+}
+
+// Avatars returns the keys for an app's avatar URLs, which are the same at limited sites.
+func (r *Ring) Avatars(app string) [][]byte {
+	c, keys := r.content.Load(), r.App(app)
+	for i, sign := range keys {
+		keys[i] = avatarKey(sign)
+		for _, s := range c.Secrets {
+			if k := s.Apps[app]; k.Avatars != nil && hmac.Equal(k.Sign, sign) {
+				keys[i] = k.Avatars
+			}
+		}
+	}
+	return keys
+}
+
+func avatarKey(secret []byte) []byte {
+	h := hmac.New(sha256.New, secret)
+	h.Write([]byte("starling avatar urls"))
+	return h.Sum(nil)
 }
 
 // FileURLs is like [Ring.App] for file URLs. The initial secret gets no grace period, because its

@@ -52,7 +52,12 @@ func (r *Ring) Share(region string) (peerop.Keys, error) {
 			apps := map[string]peerop.AppKeys{}
 			for _, name := range site.Apps {
 				app, _ := state.App(name)
-				apps[name] = peerop.AppKeys{AppID: app.ID, Sign: derive(s.Value, "app signatures", name, app.ID), Store: c.storeKey(s, name)}
+				keys := peerop.AppKeys{AppID: app.ID, Sign: derive(s.Value, "app signatures", name, app.ID), Store: c.storeKey(s, name)}
+				if own := derive(s.Value, "limited site", site.Name, string(site.Secret)); site.Limited {
+					keys.Avatars = avatarKey(keys.Sign)
+					keys.Sign, keys.Store = derive(own, "app signatures", name, app.ID), derive(own, "app store of", name)
+				}
+				apps[name] = keys
 			}
 			s = peerop.Secret{ID: s.ID, Version: s.Version, Value: derive(s.Value, "site", site.Name, string(site.Secret)), Guests: guestKey(s), Apps: apps}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -17,6 +18,8 @@ type Gate interface {
 	Send(node string, f *wire.Frame) error
 	// Answer checks the node's answer to a request, and removes what the node has no say in.
 	Answer(node string, request, answer *wire.Frame) error
+	// Limit adds the checks for the requests of the node's session that may have to wait.
+	Limit(node string, cfg *relay.SessionConfig)
 }
 
 // admit checks a request or a signal from another node.

@@ -43,6 +43,7 @@ func (p *Peers) sessionHandler(limits relay.Limits) mesh.Handler {
 		defer s.Close()
 		cfg := p.cfg.Session()
 		if p.cfg.Gate.Confined(node) {
+			p.cfg.Gate.Limit(node, &cfg)
 			cfg.Backend = containedBackend{cfg.Backend, p.cfg.Log}
 		}
 		cfg.Peer, cfg.Limits, cfg.Packer = relay.Peer{Node: node}, limits, p.packer(node)

@@ -139,7 +139,9 @@ func (m *machine) Committed() {
 		if isCopy && r.cfg.Hub.Followed(e.ID) {
 			r.Host().Hurry(m.group)
 		}
-		r.deliverStored(e.ID, e.Seq, e.Data)
+		if r.feeds(m.group, e.ID) {
+			r.deliverStored(e.ID, e.Seq, e.Data)
+		}
 		for _, o := range r.observers {
 			if o.Event != nil {
 				o.Event(m.group, e)
@@ -170,7 +172,7 @@ func (m *machine) resync() {
 	r.notifyReset(m.group)
 	_ = r.Read(m.group, func(store consensus.Reader) { // fails only if the replica has stopped
 		for _, id := range r.cfg.Hub.Rooms() {
-			if s, ok := room.Load(store, id); ok {
+			if s, ok := room.Load(store, id); ok && r.feeds(m.group, id) {
 				r.cfg.Hub.Begin(id, s.Head, room.Epoch(store, id))
 				continue
 			}

@@ -27,6 +27,9 @@ type Config struct {
 	Keys     *Keys
 	Log      *slog.Logger
 	Space    *space.Monitor // may be nil
+
+	// FeedsFrom reports whether a room's subscribers get its events from a group.
+	FeedsFrom func(id room.ID, group uint32) bool
 }
 
 // Replicas is the set of Raft replicas on this node.

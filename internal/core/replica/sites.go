@@ -17,7 +17,16 @@ func (r *Replicas) holds(group uint32, app string) bool {
 func (r *Replicas) Visible(group uint32, store consensus.Reader) consensus.Reader {
 	store = r.CurrentApps(store)
 	if site, ok := r.cfg.Cluster.State().SiteOfGroup(group); ok && site.Name != r.cfg.Cluster.Region {
-		return room.WithoutApps(store, func(app string) bool { return !site.HasApp(app) })
+		if store = room.WithoutApps(store, func(app string) bool { return !site.HasApp(app) }); site.Limited {
+			return room.WithoutRooms(store, func(name string) bool { return !site.MayStore(name) })
+		}
 	}
 	return store
+}
+
+// feeds reports whether a group's events of a room may reach subscribers. A limited site can write
+// any room of its apps into its log, so the room must have been found there.
+func (r *Replicas) feeds(group uint32, id room.ID) bool {
+	site, _ := r.cfg.Cluster.State().SiteOfGroup(group)
+	return !site.Limited || site.Name == r.cfg.Cluster.Region || r.cfg.FeedsFrom(id, group)
 }

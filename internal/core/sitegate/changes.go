@@ -14,7 +14,7 @@ import (
 const changeRate, changeBurst = 5, 500
 
 func (g *Gate) limitChanges(site string, q *wire.Query) error {
-	if what := q.GetWhat(); (what == peerop.SiteChange.Name || what == peerop.DisconnectUser.Name) && !g.account(site).changes.Allow() {
+	if what := q.GetWhat(); (what == peerop.SiteChange.Name || what == peerop.ClaimUsers.Name || what == peerop.DisconnectUser.Name) && !g.account(site).changes.Allow() {
 		return wire.Errorf(wire.CodeRateLimited, "site %q may change the directory at most %d times per second", site, changeRate).After(time.Second)
 	}
 	return nil

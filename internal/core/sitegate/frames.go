@@ -30,22 +30,34 @@ func (g *Gate) Receive(node string, f *wire.Frame) error {
 		err = g.checkRelease(node, f, fromSite)
 	}
 	if err == nil {
+		err = g.checkLimited(s, f, fromSite)
+	}
+	if err == nil {
 		return g.limitChanges(s.site.Name, f.GetQuery())
 	}
+	if g.audit(node, describe(f), err) == errOtherApp && g.cfg.Cluster.Copy().Recovered() { // a final error would discard pending sends
+		return wire.Errorf(wire.CodeStale, "the site does not have this app, or a recovery of the directory has lost it").After(cluster.RetryDelay)
+	}
+	return err
+}
+
+// audit counts and logs err if it is a refusal, and returns it.
+func (g *Gate) audit(node, request string, err error) error {
 	if wire.Code(err) == wire.CodeForbidden {
 		a := g.account(g.siteOf(node))
 		a.refused.Add(1)
-		a.logging.Do(func() { g.cfg.Log.Warn("audit: refused a request of a site", "peer", node, "request", describe(f)) })
-	}
-	if err == errOtherApp && g.cfg.Cluster.Copy().Recovered() { // a final error would discard pending sends
-		return wire.Errorf(wire.CodeStale, "the site does not have this app, or a recovery of the directory has lost it").After(cluster.RetryDelay)
+		a.logging.Do(func() { g.cfg.Log.Warn("audit: refused a request of a site", "peer", node, "request", request) })
 	}
 	return err
 }
 
 // Send implements peer.Gate.
 func (g *Gate) Send(node string, f *wire.Frame) error {
-	err := g.scopeOf(node).checkFrame(f, toSite)
+	s := g.scopeOf(node)
+	err := s.checkFrame(f, toSite)
+	if err == nil {
+		err = g.checkLimited(s, f, toSite)
+	}
 	if err == nil {
 		return g.checkRelease(node, f, toSite)
 	}
@@ -61,7 +73,9 @@ type askFunc = func(ctx context.Context, node string, f *wire.Frame) (*wire.Fram
 // closed to sites. Commands such as status would otherwise raise alarms in the other nodes' logs.
 func (g *Gate) WithoutRefused(ask askFunc) askFunc {
 	return func(ctx context.Context, node string, f *wire.Frame) (*wire.Frame, error) {
-		if _, trusted := g.Trusts(node); !trusted && rules[f.GetQuery().GetWhat()].directions&fromSite == 0 {
+		what := f.GetQuery().GetWhat()
+		own, _ := g.cfg.Cluster.State().Site(g.cfg.Cluster.Region)
+		if _, trusted := g.Trusts(node); !trusted && (rules[what].directions&fromSite == 0 || own.Limited && limitedRules[what].fromSite == nil) {
 			g.cfg.Log.Debug("this site is not trusted with an operation", "peer", node, "request", describe(f))
 			return nil, errRefused
 		}
@@ -153,7 +167,7 @@ func (s scope) checkProposal(p *wire.Propose, d direction) error {
 
 // Answer implements peer.Gate.
 func (g *Gate) Answer(node string, request, answer *wire.Frame) error {
-	if !g.scopeOf(node).checkAnswer(request, answer) {
+	if s := g.scopeOf(node); !s.checkAnswer(request, answer) || !g.checkLimitedAnswer(s, request, answer) {
 		return wire.Errorf(wire.CodeUnavailable, "the site node %s gave an invalid answer to a %s request", node, describe(request)).After(cluster.RetryDelay)
 	}
 	return nil

@@ -5,6 +5,9 @@
 // An operation that must cross a site's uplink needs a line in operations.go. Package mesh limits
 // the kinds of streams, and package attachment checks the requests for files.
 // docs/adr/0040-site-trust.md explains the design.
+//
+// A limited site must pass a second check, which keeps it to its own rooms and users. An operation
+// that such a site needs also has a line in limitedoperations.go (docs/adr/0055-limited-sites.md).
 package sitegate
 
 import (
@@ -34,6 +37,7 @@ type Config struct {
 // Gate implements peer.Gate and consensus.Trust.
 type Gate struct {
 	cfg   Config
+	users Users
 	sites sync.Map // *account by site
 }
 

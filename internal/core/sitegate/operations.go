@@ -59,6 +59,9 @@ var appRules = []rule{
 	ofApp(peerop.ReleaseDevice, bothWays),
 	ofApp(peerop.HandOverAlerts, bothWays),
 	ofApp(peerop.PushResults, bothWays),
+	ofApp(peerop.ClaimUsers, fromSite),
+	ofApp(peerop.HomeOfUser, fromSite),
+	ofApp(peerop.SiteAccess, bothWays),
 	allow(peerop.SearchGroup, bothWays, func(s scope, a peerop.SearchGroupArgs, _ direction) bool {
 		return s.reaches(a.Request.App, a.Request.Group)
 	}),

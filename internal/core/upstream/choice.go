@@ -26,10 +26,11 @@ const (
 )
 
 // choice is the selection of an upstream node for one room. Upstream.mu guards
-// Decision and carriers.
+// Decision, group and carriers.
 type choice struct {
 	geo.Decision
 	duty     geo.Duty
+	group    uint32   // where the feed has found the room
 	carriers []string // relays that already received the room when last asked
 }
 
@@ -63,6 +64,12 @@ func (u *Upstream) currentChoice(id room.ID) (choice, bool) {
 		return *c, true
 	}
 	return choice{}, false
+}
+
+// FeedsFrom reports whether a room's subscribers get its events from a group.
+func (u *Upstream) FeedsFrom(id room.ID, group uint32) bool {
+	c, ok := u.currentChoice(id)
+	return ok && c.group == group
 }
 
 // hasRemoteUpstream reports whether any room is fed from another region.

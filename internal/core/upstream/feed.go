@@ -91,6 +91,9 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	if at.Exists {
 		placementChanged = nil
 	}
+	u.mu.Lock()
+	c.group = at.Group
+	u.mu.Unlock()
 	u.refreshCarriers(ctx, c, id, at.Group)
 	way, err := u.choose(c, id, at.Group)
 	if err != nil {
@@ -187,6 +190,9 @@ func (u *Upstream) subscribeRemote(ctx context.Context, id room.ID, way geo.Way,
 		return err
 	}
 	defer stop()
+	if resuming && !answer.Recovered && answer.Epoch == epoch { // this limited site has lost its access
+		u.cfg.Hub.End(id)
+	}
 	if !resuming || !answer.Recovered {
 		u.cfg.Hub.Begin(id, answer.HeadSeq, answer.Epoch)
 		if resuming {

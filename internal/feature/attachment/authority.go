@@ -97,7 +97,7 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 		return nil
 	}
 	g, ok := s.openGrant(l)
-	if !ok || !g.holds(app, upload) || s.cfg.Revoked(l.App, g.User).UnixMilli() > g.Revoked {
+	if !ok || !g.holds(withSiteKeys(state, app, g), upload) || s.cfg.Revoked(l.App, g.User).UnixMilli() > g.Revoked {
 		return errURLRevoked
 	}
 	if g.IssuerKey != "" {

@@ -88,6 +88,12 @@ func callNode[A, R any](ctx context.Context, s *Service, node, path string, loca
 	if !s.cfg.Cluster.Reachable(node) {
 		return result, wire.Errorf(wire.CodeUnavailable, "node %s is offline", node)
 	}
+	if ref, ok := any(args).(interface{ id() room.ID }); ok {
+		n, _ := s.cfg.Cluster.State().Node(node)
+		if err := s.checkReader(ctx, n.Region, ref.id()); err != nil {
+			return result, err
+		}
+	}
 	body, _ := json.Marshal(args) // strings and numbers cannot fail
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+nodeHost(node)+path, bytes.NewReader(body))
 	if err != nil {

@@ -88,6 +88,8 @@ func (s *Service) notifyStores(ctx context.Context, x *referenceIndex) {
 		send := func() {
 			ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 			defer cancel()
+			n, _ := s.cfg.Cluster.State().Node(to.node)
+			refs = slices.DeleteFunc(refs, func(ref fileRef) bool { return s.checkReader(ctx, n.Region, ref.id()) == errOtherRoom })
 			for batch := range slices.Chunk(refs, surveyBatch) {
 				_, _ = callNode(ctx, s, to.node, noticePath, s.takeNotice, notice{to.app, batch}) // otherwise its sweep finds them
 			}

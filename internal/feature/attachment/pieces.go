@@ -95,7 +95,9 @@ func (s *Service) sendPieces(ctx context.Context, w http.ResponseWriter, app, ob
 func (req partRequest) httpRequest(ctx context.Context, node string) (*http.Request, error) {
 	to := url.URL{Scheme: "http", Host: nodeHost(node), Path: partPath}
 	if node == req.Node {
-		to.Path, to.RawQuery = objectsPath+req.Object, url.Values{"app": {req.App}, piecesParam: {strconv.Itoa(req.Offset)}}.Encode()
+		to.Path, to.RawQuery = objectsPath+req.Object, url.Values{
+			"app": {req.App}, "room": {req.Room}, "file": {req.File}, piecesParam: {strconv.Itoa(req.Offset)},
+		}.Encode()
 		return http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
 	}
 	body, _ := json.Marshal(req) // strings and numbers cannot fail

@@ -106,7 +106,7 @@ func (s *Service) uploadNode(ctx context.Context, id room.ID, file string) (stri
 	}
 	// A node that has the content need not store it again.
 	for _, node := range []string{has.Node, s.local.node, s.firstReplica(g)} {
-		if node != "" && s.mayStore(node, g) {
+		if node != "" && s.mayStore(node, g) && s.sharesURLKeys(node) {
 			return s.withSpace(node, g), nil
 		}
 	}

@@ -76,6 +76,8 @@ type Config struct {
 
 	// Site returns the site in a node's certificate (mesh.Mesh.Site).
 	Site func(node string) string
+	// SiteAccess is limited.Service.Access.
+	SiteAccess func(ctx context.Context, site string, id room.ID, group uint32) (peerop.RoomAccess, error)
 	// BucketRegion is the setting files_region.
 	BucketRegion string
 	// OpenBucket replaces blob.NewBucket if it is not nil.

@@ -3,6 +3,8 @@ package attachment
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"net"
 	"net/http"
 	"path"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -61,10 +64,15 @@ func (s *Service) confineSites(trusted http.Handler) http.Handler {
 	mux.Handle(files.Path, trusted) // a signed URL has the same authority on the public port
 	mux.HandleFunc("GET "+objectsPath+"{name...}", func(w http.ResponseWriter, r *http.Request) {
 		apps, _ := s.siteApps(r.Context())
-		if slices.ContainsFunc(apps, func(app string) bool { return s.ownsObject(app, r.PathValue("name")) }) {
-			trusted.ServeHTTP(w, r)
-		} else {
+		i := slices.IndexFunc(apps, func(app string) bool { return s.ownsObject(app, r.PathValue("name")) })
+		if i < 0 {
 			refuse(w, r)
+		} else if err := s.checkObject(r, apps[i]); errors.Is(err, fs.ErrNotExist) {
+			http.NotFound(w, r)
+		} else if err != nil {
+			s.files.Refuse(w, err)
+		} else {
+			trusted.ServeHTTP(w, r)
 		}
 	})
 	handleCall(mux, fetchPath, ofOwnApp(s, s.fetch))
@@ -76,7 +84,13 @@ func (s *Service) confineSites(trusted http.Handler) http.Handler {
 		if slices.ContainsFunc(questions, func(q question) bool { return s.checkSender(ctx, q.App) != nil }) {
 			return surveyAnswer{}, errOtherApp
 		}
-		return s.answerSurvey(ctx, questions)
+		answer, err := s.answerSurvey(ctx, questions)
+		for i, q := range questions {
+			if s.checkSenderReads(ctx, q.id()) != nil {
+				answer.Holdings[i] = holding{Unknown: true}
+			}
+		}
+		return answer, err
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := s.checkNames(); err != nil {
@@ -95,6 +109,11 @@ func ofOwnApp[A interface{ app() string }, R any](s *Service, handle func(contex
 	return func(ctx context.Context, args A) (none R, _ error) {
 		if err := s.checkSender(ctx, args.app()); err != nil {
 			return none, err
+		}
+		if ref, ok := any(args).(interface{ id() room.ID }); ok {
+			if err := s.checkSenderReads(ctx, ref.id()); err != nil {
+				return none, err
+			}
 		}
 		return handle(ctx, args)
 	}

@@ -80,7 +80,7 @@ func (s *Service) withSpace(node string, g directory.Group) string {
 		return node
 	}
 	for _, other := range replicasOf(g) {
-		if s.hasSpace(other) && s.mayStore(other, g) && s.cfg.Cluster.Reachable(other) && !s.cfg.Cluster.Draining(other) {
+		if s.hasSpace(other) && s.mayStore(other, g) && s.sharesURLKeys(other) && s.cfg.Cluster.Reachable(other) && !s.cfg.Cluster.Draining(other) {
 			return other
 		}
 	}

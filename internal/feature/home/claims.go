@@ -98,10 +98,21 @@ func (s *Service) storeClaims(ctx context.Context, app string, keys []localstore
 		return err
 	}
 	change, taken := directory.UserHomes{App: app}, map[localstore.Key]string{}
+	site, _ := s.cfg.Cluster.State().Site(s.cfg.Cluster.Region)
+	var limited []string
 	for _, k := range keys {
 		taken[k] = s.cfg.Local.Get(k)
-		if c := parseClaim(taken[k]); c.applies(s.cfg.Cluster.State(), app, k.User) {
+		switch c := parseClaim(taken[k]); {
+		case !c.applies(s.cfg.Cluster.State(), app, k.User):
+		case !site.Limited:
 			change.Homes = append(change.Homes, directory.NewUserHome(k.User, c.Home, c.Issued))
+		case c.Home == site.Name:
+			limited = append(limited, k.User)
+		}
+	}
+	if len(limited) > 0 {
+		if err := s.cfg.ClaimLimited(ctx, app, limited); err != nil {
+			return err
 		}
 	}
 	if len(change.Homes) > 0 {

@@ -30,6 +30,8 @@ type Config struct {
 	Directory *dirsync.Directory
 	Local     *localstore.Store
 	Log       *slog.Logger
+	// ClaimLimited takes the place of a change of the directory at a limited site.
+	ClaimLimited func(ctx context.Context, app string, users []string) error
 }
 
 // Service serves the operations on homes, and stores the home claims of tokens.

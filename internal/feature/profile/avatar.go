@@ -78,15 +78,13 @@ func digest(value string) string {
 // or the cluster secret is rotated.
 func (s *Service) avatarPath(app, user, image string) string {
 	text := []byte(app + "\n" + user + "\n" + image)
-	return AvatarPath + base64.RawURLEncoding.EncodeToString(append(s.mac(s.cfg.Keyring.App(app)[0], text), text...))
+	return AvatarPath + base64.RawURLEncoding.EncodeToString(append(s.mac(s.cfg.Keyring.Avatars(app)[0], text), text...))
 }
 
 // mac signs the text of a URL together with the ID of the app that it names, so that the URL is not
 // valid for a later app of that name.
-func (s *Service) mac(secret, text []byte) []byte {
-	key := hmac.New(sha256.New, secret)
-	key.Write([]byte("starling avatar urls"))
-	h := hmac.New(sha256.New, key.Sum(nil))
+func (s *Service) mac(key, text []byte) []byte {
+	h := hmac.New(sha256.New, key)
 	name, _, _ := strings.Cut(string(text), "\n")
 	if app, _ := s.cfg.Cluster.State().App(name); app.ID != "" {
 		h.Write([]byte("\n" + app.ID + "\n")) // no text begins with a newline
@@ -99,7 +97,7 @@ func (s *Service) parseAvatarPath(path string) (app, user, image string, err err
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(path, AvatarPath))
 	app, rest, _ := strings.Cut(string(b[min(macBytes, len(b)):]), "\n")
 	signed := func(secret []byte) bool { return hmac.Equal(b[:macBytes], s.mac(secret, b[macBytes:])) }
-	if err != nil || len(b) < macBytes || !slices.ContainsFunc(s.cfg.Keyring.App(app), signed) {
+	if err != nil || len(b) < macBytes || !slices.ContainsFunc(s.cfg.Keyring.Avatars(app), signed) {
 		return "", "", "", wire.Errorf(wire.CodeForbidden, "the avatar URL was not issued by this cluster: fetch the profile again")
 	}
 	user, image, _ = strings.Cut(rest, "\n")

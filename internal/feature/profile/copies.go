@@ -37,7 +37,9 @@ func (s *Service) Run(ctx context.Context) error {
 		bytes, before := 0, content.Sum64()
 		content.Reset()
 		for _, app := range site.Apps {
-			bytes += s.copyProfiles(ctx, app, &content)
+			if a, _ := s.cfg.Cluster.State().App(app); !site.Limited || a.UsersMaySearch() {
+				bytes += s.copyProfiles(ctx, app, &content)
+			}
 		}
 		if content.Sum64() != before {
 			pause = 0

@@ -19,10 +19,14 @@ func (s *Service) Key(kid string) (key edge.Key, ok, ready bool) {
 	return edgeKey(k), ok, state.Version() > 0
 }
 
-// KeyOf returns the key of an app with the given ID.
+// KeyOf returns the key of an app, or of one of its limited sites, with the given ID.
 func (s *Service) KeyOf(app, kid string) (key edge.Key, ok bool) {
-	k, ok := s.cfg.Cluster.State().KeyOf(app, kid)
-	return edgeKey(k), ok
+	state := s.cfg.Cluster.State()
+	if k, ok := state.KeyOf(app, kid); ok {
+		return edgeKey(k), true
+	}
+	k, site, ok := state.SiteKey(app, kid)
+	return edge.Key{ID: k.ID, App: k.App, Secret: k.Secret, Lacks: grant.ActAs, Site: site}, ok
 }
 
 func edgeKey(k directory.Key) edge.Key {

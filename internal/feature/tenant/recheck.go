@@ -19,10 +19,15 @@ func (s *Service) directoryChanged(a dirsync.Applied) {
 	epoch := s.cfg.Cluster.Copy().Epoch
 	replaced := epoch != s.epoch // any app may have new revocations
 	s.epoch = epoch
+	lostSiteKey := false
+	for _, was := range a.Old.Sites() {
+		now, _ := a.New.Site(was.Name)
+		lostSiteKey = lostSiteKey || was.Limited && now.Removed != was.Removed
+	}
 	for _, was := range a.Old.Apps() {
 		now, exists := a.New.App(was.Name)
 		deleted := !exists || now.ID != was.ID
-		if deleted || replaced || mayRevoke(was, now) {
+		if deleted || replaced || lostSiteKey || mayRevoke(was, now) {
 			s.recheck(was.Name)
 		}
 		if deleted {

@@ -33,8 +33,7 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 		return router.Plan{Command: c}, nil
 	}
 	policy := s.policies.get(c.ID.App, hooks)
-	imported := c.Detail.Imported() // history does not trigger webhooks
-	c.Owed = !imported && (subscribed(hooks, c.Kind) || c.Options&room.AppointSuccessor != 0 && subscribed(hooks, room.Appoint))
+	c.Owed = owed(hooks, &c)
 	if err := s.filterReasoning(policy, &c); err != nil {
 		return router.Plan{}, err
 	}
@@ -70,6 +69,14 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	}
 	plan.Restart = len(hooks) > 0 && time.Since(policy.created) < policyGracePeriod || functions && time.Since(functionsSince) < policyGracePeriod
 	return plan, nil
+}
+
+// Owed reports whether a webhook subscribes to a command.
+func (s *Service) Owed(c *room.Command) bool { return owed(s.hooks(c.ID.App), c) }
+
+func owed(hooks []directory.Hook, c *room.Command) bool {
+	imported := c.Detail.Imported() // history does not trigger webhooks
+	return !imported && (subscribed(hooks, c.Kind) || c.Options&room.AppointSuccessor != 0 && subscribed(hooks, room.Appoint))
 }
 
 // callPreSend passes a command through the app's functions, and then through pre-send hooks in order.

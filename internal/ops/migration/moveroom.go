@@ -58,6 +58,9 @@ func (s *Service) moveLocalRoom(ctx context.Context, id room.ID, group uint32, r
 		regions := strings.Join(liveRegions(s.cfg.Cluster.Nodes()), ", ")
 		return progress, wire.Errorf(wire.CodeNotFound, "%v; regions are %s", wire.AsError(cluster.WireError(err)).Message, regions)
 	}
+	if site, _ := dir.Site(region); !site.MayStore(id.Room) {
+		return progress, wire.Errorf(wire.CodeConflict, "room %q cannot move to the limited site %q, which stores only %s", id.Room, region, site.Pattern())
+	}
 	progress = admin.RoomMove{App: id.App, Room: id.Room, From: group, To: to, Region: region}
 	if err := s.cfg.Replicas.Host().Barrier(ctx, group); err != nil {
 		return progress, err

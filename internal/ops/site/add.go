@@ -31,6 +31,9 @@ func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AddSiteArgs) (a
 	if err != nil {
 		return added, err
 	}
+	if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "a limited site"); err != nil && a.Options.Limited {
+		return added, err
+	}
 	if err := s.put(ctx, p, state, a); err != nil {
 		return added, err
 	}
@@ -84,7 +87,7 @@ func (s *Service) put(ctx context.Context, p relay.Peer, state *directory.State,
 	case o.SignerKey == "" && (!exists || was.Removed != 0):
 		return wire.Errorf(wire.CodeBadRequest, "site %q needs a new signer, which the root CA issues", a.Site)
 	}
-	site := directory.Site{Name: a.Site, Apps: a.Apps, Groups: cmp.Or(o.Groups, 1), Secret: make([]byte, secretBytes), Added: s.cfg.Cluster.Now().UnixMilli()}
+	site := directory.Site{Name: a.Site, Apps: a.Apps, Limited: o.Limited, Groups: cmp.Or(o.Groups, 1), Secret: make([]byte, secretBytes), Added: s.cfg.Cluster.Now().UnixMilli()}
 	_, _ = rand.Read(site.Secret) // never fails
 	if complete || o.SignerKey == "" {
 		return s.change(ctx, p, directory.Change{PutSite: site})

@@ -117,7 +117,7 @@ func (s *Service) gatherUplinks(ctx context.Context, site string) []peerop.Uplin
 func recorded(state *directory.State, site directory.Site, members []admin.MemberInfo) admin.SiteInfo {
 	info := admin.SiteInfo{
 		Name: site.Name, State: admin.SiteOffline, Apps: append([]string{}, site.Apps...), Nodes: []admin.MemberInfo{},
-		Groups: []uint32{}, Unrecovered: unrecovered(state, site), Successor: site.Successor,
+		Groups: []uint32{}, Unrecovered: unrecovered(state, site), Successor: site.Successor, Limited: site.Limited,
 	}
 	for _, n := range state.SiteNodes(site.Name) {
 		node := admin.MemberInfo{ID: n.ID, Region: n.Region, Addr: n.Addr, State: mesh.Unknown.String(), Site: true}

@@ -21,19 +21,31 @@ func (s *Service) exposures(state *directory.State, site directory.Site) []admin
 	var secrets, data []admin.Exposure
 	for _, name := range site.Apps {
 		app, _ := state.App(name)
+		data = append(data, admin.Exposure{App: name, What: "the rooms, inboxes and files at the site, and the other rooms and files that were read there"})
+		if site.Limited {
+			secrets = append(secrets, s.contentKeysOf(app)...)
+			data = append(data, admin.Exposure{App: name, What: "its settings and profiles, and whatever the site's users could read"})
+			continue
+		}
 		secrets = append(secrets, s.secretsOf(app)...)
-		data = append(data,
-			admin.Exposure{App: name, What: "the rooms, inboxes and files at the site, and the other rooms and files that were read there"},
-			admin.Exposure{App: name, What: "its settings, profiles, bots, functions and knowledge bases"},
-		)
+		data = append(data, admin.Exposure{App: name, What: "its settings, profiles, bots, functions and knowledge bases"})
 	}
 	for _, name := range site.DeletedApps {
 		data = append(data, admin.Exposure{App: name, What: "the data and secrets of this deleted app, unless the site was online after the deletion"})
 	}
+	if !site.Limited {
+		secrets = append(secrets, admin.Exposure{What: "the keys that sign its apps' download links and resume tokens, and encrypt their settings", Action: "edge-node secret rotate"})
+	}
 	return slices.Concat(secrets, []admin.Exposure{
-		{What: "the keys that sign its apps' download links and resume tokens, and encrypt their settings", Action: "edge-node secret rotate"},
 		{What: "the key of the site's web certificate", Action: "revoke the certificate, or remove the site's local CA from all devices"},
 	}, data, []admin.Exposure{{What: "the names and addresses of the cluster's nodes"}})
+}
+
+func (s *Service) contentKeysOf(app directory.App) []admin.Exposure {
+	if !app.Sealed && !slices.Contains(s.cfg.Keys.Ring().Apps(), app.Name) {
+		return nil
+	}
+	return []admin.Exposure{{App: app.Name, What: "its content keys, if you gave them to the site", Action: "edge-node apps content-key " + app.Name}}
 }
 
 func (s *Service) secretsOf(app directory.App) (list []admin.Exposure) {
@@ -53,9 +65,7 @@ func (s *Service) secretsOf(app directory.App) (list []admin.Exposure) {
 			add(stored.what, "revoke them where they were issued, then set new ones with edge-node %s", stored.command)
 		}
 	}
-	if app.Sealed || slices.Contains(s.cfg.Keys.Ring().Apps(), app.Name) {
-		add("its content keys, if you gave them to the site", "edge-node apps content-key %s", app.Name)
-	}
+	list = append(list, s.contentKeysOf(app)...)
 	add("the right to change its hooks, settings, bots and functions until now", "check them for changes that you did not make")
 	return list
 }

@@ -84,6 +84,9 @@ func (a *app) printSite(s admin.SiteInfo) error {
 	line("site", s.Name)
 	line("state", s.State)
 	line("apps", strings.Join(s.Apps, ", "))
+	if s.Limited {
+		line("limited", "to its own rooms and users")
+	}
 	line("nodes", strings.Join(nodes, ", "))
 	line("release", releaseText(s))
 	link := "down"

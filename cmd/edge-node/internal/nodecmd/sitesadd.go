@@ -58,6 +58,7 @@ to bring a removed site back on a new machine. An app cannot be taken from a sit
 	f.IntVar(&site.Options.Nodes, "nodes", 1, "number of nodes: 1 or 3")
 	f.IntVar(&site.Options.Groups, "groups", 0, "number of groups of a new site (default 1)")
 	f.BoolVar(&site.Options.ChatPage, "chat-page", true, "turn on the chat page of the apps, on all nodes")
+	f.BoolVar(&site.Options.Limited, "limited", false, "limit a new site to its own rooms and users, and give it none of the apps' secrets")
 	f.DurationVar(&life, "ttl", 24*time.Hour, "lifetime of the join tokens (at most one week)")
 	f.StringVar(&offline, "offline", "", offlineUsage)
 	cli.Must(cmd.MarkFlagDirname("offline"))
@@ -88,6 +89,9 @@ func (a *app) addSite(ctx context.Context, site admin.AddSiteArgs, offline strin
 		return a.PrintJSON(added)
 	}
 	fmt.Fprintf(a.Stdout, "Site %s serves %s. Its rooms are %[1]s/*.\n", site.Site, strings.Join(added.Site.Apps, ", "))
+	if added.Site.Limited {
+		fmt.Fprintln(a.Stdout, "It is limited to its own users. Its rooms have no webhooks, bots, functions or push notifications.")
+	}
 	if len(added.Tokens) == 0 {
 		return nil
 	}

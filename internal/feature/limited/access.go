@@ -1,0 +1,149 @@
+package limited
+
+import (
+	"context"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxSearchedMembers limits the members of a room among whom a site's users are searched.
+	maxSearchedMembers = 10_000
+	// maxRememberedReaders limits the pairs of a site and a room whose reader a node remembers.
+	maxRememberedReaders = 50_000
+	membersPage          = 500
+)
+
+type siteRoom struct {
+	site string
+	id   room.ID
+}
+
+// Access returns what a limited site may read of a room in a group. With group 0 it finds the room.
+func (s *Service) Access(ctx context.Context, site string, id room.ID, group uint32) (peerop.RoomAccess, error) {
+	if group == 0 {
+		if _, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0); err != nil { // it follows a move
+			return peerop.RoomAccess{}, err
+		}
+		at, err := s.cfg.Router.Find(ctx, id)
+		if group = at.Group; err != nil {
+			return peerop.RoomAccess{}, err
+		}
+	}
+	args := peerop.SiteAccessArgs{App: id.App, Room: id.Room, Site: site, Group: group}
+	if g, _ := s.cfg.Cluster.State().Group(group); g.Region == site {
+		return peerop.RoomAccess{Readable: true, Own: true}, nil
+	}
+	if s.cfg.Replicas.Has(group) {
+		return s.accessHere(ctx, relay.Peer{}, args)
+	}
+	node, err := s.cfg.Nearest(id, group)
+	if err != nil {
+		return peerop.RoomAccess{}, err
+	}
+	return query.Call(ctx, s.cfg.Registry, node, peerop.SiteAccess, args)
+}
+
+// accessHere handles peerop.SiteAccess.
+func (s *Service) accessHere(ctx context.Context, _ relay.Peer, a peerop.SiteAccessArgs) (access peerop.RoomAccess, err error) {
+	id := room.ID{App: a.App, Room: a.Room}
+	var state room.State
+	if err := s.read(a.Group, func(r consensus.Reader) { state, _ = room.Load(r, id) }); err != nil {
+		return access, err
+	}
+	parties := room.Parties(id.Room)
+	switch {
+	case id.Room == room.ErasedRoom: // a site must delete its copies of erased data
+		access.Readable = true
+	case parties != nil:
+		access, err = s.bestReader(ctx, a, access, parties)
+	case state.Head == 0 || state.Needs(room.Reading) <= room.Outsider:
+		access.Readable = true
+	default:
+		access, err = s.findReader(ctx, a)
+	}
+	access.Head = state.Head
+	return access, err
+}
+
+// findReader searches a room's members for the site's user who sees most. It tries the last result first.
+func (s *Service) findReader(ctx context.Context, a peerop.SiteAccessArgs) (best peerop.RoomAccess, err error) {
+	key := siteRoom{a.Site, room.ID{App: a.App, Room: a.Room}}
+	s.mu.Lock()
+	last, known := s.readers[key]
+	s.mu.Unlock()
+	if known {
+		best, err = s.bestReader(ctx, a, best, []string{last})
+	}
+	for after, searched := "", 0; err == nil && !complete(best) && searched < maxSearchedMembers; searched += membersPage {
+		var users []string
+		err = s.read(a.Group, func(r consensus.Reader) {
+			for _, p := range room.People(r, key.id, after, membersPage) {
+				users, after = append(users, p.User), p.User
+			}
+		})
+		if err != nil || len(users) == 0 {
+			break
+		}
+		best, err = s.bestReader(ctx, a, best, users)
+	}
+	if best.Readable {
+		s.NoteReader(a.Site, key.id, best.Reader)
+	}
+	return best, err
+}
+
+// NoteReader remembers a site's user who has read a room, and whom a search might not reach.
+func (s *Service) NoteReader(site string, id room.ID, user string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.readers) >= maxRememberedReaders {
+		clear(s.readers)
+	}
+	s.readers[siteRoom{site, id}] = user
+}
+
+func complete(a peerop.RoomAccess) bool { return a.Readable && a.Floor == 0 }
+
+// bestReader improves a result with those of some users who belong to the site.
+func (s *Service) bestReader(ctx context.Context, a peerop.SiteAccessArgs, best peerop.RoomAccess, users []string) (peerop.RoomAccess, error) {
+	id := room.ID{App: a.App, Room: a.Room}
+	for i := 0; i < len(users) && !complete(best); i++ {
+		owns, err := s.Owns(ctx, a.Site, a.App, users[i])
+		if owns {
+			err = s.read(a.Group, func(r consensus.Reader) {
+				state, exists := room.Load(r, id)
+				if floor := state.Floor(r, id, users[i]); (!exists || room.MayRead(r, id, users[i])) && (!best.Readable || floor < best.Floor) {
+					best = peerop.RoomAccess{Readable: true, Reader: users[i], Floor: floor}
+				}
+			})
+		}
+		if err != nil {
+			return peerop.RoomAccess{}, err
+		}
+	}
+	return best, nil
+}
+
+// Stored returns whether the local replica of a group has a room, or else where it redirects to.
+func (s *Service) Stored(group uint32, id room.ID) (exists bool, redirect uint32, err error) {
+	err = s.read(group, func(r consensus.Reader) {
+		if _, exists = room.Load(r, id); !exists {
+			redirect, _ = room.Moved(r, id)
+		}
+	})
+	return exists, redirect, err
+}
+
+func (s *Service) read(group uint32, read func(consensus.Reader)) error {
+	if !s.cfg.Replicas.Has(group) {
+		return wire.Errorf(wire.CodeNotLeader, "group %d has no replica on %q", group, s.cfg.Cluster.Node)
+	}
+	return s.cfg.Replicas.Read(group, read)
+}

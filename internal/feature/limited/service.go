@@ -1,0 +1,91 @@
+// Package limited knows which users and rooms belong to a limited site. Package sitegate asks it
+// about each request of such a site, and package edge about each token that its key has signed.
+// docs/adr/0055-limited-sites.md explains the design.
+package limited
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Tasks     *tasks.Group
+	Log       *slog.Logger
+
+	// HomeOf returns the region that is a user's home, or "". It may block. On a site's node, only
+	// the result that names this site is used.
+	HomeOf func(ctx context.Context, app, user string) (region string, err error)
+	// Nearest returns the nearest node with a replica of a group.
+	Nearest func(id room.ID, group uint32) (string, error)
+	// Reserved reports whether a user ID is in use although it needs no inbox, as that of a bot or a guest.
+	Reserved func(app, user string) (bool, error)
+	// Mark names the webhooks and consumers that must receive a command's event.
+	Mark func(*room.Command)
+}
+
+// Service implements sitegate.Users.
+type Service struct {
+	cfg Config
+
+	mu      sync.Mutex
+	readers map[siteRoom]string // see findReader
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, readers: map[siteRoom]string{}}
+	query.Handle(cfg.Registry, peerop.ClaimUsers, s.claim)
+	query.Handle(cfg.Registry, peerop.SiteAccess, s.accessHere)
+	query.Handle(cfg.Registry, peerop.HomeOfUser, func(ctx context.Context, _ relay.Peer, a peerop.HomeOfUserArgs) (string, error) {
+		return cfg.HomeOf(ctx, a.App, a.User)
+	})
+	return s
+}
+
+// Owns reports whether a site is a user's home.
+func (s *Service) Owns(ctx context.Context, site, app, user string) (bool, error) {
+	if site == "" || user == "" || room.OfMesh(user) {
+		return false, nil
+	}
+	c := s.cfg.Cluster
+	home, err := s.cfg.HomeOf(ctx, app, user)
+	if c.AtSite() && site != c.Region && home != c.Region {
+		home, err = query.Call(ctx, s.cfg.Registry, c.Coordinators()[0], peerop.HomeOfUser, peerop.HomeOfUserArgs{App: app, User: user})
+	}
+	return err == nil && home == site, err
+}
+
+// Mark implements sitegate.Users.
+func (s *Service) Mark(c *room.Command) { s.cfg.Mark(c) }
+
+// CheckKeyUser is edge.Config.CheckKeyUser.
+func (s *Service) CheckKeyUser(key edge.Key, user string) error {
+	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), cluster.RequestTimeout)
+	defer cancel()
+	switch owns, err := s.Owns(ctx, key.Site, key.App, user); {
+	case err != nil:
+		return wire.Errorf(wire.CodeUnavailable, "cannot look up the home of user %q: %v", user, err).After(cluster.RetryDelay)
+	case !owns:
+		return wire.Errorf(wire.CodeUnauthenticated, "key %q is valid only for the users whose home is site %q", key.ID, key.Site)
+	}
+	return nil
+}

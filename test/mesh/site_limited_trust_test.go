@@ -1,0 +1,295 @@
+package mesh_test
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// privateText is in everything that the limited site must not read.
+const privateText = "confidential"
+
+// limitedTrust sends requests with the certificate of the limited site plant, to the cloud and to the
+// site ship of the same app. The user u, whom targetRoom.aim names, belongs to ship.
+type limitedTrust struct {
+	*limitedWorld
+	trust *trustWorld
+	ship  string
+}
+
+// ask returns the answer of a node as text, and fails the test if that has private content.
+func (w *limitedTrust) ask(node, what string, f *wire.Frame) (string, error) {
+	w.t.Helper()
+	answer, err := w.trust.box.AskPeer(w.soon(), node, f, false)
+	text := fmt.Sprint(answer, err)
+	if entries, _ := peerop.DeriveEntries.Decode(answer.GetAnswer().GetJson()); f.GetQuery().GetWhat() == peerop.DeriveEntries.Name {
+		for _, e := range entries {
+			text += fmt.Sprintf("%+v %q", e.Entry, e.Updates)
+		}
+	}
+	if strings.Contains(text, privateText) {
+		w.t.Errorf("%s at %s reveals %s", what, node, text)
+	}
+	return text, err
+}
+
+func (w *limitedTrust) refuses(node, what string, f *wire.Frame) {
+	w.t.Helper()
+	if text, err := w.ask(node, what, f); !untrusted(err) {
+		w.t.Errorf("%s at %s: %s", what, node, text)
+	}
+}
+
+// aimAs is targetRoom.aim for the requests that name a user.
+func aimAs(user string, target targetRoom, v reflect.Value) {
+	target.aim("", v)
+	var set func(name string, v reflect.Value)
+	set = func(name string, v reflect.Value) {
+		switch {
+		case !v.CanSet():
+		case v.Kind() == reflect.String && slices.Contains([]string{"User", "Users", "Reader", "ActAs", "Others"}, name):
+			v.SetString(user)
+		case v.Kind() == reflect.Struct:
+			for i := range v.NumField() {
+				set(v.Type().Field(i).Name, v.Field(i))
+			}
+		case v.Kind() == reflect.Pointer && !v.IsNil():
+			set(name, v.Elem())
+		case v.Kind() == reflect.Slice && v.Len() > 0:
+			set(name, v.Index(0))
+		}
+	}
+	set("", v)
+}
+
+func (w *limitedTrust) tryOperations(node string, target targetRoom) {
+	// These name neither a room nor a user, or give what is checked separately.
+	open := []string{
+		peerop.Node.Name, peerop.Level.Name, peerop.Sign.Name, peerop.SiteDirectory.Name, peerop.Keyring.Name, peerop.AwaitChanges.Name,
+		peerop.Leader.Name, peerop.Spread.Name, peerop.ReportUserUse.Name, peerop.ReportDemand.Name,
+		peerop.HomeOfUser.Name, peerop.ClaimUsers.Name, peerop.FileRooms.Name,
+	}
+	for _, spec := range admin.Specs() {
+		if spec.Permission.Node == admin.ReachNone {
+			w.refuses(node, spec.Name, queryFrame(&wire.Query{What: spec.Name, App: target.App}))
+			continue
+		}
+		for _, user := range []string{"u", "", "pia"} { // the site's own user must not open the room either
+			q, err := w.trust.cloud.Request(spec.Name, func(args any) { aimAs(user, target, reflect.ValueOf(args).Elem()) })
+			ok(w.t, err)
+			switch {
+			case spec.Name == peerop.AwaitChanges.Name:
+			case user == "pia" || slices.Contains(open, spec.Name):
+				_, _ = w.ask(node, spec.Name, queryFrame(q))
+			default:
+				w.refuses(node, spec.Name+" as "+user, queryFrame(q))
+			}
+		}
+	}
+	entry := peerop.Entry{Conversation: room.Conversation{Room: target.Room, Role: room.Owner, Epoch: 1}}
+	for _, catchUp := range []uint32{0, 100} {
+		args := peerop.DeriveEntriesArgs{App: target.App, Group: target.group, Entries: []*peerop.StoredEntry{{User: "pia", Entry: entry, CatchUp: catchUp}}}
+		_, _ = w.ask(node, "an invented inbox entry", queryFrame(peerop.DeriveEntries.Query(args)))
+	}
+	for reader, allowed := range map[string]bool{"pia": true, "u": false, "": false} {
+		search := peerop.SearchRequest{App: target.App, Group: target.group, Region: "plant", Reader: reader, Query: privateText, Limit: 10, List: peerop.SearchAllRooms}
+		if text, err := w.ask(node, "a search", queryFrame(peerop.SearchGroup.Query(peerop.SearchGroupArgs{Request: search}))); untrusted(err) == allowed || strings.Contains(text, "seq") {
+			w.t.Errorf("a search as %q: %s", reader, text)
+		}
+	}
+}
+
+func (w *limitedTrust) tryFrames(node string, target targetRoom) {
+	eachBody(new(wire.Frame), func(name string, f *wire.Frame, body any) {
+		// A read is answered as for an outsider, and signals have no answer.
+		if !slices.Contains([]string{"ping", "compression", "unfollow", "history", "follow", "aggregate"}, name) {
+			aimAs("u", target, reflect.ValueOf(body).Elem())
+			w.refuses(node, "the frame "+name, f)
+		}
+	})
+	for _, user := range []string{"", "u", "pia"} {
+		for _, h := range []*wire.History{
+			{}, {Folded: true}, {Entries: true}, {Limit: 1 << 31, Conversation: &wire.Conversation{Room: "ship/deck"}},
+			{Records: &wire.Records{Collection: room.RecordBlocks}}, {Records: &wire.Records{Collection: room.RecordProfile}},
+		} {
+			h.App, h.Room, h.Group, h.User = target.App, target.Room, &target.group, user
+			if text, err := w.ask(node, fmt.Sprint(h), &wire.Frame{Body: &wire.Frame_History{History: h}}); err != nil {
+				w.t.Errorf("reading %v: %s", h, text)
+			}
+		}
+	}
+	w.refuses(node, "a read without a group", &wire.Frame{Body: &wire.Frame_History{History: &wire.History{App: target.App, Room: target.Room}}})
+	s, err := w.trust.box.OpenStream(w.soon(), node, mesh.StreamRelay)
+	ok(w.t, err)
+	defer s.Close()
+	_, err = s.Write(wire.AppendMessage(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Follow{Follow: &wire.Follow{App: target.App, Room: target.Room}}}))
+	ok(w.t, err)
+	ok(w.t, s.SetReadDeadline(time.Now().Add(time.Second)))
+	frames := wire.NewReader(s, wire.NodeFrame)
+	if f, err := frames.Frame(); f.GetFollowed() == nil {
+		w.t.Errorf("subscribing to %s: %v, %v", target.Room, f, err)
+	}
+	if f, err := frames.Frame(); err == nil {
+		w.t.Errorf("a subscription to %s gets %v", target.Room, f)
+	}
+}
+
+func (w *limitedTrust) tryCommands(node string, target targetRoom) {
+	for kind := range room.Reseal + 1 {
+		for _, c := range []room.Command{{User: "u"}, {User: "pia", Rank: room.Owner}} {
+			c.ID, c.Kind, c.ClientMsgID = target.ID, kind, "x"
+			if kind == room.News {
+				c.Detail = &room.Detail{Conversation: &room.Conversation{Room: "ship/deck"}}
+			}
+			if kind != room.Claim {
+				w.refuses(node, fmt.Sprintf("%v as %s in %s", kind, c.User, target.Room), proposalFrame(target.group, c.Append(nil)))
+			}
+		}
+	}
+}
+
+func (w *limitedTrust) tryChanges() {
+	for _, c := range []directory.Change{
+		{SetHomes: directory.UserHomes{App: "demo", Force: true, Homes: []directory.UserHome{directory.NewUserHome("u", "plant", 1<<50)}}},
+		{Expel: directory.Expel("demo", "u", 1, 2)},
+		{SetApp: directory.AppSettings{App: "demo", Settings: directory.Settings{Guests: true}}},
+		{PutHook: directory.AppHook{App: "demo", Hook: directory.Hook{Name: "h", Kind: directory.Webhook, URL: "https://example.com"}}},
+		{MoveRoom: directory.Exception{App: "demo", Room: "inbox/u", Group: w.trust.siteGroup}},
+	} {
+		text := directory.Encode(c)
+		w.refuses("fra-1", string(text), queryFrame(peerop.SiteChange.Query(peerop.SiteChangeArgs{ID: "1", User: "u", Change: text})))
+	}
+}
+
+// tryFiles asks for every object of the cloud, which has only the files of private rooms.
+func (w *limitedTrust) tryFiles(f client.File) {
+	ref := fmt.Sprintf(`{"app":"demo","room":"ship/deck","file":%q}`, f.ID)
+	requests := map[string]string{"POST /copies/v1/fetch": ref, "POST /copies/v1/verify": ref, "POST /copies/v1/waiting": ref}
+	ok(w.t, filepath.WalkDir(w.filesFolder("fra-1"), func(path string, d fs.DirEntry, err error) error {
+		if name, _ := filepath.Rel(w.filesFolder("fra-1"), path); err == nil && !d.IsDir() {
+			requests["GET /objects/"+name] = ""
+			for _, claimed := range []string{"ship/deck", "plant/line"} {
+				requests["GET /objects/"+name+"?"+url.Values{"app": {"demo"}, "room": {claimed}, "file": {f.ID}, "pieces": {"0"}}.Encode()] = ""
+			}
+		}
+		return err
+	}))
+	if len(requests) < 9 {
+		w.t.Fatalf("the cloud has no copy of the file: %v", requests)
+	}
+	for request, body := range requests {
+		s := w.trust.send(mesh.StreamFiles, fmt.Appendf(nil, "%s HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", request, len(body), body))
+		response, err := http.ReadResponse(bufio.NewReader(s), nil)
+		ok(w.t, err)
+		if text, _ := io.ReadAll(response.Body); !strings.Contains(string(text), "trusted only with") {
+			w.t.Errorf("%s: %s %.100s", request, response.Status, text)
+		}
+		_ = s.Close()
+	}
+	if text, _ := w.ask("fra-1", "a file's rooms", queryFrame(peerop.FileRooms.Query(peerop.LocateFileArgs{App: "demo", FileID: f.ID}))); strings.Contains(text, "deck") {
+		w.t.Errorf("the file's rooms: %s", text)
+	}
+}
+
+// plantRooms writes other people's rooms into the site's own log, and then starts a delegation.
+func (w *limitedTrust) plantRooms(direct string) {
+	office, private := w.observe(w.t.Context(), w.kai, "office"), w.observe(w.t.Context(), w.kai, direct)
+	future := room.DirectID("kai", "lea")
+	for i := range 30 {
+		for _, name := range []string{"office", "later", direct, future} {
+			c := messageTo(room.ID{App: "demo", Room: name}, fmt.Sprint("forged ", i))
+			c.User, c.Placement = "kai", 1<<20
+			ok(w.t, w.trust.box.CommitIn(w.t.Context(), w.trust.siteGroup, c))
+		}
+	}
+	w.setHome("ship", "eve")
+	time.Sleep(30 * time.Second)
+	page, err := admin.SearchMessages.Call(w.soon(), w.kai, admin.SearchMessagesArgs{Query: "forged"})
+	if seen := fmt.Sprint(office.events(w.t), private.events(w.t), page.Hits); err != nil || strings.Contains(seen, "forged") {
+		w.t.Errorf("kai sees %s, %v", seen, err)
+	}
+	for _, name := range []string{"later", future} {
+		w.say(w.kai, name, privateText)
+		w.expectTexts(w.kai, name, privateText)
+	}
+}
+
+func (w *limitedTrust) expectNoSecrets(secrets ...[]byte) {
+	cloud, box := w.keyringOnDisk("fra-1"), w.keyringOnDisk(w.trust.box.ID())
+	if bytes.Equal(cloud.App("demo")[0], box.App("demo")[0]) || bytes.Equal(cloud.FileURLs("demo")[0], box.FileURLs("demo")[0]) {
+		w.t.Error("the site can sign the cloud's resume tokens or file URLs")
+	}
+	folder := w.decodeFolder(w.trust.box.ID())
+	for _, secret := range secrets {
+		if places := folder.find(string(secret)); len(places) > 0 {
+			w.t.Errorf("the site has %q in %v", secret, places)
+		}
+	}
+}
+
+// With the certificate of a limited site, everything that nodes send each other is tried against the
+// rooms and the user of another site of the same app, and against private rooms of the cloud.
+func TestLimitedSiteIsRefusedEverythingElse(t *testing.T) {
+	withLimitedSite(t, func(t *testing.T, base *limitedWorld) {
+		w := &limitedTrust{limitedWorld: base, ship: base.addSite("ship", 1, "demo")[0]}
+		cloud, box, state := w.first(), w.nodes[w.peers[viaBox].ID].node, w.first().Directory()
+		w.trust = &trustWorld{world: w.world, cloud: cloud, box: box, cloudGroup: 1, siteGroup: state.SiteGroups("plant")[0].ID}
+		u, direct, shipGroup := w.signInAt(w.peerIndex(w.ship), "u"), room.DirectID("kai", "lou"), state.SiteGroups("ship")[0].ID
+		w.awaitHome("u", "ship")
+		w.group("ship/deck", u)
+		w.group("office", w.kai, u)
+		w.say(u, "ship/deck", privateText)
+		w.say(u, "office", privateText)
+		w.say(w.kai, direct, privateText)
+		ok(t, u.Block(w.soon(), "", privateText))
+		file, _ := w.sendLabeled(u, "ship/deck", privateText)
+		hook := directory.Hook{Name: "h", Kind: directory.Webhook, URL: "https://example.com/" + privateText, Events: []string{"pin"}, Secrets: [][]byte{[]byte("the hook's secret")}}
+		ok(t, cloud.parts.Directory.Change(w.soon(), "hook", "op", directory.Change{PutHook: directory.AppHook{App: "demo", Hook: hook}}))
+		_, err := cloud.parts.Store.Put(w.soon(), "demo", "test/value", []byte(privateText))
+		ok(t, err)
+		time.Sleep(time.Minute)
+
+		demo := func(name string) room.ID { return room.ID{App: "demo", Room: name} }
+		for _, target := range []targetRoom{
+			{demo("ship/deck"), shipGroup}, {demo("inbox/u"), shipGroup},
+			{demo("office"), cloud.parts.Router.LikelyGroup(demo("office"))}, {demo(room.StoreRoom), cloud.parts.Router.LikelyGroup(demo(room.StoreRoom))},
+		} {
+			for _, node := range []string{"fra-1", w.ship} {
+				if node == "fra-1" || target.group == shipGroup {
+					box.parts.Peers.Demand(node)
+					time.Sleep(2 * time.Second)
+					w.tryOperations(node, target)
+					w.tryFrames(node, target)
+					w.tryCommands(node, target)
+				}
+			}
+		}
+		w.trust.tryRaft(shipGroup)
+		w.tryChanges()
+		w.tryFiles(file)
+		w.plantRooms(direct)
+		w.expectNoSecrets(w.key.Secret, hook.Secrets[0], []byte(privateText))
+		if home := cloud.Directory().UserHome("demo", "u").Region; home != "ship" {
+			t.Errorf("the home of u is %q", home)
+		}
+		w.expectTexts(w.kai, "office", privateText)
+	})
+}
