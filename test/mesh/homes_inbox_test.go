@@ -198,7 +198,7 @@ func TestHomesOutgrowDirectory(t *testing.T) {
 		version, start := w.first().Directory().Version(), time.Now()
 		bystander.Store(0)
 		last := setHomes(*manyHomes)
-		time.Sleep(time.Minute)
+		time.Sleep(10 * time.Minute) // the site's copy of profiles has a budget per hour
 		w.expectIn("depot", client.InboxRoom(last))
 		perHour := float64(bystander.Load()) / time.Since(start).Hours()
 		t.Logf("%d homes: another site's uplink carried %d bytes in %v", users, bystander.Load(), time.Since(start).Round(time.Second))

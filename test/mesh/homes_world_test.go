@@ -110,6 +110,10 @@ func (w *homesWorld) setHome(home string, users ...string) {
 // awaitHome waits until all nodes know a user's home, and that the site is ready.
 func (w *homesWorld) awaitHome(user, home string) {
 	w.t.Helper()
+	if s := w.first().Directory(); s.HomesInInboxes("demo") && s.UserHome("demo", user).At == 0 {
+		w.expectHome(user, home)
+		home = ""
+	}
 	w.awaitDirectory("the home of "+user, func(*directory.State) bool {
 		for _, r := range w.nodes {
 			if s := r.node.Directory(); s.UserHome("demo", user).Region != home || !s.Delegated("demo", "plant") {

@@ -2,6 +2,7 @@ package sitegate
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -13,8 +14,11 @@ import (
 // through one node.
 const changeRate, changeBurst = 5, 500
 
+// changeOps are the operations that may change the directory.
+var changeOps = []string{peerop.SiteChange.Name, peerop.DisconnectUser.Name, peerop.ClaimUsers.Name, peerop.StoreHomes.Name}
+
 func (g *Gate) limitChanges(site string, q *wire.Query) error {
-	if what := q.GetWhat(); (what == peerop.SiteChange.Name || what == peerop.DisconnectUser.Name || what == peerop.StoreHomes.Name) && !g.account(site).changes.Allow() {
+	if slices.Contains(changeOps, q.GetWhat()) && !g.account(site).changes.Allow() {
 		return wire.Errorf(wire.CodeRateLimited, "site %q may change the directory at most %d times per second", site, changeRate).After(time.Second)
 	}
 	return nil

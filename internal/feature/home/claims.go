@@ -111,16 +111,27 @@ func (s *Service) storeClaims(ctx context.Context, app string, keys []localstore
 		return 0, err
 	}
 	change, taken := peerop.StoreHomesArgs{App: app}, map[localstore.Key]string{}
+	site, _ := s.cfg.Cluster.State().Site(s.cfg.Cluster.Region)
+	var limited []string
 	for _, k := range keys {
 		taken[k] = s.cfg.Local.Get(k)
-		if c := parseClaim(taken[k]); s.applies(c, app, k.User) {
+		switch c := parseClaim(taken[k]); {
+		case !s.applies(c, app, k.User):
+		case !site.Limited:
 			change.Homes = append(change.Homes, peerop.HomeChoice{User: k.User, Region: c.Home, At: c.Issued})
+		case c.Home == site.Name:
+			limited = append(limited, k.User)
+		}
+	}
+	if len(limited) > 0 {
+		if err := s.cfg.ClaimLimited(ctx, app, limited); err != nil {
+			return 0, err
 		}
 	}
 	var unreachable []string
 	if len(change.Homes) > 0 {
 		var err error
-		if unreachable, err = s.store(ctx, change); err != nil && (ctx.Err() != nil || wire.AsError(err).Retryable) {
+		if unreachable, err = s.Store(ctx, change); err != nil && (ctx.Err() != nil || wire.AsError(err).Retryable) {
 			return 0, err
 		} else if err != nil {
 			s.cfg.Log.Warn("the home claims of tokens were refused", "app", app, "users", len(change.Homes), "err", err)

@@ -233,5 +233,5 @@ func (s *Service) RegionOf(ctx context.Context, id room.ID) (region string, _ er
 // erasure. A successor's home ends that.
 func (s *Service) beingErased(app, user string, h record) bool {
 	at := s.erasedAt(app, user)
-	return at > 0 && h.At <= at+1 // the directory removes a home a millisecond later
+	return at > 0 && h.At <= at+1
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -35,10 +36,20 @@ func inDirectory(state *directory.State, app, user string) (_ record, decides bo
 
 func inboxOf(app, user string) room.ID { return room.ID{App: app, Room: room.InboxID(user)} }
 
-// HomeOf returns a user's home, or "" if there is none. It may have to read the user's inbox.
+// HomeOf returns a user's home as the nearest replica has it, or "" if there is none. At a site it
+// reads only the site's own inboxes.
 func (s *Service) HomeOf(ctx context.Context, app, user string) (region string, err error) {
+	if _, decides := inDirectory(s.cfg.Cluster.State(), app, user); decides || s.cfg.Cluster.AtSite() {
+		return s.localHomeOf(app, user).Region, nil
+	}
+	h, err := s.read(ctx, app, user, false)
+	return s.unlessLeftOut(app, user, h).Region, err
+}
+
+// Latest returns the last choice of a user's home.
+func (s *Service) Latest(ctx context.Context, app, user string) (peerop.HomeChoice, error) {
 	h, err := s.homeOf(ctx, app, user)
-	return h.Region, err
+	return peerop.HomeChoice{User: user, Region: h.Region, At: h.At}, err
 }
 
 // homeOf returns a user's current home, or the last known one while the inbox is cut off.
@@ -98,8 +109,8 @@ func (s *Service) read(ctx context.Context, app, user string, linearizable bool)
 		}
 		h.version = events[0].Seq
 	}
-	if at := s.erasedAt(app, user); at > 0 && at >= h.At {
-		return record{At: at, version: h.version}, nil
+	if at := s.erasedAt(app, user); at > 0 && at+1 >= h.At { // as the directory removes a home
+		return record{At: at + 1, version: h.version}, nil
 	}
 	return h, nil
 }

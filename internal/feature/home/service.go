@@ -37,6 +37,8 @@ type Config struct {
 	Consumers *consumers.Set
 	Local     *localstore.Store
 	Log       *slog.Logger
+	// ClaimLimited takes the place of a change of the directory at a limited site.
+	ClaimLimited func(ctx context.Context, app string, users []string) error
 }
 
 // Service serves the operations on homes, and stores the home claims of tokens.
@@ -90,7 +92,7 @@ func (s *Service) set(ctx context.Context, _ relay.Peer, a admin.SetUserHomesArg
 	for _, user := range a.Users {
 		args.Homes = append(args.Homes, peerop.HomeChoice{User: user, Region: a.Home, At: s.cfg.Cluster.Now().UnixMilli()})
 	}
-	unreachable, err := s.store(ctx, args)
+	unreachable, err := s.Store(ctx, args)
 	if err != nil {
 		return nil, err
 	}

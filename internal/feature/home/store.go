@@ -35,8 +35,8 @@ func inCloud[A, R any](ctx context.Context, s *Service, op admin.Op[A, R], args 
 	return query.Call(ctx, s.cfg.Registry, node, op, args)
 }
 
-// store sets homes, and returns the users whose inboxes it could not reach.
-func (s *Service) store(ctx context.Context, a peerop.StoreHomesArgs) (unreachable []string, err error) {
+// Store sets homes, and returns the users whose inboxes it could not reach.
+func (s *Service) Store(ctx context.Context, a peerop.StoreHomesArgs) (unreachable []string, err error) {
 	if c := s.cfg.Cluster; !c.AtSite() || !c.Supports(directory.LevelDerivedLists) {
 		return s.storeHere(ctx, relay.Peer{}, a)
 	}
