@@ -296,9 +296,7 @@ func TestLimitedSiteKeyAndClaims(t *testing.T) {
 		w.signInWith(key, viaCloud, edge.Claims{User: "pia", Home: "ship"})
 		time.Sleep(30 * time.Second)
 		for user, want := range map[string]string{"kai": "", "sam": "ship", "pia": "plant"} {
-			if got := w.first().Directory().UserHome("demo", user).Region; got != want {
-				t.Errorf("the home of %s is %q, want %q", user, got, want)
-			}
+			w.expectHome(user, want)
 		}
 		expectKey := func(user string, node, want int) {
 			t.Helper()
@@ -365,8 +363,9 @@ func TestLimitedSiteMovesRooms(t *testing.T) {
 }
 
 func TestRestoreEndsTheKeyOfALimitedSite(t *testing.T) {
+	t.Parallel()
 	archive := backup.Open(blob.Folder(t.TempDir()), nil)
-	withLimitedSite(t, func(t *testing.T, old *limitedWorld) {
+	runLimitedSite(t, false, func(t *testing.T, old *limitedWorld) {
 		old.say(old.pia, room.DirectID("kai", "pia"), "saved")
 		m, key := old.mustBackUp(archive), old.keyAt(viaBox)
 		old.close()

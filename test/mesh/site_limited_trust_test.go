@@ -212,21 +212,26 @@ func (w *limitedTrust) tryFiles(f client.File) {
 // plantRooms writes other people's rooms into the site's own log, and then starts a delegation.
 func (w *limitedTrust) plantRooms(direct string) {
 	office, private := w.observe(w.t.Context(), w.kai, "office"), w.observe(w.t.Context(), w.kai, direct)
-	future := room.DirectID("kai", "lea")
+	future, moved := room.DirectID("kai", "lea"), room.DirectID("kai", "max")
 	for i := range 30 {
-		for _, name := range []string{"office", "later", direct, future} {
+		for _, name := range []string{"office", "later", direct, future, moved} {
 			c := messageTo(room.ID{App: "demo", Room: name}, fmt.Sprint("forged ", i))
 			c.User, c.Placement = "kai", 1<<20
 			ok(w.t, w.trust.box.CommitIn(w.t.Context(), w.trust.siteGroup, c))
 		}
 	}
+	depart := room.Command{ID: room.ID{App: "demo", Room: moved}, Kind: room.Depart, Group: w.first().Directory().SiteGroups("ship")[0].ID}
+	ok(w.t, w.trust.box.CommitIn(w.t.Context(), w.trust.siteGroup, depart))
 	w.setHome("ship", "eve")
 	time.Sleep(30 * time.Second)
+	if group := w.first().parts.Router.LikelyGroup(depart.ID); group == depart.Group {
+		w.t.Errorf("the cloud routes %s to group %d, which the site has named", moved, group)
+	}
 	page, err := admin.SearchMessages.Call(w.soon(), w.kai, admin.SearchMessagesArgs{Query: "forged"})
 	if seen := fmt.Sprint(office.events(w.t), private.events(w.t), page.Hits); err != nil || strings.Contains(seen, "forged") {
 		w.t.Errorf("kai sees %s, %v", seen, err)
 	}
-	for _, name := range []string{"later", future} {
+	for _, name := range []string{"later", future, moved} {
 		w.say(w.kai, name, privateText)
 		w.expectTexts(w.kai, name, privateText)
 	}
@@ -261,7 +266,7 @@ func TestLimitedSiteIsRefusedEverythingElse(t *testing.T) {
 		w.say(w.kai, direct, privateText)
 		ok(t, u.Block(w.soon(), "", privateText))
 		file, _ := w.sendLabeled(u, "ship/deck", privateText)
-		hook := directory.Hook{Name: "h", Kind: directory.Webhook, URL: "https://example.com/" + privateText, Events: []string{"pin"}, Secrets: [][]byte{[]byte("the hook's secret")}}
+		hook := directory.Hook{Name: "h", Kind: directory.Webhook, URL: "https://example.com/" + privateText, Events: []string{"pin"}, Secrets: [][]byte{[]byte("the secret that signs the hook's calls")}}
 		ok(t, cloud.parts.Directory.Change(w.soon(), "hook", "op", directory.Change{PutHook: directory.AppHook{App: "demo", Hook: hook}}))
 		_, err := cloud.parts.Store.Put(w.soon(), "demo", "test/value", []byte(privateText))
 		ok(t, err)
@@ -282,14 +287,12 @@ func TestLimitedSiteIsRefusedEverythingElse(t *testing.T) {
 				}
 			}
 		}
-		w.trust.tryRaft(shipGroup)
+		w.trust.tryRaft(w.trust.cloudGroup)
 		w.tryChanges()
 		w.tryFiles(file)
 		w.plantRooms(direct)
 		w.expectNoSecrets(w.key.Secret, hook.Secrets[0], []byte(privateText))
-		if home := cloud.Directory().UserHome("demo", "u").Region; home != "ship" {
-			t.Errorf("the home of u is %q", home)
-		}
+		w.expectHome("u", "ship")
 		w.expectTexts(w.kai, "office", privateText)
 	})
 }

@@ -62,14 +62,27 @@ func (rt *Router) RoomMoved(id room.ID, group uint32) {
 // observeMoved handles a room that has arrived in a local replica or left it.
 func (rt *Router) observeMoved(group uint32, id room.ID) {
 	if loc, err := rt.probeLocal(group, id); err == nil && loc.Exists {
-		rt.relocate(id, loc)
+		rt.relocateBy(group, id, loc)
 	}
+}
+
+// relocateBy is relocate for a location that a local replica names. A limited site can write any
+// room into its log, so its word only causes a new lookup.
+func (rt *Router) relocateBy(group uint32, id room.ID, loc Location) {
+	if site, _ := rt.cfg.Cluster.State().SiteOfGroup(group); !site.Limited || site.Name == rt.cfg.Cluster.Region {
+		rt.relocate(id, loc)
+		return
+	}
+	rt.mu.Lock()
+	rt.locations.remove(id)
+	rt.mu.Unlock()
+	rt.NotifyRelocated(id)
 }
 
 // observeAbsent handles a subscribed room that a restored replica does not hold.
 func (rt *Router) observeAbsent(group uint32, id room.ID, r consensus.Reader) {
 	if to, moved := room.Moved(r, id); moved {
-		rt.relocate(id, movingTo(to))
+		rt.relocateBy(group, id, movingTo(to))
 	} else if home, err := rt.Home(id); err == nil && home == group {
 		rt.NotifyRelocated(id) // lost or not created yet; the subscription finds out which
 	}
