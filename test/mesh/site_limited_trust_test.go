@@ -261,7 +261,7 @@ func TestLimitedSiteIsRefusedEverythingElse(t *testing.T) {
 		w.say(w.kai, direct, privateText)
 		ok(t, u.Block(w.soon(), "", privateText))
 		file, _ := w.sendLabeled(u, "ship/deck", privateText)
-		hook := directory.Hook{Name: "h", Kind: directory.Webhook, URL: "https://example.com/" + privateText, Events: []string{"pin"}, Secrets: [][]byte{[]byte("the hook's secret")}}
+		hook := directory.Hook{Name: "h", Kind: directory.Webhook, URL: "https://example.com/" + privateText, Events: []string{"pin"}, Secrets: [][]byte{[]byte("the secret that signs the hook's calls")}}
 		ok(t, cloud.parts.Directory.Change(w.soon(), "hook", "op", directory.Change{PutHook: directory.AppHook{App: "demo", Hook: hook}}))
 		_, err := cloud.parts.Store.Put(w.soon(), "demo", "test/value", []byte(privateText))
 		ok(t, err)
@@ -282,7 +282,7 @@ func TestLimitedSiteIsRefusedEverythingElse(t *testing.T) {
 				}
 			}
 		}
-		w.trust.tryRaft(shipGroup)
+		w.trust.tryRaft(w.trust.cloudGroup)
 		w.tryChanges()
 		w.tryFiles(file)
 		w.plantRooms(direct)
