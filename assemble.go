@@ -205,10 +205,6 @@ func (a *assembly) stop(cause error) { a.cancel(cause) }
 
 func (a *assembly) getMesh() *mesh.Mesh { return a.mesh }
 
-func (a *assembly) newOutboundClient() *http.Client {
-	return hook.NewOutboundClient(networks(a.cfg.HookNetworks), a.cfg.hookProxy(), a.env.Transport)
-}
-
 func (a *assembly) buildSandbox() {
 	cfg := sandbox.Config{Command: a.env.FunctionWorker, Log: a.log}
 	if a.env.FS == nil {

@@ -162,6 +162,10 @@ func (a *assembly) buildAttachments() (err error) {
 	return err
 }
 
+func (a *assembly) newOutboundClient() *http.Client {
+	return hook.NewOutboundClient(networks(a.cfg.HookNetworks), a.cfg.hookProxy(), a.env.Transport)
+}
+
 func (a *assembly) buildFunctions() {
 	deployed := add(a, deploy.New(deploy.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Sandbox: a.sandbox, Tasks: &a.tasks, Log: a.log}))
 	a.functions = add(a, function.New(function.Config{

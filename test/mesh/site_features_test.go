@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
+	"github.com/starling-im/starling/room"
 )
 
 // Every kind of state is created and read across a site's uplink, in both directions, without a refusal.
@@ -95,4 +96,32 @@ func (w *stateWorld) useOtherAppDuringCut() {
 	}
 	_, err := erase.User(w.t.Context(), operating{w.world}, "bank", "ann")
 	ok(w.t, err)
+}
+
+func TestAppKeepsItsFeaturesBesideALimitedSite(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := prepareStateWorld(t, "fra")
+		w.startAll()
+		defer w.close()
+		w.addLimitedSite("plant")
+		w.fillApp()
+		w.fillFeatures()
+		w.call("SetUserHomes", `{"users":["pia"],"home":"plant"}`)
+		time.Sleep(10 * time.Second)
+		pia := w.sessionAtBox(w.keyAt(viaBox), "pia")
+		for _, name := range []string{"plant/line", "lobby"} {
+			_, err := pia.Room(name).Send(t.Context(), "darn gasket")
+			ok(t, err)
+		}
+		time.Sleep(10 * time.Second)
+		if got := w.hooked.take(); !strings.Contains(got, "gasket") || strings.Contains(got, "darn") || strings.Contains(got, "plant/line") {
+			t.Errorf("the webhook got %s; want only the filtered message in the lobby", got)
+		}
+		_, err := erase.User(t.Context(), operating{w.world}, "demo", "pia")
+		ok(t, err)
+		if got := w.first().ContentsOf(t, room.ID{App: "demo", Room: "plant/line"}); len(got) > 0 {
+			t.Errorf("after the erasure, the site's room has %q", got)
+		}
+	})
 }
