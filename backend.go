@@ -10,7 +10,6 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/inbox"
-	"github.com/starling-im/starling/internal/feature/webhook"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/relay"
@@ -27,11 +26,10 @@ type backend struct {
 	router   *router.Router
 	inbox    *inbox.Service
 	recovery *recovery.Service
-	webhooks *webhook.Service
 }
 
 func (a *assembly) backend() relay.Backend {
-	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.webhooks}
+	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery}
 }
 
 func (b *backend) Moment() uint64 { return b.router.Generation() }
@@ -45,7 +43,7 @@ func (b *backend) Accept(c room.Command, generation uint64, done router.Done, la
 }
 
 func (b *backend) Watch(id room.ID, notify func(*wire.Pending)) (stop func()) {
-	return b.router.Watch(id, func(p *wire.Pending) { notify(b.webhooks.FilterPending(id.App, p)) })
+	return b.router.Watch(id, func(p *wire.Pending) { notify(b.inbox.VisiblePending(id, p)) })
 }
 
 func (b *backend) Spread(id room.ID, done func(spread bool)) { b.router.Spread(id, done) }

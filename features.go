@@ -185,6 +185,7 @@ func (a *assembly) buildConversations() {
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
+		FilterPending: a.webhooks.FilterPending,
 	}))
 	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
 	a.retention = add(a, retention.New(retention.Config{

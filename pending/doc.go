@@ -7,7 +7,7 @@
 // send to the room's leader as usual. If there is no result after [Patience], the queue persists
 // the send on the node's disk and gives the sender an "accepted" ack. From then on the node
 // retries, across restarts, until the room commits or rejects the send. Meanwhile [Queue.Watch]
-// shows the send to local subscribers.
+// shows the send to local subscribers, and [Queue.DirectRooms] finds it for conversation lists.
 //
 // Every accepted send is either committed exactly once or rejected. A rejection is delivered to the
 // sender, or stored for [RefusalsFor] if the sender is gone. If an earlier attempt may have been

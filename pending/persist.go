@@ -119,6 +119,7 @@ func (q *Queue) finish(s *send, ack *wire.Ack, err *wire.Error) {
 		q.reportFinished(s, ack)
 		l.persisted--
 		q.addUsage(l.id.App, -1, -s.size)
+		q.changed(l)
 	}
 	var end error
 	if err != nil {
@@ -190,6 +191,7 @@ func (q *Queue) write() error {
 // markDurable records that s is on disk, and sends its "accepted" ack unless it has a result.
 func (q *Queue) markDurable(s *send) {
 	s.stored, s.command = true, nil
+	q.changed(s.queue)
 	if done := s.done; done != nil {
 		s.done = nil
 		q.counts.accepted++
@@ -290,6 +292,7 @@ func (q *Queue) load() error {
 		l.persisted++
 		l.nextPersist = l.end()
 		q.addUsage(c.ID.App, 1, s.size)
+		q.changed(l)
 		return nil
 	})
 	q.expireRejections(time.Now())

@@ -52,6 +52,9 @@ type Config struct {
 	// Unrestricted, if not nil, reports whether a command's session has exactly the rights of its user.
 	// It must not block. The Caller of a persisted send has a method of this name with the result.
 	Unrestricted func(room.Command) bool
+	// DirectChanged, if not nil, is called when the persisted sends of a direct conversation change.
+	// It must neither block nor use the queue.
+	DirectChanged func(room.ID)
 }
 
 // storedCaller is the Caller of a persisted send.
@@ -74,7 +77,8 @@ type Queue struct {
 	all        usage
 	rejections rejections
 	watchers   map[room.ID]map[*watcher]bool
-	last       uint64 // last record number assigned
+	direct     map[party]map[*roomQueue]bool // the direct conversations with persisted sends
+	last       uint64                        // last record number assigned
 	writes     []write
 	callbacks  []func() // run by unlock, after releasing mu
 	closed     bool
@@ -97,7 +101,7 @@ func Open(cfg Config) (*Queue, error) {
 	q := &Queue{
 		cfg: cfg, seed: maphash.MakeSeed(), wake: make(chan struct{}, 1),
 		rooms: make(map[room.ID]*roomQueue), apps: make(map[string]usage), rejections: newRejections(),
-		watchers: make(map[room.ID]map[*watcher]bool),
+		watchers: make(map[room.ID]map[*watcher]bool), direct: make(map[party]map[*roomQueue]bool),
 	}
 	return q, q.load()
 }

@@ -11,12 +11,13 @@ import (
 // A roomQueue holds the unfinished sends to one room, in order. After a retryable failure it pauses
 // until all calls in flight have returned, then restarts from its first send.
 type roomQueue struct {
-	id    room.ID
-	sends []*send // nil entries are finished
-	first uint64  // position of sends[0]
-	next  uint64  // position of the next send to publish
-	byKey map[string]*send
-	users map[string]int // number of queued sends per user
+	id     room.ID
+	sends  []*send // nil entries are finished
+	first  uint64  // position of sends[0]
+	next   uint64  // position of the next send to publish
+	byKey  map[string]*send
+	users  map[string]int // number of queued sends per user
+	newest time.Time      // arrival of the last send
 
 	nextPersist  uint64 // position of the first unpersisted send
 	persisted    int    // sends on disk or being written
@@ -71,7 +72,7 @@ func (l *roomQueue) end() uint64 { return l.first + uint64(len(l.sends)) }
 func (l *roomQueue) at(pos uint64) *send { return l.sends[pos-l.first] }
 
 func (l *roomQueue) push(s *send) {
-	s.queue, s.pos = l, l.end()
+	s.queue, s.pos, l.newest = l, l.end(), s.since
 	l.sends = append(l.sends, s)
 	l.byKey[s.key] = s
 	user, _ := s.name()

@@ -120,18 +120,11 @@ func (b *updateBatch) flush() {
 func (q *Queue) startWatcher(w *watcher) {
 	q.mu.Lock()
 	w.started = true
-	var existing []*send
-	if l := q.rooms[w.room]; l != nil {
-		for i := len(l.sends) - 1; i >= 0 && len(existing) < ShownAtFirst; i-- {
-			if s := l.sends[i]; s != nil && s.stored {
-				existing = append(existing, s)
-			}
-		}
-	}
+	existing := q.newestStored(w.room, ShownAtFirst)
 	q.mu.Unlock()
 	update, size := &wire.Pending{}, 0
-	for i := len(existing) - 1; i >= 0; i-- {
-		c, err := q.commandOf(nil, existing[i].number)
+	for _, s := range existing {
+		c, err := q.commandOf(nil, s.number)
 		if err != nil {
 			continue // it has just been committed
 		}
@@ -139,7 +132,7 @@ func (q *Queue) startWatcher(w *watcher) {
 			w.notify(update)
 			update, size = &wire.Pending{}, 0
 		}
-		update.Events = append(update.Events, event(c, existing[i].since))
+		update.Events = append(update.Events, event(c, s.since))
 	}
 	if len(update.Events) > 0 {
 		w.notify(update)
@@ -150,8 +143,8 @@ func event(c room.Command, since time.Time) *wire.Event {
 	e := &wire.Event{
 		User: c.User, Kind: wire.Kind(c.Kind), Type: c.Type, Content: c.Content, ClientMsgId: c.ClientMsgID, TsMs: since.UnixMilli(),
 	}
-	if d := c.Detail; d != nil && (d.Metadata != "" || d.Attachments != "") {
-		e.Detail = &wire.Detail{Metadata: d.Metadata, Attachments: d.Attachments}
+	if d := c.Detail; d != nil && (d.Metadata != "" || d.Attachments != "" || d.Thread != 0) {
+		e.Detail = &wire.Detail{Metadata: d.Metadata, Attachments: d.Attachments, Thread: d.Thread, AlsoInRoom: d.AlsoInRoom}
 	}
 	return e
 }

@@ -120,6 +120,8 @@ type SessionConfig struct {
 	// Defers reports whether a send gets the ack level "accepted" although it asked for a commit. It
 	// must not block, and may be nil.
 	Defers func(room.ID, room.Kind) bool
+	// CutOff reports whether a room is out of reach. It must not block, and may be nil.
+	CutOff func(room.ID) bool
 	// WatchList, if not nil, is called before a client subscribes to an inbox. It reports whether
 	// Follow.List applies. If start is not nil, the session calls it after its response, and stop when
 	// the subscription ends. send does not block, and returns false if the client is too far behind.

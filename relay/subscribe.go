@@ -42,6 +42,9 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		err = s.checkReplayLimit(f, head)
 	}
 	if err != nil {
+		if s.startPendingOnly(c, f, err) {
+			return nil
+		}
 		s.abandon(c)
 		return err
 	}

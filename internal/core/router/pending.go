@@ -33,7 +33,7 @@ const (
 func (rt *Router) Open() (err error) {
 	rt.pending, err = pending.Open(pending.Config{
 		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.publishPending, Log: rt.cfg.Log,
-		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt, Check: rt.checkPending, Unrestricted: unrestricted,
+		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt, Check: rt.checkPending, Unrestricted: unrestricted, DirectChanged: rt.directChanged,
 	})
 	if err != nil {
 		return fmt.Errorf("loading pending sends from the data folder: %w", err)
@@ -53,6 +53,9 @@ func unrestricted(c room.Command) bool {
 func (rt *Router) CheckPendingWith(check func(c room.Command, accepted time.Time) error) {
 	rt.pendingChecks = append(rt.pendingChecks, check)
 }
+
+// OnDirectPending registers pending.Config.DirectChanged. It must be called before [Router.Open].
+func (rt *Router) OnDirectPending(changed func(room.ID)) { rt.directChanged = changed }
 
 // HoldPendingWith registers a function that returns a retryable error while an app's pending sends
 // must wait. It must not block, and must be registered before the node runs.

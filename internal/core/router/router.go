@@ -74,6 +74,7 @@ type Router struct {
 	unstored    map[roomUser]int
 	prefetching map[room.ID]bool // lookups started by Cached
 
+	directChanged func(room.ID)
 	pendingHold   func(app string) error
 	pendingChecks []pendingCheck
 }

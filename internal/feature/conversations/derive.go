@@ -151,8 +151,7 @@ func (it *item) event(c *room.Conversation) *wire.Event {
 	}
 	entry.Own, entry.Alerts, entry.AlertsChanged = nil, nil, 0 // only the inbox needs them
 	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale() || it.cutOff
-	b, _ := entry.MarshalVT() // it cannot fail
-	entry.Version = roomBits(c.Room)<<stateBits | uint64(crc32.ChecksumIEEE(b))%(1<<stateBits) | 1
+	SetVersion(entry)
 	return &wire.Event{Seq: it.stored.Seq, TsMs: it.changedAt(c), User: it.User, Kind: wire.Kind_KIND_NEWS, Detail: &wire.Detail{Conversation: entry, Silent: true}}
 }
 
@@ -166,6 +165,13 @@ func entryOf(c *room.Conversation) *wire.Conversation {
 
 // A version is a hash of the room's name, followed by stateBits of a hash of the entry.
 const stateBits = 29
+
+// SetVersion sets the version of an entry from its other fields.
+func SetVersion(entry *wire.Conversation) {
+	entry.Version = 0
+	b, _ := entry.MarshalVT() // it cannot fail
+	entry.Version = roomBits(entry.Room)<<stateBits | uint64(crc32.ChecksumIEEE(b))%(1<<stateBits) | 1
+}
 
 func roomBits(name string) uint64 {
 	return uint64(crc32.ChecksumIEEE([]byte(name))) % (1 << (53 - stateBits))

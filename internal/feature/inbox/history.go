@@ -34,7 +34,7 @@ func (s *Service) History(ctx context.Context, p relay.Peer, id room.ID, h *wire
 		return s.listThreads(ctx, p, id, h, maxBytes)
 	}
 	if user, ok := listOwner(id, h); ok && p.Node == "" {
-		return s.list(ctx, id, user, h, maxBytes)
+		return s.listWithPending(ctx, id, user, h, maxBytes)
 	}
 	rt := s.cfg.Router
 	if !h.Linearizable {

@@ -110,7 +110,8 @@ func (s *Service) missingEntries(ctx context.Context, inbox room.ID, user string
 	known := map[string]*wire.Conversation{}
 	add := func(c *wire.Conversation, changed int64) {
 		known[c.Room] = c
-		added = append(added, &wire.Event{Seq: max(page.HeadSeq, 1), TsMs: changed, User: user, Kind: wire.Kind_KIND_NEWS, Detail: &wire.Detail{Conversation: c, Silent: true}})
+		e := entryEvent(user, page.HeadSeq, c)
+		e.TsMs, added = changed, append(added, e)
 	}
 	for _, e := range page.Events {
 		if c := e.Detail.GetConversation(); c != nil && e.Kind != wire.Kind_KIND_LATER {

@@ -38,6 +38,8 @@ type Config struct {
 	// RefreshPresence makes the node read a user's last-seen state again
 	// (relay.Signals.Look). It may block.
 	RefreshPresence func(relay.Subject)
+	// FilterPending applies an app's filters to pending sends (webhook.Service.FilterPending).
+	FilterPending func(app string, p *wire.Pending) *wire.Pending
 }
 
 // Service reads and writes inboxes on behalf of their users.
@@ -45,12 +47,16 @@ type Service struct {
 	cfg       Config
 	scheduler scheduler
 	roomScans chan struct{} // a semaphore
+
+	pendingLists pendingLists
 }
 
 // New returns a Service, and registers its operation and its commit observer.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, roomScans: make(chan struct{}, maxRoomScans)}
 	s.scheduler = scheduler{cfg: &s.cfg, cursors: map[uint32][]byte{}, deferred: map[dueKey]time.Time{}}
+	s.pendingLists.lists = map[room.ID][]*pendingList{}
+	cfg.Router.OnDirectPending(s.pendingLists.changed)
 	query.Handle(cfg.Registry, admin.Readers, s.readers)
 	query.Handle(cfg.Registry, peerop.ListedRooms, s.listedRoomsHere)
 	cfg.Replicas.Observe(replica.Observer{Event: s.observeSeen})

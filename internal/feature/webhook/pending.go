@@ -36,7 +36,7 @@ func (s *Service) FilterPending(app string, p *wire.Pending) *wire.Pending {
 		if text != e.Content || detail != before {
 			e = &wire.Event{User: e.User, Kind: e.Kind, Type: e.Type, TsMs: e.TsMs, ClientMsgId: e.ClientMsgId, Detail: e.Detail} // other subscribers share it
 			if e.Content = text; detail != before {
-				e.Detail = &wire.Detail{Metadata: detail.Metadata, Attachments: detail.Attachments}
+				e.Detail = &wire.Detail{Metadata: detail.Metadata, Attachments: detail.Attachments, Thread: detail.Thread, AlsoInRoom: detail.AlsoInRoom}
 			}
 		}
 		filtered.Events = append(filtered.Events, e)
