@@ -84,6 +84,10 @@ func (s *Service) refuseIfBlocked(user, other string, refusal error) router.Wait
 			e := wire.Errorf(wire.CodeStale, "cannot read the latest block list of %s", user).After(cluster.RetryDelay)
 			if cause := wire.AsError(err); cause.OfflineSite != "" {
 				e.Message, e.OfflineSite = e.Message+": "+cause.Message, cause.OfflineSite
+				// As a pending send, the invitation would hold back a working room for the whole cut.
+				if c.Kind == room.Invite && s.cfg.Cluster.AtSite() && s.cfg.Router.RoomCutOff(inboxOf(c.ID.App, user)) && !s.cfg.Router.RoomCutOff(c.ID) {
+					e.Retryable, e.RetryAfterMs = false, 0
+				}
 			}
 			return c, e
 		case blocked:
