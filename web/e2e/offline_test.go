@@ -12,9 +12,15 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Pausing the cloud's only node cuts the site off.
-func TestOfflineSite(t *testing.T) {
-	t.Parallel()
+// cloudAndSite is a cloud node and the box of the site plant. Pausing either cuts the site off.
+type cloudAndSite struct {
+	*mesh
+	fra, plant, cloudAddr string
+	cloud, box            *exec.Cmd
+}
+
+func startCloudAndSite(t *testing.T) cloudAndSite {
+	t.Helper()
 	if _, err := exec.LookPath("chromium"); err != nil {
 		t.Skip("needs Debian's package chromium")
 	}
@@ -32,6 +38,13 @@ func TestOfflineSite(t *testing.T) {
 	addr := freeAddress(t)
 	box := exec.Command(file, "sites", "join", "--data", plant, "--token", string(token[1]), "--listen", addr, "--advertise", addr)
 	serve(t, box, "listens on")
+	return cloudAndSite{m, fra, plant, cloudAddr, cloud, box}
+}
+
+func TestOfflineSite(t *testing.T) {
+	t.Parallel()
+	m := startCloudAndSite(t)
+	fra, plant, cloudAddr, cloud, box := m.fra, m.plant, m.cloudAddr, m.cloud, m.box
 	link := strings.Fields(string(m.run(t, "apps", "chat-link", "works", "pia", "--data", plant)))[0]
 	pia := browse(t, "pia", link, chromedp.IgnoreCertErrors)
 	pia.sees("Choose a conversation")
@@ -81,4 +94,40 @@ func TestOfflineSite(t *testing.T) {
 	kai.shows(".starling-room", "This conversation is offline")
 	m.signal(t, box.Process.Pid, syscall.SIGCONT)
 	kai.until("sees the conversation online", `() => !document.body.innerText.includes('is offline')`)
+}
+
+func TestFirstSignInAtOfflineSite(t *testing.T) {
+	t.Parallel()
+	const adaID, boID = "0b8f6c1e-52d7-4c3a-9e41-7a1d2f6b8c90", "7c2e9a44-1f0b-4d68-b3a5-c94e0d71f256"
+	m := startCloudAndSite(t)
+	m.run(t, "messages", "send", "dm/36/"+adaID+"/"+boID, "older, in the cloud", "--as", adaID, "--app", "works", "--data", m.fra)
+	links := strings.Fields(string(m.run(t, "apps", "chat-link", "works", adaID, boID, "--data", m.plant)))
+	m.signal(t, m.cloud.Process.Pid, syscall.SIGSTOP)
+	defer m.signal(t, m.cloud.Process.Pid, syscall.SIGCONT)
+
+	ada, bo := browse(t, "ada", links[0], chromedp.IgnoreCertErrors), browse(t, "bo", links[1], chromedp.IgnoreCertErrors)
+	ada.shows(".starling-sidebar", "The site plant is offline")
+	ada.fill("Search or start a conversation", "@"+boID)
+	ada.keys("\r")
+	ada.shows(".starling-room h1", boID)
+	ada.say("first from ada")
+	bo.shows(".starling-conversations", "first from ada")
+	bo.do("opens the conversation", chromedp.Click(".starling-conversations li button"))
+	bo.shows(".starling-log", "first from ada")
+	bo.say("answer from bo")
+	ada.shows(".starling-log", "answer from bo")
+	ada.say("second from ada")
+	bo.shows(".starling-conversations", "second from ada")
+	ada.reload()
+	const inOrder = `(want) => [...document.querySelectorAll('.starling-message')].map((e) => e.dataset.status + ' ' + e.innerText.match(/older|first|answer|second/)).join() === want`
+	for _, p := range []*tab{ada, bo} {
+		p.until("sees the pending messages", inOrder, "accepted first,accepted answer,accepted second")
+	}
+	bo.shoot("offline-direct.png", 1200, 800)
+
+	m.signal(t, m.cloud.Process.Pid, syscall.SIGCONT)
+	for _, p := range []*tab{ada, bo} {
+		p.until("sees each message once", inOrder, "sent older,sent first,sent answer,sent second")
+		p.until("sees the site online", `() => !document.body.innerText.includes('is offline')`)
+	}
 }

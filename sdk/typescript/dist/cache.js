@@ -342,7 +342,7 @@ import { watchConversations } from "./conversations.js";
 
 // src/entries.ts
 var entriesOf = (events) => events.flatMap(({ kind, conversation }) => kind !== "later" && conversation?.room ? conversation : []).reverse();
-var keepPreview = (entry, old) => entry.stale && old?.last && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry;
+var keepPreview = (entry, old) => entry.stale && old?.last?.seq && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry;
 
 // src/cache/inbox.ts
 import { inboxOf } from "./starling.js";

@@ -8,7 +8,7 @@ function throwIfAborted(signal) {
 
 // src/entries.ts
 var entriesOf = (events) => events.flatMap(({ kind, conversation }) => kind !== "later" && conversation?.room ? conversation : []).reverse();
-var keepPreview = (entry, old) => entry.stale && old?.last && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry;
+var keepPreview = (entry, old) => entry.stale && old?.last?.seq && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry;
 
 // src/conversations.ts
 import { inboxOf } from "./starling.js";

@@ -368,7 +368,7 @@ export interface Conversation {
 	head: number;
 	/**
 	 * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
-	 * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON.
+	 * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON. A pending direct message has the `seq` 0.
 	 */
 	last?: {
 		seq: number;
@@ -904,6 +904,11 @@ export interface From {
 	/** The epoch in which you read that event. If the room's epoch differs, the subscription ends with `epoch_changed`. */
 	epoch?: number;
 }
+/** Options for {@link Room.subscribe}. */
+export interface SubscribeOptions extends From {
+	/** Also report the room's `pending` events. With `after`, a direct conversation can then be subscribed to while it is unreachable. */
+	pending?: boolean;
+}
 /** Ephemeral activity in a room. */
 export interface Signals {
 	/** Some of the other users who are typing. */
@@ -934,6 +939,11 @@ export interface RoomEvents {
 	event: RoomEvent;
 	/** The state of an {@link Outgoing} message changed. */
 	outgoing: Outgoing;
+	/**
+	 * All users' events that the client's node has accepted but not yet delivered, oldest first. Each list replaces the
+	 * previous one. The room may still reject them. See {@link SubscribeOptions.pending}.
+	 */
+	pending: readonly RoomEvent[];
 	/** The typing users or the number of subscribers changed. */
 	signals: Signals;
 	/** A user sent an ephemeral message with {@link Room.say}. */
@@ -1014,7 +1024,7 @@ export declare class Room extends Emitter<RoomEvents> {
 	 * Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives
 	 * reconnects, and replaces the room's previous one. The signal cancels only the wait for the confirmation.
 	 */
-	subscribe(from?: From, signal?: AbortSignal): Promise<Subscription>;
+	subscribe(from?: SubscribeOptions, signal?: AbortSignal): Promise<Subscription>;
 	/** Ends the room's subscription. */
 	unsubscribe(): void;
 	/** The same as {@link Room.subscribe}, without a result. */

@@ -5745,7 +5745,7 @@ var Follow = class {
   attach(session) {
     if (this.#over) return;
     const now = { session, id: 0n };
-    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true, list: this.follower.list?.options() };
+    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true, pending: !!this.follower.pending, list: this.follower.list?.options() };
     now.id = session.call({ case: "follow", value }, (error, answer) => {
       if (this.#now !== now) return;
       if (error) this.#fails(error, session);
@@ -5759,6 +5759,7 @@ var Follow = class {
   #hear(body, session) {
     if (body.case === "error") this.#fails(errorOf(body.value), session);
     if (body.case === "signals") this.follower.signals(body.value);
+    if (body.case === "pending") this.follower.pending?.apply(body.value, this.last);
     if (body.case === "listUpdate") this.follower.list?.update?.(body.value.events.map((e) => eventOf(this.room, e)), body.value.removed);
     if (body.case !== "events") return;
     for (const e of body.value.events) this.#keep(e);
@@ -5779,6 +5780,7 @@ var Follow = class {
     this.#live = true;
     this.#tries = 0;
     this.#begin();
+    this.follower.pending?.reset(this.last);
     this.follower.confirmed(is.list);
     this.#drain();
   }
@@ -5791,7 +5793,9 @@ var Follow = class {
     for (const seq of this.#early.keys()) if (seq <= this.last) this.#early.delete(seq);
     for (let e = this.#early.get(this.last + 1); e && !this.#over; e = this.#early.get(this.last + 1)) {
       this.#early.delete(++this.last);
-      this.follower.event(eventOf(this.room, e));
+      const event = eventOf(this.room, e);
+      this.follower.event(event);
+      this.follower.pending?.delivered(event);
     }
     if (this.last < this.#head && !this.#filling) void this.#fill();
   }
@@ -5847,6 +5851,41 @@ function newId() {
   const hex = Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join("");
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
 }
+
+// src/pending.ts
+var maxEvents = 1e3;
+var PendingEvents = class {
+  constructor(room, changed) {
+    this.room = room;
+    this.changed = changed;
+  }
+  room;
+  changed;
+  #events = [];
+  /** Starts over for a new subscription, whose node reports its pending events again. */
+  reset(last2) {
+    this.#set(this.#events.filter(({ seq }) => seq > last2));
+  }
+  /** Applies a frame. `last` is the last seq that was delivered. */
+  apply({ events, ended }, last2) {
+    const all = new Map([...this.#events, ...events.map((e) => eventOf(this.room, e))].map((e) => [`${e.user}\0${e.id}`, e]));
+    for (const { user, clientMsgId, seq } of ended) {
+      const key = `${user}\0${clientMsgId}`;
+      const event = all.get(key);
+      if (event && seq > last2) all.set(key, { ...event, seq: Number(seq) });
+      else all.delete(key);
+    }
+    this.#set([...all.values()].slice(-maxEvents));
+  }
+  delivered({ user, id, seq }) {
+    const rest = this.#events.filter((e) => e.seq ? e.seq > seq : e.user !== user || e.id !== id);
+    if (rest.length < this.#events.length) this.#set(rest);
+  }
+  #set(events) {
+    this.#events = events;
+    this.changed(events);
+  }
+};
 
 // src/signals.ts
 var typingAgain = 3e3;
@@ -5936,6 +5975,7 @@ var Room = class extends Emitter {
         this.emit("end", why);
       },
       confirmed: (liveList) => this.emit("confirmed", liveList),
+      pending: from.pending ? new PendingEvents(this.name, (events) => this.emit("pending", events)) : void 0,
       list: this.list
     });
     if (this.client.session) follow.attach(this.client.session);

@@ -17,7 +17,7 @@ export interface Conversation {
   head: number
   /**
    * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
-   * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON.
+   * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON. A pending direct message has the `seq` 0.
    */
   last?: { seq: number; user: string; type: string; text: string; preview: string; time: Date }
   /** The number of unread messages from other users. */

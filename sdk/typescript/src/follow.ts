@@ -2,6 +2,7 @@ import { StarlingError, asError, errorOf } from './errors.js'
 import { type RoomEvent, eventOf } from './event.js'
 import type { Body, BodyOf } from './frames.js'
 import type { Event, Signals } from './gen/im_pb.js'
+import type { PendingEvents } from './pending.js'
 import type { Session } from './session.js'
 import { halfJitter, pause, retry } from './wait.js'
 
@@ -13,6 +14,12 @@ export interface From {
   epoch?: number
 }
 
+/** Options for {@link Room.subscribe}. */
+export interface SubscribeOptions extends From {
+  /** Also report the room's `pending` events. With `after`, a direct conversation can then be subscribed to while it is unreachable. */
+  pending?: boolean
+}
+
 /** Who is told of a room. */
 export interface Follower {
   event(event: RoomEvent): void
@@ -20,6 +27,7 @@ export interface Follower {
   ended(why: StarlingError): void
   /** A node has confirmed the subscription, for the first time or again. */
   confirmed(liveList: boolean): void
+  pending?: PendingEvents
   /** For an inbox to which the node need not write messages. */
   list?: {
     options(): { known?: bigint[]; noUpdates?: boolean }
@@ -64,7 +72,7 @@ export class Follow {
   attach(session: Session): void {
     if (this.#over) return
     const now = { session, id: 0n }
-    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true, list: this.follower.list?.options() }
+    const value = { room: this.room, afterSeq: BigInt(this.last), epoch: BigInt(this.last ? this.epoch : 0), fromHead: !this.#known, signals: true, pending: !!this.follower.pending, list: this.follower.list?.options() }
     now.id = session.call({ case: 'follow', value }, (error, answer) => {
       if (this.#now !== now) return
       if (error) this.#fails(error, session)
@@ -79,6 +87,7 @@ export class Follow {
   #hear(body: Body, session: Session): void {
     if (body.case === 'error') this.#fails(errorOf(body.value), session)
     if (body.case === 'signals') this.follower.signals(body.value)
+    if (body.case === 'pending') this.follower.pending?.apply(body.value, this.last)
     if (body.case === 'listUpdate') this.follower.list?.update?.(body.value.events.map((e) => eventOf(this.room, e)), body.value.removed)
     if (body.case !== 'events') return
     for (const e of body.value.events) this.#keep(e)
@@ -101,6 +110,7 @@ export class Follow {
     this.#live = true
     this.#tries = 0
     this.#begin()
+    this.follower.pending?.reset(this.last)
     this.follower.confirmed(is.list)
     this.#drain()
   }
@@ -115,7 +125,9 @@ export class Follow {
     for (const seq of this.#early.keys()) if (seq <= this.last) this.#early.delete(seq)
     for (let e = this.#early.get(this.last + 1); e && !this.#over; e = this.#early.get(this.last + 1)) {
       this.#early.delete(++this.last)
-      this.follower.event(eventOf(this.room, e))
+      const event = eventOf(this.room, e)
+      this.follower.event(event)
+      this.follower.pending?.delivered(event)
     }
     if (this.last < this.#head && !this.#filling) void this.#fill()
   }

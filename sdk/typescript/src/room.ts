@@ -5,11 +5,12 @@ import { Emitter } from './emitter.js'
 import { StarlingError, asError } from './errors.js'
 import { type Detail, type Metadata, type Page, type RoomEvent, pageOf } from './event.js'
 import { type FileInfo, type FileLinks, type UploadOptions, upload } from './file.js'
-import { Follow, type Follower, type From } from './follow.js'
+import { Follow, type Follower, type From, type SubscribeOptions } from './follow.js'
 import type { Signals as WireSignals } from './gen/im_pb.js'
 import { newId } from './id.js'
 import type { Access, Role } from './names.js'
 import { type Draft, type Outgoing, creation, sendable } from './outgoing.js'
+import { PendingEvents } from './pending.js'
 import type { Session } from './session.js'
 import { type Line, Signaller, type Signals } from './signals.js'
 import type { Subscription } from './subscription.js'
@@ -24,6 +25,11 @@ export interface RoomEvents {
   event: RoomEvent
   /** The state of an {@link Outgoing} message changed. */
   outgoing: Outgoing
+  /**
+   * All users' events that the client's node has accepted but not yet delivered, oldest first. Each list replaces the
+   * previous one. The room may still reject them. See {@link SubscribeOptions.pending}.
+   */
+  pending: readonly RoomEvent[]
   /** The typing users or the number of subscribers changed. */
   signals: Signals
   /** A user sent an ephemeral message with {@link Room.say}. */
@@ -110,7 +116,7 @@ export class Room extends Emitter<RoomEvents> {
    * Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives
    * reconnects, and replaces the room's previous one. The signal cancels only the wait for the confirmation.
    */
-  async subscribe(from: From = {}, signal?: AbortSignal): Promise<Subscription> {
+  async subscribe(from: SubscribeOptions = {}, signal?: AbortSignal): Promise<Subscription> {
     throwIfAborted(signal)
     if (this.client.state === 'closed') throw new StarlingError('closed', 'the client was closed')
     this.unsubscribe()
@@ -120,6 +126,7 @@ export class Room extends Emitter<RoomEvents> {
       signals: (is: WireSignals) => this.#signals.hear(is),
       ended: (why) => { this.#follow = undefined; this.emit('end', why) },
       confirmed: (liveList) => this.emit('confirmed', liveList),
+      pending: from.pending ? new PendingEvents(this.name, (events) => this.emit('pending', events)) : undefined,
       list: this.list,
     }))
     if (this.client.session) follow.attach(this.client.session)

@@ -67,7 +67,8 @@ export const ConversationSummary = replaceable('ConversationSummary', function C
   const { room, title, otherUser, last, role, unread, markedUnread, mentions, muted, pinned } = conversation
   const look = useRoomLook(room, title, otherUser)
   const author = useProfile(last?.user ?? '')
-  const waiting = useContext(ListingContext).uplink.waiting.includes(room) && labels.waitingForSite
+  // A last message without a seq waits on the node, and is more useful than the notice.
+  const waiting = useContext(ListingContext).uplink.waiting.includes(room) && last?.seq !== 0 && labels.waitingForSite
   const invitation = role === 'invited' && (
     <>
       {labels.invitation}

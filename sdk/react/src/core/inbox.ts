@@ -141,7 +141,7 @@ export class Inbox extends Store<InboxState> {
 
 /** The entry of an unreachable room may lack the text of a preview that the list has. */
 function keepPreview(entry: Conversation, old?: Conversation): Conversation {
-  return entry.stale && old?.last && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry
+  return entry.stale && old?.last?.seq && old.last.seq === entry.last?.seq ? { ...entry, last: old.last } : entry
 }
 
 /** Whether a conversation belongs in the user's list. */

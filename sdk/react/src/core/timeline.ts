@@ -18,7 +18,7 @@ const refreshDelay = 50
 const offlineRetry = 5000
 
 export interface TimelineState {
-  /** In the order of the room, followed by the user's unsent messages. */
+  /** In the order of the room, followed by the direct messages that wait on the node and the user's unsent messages. */
   messages: readonly ChatMessage[]
   hasOlder: boolean
   /** The messages do not reach the newest one. */
@@ -59,6 +59,9 @@ export class Timeline extends Store<TimelineState> {
   #head = 0
   #recent: RoomEvent[] = []
   readonly #outgoing = new Map<string, { source: UnsentMessage; message: ChatMessage }>()
+  /** The messages of a direct conversation that wait on the node. In other rooms, nobody has checked their senders. */
+  #pending: ChatMessage[] = []
+  readonly #direct: boolean
   /** The messages that have changed since they were loaded. */
   readonly #stale = new Set<number>()
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
@@ -73,6 +76,7 @@ export class Timeline extends Store<TimelineState> {
     this.#room = client.room(room)
     this.#unsent = unsentOf(client)
     this.#cache = caches.get(client)
+    this.#direct = room.startsWith('dm/')
     this.#options = options
     this.#root = options.thread?.root ?? 0
   }
@@ -86,6 +90,7 @@ export class Timeline extends Store<TimelineState> {
   start(): void {
     this.#cleanup.push(
       this.#room.on('event', (event) => this.#onEvent(event)),
+      this.#room.on('pending', (events) => this.#onPending(events)),
       this.#room.on('end', (error) => (needsReload(error) ? this.#load() : this.#fail(error))),
       this.#room.on('outgoing', (message) => {
         const { kind, forward } = message.event
@@ -188,9 +193,9 @@ export class Timeline extends Store<TimelineState> {
     return page
   }
 
-  async #subscribe({ head, epoch }: Page): Promise<void> {
+  async #subscribe({ head, epoch }: Pick<Page, 'head' | 'epoch'>): Promise<void> {
     if (this.#root || this.#stop.signal.aborted) return
-    await this.#room.subscribe({ after: head, epoch }).catch(() => {}) // the room's `end` event has the reason
+    await this.#room.subscribe({ after: head, epoch, pending: this.#direct }).catch(() => {}) // the room's `end` event has the reason
   }
 
   #fail(error: Error): void {
@@ -203,7 +208,9 @@ export class Timeline extends Store<TimelineState> {
     }
     this.update({ loading: false, error })
     clearTimeout(this.#retryTimer)
-    if ('offlineSite' in error && error.offlineSite) this.#retryTimer = setTimeout(() => this.#load(), offlineRetry)
+    if (!('offlineSite' in error && error.offlineSite)) return
+    this.#retryTimer = setTimeout(() => this.#load(), offlineRetry)
+    if (this.#direct && !this.#room.cursor) void this.#subscribe({ head: 0, epoch: 0 }) // for its pending messages
   }
 
   /** Reads a page that reflects all events known at the time of the call. Returns undefined once the timeline is stopped. */
@@ -300,6 +307,22 @@ export class Timeline extends Store<TimelineState> {
     }
   }
 
+  #onPending(events: readonly RoomEvent[]): void {
+    const old = new Map(this.#pending.map((message) => [message.key, message]))
+    this.#pending = events
+      .filter((event) => event.kind === 'message' && this.#belongs(event))
+      .map((event) => old.get(keyOf(event)) ?? toMessage({ ...event, seq: 0 }, { state: 'accepted', error: undefined }))
+    if (old.size + this.#pending.length > 0) this.#publish()
+  }
+
+  /** Returns the messages that follow the window: in the order of the node's queue, then those that it lacks. */
+  #uncommitted(): ChatMessage[] {
+    const byKey = new Map(this.#pending.map((message) => [message.key, message]))
+    if (byKey.size > 0) for (const { key } of this.#window) byKey.delete(key)
+    for (const [key, { message }] of this.#outgoing) byKey.set(key, message)
+    return [...byKey.values()]
+  }
+
   #onOutgoing(source: UnsentMessage): void {
     const { event } = source
     if (event.kind !== 'message' || event.forward || !this.#belongs(event)) return
@@ -334,7 +357,7 @@ export class Timeline extends Store<TimelineState> {
     for (const [key, { message }] of this.#outgoing) {
       if (message.status === 'sent' && (hasNewer || message.seq <= this.#to)) this.#outgoing.delete(key)
     }
-    const messages = [...this.#window, ...Array.from(this.#outgoing.values(), ({ message }) => message)]
+    const messages = [...this.#window, ...this.#uncommitted()]
     const old = this.state.messages
     const same = messages.length === old.length && messages.every((message, i) => message === old[i])
     this.update({ messages: same ? old : messages, hasOlder, hasNewer, ...change })

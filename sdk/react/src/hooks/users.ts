@@ -18,6 +18,8 @@ export interface UserMatches {
   users: readonly UserProfile[]
   /** The app forbids listing users, so a stranger is found only by their exact ID. */
   exactOnly: boolean
+  /** Some profiles are unreachable, so the text may be the ID of a user who was not found. */
+  incomplete?: boolean
   error?: Error
 }
 
@@ -37,8 +39,10 @@ export async function findUsers(
   const profiles = profilesOf(client)
   const listed: UserProfile[] = []
   let exactOnly = false
+  let incomplete = false
   const tolerate = (error: StarlingError): undefined => {
     if (error.code === 'forbidden') exactOnly = true
+    else if (error.code === 'unavailable') incomplete = true
     else if (error.code !== 'bad_request') throw error // not every text can be an ID or a query
   }
   const lookUp = async () => (text ? profiles.get(text) : undefined)
@@ -52,7 +56,8 @@ export async function findUsers(
   const [exact] = await Promise.all([lookUp().catch(tolerate), list().catch(tolerate)])
   const known = contacts.map((id) => userProfile(id, profiles.peek(id))).filter((user) => matchesUser(user, text))
   const all = [...(exact?.known ? [userProfile(text, exact)] : []), ...known, ...listed].filter(({ user }) => user !== client.user)
-  return { text, users: [...new Map(all.map((match) => [match.user, match])).values()].slice(0, maxMatches), exactOnly }
+  const users = [...new Map(all.map((match) => [match.user, match])).values()].slice(0, maxMatches)
+  return { text, users, exactOnly, ...(incomplete ? { incomplete } : {}) }
 }
 
 /** Finds users while a text is typed, and nobody for undefined. Until the answer arrives, it returns the previous one. */

@@ -10,6 +10,7 @@ export const shellLabels = {
   addPeople: 'Add people',
   alreadyAdded: 'Already added',
   noUserMatches: (text: string) => `No user matches “${text}”.`,
+  usersUnreachable: 'Some users cannot be looked up right now.',
   enterExactId: 'Enter the exact user ID.',
   chooseFromList: (text: string) => `Choose “${text}” from the list, or clear the field.`,
   directHint: 'Without a name, this is a direct conversation.',

@@ -11,6 +11,7 @@ export const chineseShellLabels: typeof shellLabels = {
   addPeople: '添加成员',
   alreadyAdded: '已添加',
   noUserMatches: (text) => `没有与“${text}”匹配的用户。`,
+  usersUnreachable: '部分用户暂时无法查找。',
   enterExactId: '请输入完整的用户 ID。',
   chooseFromList: (text) => `请从列表中选择“${text}”，或清空输入框。`,
   directHint: '不填名称则为私聊。',

@@ -36,6 +36,7 @@ export function Finder({ typed, entered, onEntered, onOpen, onSearch }: FinderPr
     .filter((c, i) => isExact(c) || (c.title || others[i]?.name || c.room).toLowerCase().includes(name.toLowerCase()))
     .sort((a, b) => Number(isExact(b)) - Number(isExact(a)))
   const people = matches.users.map(({ user }) => user).filter((user) => !known.some((c) => c.otherUser === user))
+  if (!wantsRooms && name && settled && matches.incomplete && people.length + known.length === 0) people.push(name) // an unchecked ID
   useBeforePaint(() => {
     const [first] = known
     if (!entered || !(settled || (first && isExact(first)))) return

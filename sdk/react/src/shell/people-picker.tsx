@@ -9,7 +9,8 @@ import { moveFocus } from '../ui/dialog.js'
 import { useBeforePaint } from '../ui/effects.js'
 
 /** Explains why a search found nobody. */
-export function nobodyFound(labels: AllLabels, { text, exactOnly, error }: UserMatches): string {
+export function nobodyFound(labels: AllLabels, { text, exactOnly, incomplete, error }: UserMatches): string {
+  if (incomplete) return labels.usersUnreachable
   const hint = exactOnly ? labels.enterExactId : ''
   return error?.message ?? (text ? `${labels.noUserMatches(text)} ${hint}` : hint)
 }

@@ -49,7 +49,7 @@ final class LiveList {
 
   /// The entry of an unreachable room may lack the text of a preview that the list has.
   pb.Conversation keepPreview(pb.Conversation entry) {
-    final last = entry.stale ? _find(entry.room)?.last : null;
+    final last = entry.stale && entry.last?.seq != 0 ? _find(entry.room)?.last : null;
     if (last?.seq == entry.last?.seq) entry.last = last;
     return entry;
   }

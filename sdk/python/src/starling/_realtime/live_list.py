@@ -36,7 +36,7 @@ class LiveList:
         latest: dict[str, wire.Conversation] = {}
         for entry in entries:
             old = self._entries.get(entry.room)
-            if entry.stale and entry.last and old and old.last and old.last.seq == entry.last.seq:
+            if entry.stale and entry.last and old and old.last and old.last.seq == entry.last.seq > 0:
                 entry.last = old.last  # the entry of an unreachable room may lack the text
             latest.setdefault(entry.room, entry)
         listed = [c for c in latest.values() if not c.deleted and c.role not in (wire.Role.OUTSIDER, wire.Role.BANNED)]

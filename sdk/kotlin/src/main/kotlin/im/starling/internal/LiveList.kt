@@ -35,7 +35,7 @@ internal class LiveList(private val known: () -> List<Conversation>, private val
 
     /** The entry of an unreachable room may lack the text of a preview that the list has. */
     fun keepPreview(entry: Conversation): Conversation {
-        if (!entry.stale) return entry
+        if (!entry.stale || entry.last?.seq == 0L) return entry
         val last = find(entry.room)?.last
         return if (last?.seq == entry.last?.seq) entry.copy(last = last) else entry
     }
