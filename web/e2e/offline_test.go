@@ -110,6 +110,7 @@ func TestFirstSignInAtOfflineSite(t *testing.T) {
 	ada.fill("Search or start a conversation", "@"+boID)
 	ada.keys("\r")
 	ada.shows(".starling-room h1", boID)
+	ada.shows(".starling-log", "Any earlier messages appear")
 	ada.say("first from ada")
 	bo.shows(".starling-conversations", "first from ada")
 	bo.do("opens the conversation", chromedp.Click(".starling-conversations li button"))

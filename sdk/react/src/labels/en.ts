@@ -57,6 +57,7 @@ const requiredLabels = {
 /** The English texts of the components. */
 export const defaultLabels = {
   ...requiredLabels,
+  historyOffline: 'Any earlier messages appear when the site reconnects.',
   ...shellLabels,
   cancel: 'Cancel',
   close: 'Close',

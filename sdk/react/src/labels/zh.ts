@@ -21,6 +21,7 @@ export const chineseLabels: AllLabels = {
   loading: '加载中…',
   messages: '消息',
   noMessages: '还没有消息',
+  historyOffline: '如有更早的消息，将在站点恢复连接后显示。',
   olderMessages: '加载更早的消息',
   latestMessages: '回到最新',
   sending: '发送中…',

@@ -46,7 +46,9 @@ export function Log(props: LogProps): ReactNode {
   const rows = useMemo(() => messages.filter((m) => isWritten(m) || describe(labels, m.event)), [messages, labels])
   useBeforePaint(() => (list.current ? viewport.attach(list.current) : undefined), [viewport])
   useBeforePaint(() => viewport.rendered({ state, timeline, rows, read, me, target: loading ? undefined : target }))
-  const problem = closed ? undefined : timeline.error || state.error || clickError
+  // A direct conversation works without its history.
+  const withoutHistory = scope.direct && !thread && !!timeline.error && 'offlineSite' in timeline.error && !!timeline.error.offlineSite
+  const problem = closed || withoutHistory ? undefined : timeline.error || state.error || clickError
   const jump = (to: 'showLatest' | 'showFirstUnread') => () => {
     viewport[to]()
     list.current?.focus({ preventScroll: true }) // the button disappears
@@ -68,6 +70,7 @@ export function Log(props: LogProps): ReactNode {
         <div>
           <ListContext.Provider value={scope}>
             {lead}
+            {withoutHistory && !cached && <p className="starling-notice">{labels.historyOffline}</p>}
             {hasOlder && !cached && (
               <button type="button" className="starling-link starling-older" onClick={() => run(timeline.loadOlder)}>
                 {labels.olderMessages}
@@ -75,7 +78,7 @@ export function Log(props: LogProps): ReactNode {
             )}
             <Rows {...{ room, rows, timeline, state }} />
           </ListContext.Provider>
-          {rows.length === 0 && !lead && !problem && !closed && <EmptyList loading={loading} />}
+          {rows.length === 0 && !lead && !problem && !closed && !withoutHistory && <EmptyList loading={loading} />}
         </div>
       </div>
       <Problem error={problem} />
