@@ -180,6 +180,7 @@ func TestUncheckedInvitationDoesNotStallSiteRoom(t *testing.T) {
 		w.cutSite("plant")
 		ada := w.signIn(viaBox, edge.Claims{User: uuidAda})
 		w.group("plant/line", ada)
+		w.expectList(ada, "plant/line=0?") // the node has noticed the cut
 		ack, err := ada.Room("plant/line").SendMessage(w.soon(), client.Message{Kind: client.KindInvite, Detail: &client.Detail{Subject: uuidBo}, Level: client.LevelAccepted})
 		if err == nil || !strings.Contains(err.Error(), "is offline") {
 			t.Errorf("inviting a user whose block list is unreachable: %+v, %v", ack, err)

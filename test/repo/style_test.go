@@ -39,7 +39,7 @@ var skips = map[string]string{
 	"web/e2e/mesh_test.go:startMesh":                       "only a real browser can render the pages: Debian's chromium",
 	"web/e2e/setup_test.go:setUp":                          "only a real browser shows that it trusts the local CA: Debian's chromium and libnss3-tools",
 	"web/e2e/downscale_test.go:TestSDKDownscalesAvatars":   "only a real browser has a canvas: Debian's chromium",
-	"web/e2e/offline_test.go:TestOfflineSite":              "only a real browser can render the pages: Debian's chromium",
+	"web/e2e/offline_test.go:startCloudAndSite":            "only a real browser can render the pages: Debian's chromium",
 	"web/e2e/map_test.go:tryMesh":                          "only a real browser can render the pages: Debian's chromium",
 	"web/e2e/ways_test.go:ownNetwork":                      "only root may make network namespaces",
 	"cmd/edge-node/sdk_test.go:testTypeScript":             "the test needs Node, which building the Go program does not; the SDK's dist is committed",
