@@ -49,6 +49,7 @@ import (
 	"github.com/starling-im/starling/internal/gateway/httpserver"
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/ops/catchup"
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/growth"
 	"github.com/starling-im/starling/internal/ops/health"
@@ -142,6 +143,7 @@ type assembly struct {
 	predict  *predict.Service
 	recovery *recovery.Service
 	drain    *drain.Drainer
+	catchUp  *catchup.Tracker
 	status   *status.Reporter
 	http     *httpserver.Server
 	callers  *loopback.Pool
@@ -330,6 +332,7 @@ func (a *assembly) buildOps() {
 		Clients:      func() int { return a.door.Sessions() },
 		PendingSends: func() int { return a.router.Pending().Stats().Sends + len(a.local.Keys(localstore.ProfileChanges)) },
 	}))
+	a.buildCatchUp(reconciler)
 	a.buildRotation()
 	a.buildPredict()
 	a.buildHealth(reconciler)

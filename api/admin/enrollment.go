@@ -140,4 +140,6 @@ type Enrolled struct {
 	Keyring []byte `json:"keyring,omitempty"`
 	// AutoGroups means that the cluster adds groups by itself, so groups_per_region must be 0.
 	AutoGroups bool `json:"auto_groups,omitzero"`
+	// Predecessors are the other members of the region that have the new node's address.
+	Predecessors []string `json:"predecessors,omitempty"`
 }

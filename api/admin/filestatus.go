@@ -19,6 +19,8 @@ type FileStatusInfo struct {
 	KeptOnNodes int `json:"kept_on_nodes"`
 	// OnlyOn counts, by node, the files whose only reachable copy is on that node.
 	OnlyOn map[string]int `json:"only_on,omitempty"`
+	// LackedBy counts, by node, the UnderReplicated files that the node should have and does not.
+	LackedBy map[string]int `json:"lacked_by,omitempty"`
 	// SoleReplicaOf lists, by node, the groups that have no replica on another node.
 	SoleReplicaOf map[string][]uint32 `json:"sole_replica_of,omitempty"`
 	// Offline lists the nodes that are not reachable, and BucketUnreachable those that cannot

@@ -64,6 +64,8 @@ type GroupPlan struct {
 	Learners     []string `json:"learners,omitempty"`
 	WantVoters   []string `json:"want_voters"`
 	WantLearners []string `json:"want_learners,omitempty"`
+	// Behind lists the replicas that lag, do not respond, are draining or may have lost data.
+	Behind []string `json:"behind,omitempty"`
 	// UnderReplicated says why the policy cannot be met.
 	UnderReplicated string `json:"under_replicated,omitempty"`
 	// UnderReplicatedSince is when the current leader first noticed that, Unix ms.

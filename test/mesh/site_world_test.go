@@ -76,15 +76,22 @@ func (w *world) awaitDirectory(what string, holds func(*directory.State) bool) {
 // enrollSiteNode joins a new machine with a token, writes its files and returns its ID.
 func (w *world) enrollSiteNode(site, token string) string {
 	w.t.Helper()
-	i, through := len(w.peers), w.host(w.first().ID())+":7400"
+	i := len(w.peers)
 	w.siteSubnets.Store(i, site)
+	return w.enrollAt(fmt.Sprintf("10.%d.%d.1", i/256, i%256), site, token)
+}
+
+// enrollAt joins a signer of a region or site on a host.
+func (w *world) enrollAt(host, site, token string) string {
+	w.t.Helper()
+	i, through := len(w.peers), w.host(w.first().ID())+":7400"
 	key, err := identity.NewKey()
 	ok(w.t, err)
 	csr, err := identity.SigningRequest(key, "")
 	ok(w.t, err)
-	request, err := json.Marshal(admin.Enrollment{V: 1, Token: token, CSR: csr, Region: site, Addr: fmt.Sprintf("10.%d.%d.1:7400", i/256, i%256)})
+	request, err := json.Marshal(admin.Enrollment{V: 1, Token: token, CSR: csr, Region: site, Addr: host + ":7400"})
 	ok(w.t, err)
-	conn := w.net.Conn(fmt.Sprintf("10.%d.%d.1:7399", i/256, i%256))
+	conn := w.net.Conn(host + ":7399")
 	defer conn.Close()
 	answer, err := mesh.Enroll(w.t.Context(), mesh.Question{Addr: through, Cluster: "sim", Pin: w.root.Pin(), Request: request, Conn: conn})
 	ok(w.t, err)

@@ -195,8 +195,10 @@ func (a *groupAudit) count(item auditItem, one admin.FileStatusInfo, stored bool
 
 func (a *groupAudit) countCopies(item auditItem, holders []string) {
 	var one admin.FileStatusInfo
-	if slices.ContainsFunc(replicasOf(a.group), func(node string) bool { return !item.nodes[node].Intact }) {
-		one.UnderReplicated = 1
+	for _, node := range replicasOf(a.group) {
+		if !item.nodes[node].Intact {
+			one.UnderReplicated, one.LackedBy = 1, addCounts(one.LackedBy, map[string]int{node: 1})
+		}
 	}
 	if len(holders) == 1 {
 		one.OnlyOn = map[string]int{holders[0]: 1}

@@ -107,12 +107,7 @@ func addStatus(total *admin.FileStatusInfo, more admin.FileStatusInfo) {
 	total.KeptOnNodes += more.KeptOnNodes
 	total.AgeMs = max(total.AgeMs, more.AgeMs)
 	total.BucketUnreachable = append(total.BucketUnreachable, more.BucketUnreachable...)
-	for node, n := range more.OnlyOn {
-		if total.OnlyOn == nil {
-			total.OnlyOn = map[string]int{}
-		}
-		total.OnlyOn[node] += n
-	}
+	total.OnlyOn, total.LackedBy = addCounts(total.OnlyOn, more.OnlyOn), addCounts(total.LackedBy, more.LackedBy)
 	if len(more.Examples) > 0 {
 		all := append(total.Examples, more.Examples...)
 		slices.SortFunc(all, func(a, b admin.FileProblem) int {
@@ -120,6 +115,17 @@ func addStatus(total *admin.FileStatusInfo, more admin.FileStatusInfo) {
 		})
 		total.Examples = all[:min(len(all), maxExamples)]
 	}
+}
+
+// addCounts adds more to total, which may be nil, and returns it.
+func addCounts(total, more map[string]int) map[string]int {
+	for node, n := range more {
+		if total == nil {
+			total = map[string]int{}
+		}
+		total[node] += n
+	}
+	return total
 }
 
 // Health returns the result of this node's latest audit. It does not block.

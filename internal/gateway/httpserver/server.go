@@ -87,6 +87,8 @@ type Config struct {
 
 	// Stats is status.Reporter.Stats.
 	Stats func() status.Stats
+	// Waiting is catchup.Tracker.Waiting.
+	Waiting func(context.Context) string
 	// Metrics is the result of status.Reporter.MetricsHandler.
 	Metrics http.Handler
 	// ServeLog is status.Logs.ServeHTTP.
@@ -179,9 +181,14 @@ func (s *Server) Run(ctx context.Context) error {
 }
 
 // serveHealth reports the node's state, with status 200 if it accepts clients and 503 if not.
-func (s *Server) serveHealth(w http.ResponseWriter, _ *http.Request) {
+// With the parameter caught_up, which older releases ignore, the node must also have caught up.
+func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
+	waiting := ""
+	if r.URL.Query().Has("caught_up") {
+		waiting = s.cfg.Waiting(r.Context())
+	}
 	stats, code := s.cfg.Stats(), http.StatusOK
-	if !stats.Ready {
+	if !stats.Ready || waiting != "" {
 		code = http.StatusServiceUnavailable
 	}
 	c := s.cfg.Cluster
@@ -190,7 +197,8 @@ func (s *Server) serveHealth(w http.ResponseWriter, _ *http.Request) {
 		Region  string `json:"region"`
 		Version string `json:"version"`
 		status.Stats
-	}{c.Node, c.Region, c.Version, stats})
+		Waiting string `json:"waiting,omitempty"`
+	}{c.Node, c.Region, c.Version, stats, waiting})
 }
 
 func writeJSON(w http.ResponseWriter, code int, body any) {

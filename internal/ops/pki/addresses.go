@@ -2,15 +2,18 @@ package pki
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/atomicfile"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/mesh"
@@ -18,11 +21,14 @@ import (
 
 const (
 	// addressFile, in the data folder, lists the registered nodes that have changed their address.
-	// The directory cannot hold that: a node needs the addresses to form a quorum.
+	// The directory is not enough for that: a node needs the addresses to form a quorum.
 	addressFile    = "addresses.json"
 	addressVersion = 1
 	// addressSaveInterval is the least time between two writes, and addressRetryDelay that after a failure.
 	addressSaveInterval, addressRetryDelay = time.Second, time.Minute
+	// registerDelay precedes and bounds each attempt to register a new address. It lets the node's
+	// copy of the directory catch up first.
+	registerDelay = 3 * time.Second
 )
 
 // A move replaces a node's configured or registered address. It lapses if the operator changes From.
@@ -105,6 +111,29 @@ func (m *Manager) rememberAddresses(ctx context.Context) {
 		}
 		if last {
 			return
+		}
+	}
+}
+
+// registerAddress writes this node's address to the directory if it has moved. A new site has no
+// other source for it.
+func (m *Manager) registerAddress(ctx context.Context) {
+	if host, _, _ := net.SplitHostPort(m.cfg.Addr); host == "" || net.ParseIP(host).IsUnspecified() {
+		return
+	}
+	for ctx.Err() == nil {
+		self, registered := m.cluster.State().Node(m.cluster.Node)
+		if !registered || self.Addr == m.cfg.Addr || m.cluster.AtSite() {
+			return
+		}
+		backoff.Sleep(ctx, registerDelay)
+		if self, registered = m.cluster.State().Node(m.cluster.Node); registered {
+			self.Addr = m.cfg.Addr
+			attempt, cancel := context.WithTimeout(ctx, registerDelay)
+			if err := m.cfg.Directory.Change(attempt, rand.Text(), directory.SystemApp, directory.Change{PutNode: self}); err != nil {
+				m.log.Debug("cannot register this node's new address yet", "err", err)
+			}
+			cancel()
 		}
 	}
 }

@@ -158,6 +158,20 @@ func advertisedAddr(req admin.Enrollment) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
+// predecessorsOf returns the members whose address a new node has taken. Nodes that only dial out,
+// like those of sites, may share an address.
+func (m *Manager) predecessorsOf(node directory.Node) (ids []string) {
+	state := m.cluster.State()
+	for _, n := range state.Nodes() {
+		now, _ := m.cluster.View().Member(n.ID)
+		if n.ID != node.ID && n.Region == node.Region && !state.IsSite(n.Region) && !state.IsRevoked(n.ID) && !now.Outbound &&
+			cmp.Or(now.Addr, m.currentAddr(n.ID, n.Addr)) == node.Addr {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
 // enrollmentResponse returns everything that an admitted node needs to start.
 func (m *Manager) enrollmentResponse(ctx context.Context, authority *identity.Authority, node directory.Node, token directory.Token, csr []byte) ([]byte, error) {
 	secret, keyring, err := m.cfg.NodeKeys(ctx, node.Region)
@@ -177,6 +191,7 @@ func (m *Manager) enrollmentResponse(ctx context.Context, authority *identity.Au
 		Root: string(authority.RootPEM()), Chain: string(chain), Secret: secret, Keyring: keyring,
 		Regions: m.cluster.InitialRegions(), Directory: m.cluster.InitialDirectoryVoters(), Survive: m.cluster.DefaultSurvive(),
 		Copy: snapshot, ReplaceAfter: m.cfg.ReplaceAfter, CertLife: m.cfg.CertLife, AutoGroups: m.cfg.AutoGroups,
+		Predecessors: m.predecessorsOf(node),
 	}
 	state := m.cluster.State()
 	for _, n := range state.Nodes() {

@@ -126,6 +126,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	workers.Go(func() { m.renewPeriodically(ctx) })
 	workers.Go(func() { m.rememberAddresses(ctx) })
+	workers.Go(func() { m.registerAddress(ctx) })
 	if m.acme != nil {
 		m.acme.run(ctx, m.log)
 	} else {

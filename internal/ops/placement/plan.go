@@ -89,6 +89,7 @@ func (r *Reconciler) plan(s consensus.Status, nodes []geo.NodeState) plan {
 			Losses: geo.Losses(now.Voters, now.Learners, down, nodes), Leader: s.Leader, Term: s.Term, Voters: now.Voters, Learners: now.Learners,
 			WantVoters: want.Voters, WantLearners: want.Learners, UnderReplicated: want.UnderReplicated,
 			Why: why, Paused: c.State().Paused(), Replace: replacing,
+			Behind: without(slices.Concat(now.Voters, now.Learners), without(now.CaughtUp, unresponsive...)...),
 		},
 		step: step, configIndex: s.ConfigIndex, unresponsive: unresponsive, returnDue: due,
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/core/keyring"
+	"github.com/starling-im/starling/internal/ops/catchup"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/wire"
@@ -258,7 +259,11 @@ func (o *joinOptions) saveEnrollment(dir string, cfg starling.Config, e starling
 			return err
 		}
 	}
+	if cfg.Reachability == starling.ReachOutbound { // its address says nothing about its machine
+		e.Predecessors = nil
+	}
 	err := errors.Join(
+		catchup.SavePredecessors(dir, e.Predecessors),
 		home.WriteFile(is.TLS.CA, []byte(e.Root)),
 		home.WriteFile(is.TLS.Cert, []byte(e.Chain)),
 		home.WriteFile(is.GossipKey, EncodeSecret(e.Secret)),
