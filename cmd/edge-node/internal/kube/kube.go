@@ -1,5 +1,5 @@
 // Package kube is a minimal Kubernetes API client that uses the pod's service account. It reads and
-// scales a StatefulSet, reads pods and volume claims, and reads and writes Secrets.
+// scales a StatefulSet, reads pods and volume claims, reads and writes Secrets, and repairs Services.
 package kube
 
 import (
@@ -33,6 +33,9 @@ var (
 	ErrNotFound = errors.New("kube: object not found")
 	ErrExists   = errors.New("kube: object already exists")
 )
+
+// ErrForbidden means that the service account lacks a permission.
+var ErrForbidden = errors.New("kube: access denied")
 
 // API is that of the cluster, in the namespace of the pod.
 type API struct {
@@ -91,6 +94,11 @@ func (a *API) CreateSecret(ctx context.Context, name string, data map[string][]b
 	return a.ask(ctx, http.MethodPost, "/api/v1/namespaces/"+a.namespace+"/secrets", secret{"v1", "Secret", map[string]string{"name": name}, data}, nil)
 }
 
+// SetSecretKey sets one key of a Secret.
+func (a *API) SetSecretKey(ctx context.Context, name, key string, value []byte) error {
+	return a.ask(ctx, http.MethodPatch, "/api/v1/namespaces/"+a.namespace+"/secrets/"+name, map[string]any{"data": map[string][]byte{key: value}}, nil)
+}
+
 // Owner identifies an object that owns another. Kubernetes deletes an object once all its owners are gone.
 type Owner struct {
 	APIVersion string `json:"apiVersion"`
@@ -131,7 +139,9 @@ func (a *API) ask(ctx context.Context, method, path string, question, answer any
 	}
 	r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	r.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
+	if _, replaces := question.(mergePatch); replaces {
+		r.Header.Set("Content-Type", "application/merge-patch+json")
+	} else if method == http.MethodPatch {
 		r.Header.Set("Content-Type", "application/strategic-merge-patch+json") // merges owners by UID
 	}
 	got, err := a.client.Do(r)
@@ -145,6 +155,8 @@ func (a *API) ask(ctx context.Context, method, path string, question, answer any
 		return ErrNotFound
 	case got.StatusCode == http.StatusConflict:
 		return ErrExists
+	case got.StatusCode == http.StatusForbidden:
+		return fmt.Errorf("%w: %s %s: %s", ErrForbidden, method, path, reason(got.Status, text))
 	case got.StatusCode >= http.StatusBadRequest:
 		return fmt.Errorf("kube: %s %s: %s", method, path, reason(got.Status, text))
 	case err != nil || answer == nil:

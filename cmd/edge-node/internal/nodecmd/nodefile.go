@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/pflag"
+
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
@@ -34,4 +36,28 @@ func (l *loaded) applyAutoGroups() error {
 	}
 	l.Config.GroupsPerRegion = 0
 	return l.values.Set(key, 0)
+}
+
+// readNodeFile returns the configuration in a data folder, without environment variables.
+func readNodeFile(dir string) (starling.Config, error) {
+	l, err := loadConfig(filepath.Join(dir, NodeFile), []string{}, pflag.NewFlagSet("", pflag.ContinueOnError))
+	if err != nil {
+		return starling.Config{}, err
+	}
+	return l.Config, nil
+}
+
+// setOwnAddr changes the address that the node of a data folder advertises.
+func setOwnAddr(dir, addr string) error {
+	cfg, err := readNodeFile(dir)
+	if err != nil {
+		return err
+	}
+	for i, p := range cfg.Peers {
+		if p.ID == cfg.Node && p.Addr != addr {
+			cfg.Peers[i].Addr = addr
+			return WriteNodeFile(cfg)
+		}
+	}
+	return nil
 }

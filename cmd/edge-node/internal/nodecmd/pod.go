@@ -35,11 +35,20 @@ type pod struct {
 // podOptions are the flags of the pod commands.
 type podOptions struct {
 	secret, service, region, cluster string
+	joinSecret                       string
+	otherRegions, addresses          []string
+	noApp                            bool
 	port                             int
 }
 
-// podPollInterval is the interval at which a pod polls the Kubernetes API.
-const podPollInterval = 2 * time.Second
+const (
+	// podPollInterval is the interval at which a pod polls the Kubernetes API.
+	podPollInterval = 2 * time.Second
+	// contactPods is how many pods are tried by name, to join through or to back up from.
+	contactPods = 3
+	// maxJoinAttempts is how often a pod tries to join before it exits with the error.
+	maxJoinAttempts = 2 * contactPods
+)
 
 func (a *app) podCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -65,8 +74,11 @@ func (a *app) podRunCommand() *cobra.Command {
 		Long: `Run the node of the pod named in $POD_NAME.
 
 If the data folder is empty, the node joins the cluster with the token in the Secret. If
-the Secret does not exist, pod 0 creates the cluster while the other pods wait. Use
-environment variables for the settings of "edge-node run".`,
+the Secret does not exist, pod 0 creates the cluster, or joins one with --join-secret,
+while the other pods wait. Use environment variables for the settings of "edge-node run".
+
+The pod keeps an operator's context in the Secret, for backups. It also restores the
+ports that its Services list in the annotation starling.im/ports.`,
 		Example: "  edge-node pod run --region fra --service starling-nodes --secret starling-cluster --data /data/node",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -77,23 +89,7 @@ environment variables for the settings of "edge-node run".`,
 			if a.Data == "" {
 				return cli.Usagef("missing --data: specify a folder on the pod's volume")
 			}
-			args, err := p.runArguments(cmd.Context())
-			if err != nil {
-				return err
-			}
-			ctx, stop := context.WithCancel(cmd.Context())
-			defer stop()
-			run := a.runCommand()
-			run.SetContext(ctx)
-			if err := run.ParseFlags(args); err != nil {
-				return err
-			}
-			go p.maintainSecret(ctx, a.newJoinToken)
-			err = run.RunE(run, nil)
-			if err != nil && slices.Contains(args, "--token") && configFileIn(p.data) == "" {
-				return fmt.Errorf("%w; if the cluster and all its volumes were deleted, also delete the Secret %s", err, p.secret)
-			}
-			return err
+			return a.runPod(cmd.Context(), p)
 		},
 	}
 	f := cmd.Flags()
@@ -102,7 +98,44 @@ environment variables for the settings of "edge-node run".`,
 	f.StringVar(&o.service, "service", "", "headless Service that gives each pod a DNS name")
 	f.StringVar(&o.secret, "secret", "starling-cluster", "name of the Secret that stores the join token")
 	f.IntVar(&o.port, "port", 7400, "UDP and TCP port of the node")
+	f.StringVar(&o.joinSecret, "join-secret", "", `Secret whose key "token" lets pod 0 join an existing cluster`)
+	f.StringSliceVar(&o.otherRegions, "other-regions", nil, "further regions, used if this pod creates the cluster")
+	f.StringSliceVar(&o.addresses, "addresses", nil, "public host:port of each pod, starting with pod 0 (default: the DNS names of --service)")
+	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app demo if this pod creates the cluster")
 	return cmd
+}
+
+// runPod runs the pod's node, and the work that keeps its Kubernetes objects current.
+func (a *app) runPod(ctx context.Context, p *pod) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go p.maintainServices(ctx)
+	go func() {
+		p.maintainSecret(ctx, a.newJoinToken)
+		p.maintainContext(ctx, a.LoadContext)
+	}()
+	for attempt := 0; ; attempt++ {
+		args, err := p.runArguments(ctx, attempt)
+		if err != nil {
+			return err
+		}
+		run := a.runCommand()
+		run.SetContext(ctx)
+		if err := run.ParseFlags(args); err != nil {
+			return err
+		}
+		err = run.RunE(run, nil)
+		if err == nil || !slices.Contains(args, "--token") || configFileIn(p.data) != "" {
+			return err
+		}
+		if attempt+1 == maxJoinAttempts || ctx.Err() != nil {
+			return fmt.Errorf("%w; if the cluster and all its volumes were deleted, also delete the Secret %s", err, p.secret)
+		}
+		p.log.Warn("cannot join yet; retrying", "err", err)
+		if err := waitToRetry(ctx); err != nil {
+			return err
+		}
+	}
 }
 
 func (a *app) newPod(o podOptions) (*pod, error) {
@@ -121,35 +154,92 @@ func (p *pod) addr(pod string) string {
 	return net.JoinHostPort(pod+p.service+"."+p.api.Namespace()+".svc", strconv.Itoa(p.port))
 }
 
-// runArguments returns the arguments of "edge-node run" for this pod. A pod with a node needs no API server.
-func (p *pod) runArguments(ctx context.Context) ([]string, error) {
+// podAddr returns the DNS address of the pod with an ordinal.
+func (p *pod) podAddr(ordinal int) string { return p.addr(fmt.Sprintf("%s-%d.", p.set, ordinal)) }
+
+// advertised returns the address at which other nodes reach this pod.
+func (p *pod) advertised() (string, error) {
+	switch {
+	case len(p.addresses) == 0:
+		return p.podAddr(p.ordinal), nil
+	case p.ordinal >= len(p.addresses):
+		return "", cli.Usagef("--addresses has no address for pod %d", p.ordinal)
+	case !cli.IsAddr(p.addresses[p.ordinal]):
+		return "", cli.Usagef("invalid address %q in --addresses: must be host:port", p.addresses[p.ordinal])
+	}
+	return p.addresses[p.ordinal], nil
+}
+
+// runArguments returns the arguments of "edge-node run" for this pod. A pod with a node needs no API
+// server. attempt counts the failures to join.
+func (p *pod) runArguments(ctx context.Context, attempt int) ([]string, error) {
 	if _, err := os.Stat(filepath.Join(p.data, starling.LeftFile)); err == nil {
 		if err := os.RemoveAll(p.data); err != nil {
 			return nil, err
 		}
 	}
-	args := []string{"--data", p.data, "--listen", net.JoinHostPort("0.0.0.0", strconv.Itoa(p.port)), "--advertise", p.addr(p.name + ".")}
+	addr, err := p.advertised()
+	if err != nil {
+		return nil, err
+	}
+	args := []string{"--data", p.data, "--listen", net.JoinHostPort("0.0.0.0", strconv.Itoa(p.port)), "--advertise", addr}
 	if configFileIn(p.data) != "" {
-		return args, nil
+		return args, setOwnAddr(p.data, addr)
 	}
 	for logged := false; ; logged = true {
-		known, err := p.api.Secret(ctx, p.secret)
-		switch {
-		case err == nil:
-			return append(args, "--token", string(known[podToken])), nil
-		case !errors.Is(err, kube.ErrNotFound):
-			return nil, err
-		case p.ordinal == 0 && p.region == "":
-			return nil, cli.Usagef("missing --region: a new cluster needs a region name")
-		case p.ordinal == 0:
-			return append(args, "--init", p.region, "--cluster", p.cluster, "--survive", string(geo.SurviveNode)), nil
-		case !logged:
-			p.log.Info("waiting for pod 0 to create the cluster", "secret", p.secret)
+		first, err := p.firstStartArguments(ctx, attempt)
+		if !errors.Is(err, kube.ErrNotFound) {
+			return append(args, first...), err
+		}
+		if !logged {
+			p.log.Info("waiting for a join token", "reason", err)
 		}
 		if err := waitToRetry(ctx); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// firstStartArguments returns the arguments that create this pod's node, or kube.ErrNotFound if the
+// pod must wait for a Secret.
+func (p *pod) firstStartArguments(ctx context.Context, attempt int) ([]string, error) {
+	known, err := p.api.Secret(ctx, p.secret)
+	switch {
+	case err == nil:
+		// The token's own address also resolves to pods that have no node, such as this one.
+		other := attempt % (contactPods - 1)
+		if other >= p.ordinal {
+			other++
+		}
+		return []string{"--token", string(known[podToken]), "--join", p.podAddr(other)}, nil
+	case !errors.Is(err, kube.ErrNotFound) || p.ordinal > 0:
+		return nil, fmt.Errorf("the Secret %s: %w", p.secret, err)
+	case p.joinSecret != "":
+		return p.joinArguments(ctx)
+	case p.region == "":
+		return nil, cli.Usagef("missing --region: a new cluster needs a region name")
+	}
+	args := []string{"--init", strings.Join(append([]string{p.region}, p.otherRegions...), ","), "--cluster", p.cluster}
+	if os.Getenv(EnvPrefix+"SURVIVE") == "" {
+		args = append(args, "--survive", string(geo.SurviveNode))
+	}
+	if p.noApp {
+		args = append(args, "--no-app")
+	}
+	return args, nil
+}
+
+// joinArguments returns the arguments with which pod 0 joins the cluster of another release.
+func (p *pod) joinArguments(ctx context.Context) ([]string, error) {
+	supplied, err := p.api.Secret(ctx, p.joinSecret)
+	token := strings.TrimSpace(string(supplied[podToken]))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the Secret %s: %w", p.joinSecret, err)
+	case token == "":
+		return nil, fmt.Errorf("the Secret %s has no key %q", p.joinSecret, podToken)
+	}
+	return []string{"--token", token, "--region", p.region}, nil
 }
 
 // waitToRetry waits before the next attempt.

@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/kube"
@@ -32,7 +34,7 @@ func testPod(t *testing.T, s *kubetest.Server, ordinal int) *pod {
 // the given name as its root key and its token.
 func startPod(t *testing.T, p *pod, cluster string) string {
 	t.Helper()
-	args, err := p.runArguments(t.Context())
+	args, err := p.runArguments(t.Context(), 0)
 	cli.Must(err)
 	if slices.Contains(args, "--init") {
 		cli.Must(os.Mkdir(filepath.Join(p.data, OfflineFolder), 0o700))
@@ -41,7 +43,7 @@ func startPod(t *testing.T, p *pod, cluster string) string {
 	cli.Must(os.WriteFile(filepath.Join(p.data, NodeFile), nil, 0o600))
 	ctx, cancel := context.WithTimeout(t.Context(), 10*podPollInterval)
 	defer cancel()
-	p.maintainSecret(ctx, func(context.Context, string) (string, error) { return cluster, nil })
+	p.maintainSecret(ctx, func(context.Context) (string, error) { return cluster, nil })
 	if ctx.Err() != nil {
 		t.Fatalf("%s did not set up the Secret", p.name)
 	}
@@ -87,6 +89,53 @@ func TestDeletedJoinSecretIsPublishedAgain(t *testing.T) {
 	cli.Must(os.WriteFile(filepath.Join(p.data, NodeFile), nil, 0o600))
 	if args := startPod(t, p, "again"); strings.Contains(args, "--init") || !slices.Equal(s.Secrets(), []string{"join"}) {
 		t.Errorf("arguments %q, Secrets %v", args, s.Secrets())
+	}
+}
+
+func TestPodJoinsWithSuppliedSecret(t *testing.T) {
+	s := kubetest.New(t)
+	p := testPod(t, s, 0)
+	p.joinSecret, p.addresses = "supplied", []string{"iad-0.example.org:443"}
+	if _, err := p.firstStartArguments(t.Context(), 0); !errors.Is(err, kube.ErrNotFound) {
+		t.Fatalf("without the Secret, pod 0 must wait instead of creating a cluster; got %v", err)
+	}
+	cli.Must(p.api.CreateSecret(t.Context(), "supplied", map[string][]byte{"other": nil}))
+	if _, err := p.runArguments(t.Context(), 0); err == nil || !strings.Contains(err.Error(), `no key "token"`) {
+		t.Errorf("a Secret without a token: got %v", err)
+	}
+	cli.Must(p.api.SetSecretKey(t.Context(), "supplied", podToken, []byte("first@fra:443\n")))
+	if args := startPod(t, p, "own"); !strings.HasSuffix(args, "--advertise iad-0.example.org:443 --token first@fra:443 --region fra") {
+		t.Errorf("first start: %q", args)
+	}
+
+	p.data = t.TempDir() // the supplied token is used up, so a new volume joins through the other pods
+	for attempt, pod := range []int{1, 2, 1} {
+		args, err := p.runArguments(t.Context(), attempt)
+		if got := strings.Join(args, " "); err != nil || !strings.Contains(got, "--token own@") || !strings.HasSuffix(got, "--join "+p.podAddr(pod)) {
+			t.Errorf("attempt %d: %q, %v", attempt, got, err)
+		}
+	}
+	p.ordinal = 1
+	if _, err := p.runArguments(t.Context(), 0); err == nil {
+		t.Error("a pod without a public address starts")
+	}
+}
+
+func TestPodTakesItsNewAddress(t *testing.T) {
+	p := testPod(t, kubetest.New(t), 0)
+	o := clusterOptions{dir: p.data, cluster: "starling", regions: []string{"fra"}, listen: "0.0.0.0:7400", addr: p.podAddr(0), survive: "node", app: "demo", certLife: time.Hour}
+	cli.Must(o.check())
+	_, _, err := o.createAtomically()
+	cli.Must(err)
+	before, err := os.ReadFile(configFileIn(p.data))
+	cli.Must(err)
+	t.Setenv(EnvPrefix+"LOG_LEVEL", "debug") // must stay out of the file
+	p.addresses = []string{"fra-0.example.org:443"}
+	_, err = p.runArguments(t.Context(), 0)
+	cli.Must(err)
+	after, err := os.ReadFile(configFileIn(p.data))
+	if want := strings.Replace(string(before), p.podAddr(0), p.addresses[0], 1); err != nil || string(after) != want || want == string(before) {
+		t.Errorf("got %v and\n%s\nwant\n%s", err, after, want)
 	}
 }
 

@@ -26,23 +26,27 @@ const (
 )
 
 // newJoinToken asks the pod's node for a token that admits the other pods.
-func (a *app) newJoinToken(ctx context.Context, region string) (string, error) {
+func (a *app) newJoinToken(ctx context.Context) (string, error) {
+	cfg, err := readNodeFile(a.Data)
+	if err != nil {
+		return "", err
+	}
 	info, err := cli.CallOp(ctx, a.App, admin.CreateJoinToken, admin.CreateJoinTokenArgs{
-		ID: rand.Text(), Region: region, Seconds: int64(podTokenLife.Seconds()), Signer: true, Many: true,
+		ID: rand.Text(), Region: cfg.Region, Seconds: int64(podTokenLife.Seconds()), Signer: true, Many: true,
 	})
 	return info.Token, err
 }
 
 // maintainSecret waits until this pod has a node. It then makes sure that the join Secret exists and is
 // owned by the cluster's volumes. It returns when both are true, or when ctx ends.
-func (p *pod) maintainSecret(ctx context.Context, newToken func(ctx context.Context, region string) (string, error)) {
+func (p *pod) maintainSecret(ctx context.Context, newToken func(context.Context) (string, error)) {
 	var token string // kept across retries, so that only one token is created
 	for warned := ""; ; {
 		if configFileIn(p.data) != "" {
 			_, err := p.api.Secret(ctx, p.secret)
 			if errors.Is(err, kube.ErrNotFound) && p.ordinal == 0 {
 				if err = nil; token == "" {
-					token, err = newToken(ctx, p.region)
+					token, err = newToken(ctx)
 				}
 				if err == nil {
 					err = p.publish(ctx, token)

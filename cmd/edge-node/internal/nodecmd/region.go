@@ -75,7 +75,7 @@ replace a lost signer, or to renew the CA before it expires after five years.`,
 
 func (a *app) addRegion(ctx context.Context, r newRegion) error {
 	dir := cmp.Or(r.offline, filepath.Join(r.data, OfflineFolder))
-	root, err := loadRoot(dir)
+	root, err := a.loadRoot(dir)
 	if err != nil {
 		return err
 	}
@@ -98,6 +98,9 @@ func (a *app) addRegion(ctx context.Context, r newRegion) error {
 			Data    string `json:"data"`
 			Running bool   `json:"running"` // false = the node loads the CA at its next start
 		}{root.Cluster(), r.region, r.data, running})
+	}
+	if dir == "-" {
+		dir = "the root CA"
 	}
 	when := "signs"
 	if !running {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -19,7 +20,10 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-const offlineUsage = `folder that contains the root CA (default: "offline" in the --data folder)`
+const offlineUsage = `folder that contains the root CA, or - to read its certificate and key from standard input (default: "offline" in the --data folder)`
+
+// maxRootBytes limits the root CA on standard input.
+const maxRootBytes = 64 << 10
 
 func (a *app) sitesAddCommand() *cobra.Command {
 	var site admin.AddSiteArgs
@@ -115,7 +119,7 @@ type siteSigner struct {
 }
 
 func (a *app) issueSiteSigner(site, offline string) (siteSigner, error) {
-	root, err := loadRoot(cmp.Or(offline, filepath.Join(a.Data, OfflineFolder)))
+	root, err := a.loadRoot(cmp.Or(offline, filepath.Join(a.Data, OfflineFolder)))
 	if err != nil {
 		return siteSigner{}, err
 	}
@@ -127,7 +131,18 @@ func (a *app) issueSiteSigner(site, offline string) (siteSigner, error) {
 	return siteSigner{string(authority.PEM()), string(key)}, err
 }
 
-func loadRoot(dir string) (*identity.Authority, error) {
+func (a *app) loadRoot(dir string) (*identity.Authority, error) {
+	if dir == "-" {
+		text, err := io.ReadAll(io.LimitReader(a.Stdin, maxRootBytes))
+		if err != nil {
+			return nil, err
+		}
+		root, err := identity.Load(text, text)
+		if err != nil {
+			return nil, fmt.Errorf("%w: standard input must contain root.crt and root.key: %w", ErrNoRoot, err)
+		}
+		return root, nil
+	}
 	root, err := LoadAuthority(dir, "root")
 	if errors.Is(err, fs.ErrNotExist) {
 		root, err = LoadAuthority(dir, "ca") // its name in the folder of "edge-node dev"

@@ -102,7 +102,7 @@ func (s *Server) createSecret(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// patchSecret supports only a strategic merge of owners.
+// patchSecret supports only a strategic merge of owners and keys.
 func (s *Server) patchSecret(w http.ResponseWriter, r *http.Request) {
 	var patch secret
 	switch found := s.secrets[r.PathValue("name")]; {
@@ -114,6 +114,7 @@ func (s *Server) patchSecret(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 	default:
 		found.Metadata.OwnerReferences = append(found.Metadata.OwnerReferences, patch.Metadata.OwnerReferences...)
+		maps.Copy(found.Data, patch.Data)
 	}
 }
 
