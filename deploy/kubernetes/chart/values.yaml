@@ -1,3 +1,5 @@
+# A value that would have no effect, such as replicas in pop mode, is an error.
+
 # cluster: a StatefulSet behind one Service, for managed Kubernetes.
 # pop: one node per host on the host network, for points of presence. The nodes join an
 # existing cluster with the token in join.secret.
@@ -11,15 +13,28 @@ cluster: starling
 # Number of nodes in cluster mode. Three nodes tolerate the loss of one.
 replicas: 3
 
+# These two apply when this release creates the cluster.
+otherRegions: [] # regions whose releases will join
+demoApp: true # an open app, in which any user can create rooms; use false in production
+
 image:
   repository: ghcr.io/starling-im/edge-node
   tag: "" # default: "v" and the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Pop mode only: a Secret whose key "token" holds the output of edge-node join-token create --many.
+# Joins an existing cluster: a Secret whose key "token" holds the output of edge-node join-token create.
+# Pop mode needs a token with --many. Cluster mode uses the token once, for pod 0.
 join:
   secret: ""
+
+# Gives each pod a Service with a public address, which other regions and sites connect to.
+peering:
+  type: LoadBalancer # or NodePort, where the port of each address is the node port
+  annotations: {} # of all these Services
+  # One entry per pod, up to replicas or autoscaling.max, such as
+  # {address: "fra-0.example.org:7400", annotations: {}, loadBalancerIP: ""}
+  pods: []
 
 service:
   type: LoadBalancer
@@ -37,6 +52,35 @@ service:
   loadBalancerIP: ""
   loadBalancerSourceRanges: []
 
+# Routes for WebSocket, server-sent events and the API. They carry no QUIC, and reach the pods without TLS.
+ingress:
+  hosts: []
+  className: ""
+  annotations: {}
+  tlsSecret: ""
+httpRoute: # Gateway API
+  parentRefs: []
+  hostnames: []
+  annotations: {}
+# Networks of the proxy's pods, such as 10.244.0.0/16. Required for ingress and httpRoute.
+trustedProxies: []
+
+# A CronJob backs up the whole cluster, so set this in only one of its releases.
+backup:
+  to: "" # s3://BUCKET/PREFIX, or with claim a folder on that volume
+  claim: "" # an existing PersistentVolumeClaim
+  endpoint: "" # of an S3-compatible service; default: AWS
+  keySecret: "" # a Secret whose key "key" holds the output of edge-node backup key
+  schedule: "0 * * * *"
+  keep: 48 # 0 keeps all backups
+  extraArgs: [] # for edge-node backup create, such as --region=fra
+  env: [] # such as the bucket's credentials
+  envFrom: []
+  resources: {}
+  # Runs a Job that restores from the archive. Meanwhile no backups are made, and no clients are admitted.
+  restore: false
+  restoreArgs: [] # for edge-node backup restore, such as --at=NAME
+
 # The annotations can grant a cloud role for S3, such as eks.amazonaws.com/role-arn.
 serviceAccount:
   create: null # default: true in cluster mode, false in pop mode
@@ -51,10 +95,13 @@ web:
   names: [] # public DNS names; clients reconnect to the first name when their pod stops
 
 storage:
-  size: 10Gi
+  size: 10Gi # to change it later, see the README
   class: "" # default: the default StorageClass
   hostPath: /var/lib/starling # pop mode only
   annotations: {} # of the volume claims; cannot change after installation
+
+# Size limit of the temporary folder /tmp.
+tmpSize: 1Gi
 
 # Environment variables for "edge-node run", such as STARLING_LOG_LEVEL: info. Values must be strings.
 # STARLING_MAX_FEATURE_LEVEL: "1" holds the feature level, so that an upgrade can be rolled back.

@@ -42,6 +42,48 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- (.Values.serviceAccount).name | default (include "starling.createsAccount" . | empty | ternary "default" (include "starling.name" .)) }}
 {{- end }}
 
+{{/* Not empty if an Ingress or an HTTPRoute leads to the pods. */}}
+{{- define "starling.routed" -}}
+{{- if or (.Values.ingress).hosts (.Values.httpRoute).parentRefs }}true{{ end }}
+{{- end }}
+
+{{/* The public address to which clients reconnect, if the values name one. */}}
+{{- define "starling.clientAddress" -}}
+{{- if and .Values.web.names (eq .Values.mode "cluster") }}
+{{- first .Values.web.names }}:{{ .Values.service.port }}
+{{- else }}
+{{- with concat ((.Values.ingress).hosts | default list) ((.Values.httpRoute).hostnames | default list) }}
+{{- if not (hasPrefix "*" (first .)) }}{{ first . }}:443{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The selector of the Services for clients. It matches no pod during a restore. */}}
+{{- define "starling.clientSelector" -}}
+{{ include "starling.selector" . }}
+{{- if (.Values.backup).restore }}
+starling.im/closed-for: restore
+{{- end }}
+{{- end }}
+
+{{/* Takes a port and a node port, which may be empty. Returns the TCP and the UDP port of a Service as JSON. */}}
+{{- define "starling.ports" -}}
+{{- $ports := list }}
+{{- range $name, $protocol := dict "quic" "UDP" "https" "TCP" }}
+{{- $port := dict "name" $name "protocol" $protocol "port" (first $ | int) "targetPort" $name }}
+{{- with last $ }}{{ $_ := set $port "nodePort" (int .) }}{{ end }}
+{{- $ports = append $ports $port }}
+{{- end }}
+{{- toJson $ports }}
+{{- end }}
+
+{{/* Not empty unless extraVolumeMounts has its own /tmp. */}}
+{{- define "starling.addsTmp" -}}
+{{- $paths := list }}
+{{- range .Values.extraVolumeMounts }}{{ $paths = append $paths (clean .mountPath) }}{{ end }}
+{{- if not (has "/tmp" $paths) }}true{{ end }}
+{{- end }}
+
 {{/* Takes a map of default fields and a map of overrides. An override of null removes the field. */}}
 {{- define "starling.override" -}}
 {{- $fields := first . }}
@@ -60,6 +102,9 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 ports:
   - {name: quic, containerPort: 7400, protocol: UDP}
   - {name: https, containerPort: 7400, protocol: TCP}
+  {{- if include "starling.routed" . }}
+  - {name: http, containerPort: 7480, protocol: TCP}
+  {{- end }}
 startupProbe:
   httpGet: {path: /livez, port: https, scheme: HTTPS}
   periodSeconds: 2
@@ -68,11 +113,10 @@ livenessProbe:
   httpGet: {path: /livez, port: https, scheme: HTTPS}
   timeoutSeconds: 5
 readinessProbe:
-  httpGet: {path: /healthz, port: https, scheme: HTTPS}
+  httpGet: {path: "/healthz?caught_up", port: https, scheme: HTTPS}
   periodSeconds: 2
   timeoutSeconds: 2
-{{- $defaults := dict "readOnlyRootFilesystem" true "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) }}
-securityContext: {{- include "starling.override" (list $defaults .Values.securityContext) | nindent 2 }}
+securityContext: {{- include "starling.securityContext" . | nindent 2 }}
 {{- with .Values.envFrom }}
 envFrom: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -99,8 +143,16 @@ resources:
 - {name: STARLING_WEB_CERT, value: /web/tls.crt}
 - {name: STARLING_WEB_KEY, value: /web/tls.key}
 {{- end }}
-{{- if and .Values.web.names (eq .Values.mode "cluster") (not (hasKey .Values.settings "STARLING_ADVERTISE_CLIENTS")) }}
-- {name: STARLING_ADVERTISE_CLIENTS, value: "{{ first .Values.web.names }}:{{ .Values.service.port }}"}
+{{- with include "starling.clientAddress" . }}
+{{- if not (hasKey $.Values.settings "STARLING_ADVERTISE_CLIENTS") }}
+- {name: STARLING_ADVERTISE_CLIENTS, value: {{ quote . }}}
+{{- end }}
+{{- end }}
+{{- with .Values.trustedProxies }}
+- {name: STARLING_TRUSTED_PROXIES, value: {{ join "," . | quote }}}
+{{- end }}
+{{- if include "starling.routed" . }}
+- {name: STARLING_LISTEN_HTTP, value: "0.0.0.0:7480"}
 {{- end }}
 {{- with .Values.autoscaling }}
 {{- if and .enabled (.predictive).enabled }}
@@ -121,8 +173,12 @@ resources:
 {{- end }}
 {{- end }}
 
-{{/* The optional volumes of both modes, and their mounts. */}}
+{{/* The volumes of both modes, and their mounts. */}}
 {{- define "starling.volumes" -}}
+{{- if include "starling.addsTmp" . }}
+- name: starling-tmp
+  emptyDir: {sizeLimit: {{ .Values.tmpSize | default "1Gi" }}}
+{{- end }}
 {{- with .Values.web.secret }}
 - name: web
   secret: {secretName: {{ . }}, defaultMode: 0440}
@@ -133,12 +189,20 @@ resources:
 {{- end }}
 
 {{- define "starling.mounts" -}}
+{{- if include "starling.addsTmp" . }}
+- {name: starling-tmp, mountPath: /tmp}
+{{- end }}
 {{- if .Values.web.secret }}
 - {name: web, mountPath: /web, readOnly: true}
 {{- end }}
 {{- with .Values.extraVolumeMounts }}
 {{ toYaml . }}
 {{- end }}
+{{- end }}
+
+{{- define "starling.securityContext" -}}
+{{- $defaults := dict "readOnlyRootFilesystem" true "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) }}
+{{- include "starling.override" (list $defaults .Values.securityContext) }}
 {{- end }}
 
 {{- define "starling.podSecurityContext" -}}

@@ -36,6 +36,16 @@ rules:
   - apiGroups: [""] # to see whether other pods stop at the same time
     resources: [pods]
     verbs: [get]
+  - apiGroups: [""] # to restore a port that a client-side apply has dropped
+    resources: [services]
+    resourceNames: [{{ $name }}{{ range $i, $_ := (.Values.peering).pods }}, {{ $name }}-{{ $i }}{{ end }}]
+    verbs: [get, patch]
+  {{- with .Values.join.secret }}
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ . }}]
+    verbs: [get]
+  {{- end }}
   {{- if .Values.autoscaling.enabled }}
   - apiGroups: [apps] # to undo a sudden scale-down
     resources: [statefulsets/scale]

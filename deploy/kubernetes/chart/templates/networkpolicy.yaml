@@ -13,4 +13,12 @@ spec:
     - ports:
         - {port: 7400, protocol: UDP}
         - {port: 7400, protocol: TCP}
+    {{- if include "starling.routed" . }}
+    - ports: [{port: 7480, protocol: TCP}]
+      from:
+        - namespaceSelector: {} # some network plugins do not match pods by address
+        {{- range .Values.trustedProxies }}
+        - ipBlock: {cidr: {{ quote . }}}
+        {{- end }}
+    {{- end }}
 {{- end }}

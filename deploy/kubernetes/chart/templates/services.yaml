@@ -1,14 +1,13 @@
 {{- if eq .Values.mode "cluster" }}
 {{- $name := include "starling.name" . }}
-{{- $port := .Values.service.port }}
+{{- $ports := include "starling.ports" (list .Values.service.port .Values.service.nodePort) }}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "starling.labelsWith" (list . .Values.service.labels) | nindent 4 }}
-  {{- with .Values.service.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  # The pods restore these ports if a client-side apply merges them into one.
+  annotations: {{- merge (dict "starling.im/ports" $ports) (.Values.service.annotations | default dict) | toYaml | nindent 4 }}
 spec:
   type: {{ .Values.service.type }}
   {{- if ne .Values.service.type "ClusterIP" }}
@@ -23,17 +22,8 @@ spec:
   {{ $field }}: {{ toJson . }}
   {{- end }}
   {{- end }}
-  selector: {{- include "starling.selector" . | nindent 4 }}
-  ports:
-    {{- range $name, $protocol := dict "quic" "UDP" "https" "TCP" }}
-    - name: {{ $name }}
-      protocol: {{ $protocol }}
-      port: {{ $port }}
-      targetPort: {{ $name }}
-      {{- with $.Values.service.nodePort }}
-      nodePort: {{ . }}
-      {{- end }}
-    {{- end }}
+  selector: {{- include "starling.clientSelector" . | nindent 4 }}
+  ports: {{- fromJsonArray $ports | toYaml | nindent 4 }}
 ---
 {{- end }}
 # Lets Prometheus discover the nodes, and gives the pods of the StatefulSet stable DNS names.

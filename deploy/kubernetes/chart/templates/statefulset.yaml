@@ -1,3 +1,4 @@
+{{- include "starling.check" . }}
 {{- if eq .Values.mode "cluster" }}
 {{- $name := include "starling.name" . }}
 apiVersion: apps/v1
@@ -34,7 +35,8 @@ spec:
     metadata:
       labels: {{- include "starling.labelsWith" (list . .Values.podLabels) | nindent 8 }}
       {{- $istio := dict "traffic.sidecar.istio.io/excludeInboundPorts" "7400" "traffic.sidecar.istio.io/excludeOutboundPorts" "7400" }}
-      {{- with merge (dict) (.Values.podAnnotations | default dict) (ternary $istio dict .Values.istio.enabled) }}
+      {{- $evictable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "starling-tmp" }}
+      {{- with merge (dict) (.Values.podAnnotations | default dict) $evictable (ternary $istio dict .Values.istio.enabled) }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
@@ -59,6 +61,19 @@ spec:
             - --cluster={{ .Values.cluster }}
             - --service={{ $name }}-nodes
             - --secret={{ include "starling.secret" . }}
+            {{- /* Images before 0.4.0 lack these flags, so they appear only when needed. */}}
+            {{- with .Values.join.secret }}
+            - --join-secret={{ . }}
+            {{- end }}
+            {{- with .Values.otherRegions }}
+            - --other-regions={{ join "," . }}
+            {{- end }}
+            {{- if eq (toString .Values.demoApp) "false" }}
+            - --no-app
+            {{- end }}
+            {{- range (.Values.peering).pods }}
+            - {{ print "--addresses=" .address | quote }}
+            {{- end }}
           env: {{- include "starling.env" . | nindent 12 }}
           lifecycle:
             preStop:

@@ -47,7 +47,7 @@ tests:
           path: "spec.template.spec.containers[0].env"
           content: {name: REGION, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/region']"}}}
 
-  - it: grants access to the join Secret, the volume claims, the pods and its StatefulSet only
+  - it: grants access to the join Secret, the volume claims, the pods and its StatefulSet and Service only
     template: account.yaml
     documentSelector: {path: kind, value: Role}
     asserts:
@@ -59,6 +59,7 @@ tests:
             - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get]}
             - {apiGroups: [apps], resources: [statefulsets], resourceNames: [chat-starling], verbs: [get]}
             - {apiGroups: [""], resources: [pods], verbs: [get]}
+            - {apiGroups: [""], resources: [services], resourceNames: [chat-starling], verbs: [get, patch]}
 
   - it: keeps its own port out of Istio
     templates: [statefulset.yaml, istio.yaml]

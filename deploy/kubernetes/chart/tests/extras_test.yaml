@@ -16,7 +16,7 @@ tests:
       - equal: {path: "spec.template.spec.initContainers[0].name", value: prepare}
       - isSubset: {path: spec.template.metadata.labels, content: {team: chat, tier: edge, app.kubernetes.io/name: starling}}
       - equal: {path: spec.selector.matchLabels, value: {app.kubernetes.io/name: starling, app.kubernetes.io/instance: chat}}
-      - equal: {path: spec.template.metadata.annotations, value: {example.org/logs: json}}
+      - isSubset: {path: spec.template.metadata.annotations, content: {example.org/logs: json}}
       - isSubset: {path: spec.template.spec, content: {serviceAccountName: nodes, priorityClassName: high}}
       - exists: {path: spec.template.spec.affinity.nodeAffinity}
       - isSubset: {path: spec.template.spec.securityContext, content: {runAsUser: 1000, runAsNonRoot: true}}
@@ -24,6 +24,7 @@ tests:
       - isSubset: {path: "spec.template.spec.containers[0].securityContext", content: {readOnlyRootFilesystem: false, allowPrivilegeEscalation: false}}
 
   - it: adds them to the DaemonSet
+    release: {upgrade: true} # an installation refuses the values without effect
     template: daemonset.yaml
     set: {mode: pop, join.secret: pops}
     asserts: *pod
@@ -37,6 +38,7 @@ tests:
           content: {sessionAffinity: ClientIP, loadBalancerClass: example.org/balancer, externalTrafficPolicy: Cluster, ipFamilies: [IPv6, IPv4]}
 
   - it: omits the load balancer's fields from other Service types
+    release: {upgrade: true} # an installation refuses the values without effect
     template: services.yaml
     documentSelector: {path: metadata.name, value: chat-starling}
     set: {service.type: NodePort}
@@ -48,6 +50,7 @@ tests:
     asserts: [{isSubset: {path: metadata, content: {name: nodes, annotations: {example.org/role: chat}}}}]
 
   - it: binds the Role to an existing ServiceAccount
+    release: {upgrade: true} # an installation refuses the values without effect
     template: account.yaml
     set: {serviceAccount.create: false}
     asserts:

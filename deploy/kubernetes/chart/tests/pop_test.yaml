@@ -12,5 +12,6 @@ tests:
   - it: has no balancer, no volumes and no rights
     templates: [statefulset.yaml, account.yaml, networkpolicy.yaml, istio.yaml]
     set: {istio.enabled: true}
+    release: {upgrade: true} # an installation refuses that value
     asserts:
       - hasDocuments: {count: 0}

@@ -14,7 +14,7 @@ tests:
     asserts:
       - contains: {path: "spec.template.spec.containers[0].env", content: {name: STARLING_WEB_CERT, value: /web/tls.crt}}
       - contains: {path: "spec.template.spec.containers[0].env", content: {name: STARLING_ADVERTISE_CLIENTS, value: "chat.example.org:443"}}
-      - equal: {path: "spec.template.spec.volumes[0].secret.secretName", value: chat-tls}
+      - equal: {path: "spec.template.spec.volumes[1].secret.secretName", value: chat-tls}
 
   - it: has a name and a place, if it is to be made
     set: {web.secret: ""}

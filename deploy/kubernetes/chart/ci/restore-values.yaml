@@ -1,0 +1,2 @@
+region: fra
+backup: {to: chat, claim: backups, restore: true, restoreArgs: [--homes=fra]}
