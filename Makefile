@@ -22,9 +22,8 @@ image: ## build the container image and load it into podman or docker
 release: ## build and sign dist/: make release VERSION=v1.2.3 SIGNING_KEY=file
 	SIGNING_KEY="$(SIGNING_KEY)" .ci/release "$(VERSION)"
 
-e2e-k8s: ## test the Helm chart on a local Kubernetes (root, Debian; over 7 min, plus 30 min for the first build)
-	command -v containerd >/dev/null && command -v etcd >/dev/null && command -v prometheus >/dev/null || apt-get install -y -qq containerd etcd-server containernetworking-plugins conntrack prometheus >/dev/null
-	deploy/kubernetes/e2e/build >/dev/null
+e2e-k8s: ## test the Helm chart on a local Kubernetes (root, Debian; 15 min; without micromamba, plus 20 min for the first build)
+	command -v containerd >/dev/null && command -v etcd >/dev/null && command -v prometheus >/dev/null && command -v nft >/dev/null || apt-get install -y -qq containerd etcd-server containernetworking-plugins conntrack nftables prometheus >/dev/null
 	deploy/kubernetes/e2e/test $(SCENARIO)
 
 e2e-canary: ## test a canary rollout and rollback (idle machine; 5 min)

@@ -50,7 +50,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/search.md":          searchMessages,
 	"docs/guide/sdks.md":            func(*testing.T, *document) {}, // no commands; the CI step of each SDK installs its package
 	"docs/guide/offline.md":         func(*testing.T, *document) {}, // no commands; see sdk/conformance/offline
-	"docs/guide/scaling.md":         func(*testing.T, *document) {}, // no commands; make e2e-k8s tests the chart
+	"docs/guide/scaling.md":         func(*testing.T, *document) {}, // no commands; make e2e-k8s SCENARIO=autoscale tests the chart
 	"docs/guide/backup.md":          backUp,
 	"docs/guide/web-chat.md":        func(*testing.T, *document) {}, // no commands; web/e2e tests the page
 	"docs/guide/bot-behavior.md":    func(*testing.T, *document) {}, // no commands
