@@ -11,10 +11,8 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/space"
-	"github.com/starling-im/starling/internal/ops/catchup"
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/pki"
-	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/ops/timesync"
 )
 
@@ -143,12 +141,6 @@ func (a *assembly) newClock() *clock.Source {
 		return clock.New(a.hooks.ReadClocks)
 	}
 	return clock.New(func() (system, monotonic time.Time) { return a.env.Now(), time.Now() })
-}
-
-func (a *assembly) buildCatchUp(reconciler *placement.Reconciler) {
-	a.catchUp = add(a, catchup.New(catchup.Config{
-		Cluster: a.cluster, Registry: a.registry, Log: a.log, DataDir: a.cfg.Data, Explain: reconciler.Explain, Wanted: reconciler.Wanted,
-	}))
 }
 
 func (a *assembly) buildTimeSync() {
