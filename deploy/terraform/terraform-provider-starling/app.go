@@ -2,12 +2,17 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
+	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -18,20 +23,37 @@ type app struct {
 	Homes []string `tfsdk:"homes"`
 	Open  *bool    `tfsdk:"open"`
 
-	EditS           *int64  `tfsdk:"edit_s"`
-	RecallS         *int64  `tfsdk:"recall_s"`
-	KeepS           *int64  `tfsdk:"keep_s"`
-	KeepMessages    *int64  `tfsdk:"keep_messages"`
-	Guests          *bool   `tfsdk:"guests"`
-	Devices         *string `tfsdk:"devices"`
-	Sealed          *bool   `tfsdk:"sealed"`
-	Origins         *string `tfsdk:"origins"`
-	ReservedRooms   *string `tfsdk:"reserved_rooms"`
-	ChatPage        *bool   `tfsdk:"chat_page"`
-	StreamUnchecked *bool   `tfsdk:"stream_unchecked"`
+	appSettings
 
 	Quota map[string]int64 `tfsdk:"quota"`
 }
+
+// appSettings is the API's AppSettings. A request leaves its null fields unchanged.
+type appSettings struct {
+	EditS               *int64  `tfsdk:"edit_s" json:"editS,omitempty"`
+	RecallS             *int64  `tfsdk:"recall_s" json:"recallS,omitempty"`
+	KeepS               *int64  `tfsdk:"keep_s" json:"keepS,omitempty"`
+	KeepMessages        *int64  `tfsdk:"keep_messages" json:"keepMessages,omitempty"`
+	Guests              *bool   `tfsdk:"guests" json:"guests,omitempty"`
+	Devices             *string `tfsdk:"devices" json:"devices,omitempty"`
+	Sealed              *bool   `tfsdk:"sealed" json:"sealed,omitempty"`
+	Origins             *string `tfsdk:"origins" json:"origins,omitempty"`
+	ReservedRooms       *string `tfsdk:"reserved_rooms" json:"reservedRooms,omitempty"`
+	ChatPage            *bool   `tfsdk:"chat_page" json:"chatPage,omitempty"`
+	StreamUnchecked     *bool   `tfsdk:"stream_unchecked" json:"streamUnchecked,omitempty"`
+	UserSearch          *string `tfsdk:"user_search" json:"userSearch,omitempty"`
+	LockProfiles        *bool   `tfsdk:"lock_profiles" json:"lockProfiles,omitempty"`
+	IgnoreProfileClaims *bool   `tfsdk:"ignore_profile_claims" json:"ignoreProfileClaims,omitempty"`
+}
+
+// quotas are the fields of the API's Quota.
+var quotas = []string{
+	"connections", "sends", "egress", "stored", "files", "file_size", "tokens", "function_calls", "function_steps", "function_memory",
+	"user_streams", "user_upload_bytes", "user_tokens", "user_function_seconds", "user_searches", "user_invitations",
+}
+
+// maxQuota is the API's limit for a quota.
+const maxQuota = 1<<53 - 1
 
 func newApp() resource.Resource {
 	return &kind[app]{
@@ -40,30 +62,38 @@ func newApp() resource.Resource {
 			"homes": "Existing rooms do not move. Use a starling_rule to place new rooms.",
 			"open":  "It can be set only when the app is created.",
 		},
+		defaults: map[string]attr.Value{
+			"open": off, "edit_s": zero, "recall_s": types.Int64Value(120), "keep_s": zero, "keep_messages": zero, "guests": off,
+			"devices": types.StringValue("any"), "sealed": off, "origins": empty, "reserved_rooms": empty, "chat_page": off,
+			"stream_unchecked": off, "user_search": types.StringValue("auto"), "lock_profiles": off, "ignore_profile_claims": off,
+		},
 		schema: schema.Schema{
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
 			Attributes: map[string]schema.Attribute{
-				"name":             required("Unique in the cluster."),
-				"homes":            names("The home regions of the app's rooms. Defaults to all regions. Cannot be changed."),
-				"open":             yes("Creates rooms automatically on the first message. Cannot be changed."),
-				"edit_s":           number("How long after sending a user can edit a message, in seconds. 0 means unlimited."),
-				"recall_s":         number("How long after sending a user can delete a message, in seconds. 0 means unlimited."),
-				"keep_s":           number("The message retention period in seconds. 0 means unlimited."),
-				"keep_messages":    number("The number of most recent messages to retain per room. 0 means all."),
-				"guests":           yes("Allows clients without a token to connect."),
-				"devices":          text("The device limit per user: `any`, one of each `kind`, or `one`."),
-				"sealed":           yes("Requires encryption at rest: nodes without the app's content key reject its messages."),
-				"origins":          text("The allowed web origins, separated by commas. Empty means all."),
-				"reserved_rooms":   text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas."),
-				"chat_page":        yes("Serves the chat page for the app on every node."),
-				"stream_unchecked": yes("Shows streamed messages as they grow, before a pre-send hook has checked them."),
+				"name":                  required("Unique in the cluster."),
+				"homes":                 names("The home regions of the app's rooms. Defaults to all regions. Cannot be changed."),
+				"open":                  yes("Creates rooms automatically on the first message. Cannot be changed."),
+				"edit_s":                number("How long after sending a user can edit a message, in seconds. 0 means unlimited."),
+				"recall_s":              number("How long after sending a user can delete a message, in seconds. Defaults to 120. 0 means unlimited."),
+				"keep_s":                number("The message retention period in seconds. 0 means unlimited."),
+				"keep_messages":         number("The number of most recent messages to retain per room. 0 means all."),
+				"guests":                yes("Allows clients without a token to connect."),
+				"devices":               text("The device limit per user: `any`, one of each `kind`, or `one`."),
+				"sealed":                yes("Requires encryption at rest: nodes without the app's content key reject its messages."),
+				"origins":               text("The allowed web origins, separated by commas. Empty means all."),
+				"reserved_rooms":        text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas."),
+				"chat_page":             yes("Serves the chat page for the app on every node."),
+				"stream_unchecked":      yes("Shows streamed messages as they grow, before a pre-send hook has checked them."),
+				"user_search":           text("Who may list and search users: `users`, `backend`, or `auto`, which means `users` in an open app and `backend` in any other."),
+				"lock_profiles":         yes("Prevents users from changing their own profiles."),
+				"ignore_profile_claims": yes("Does not copy the name and picture claims of tokens into profiles."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
 					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",
 				},
 			},
 		},
-		create: createApp, read: readApp, remove: removeApp,
+		create: createApp, read: readApp, remove: removeApp, check: checkApp, patch: true,
 		update: func(ctx context.Context, m *mesh, is, _ *app) error { return updateApp(ctx, m, is) },
 	}
 }
@@ -83,11 +113,40 @@ func updateApp(ctx context.Context, m *mesh, is *app) error {
 	for name, most := range is.Quota {
 		quota[name] = most
 	}
-	return m.call(ctx, "AppService/UpdateApp", fields{"app": is.Name, "quota": quota, "settings": fields{
-		"editS": is.EditS, "recallS": is.RecallS, "keepS": is.KeepS, "keepMessages": is.KeepMessages,
-		"guests": is.Guests, "devices": is.Devices, "sealed": is.Sealed, "origins": is.Origins,
-		"reservedRooms": is.ReservedRooms, "chatPage": is.ChatPage, "streamUnchecked": is.StreamUnchecked,
-	}}, &struct{}{})
+	return m.call(ctx, "AppService/UpdateApp", fields{"app": is.Name, "quota": quota, "settings": is.appSettings}, &struct{}{})
+}
+
+func checkApp(_ context.Context, _ *mesh, is, _ *app) error {
+	errs := []error{
+		inRange("edit_s", is.EditS, 0, math.MaxUint32), inRange("recall_s", is.RecallS, 0, math.MaxUint32-1),
+		inRange("keep_s", is.KeepS, 0, math.MaxUint32), inRange("keep_messages", is.KeepMessages, 0, math.MaxUint32),
+		oneOf("devices", is.Devices, "any", "kind", "one"), oneOf("user_search", is.UserSearch, "auto", "users", "backend"),
+	}
+	for _, name := range slices.Sorted(maps.Keys(is.Quota)) {
+		errs = append(errs, oneOf("quota", &name, quotas...), inRange("quota "+name, new(is.Quota[name]), 0, maxQuota))
+	}
+	for _, origin := range canonicalOrigins(valueOf(is.Origins)) {
+		if !originForm.MatchString(origin) {
+			errs = append(errs, fmt.Errorf("invalid origin %q: must be scheme://host[:port] in ASCII, such as https://app.example.org", origin))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+var (
+	originForm  = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://(\*\.)?([a-z0-9_.-]+|\[[0-9a-f:]+\])(:[0-9]+)?$`)
+	defaultPort = regexp.MustCompile(`^(https://.*):443$|^(http://.*):80$`)
+)
+
+// canonicalOrigins returns a list of origins as the cluster stores it.
+func canonicalOrigins(list string) (origins []string) {
+	for origin := range strings.SplitSeq(list, ",") {
+		origin = defaultPort.ReplaceAllString(strings.TrimSuffix(strings.ToLower(strings.TrimSpace(origin)), "/"), "$1$2")
+		if list != "" && !slices.Contains(origins, origin) {
+			origins = append(origins, origin)
+		}
+	}
+	return origins
 }
 
 // capital matches the start of a word in a JSON name such as fileSize.
@@ -97,21 +156,21 @@ func readApp(ctx context.Context, m *mesh, is *app) error {
 	var shown struct {
 		Homes    []string
 		Open     bool
-		Settings struct {
-			EditS, RecallS, KeepS, KeepMessages       int64
-			Guests, Sealed, ChatPage, StreamUnchecked bool
-			Devices, Origins, ReservedRooms           string
-		}
-		Quota map[string]string
+		Settings appSettings
+		Quota    map[string]string
 	}
 	if err := m.call(ctx, "AppService/GetApp", fields{"app": is.Name}, &shown); err != nil {
 		return err
 	}
+	// Keep the state's spelling of a list that the cluster has normalized.
 	s := &shown.Settings
-	is.Homes, is.Open = all(shown.Homes), &shown.Open
-	is.EditS, is.RecallS, is.KeepS, is.KeepMessages = &s.EditS, &s.RecallS, &s.KeepS, &s.KeepMessages
-	is.Guests, is.Devices, is.Sealed, is.Origins = &s.Guests, &s.Devices, &s.Sealed, &s.Origins
-	is.ReservedRooms, is.ChatPage, is.StreamUnchecked = &s.ReservedRooms, &s.ChatPage, &s.StreamUnchecked
+	if is.Origins != nil && strings.Join(canonicalOrigins(*is.Origins), ",") == valueOf(s.Origins) {
+		s.Origins = is.Origins
+	}
+	if is.ReservedRooms != nil && strings.ReplaceAll(*is.ReservedRooms, ", ", ",") == valueOf(s.ReservedRooms) {
+		s.ReservedRooms = is.ReservedRooms
+	}
+	is.Homes, is.Open, is.appSettings = all(shown.Homes), &shown.Open, *s
 	quota := map[string]int64{}
 	for name, text := range shown.Quota {
 		name = strings.ToLower(capital.ReplaceAllString(name, "_$0"))

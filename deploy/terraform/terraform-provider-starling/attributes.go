@@ -1,6 +1,7 @@
 package main
 
 import (
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
@@ -34,6 +35,48 @@ func secret(is string) schema.StringAttribute {
 
 func told(is string) schema.StringAttribute {
 	return schema.StringAttribute{Computed: true, MarkdownDescription: is}
+}
+
+// The following attributes are null in the state if the configuration omits them.
+
+func optional(doc string) schema.Attribute {
+	return schema.StringAttribute{Optional: true, MarkdownDescription: doc}
+}
+
+func sensitive(doc string) schema.Attribute {
+	return schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: doc}
+}
+
+func toggle(doc string) schema.Attribute {
+	return schema.BoolAttribute{Optional: true, MarkdownDescription: doc}
+}
+
+func optionalSet(doc string) schema.Attribute {
+	return schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: doc}
+}
+
+// Defaults of settings.
+var (
+	off     = types.BoolValue(false)
+	zero    = types.Int64Value(0)
+	empty   = types.StringValue("")
+	noNames = stringSet()
+)
+
+func stringSet(names ...string) types.Set {
+	values := []attr.Value{}
+	for _, name := range names {
+		values = append(values, types.StringValue(name))
+	}
+	return types.SetValueMust(types.StringType, values)
+}
+
+// optionalList returns the cluster's list. An empty one is null unless the state has a list.
+func optionalList(state, cluster []string) []string {
+	if state == nil && len(cluster) == 0 {
+		return nil
+	}
+	return all(cluster)
 }
 
 // all is a list that is never nil, since nothing said is something else than nothing there.

@@ -86,18 +86,6 @@ func newBot() resource.Resource {
 
 func botAttributes() map[string]schema.Attribute {
 	type attributes = map[string]schema.Attribute
-	optional := func(doc string) schema.Attribute {
-		return schema.StringAttribute{Optional: true, MarkdownDescription: doc}
-	}
-	sensitive := func(doc string) schema.Attribute {
-		return schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: doc}
-	}
-	toggle := func(doc string) schema.Attribute {
-		return schema.BoolAttribute{Optional: true, MarkdownDescription: doc}
-	}
-	set := func(doc string) schema.Attribute {
-		return schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: doc}
-	}
 	byName := func(doc string, nested attributes) schema.Attribute {
 		return schema.MapNestedAttribute{Optional: true, MarkdownDescription: doc, NestedObject: schema.NestedAttributeObject{Attributes: nested}}
 	}
@@ -111,8 +99,8 @@ func botAttributes() map[string]schema.Attribute {
 		"model":                  required("The name of the model."),
 		"system":                 optional("The system prompt."),
 		"key":                    sensitive("The provider's API key."),
-		"knowledge":              set("The knowledge bases to search for each question."),
-		"regions":                set("The regions whose nodes may call the provider. Defaults to all."),
+		"knowledge":              optionalSet("The knowledge bases to search for each question."),
+		"regions":                optionalSet("The regions whose nodes may call the provider. Defaults to all."),
 		"temperature":            temperature,
 		"context_tokens":         number("The token budget of the prompt, without the tool definitions."),
 		"auto_context":           toggle("Derives the prompt's budget from the model's context window, if the server reports it."),
@@ -143,7 +131,7 @@ func botAttributes() map[string]schema.Attribute {
 			"secret":      sensitive("Authenticates the calls."),
 			"read_only":   toggle("The tool changes nothing, so it runs without the asker's approval."),
 			"idempotent":  toggle("The tool honors the idempotency key, so a call may be repeated."),
-			"allow":       set("The tools of an MCP server that the bot may use. Defaults to all."),
+			"allow":       optionalSet("The tools of an MCP server that the bot may use. Defaults to all."),
 		}),
 	}
 }
@@ -162,10 +150,7 @@ func (b bot) set(ctx context.Context, m *mesh) error {
 }
 
 func createBot(ctx context.Context, m *mesh, b *bot) error {
-	switch err := readBot(ctx, m, &bot{App: b.App, Name: b.Name}); {
-	case err == nil:
-		return fmt.Errorf("app %s already has a bot %s: import or delete it", b.App, b.Name)
-	case !gone(err):
+	if err := refuseExisting(readBot(ctx, m, &bot{App: b.App, Name: b.Name}), b.App, "a bot", b.Name); err != nil {
 		return err
 	}
 	return b.set(ctx, m)

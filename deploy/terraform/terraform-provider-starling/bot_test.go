@@ -72,7 +72,7 @@ func TestBot(t *testing.T) {
 		Steps: []resource.TestStep{
 			{Config: fullBot, Check: complete},
 			{ResourceName: "starling_bot.helper", ImportState: true, ImportStateId: "demo/helper", ImportStateVerify: true,
-				ImportStateVerifyIdentifierAttribute: "name", ImportStateVerifyIgnore: []string{"key", "request_headers", "tools.weather.secret", "tools.weather.parameters"}},
+				ImportStateVerifyIdentifierAttribute: "name", ImportStateVerifyIgnore: []string{managedAttribute, "key", "request_headers", "tools.weather.secret", "tools.weather.parameters"}},
 			{RefreshState: true, ExpectNonEmptyPlan: true, PreConfig: func() {
 				m.run("bots", "put", "demo", "helper", "--url", "http://127.0.0.1:8080/v1", "--model", "other", "--clear-keys")
 			}},

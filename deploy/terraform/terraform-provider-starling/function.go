@@ -44,9 +44,6 @@ type deployedFunction struct {
 }
 
 func newFunction() resource.Resource {
-	set := func(doc string) schema.Attribute {
-		return schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: doc}
-	}
 	return &kind[function]{
 		name: "function", ids: []string{"app", "name"},
 		schema: schema.Schema{
@@ -55,8 +52,8 @@ func newFunction() resource.Resource {
 				"app":         required("The app that the function belongs to."),
 				"name":        required("Unique in the app."),
 				"file":        required("The path of a JavaScript or TypeScript file without imports, of a bundle, or of a WASI module. Up to 8 MiB."),
-				"hosts":       set("What `fetch` may call: `HOST`, `HOST:PORT` or `*.DOMAIN`."),
-				"rooms":       set("Prefixes of the names of the rooms that trigger the function. Defaults to all rooms."),
+				"hosts":       optionalSet("What `fetch` may call: `HOST`, `HOST:PORT` or `*.DOMAIN`."),
+				"rooms":       optionalSet("Prefixes of the names of the rooms that trigger the function. Defaults to all rooms."),
 				"fail_closed": schema.BoolAttribute{Optional: true, MarkdownDescription: "Rejects a send if `beforeSend` fails."},
 				"secrets": schema.MapAttribute{
 					Optional: true, Sensitive: true, ElementType: types.StringType,
@@ -92,7 +89,7 @@ func readCode(path string) ([]byte, error) {
 }
 
 // replanFunction plans the hash of the file, so that both an edit and another deployment are changes.
-func replanFunction(plan, was map[string]tftypes.Value) error {
+func replanFunction(plan, was attributes) error {
 	var hash any = tftypes.UnknownValue
 	if plan["file"].IsKnown() {
 		var path string
@@ -106,17 +103,14 @@ func replanFunction(plan, was map[string]tftypes.Value) error {
 		hash = fmt.Sprintf("%x", sha256.Sum256(code))
 	}
 	plan["source_sha256"] = tftypes.NewValue(tftypes.String, hash)
-	if !maps.EqualFunc(plan, was, tftypes.Value.Equal) {
+	if plan.differs(was) {
 		plan["version"] = tftypes.NewValue(tftypes.Number, tftypes.UnknownValue)
 	}
 	return nil
 }
 
 func createFunction(ctx context.Context, m *mesh, f *function) error {
-	switch err := readFunction(ctx, m, &function{App: f.App, Name: f.Name}); {
-	case err == nil:
-		return fmt.Errorf("app %s already has a function %s: import or delete it", f.App, f.Name)
-	case !gone(err):
+	if err := refuseExisting(readFunction(ctx, m, &function{App: f.App, Name: f.Name}), f.App, "a function", f.Name); err != nil {
 		return err
 	}
 	return deployFunction(ctx, m, f, new(function))

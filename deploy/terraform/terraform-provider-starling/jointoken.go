@@ -4,8 +4,15 @@ import (
 	"context"
 	"time"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+)
+
+// The API's limits for the lifetime of a token for one node, and for many.
+const (
+	maxTokenSeconds       = 7 * 24 * 3600
+	maxSharedTokenSeconds = 5 * 366 * 24 * 3600
 )
 
 type joinToken struct {
@@ -21,6 +28,7 @@ type joinToken struct {
 func newJoinToken() resource.Resource {
 	return &kind[joinToken]{
 		name: "join_token", ids: []string{"id"}, fixed: map[string]string{"region": "", "life_s": "", "many": "", "signer": ""},
+		defaults: map[string]attr.Value{"many": off, "signer": off},
 		schema: schema.Schema{
 			MarkdownDescription: "A token that allows new nodes to join. An expired token is not replaced automatically, so machines that depend on it are not recreated. Use `terraform apply -replace` to create a new one.",
 			Attributes: map[string]schema.Attribute{
@@ -34,6 +42,12 @@ func newJoinToken() resource.Resource {
 			},
 		},
 		create: createJoinToken, read: readJoinToken,
+		check: func(_ context.Context, _ *mesh, is, _ *joinToken) error {
+			if valueOf(is.Many) {
+				return inRange("life_s", is.LifeS, 0, maxSharedTokenSeconds)
+			}
+			return inRange("life_s", is.LifeS, 0, maxTokenSeconds)
+		},
 		remove: func(ctx context.Context, m *mesh, is *joinToken) error {
 			return m.call(ctx, "MeshService/DeleteJoinToken", fields{"id": is.ID}, &struct{}{})
 		},

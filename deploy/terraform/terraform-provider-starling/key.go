@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 )
@@ -14,9 +16,12 @@ type key struct {
 	Secret *string  `tfsdk:"secret"`
 }
 
+var scopes = []string{"read", "send", "manage", "act_as"}
+
 func newKey() resource.Resource {
 	return &kind[key]{
 		name: "key", ids: []string{"app", "name"}, fixed: map[string]string{"scopes": ""},
+		defaults: map[string]attr.Value{"scopes": stringSet(scopes...)},
 		schema: schema.Schema{
 			MarkdownDescription: "A key that a backend uses to sign user tokens. Any change replaces the key.",
 			Attributes: map[string]schema.Attribute{
@@ -30,6 +35,12 @@ func newKey() resource.Resource {
 			return m.call(ctx, "AppService/CreateKey", fields{"app": is.App, "keyId": is.Name, "scopes": is.Scopes}, is)
 		},
 		read: readKey,
+		check: func(_ context.Context, _ *mesh, is, _ *key) error {
+			if is.Scopes != nil && len(is.Scopes) == 0 {
+				return errors.New("scopes is empty: list some scopes, or remove it to allow all")
+			}
+			return eachOneOf("scope", is.Scopes, scopes...)
+		},
 		remove: func(ctx context.Context, m *mesh, is *key) error {
 			return m.call(ctx, "AppService/DeleteKey", fields{"app": is.App, "keyId": is.Name}, &struct{}{})
 		},

@@ -9,6 +9,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
 )
 
+// version is set by the linker in a release.
+var version = "dev"
+
 func main() {
 	err := providerserver.Serve(context.Background(), newProvider, providerserver.ServeOpts{Address: "registry.terraform.io/starling-im/starling"})
 	if err != nil {

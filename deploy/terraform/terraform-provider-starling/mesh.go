@@ -39,6 +39,11 @@ type mesh struct {
 
 	mu     sync.Mutex
 	tokens map[string]token // by app
+
+	// seen holds what Terraform has read or planned in this run.
+	seen sync.Map // of sighting
+	// written holds each resource's configuration as it was written, before ignore_changes.
+	written sync.Map // from kind and ID to attributes
 }
 
 type token struct {
@@ -77,7 +82,10 @@ func (m *mesh) dial(ctx context.Context, _, _ string) (conn net.Conn, err error)
 }
 
 // refusal is how a node says no.
-type refusal struct{ Code, Message string }
+type refusal struct {
+	Code, Message string
+	Details       []struct{ Debug struct{ Code string } } // Starling's own, more precise code
+}
 
 func (r *refusal) Error() string { return fmt.Sprintf("%s (%s)", r.Message, r.Code) }
 
@@ -87,10 +95,27 @@ func refusedWith(err error, code string) bool {
 }
 
 // errGone is that of what no list has.
-var errGone = &refusal{"not_found", "the resource does not exist"}
+var errGone = &refusal{Code: "not_found", Message: "the resource does not exist"}
 
 // gone reports whether a node has said that something is not there.
 func gone(err error) bool { return refusedWith(err, "not_found") }
+
+// deleted reports whether a node has said that a room was deleted.
+func deleted(err error) bool {
+	var r *refusal
+	return errors.As(err, &r) && len(r.Details) > 0 && r.Details[0].Debug.Code == "deleted"
+}
+
+// refuseExisting takes the result of reading a resource that is about to be created.
+func refuseExisting(readErr error, app, what, name string) error {
+	switch {
+	case readErr == nil:
+		return fmt.Errorf("app %s already has %s %s: import or delete it", app, what, name)
+	case gone(readErr):
+		return nil
+	}
+	return readErr
+}
 
 // call makes a call as an operator, such as AppService/GetApp.
 func (m *mesh) call(ctx context.Context, what string, request, answer any) error {

@@ -61,3 +61,13 @@ func (m *started) run(args ...string) string {
 	}
 	return string(out)
 }
+
+// api returns the provider's client for the cluster.
+func (m *started) api() *mesh {
+	m.t.Helper()
+	client, err := newMesh(m.context)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return client
+}

@@ -20,12 +20,12 @@ type starling struct{}
 func newProvider() provider.Provider { return starling{} }
 
 func (starling) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
-	resp.TypeName = "starling"
+	resp.TypeName, resp.Version = "starling", version
 }
 
 func (starling) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Manages the apps, keys, rooms, placement rules, webhooks, bots and join tokens of a Starling cluster.",
+		MarkdownDescription: "Manages the apps, sites and join tokens of a Starling cluster.",
 		Attributes: map[string]schema.Attribute{
 			"context": schema.StringAttribute{
 				Optional: true, Sensitive: true,
@@ -60,5 +60,5 @@ func (starling) Configure(ctx context.Context, req provider.ConfigureRequest, re
 func (starling) DataSources(context.Context) []func() datasource.DataSource { return nil }
 
 func (starling) Resources(context.Context) []func() resource.Resource {
-	return []func() resource.Resource{newApp, newKey, newRoom, newRule, newWebhook, newBot, newFunction, newJoinToken, newSite}
+	return []func() resource.Resource{newApp, newKey, newRoom, newRule, newWebhook, newBot, newFunction, newJoinToken, newSite, newPush, newIssuer, newFilter}
 }

@@ -80,7 +80,7 @@ func TestLife(t *testing.T) {
 	changed := strings.NewReplacer("86400", "3600", "sends = 500, ", "", `"News"`, `"What is new"`, `["fra"]`, `["iad", "fra"]`, `["message"]`, `["message", "edit"]`).Replace(shop)
 	imported := func(name, id string, secrets ...string) resource.TestStep {
 		return resource.TestStep{ResourceName: "starling_" + name, ImportState: true, ImportStateId: id, ImportStateVerify: true,
-			ImportStateVerifyIdentifierAttribute: map[bool]string{true: "id", false: "name"}[id == ""], ImportStateVerifyIgnore: secrets}
+			ImportStateVerifyIdentifierAttribute: map[bool]string{true: "id", false: "name"}[id == ""], ImportStateVerifyIgnore: append(secrets, managedAttribute)}
 	}
 	rule := imported("rule.eu", "shop/eu/*")
 	rule.ImportStateVerifyIdentifierAttribute = "pattern"

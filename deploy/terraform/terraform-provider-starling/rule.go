@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -24,6 +26,7 @@ func newRule() resource.Resource {
 	}
 	return &kind[rule]{
 		name: "rule", ids: []string{"app", "pattern"},
+		defaults: map[string]attr.Value{"allow": noNames, "forbid": noNames, "transit": off},
 		schema: schema.Schema{
 			MarkdownDescription: "A placement rule for an app's new rooms. The first matching rule applies, in creation order. Use `depends_on` to set the order. Existing rooms do not move.",
 			Attributes: map[string]schema.Attribute{
@@ -37,6 +40,12 @@ func newRule() resource.Resource {
 			},
 		},
 		create: set, read: readRule,
+		check: func(_ context.Context, _ *mesh, is, _ *rule) error {
+			if len(is.Homes) == 0 {
+				return errors.New("homes is empty: list at least one region")
+			}
+			return oneOf("survive", is.Survive, "node", "region", "none")
+		},
 		update: func(ctx context.Context, m *mesh, is, _ *rule) error { return set(ctx, m, is) },
 		remove: func(ctx context.Context, m *mesh, is *rule) error {
 			return m.call(ctx, "AppService/DeleteRule", fields{"app": is.App, "pattern": is.Pattern}, &struct{}{})

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -37,22 +38,25 @@ func newSite() resource.Resource {
 				"apps":      schema.SetAttribute{Required: true, ElementType: types.StringType, MarkdownDescription: "The apps that the site serves. Apps can be added, but not removed."},
 				"nodes":     schema.Int64Attribute{Optional: true, MarkdownDescription: "The number of nodes to create tokens for: 1, the default, or 3."},
 				"life_s":    schema.Int64Attribute{Optional: true, MarkdownDescription: "The lifetime of the tokens in seconds. Defaults to a day. At most a week."},
-				"chat_page": schema.BoolAttribute{Optional: true, MarkdownDescription: "Turns on the chat page of the apps."},
+				"chat_page": schema.BoolAttribute{Optional: true, MarkdownDescription: "Turns on the chat page of the apps, on all nodes. Changing it from true turns the page off."},
 				"signer":    schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The output of `edge-node sites signer`. Required to create the site. A removed site needs a new one."},
 				"tokens": schema.ListAttribute{Computed: true, Sensitive: true, ElementType: types.StringType,
 					MarkdownDescription: "A value for `edge-node sites join --token` for each node that the site lacked. Changing `nodes` or `life_s` creates new ones."},
 			},
 		},
-		create: addSite, read: readSite, remove: removeSite,
-		update: func(ctx context.Context, m *mesh, is, _ *site) error {
+		create: addSite, read: readSite, remove: removeSite, check: checkSite,
+		update: func(ctx context.Context, m *mesh, is, was *site) error {
 			planned := is.Tokens
 			err := addSite(ctx, m, is)
 			if !planned.IsUnknown() {
 				is.Tokens = planned
 			}
+			if err == nil && valueOf(was.ChatPage) && !valueOf(is.ChatPage) {
+				err = turnOffChatPages(ctx, m, was.Apps)
+			}
 			return err
 		},
-		replan: func(plan, was map[string]tftypes.Value) error {
+		replan: func(plan, was attributes) error {
 			if !plan["nodes"].Equal(was["nodes"]) || !plan["life_s"].Equal(was["life_s"]) {
 				plan["tokens"] = tftypes.NewValue(plan["tokens"].Type(), tftypes.UnknownValue)
 			}
@@ -61,13 +65,46 @@ func newSite() resource.Resource {
 	}
 }
 
-func addSite(ctx context.Context, m *mesh, is *site) error {
-	var signer map[string]string
+func checkSite(_ context.Context, _ *mesh, is, was *site) error {
+	if n := valueOf(is.Nodes); n != 0 && n != 1 && n != 3 {
+		return fmt.Errorf("invalid nodes %d: must be 1 or 3", n)
+	}
+	if was != nil && *is.Name == *was.Name {
+		for _, app := range was.Apps {
+			if !slices.Contains(is.Apps, app) {
+				return fmt.Errorf("app %s cannot be removed from site %s: apps can only be added", app, *is.Name)
+			}
+		}
+	} else if was != nil && (is.Signer == nil || *is.Signer == valueOf(was.Signer)) {
+		return fmt.Errorf("a new name replaces site %s, and site %s needs its own signer", *was.Name, *is.Name)
+	}
+	_, err := is.signer()
+	return errors.Join(err, inRange("life_s", is.LifeS, 0, maxTokenSeconds))
+}
+
+func (is *site) signer() (signer map[string]string, _ error) {
 	if is.Signer != nil && json.Unmarshal([]byte(*is.Signer), &signer) != nil {
-		return errors.New("signer must be the output of `edge-node sites signer`")
+		return nil, errors.New("signer must be the output of `edge-node sites signer`")
+	}
+	return signer, nil
+}
+
+func turnOffChatPages(ctx context.Context, m *mesh, apps []string) error {
+	for _, app := range apps {
+		if err := m.call(ctx, "AppService/UpdateApp", fields{"app": app, "settings": appSettings{ChatPage: new(false)}}, &struct{}{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func addSite(ctx context.Context, m *mesh, is *site) error {
+	signer, err := is.signer()
+	if err != nil {
+		return err
 	}
 	var added struct{ Tokens []string }
-	err := m.call(ctx, "SiteService/AddSite", fields{
+	err = m.call(ctx, "SiteService/AddSite", fields{
 		"site": is.Name, "apps": is.Apps, "nodes": is.Nodes, "lifeS": is.LifeS, "chatPage": is.ChatPage,
 		"signerChain": signer["signer_chain"], "signerKey": signer["signer_key"],
 	}, &added)

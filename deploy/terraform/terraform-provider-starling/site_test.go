@@ -35,6 +35,14 @@ resource "starling_site" "plant" {
 			return nil
 		}
 	}
+	chatPage := func(want bool) resource.TestCheckFunc {
+		return func(*terraform.State) error {
+			if got := m.run("apps", "show", "works", "--json"); strings.Contains(got, `"chat_page":true`) != want {
+				return fmt.Errorf("the app is %s, want chat_page %v", got, want)
+			}
+			return nil
+		}
+	}
 	terraformed(t, m.context, resource.TestCase{
 		CheckDestroy: shows(`"state":"removed"`),
 		Steps: []resource.TestStep{
@@ -43,6 +51,10 @@ resource "starling_site" "plant" {
 				ImportStateVerifyIdentifierAttribute: "name", ImportStateVerifyIgnore: []string{"nodes", "signer", "tokens"}},
 			{Config: config(`"demo"`, 1), Check: shows(`"apps":["demo","works"]`)},
 			{Config: config(`"demo"`, 3), Check: resource.TestCheckResourceAttr("starling_site.plant", "tokens.#", "3")},
+			{Config: config("", 3), ExpectError: regexp.MustCompile(`app demo cannot be removed`)},
+			{Config: strings.Replace(config(`"demo"`, 3), `name   = "plant"`, `name = "plan"`, 1), ExpectError: regexp.MustCompile(`needs\s+its\s+own\s+signer`)},
+			{Config: strings.Replace(config(`"demo"`, 3), "nodes ", "chat_page = true\nnodes ", 1), Check: chatPage(true)},
+			{Config: config(`"demo"`, 3), Check: chatPage(false)},
 		},
 	})
 }

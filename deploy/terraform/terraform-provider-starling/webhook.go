@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/url"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 )
@@ -29,6 +32,7 @@ const (
 func newWebhook() resource.Resource {
 	return &kind[webhook]{
 		name: "webhook", ids: []string{"app", "name"}, fixed: map[string]string{"before_send": ""},
+		defaults: map[string]attr.Value{"before_send": off, "events": noNames, "batch": zero, "within_ms": zero, "closed": off},
 		schema: schema.Schema{
 			MarkdownDescription: "A webhook that receives an app's room events, or a pre-send hook that checks its messages.",
 			Attributes: map[string]schema.Attribute{
@@ -38,17 +42,46 @@ func newWebhook() resource.Resource {
 				"before_send": yes("Makes this a pre-send hook, which can reject or rewrite a message before it is committed."),
 				"events":      names("The event types to deliver, such as `message` or `offline`. Defaults to all."),
 				"batch":       number("Delivers arrays of up to this many events. If 0, delivers single events without an array."),
-				"within_ms":   number("With `before_send`: the timeout in milliseconds."),
+				"within_ms":   number("Required with `before_send`: the timeout in milliseconds, up to 5,000."),
 				"closed":      yes("With `before_send`: rejects messages when the hook does not respond."),
 				"secret":      secret("The secret that signs requests. Returned only on creation, so an imported webhook has none."),
 			},
 		},
-		create: createWebhook, read: readWebhook,
+		create: createWebhook, read: readWebhook, check: checkWebhook,
 		update: func(ctx context.Context, m *mesh, is, _ *webhook) error { return is.set(ctx, m, &struct{}{}) },
 		remove: func(ctx context.Context, m *mesh, is *webhook) error {
 			return m.call(ctx, "HookService/DeleteHook", fields{"app": is.App, "name": is.Name}, &struct{}{})
 		},
 	}
+}
+
+// The API's limits for a webhook's batch, and for the timeout of a pre-send hook.
+const (
+	maxBatch    = 100
+	maxWithinMs = 5000
+)
+
+var eventKinds = []string{
+	"message", "action", "join", "leave", "create", "edit", "recall", "react", "pin", "invite", "kick", "ban", "mute", "appoint", "set",
+	"expire", "delete", "describe", "offline",
+}
+
+func checkWebhook(_ context.Context, _ *mesh, is, was *webhook) error {
+	if u, err := url.Parse(*is.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return errors.New("invalid url: must be an http or https URL")
+	}
+	before := valueOf(is.Before)
+	switch {
+	case was != nil && before != valueOf(was.Before):
+		return nil // Terraform plans the replacement as a new resource
+	case before && (len(is.Events) > 0 || valueOf(is.Batch) != 0):
+		return errors.New("events and batch cannot be combined with before_send")
+	case before:
+		return inRange("within_ms", new(valueOf(is.WithinMs)), 1, maxWithinMs)
+	case valueOf(is.WithinMs) != 0 || valueOf(is.Closed):
+		return errors.New("within_ms and closed require before_send")
+	}
+	return errors.Join(inRange("batch", is.Batch, 0, maxBatch), eachOneOf("event", is.Events, eventKinds...))
 }
 
 // set makes a webhook as it is to be. One that is there keeps its secret.
