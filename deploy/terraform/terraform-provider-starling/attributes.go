@@ -71,13 +71,5 @@ func stringSet(names ...string) types.Set {
 	return types.SetValueMust(types.StringType, values)
 }
 
-// optionalList returns the cluster's list. An empty one is null unless the state has a list.
-func optionalList(state, cluster []string) []string {
-	if state == nil && len(cluster) == 0 {
-		return nil
-	}
-	return all(cluster)
-}
-
 // all is a list that is never nil, since nothing said is something else than nothing there.
 func all(list []string) []string { return append([]string{}, list...) }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -17,12 +19,18 @@ type filter struct {
 	Words   []string `tfsdk:"words" json:"words"`
 	Domains []string `tfsdk:"domains" json:"domains"`
 	Mask    *bool    `tfsdk:"mask" json:"mask"`
+
+	WordList   *string `tfsdk:"word_list" json:"-"`
+	DomainList *string `tfsdk:"domain_list" json:"-"`
 }
 
 const filterKind = "HOOK_KIND_FILTER"
 
+// maxListEntries limits the lists that a refresh puts into the state. The plugin framework's time
+// for a list is quadratic, so that 5,000 entries take minutes.
+const maxListEntries = 500
+
 func newFilter() resource.Resource {
-	// Lists, because the time to compare sets is quadratic.
 	list := func(doc string) schema.Attribute {
 		return schema.ListAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: doc}
 	}
@@ -31,11 +39,13 @@ func newFilter() resource.Resource {
 		schema: schema.Schema{
 			MarkdownDescription: "A filter that rejects or masks messages with certain words or links.",
 			Attributes: map[string]schema.Attribute{
-				"app":     required("The app that the filter belongs to."),
-				"name":    required("Unique among the app's filters and webhooks."),
-				"words":   list("The blocked words. `*` before or after a word also matches it inside other words, and `!WORD` allows a word."),
-				"domains": list("The blocked link domains, with their subdomains. `*` matches all links, and `!DOMAIN` allows a domain."),
-				"mask":    toggle("Replaces matches with `*` instead of rejecting the message."),
+				"app":         required("The app that the filter belongs to."),
+				"name":        required("Unique among the app's filters and webhooks."),
+				"words":       list("The blocked words. `*` before or after a word also matches it inside other words, and `!WORD` allows a word."),
+				"domains":     list("The blocked link domains, with their subdomains. `*` matches all links, and `!DOMAIN` allows a domain."),
+				"word_list":   optional("More words, one per line, as from `file`. Use it for over 500 words, because long lists make plans slow."),
+				"domain_list": optional("More domains, one per line."),
+				"mask":        toggle("Replaces matches with `*` instead of rejecting the message."),
 			},
 		},
 		create: func(ctx context.Context, m *mesh, is *filter) error {
@@ -46,7 +56,7 @@ func newFilter() resource.Resource {
 		},
 		read: readFilter, update: setFilter,
 		check: func(_ context.Context, _ *mesh, is, _ *filter) error {
-			if len(is.Words)+len(is.Domains) == 0 {
+			if len(entries(is.Words, is.WordList))+len(entries(is.Domains, is.DomainList)) == 0 {
 				return errors.New("a filter requires at least one word or domain")
 			}
 			return nil
@@ -58,8 +68,30 @@ func newFilter() resource.Resource {
 }
 
 func setFilter(ctx context.Context, m *mesh, is, _ *filter) error {
-	is.Kind = filterKind
-	return m.call(ctx, "HookService/SetHook", fields{"app": is.App, "hook": is}, &struct{}{})
+	hook := filter{Name: is.Name, Kind: filterKind, Mask: is.Mask, Words: entries(is.Words, is.WordList), Domains: entries(is.Domains, is.DomainList)}
+	return m.call(ctx, "HookService/SetHook", fields{"app": is.App, "hook": hook}, &struct{}{})
+}
+
+// entries returns a list followed by the lines of a text that are not blank.
+func entries(list []string, text *string) []string {
+	list = slices.Clone(list)
+	for line := range strings.Lines(strings.TrimPrefix(valueOf(text), "\ufeff")) {
+		if line = strings.TrimSpace(line); line != "" {
+			list = append(list, line)
+		}
+	}
+	return list
+}
+
+// refreshEntries returns the cluster's entries, in the state's form if they are the same.
+func refreshEntries(list []string, text *string, cluster []string) ([]string, *string) {
+	switch {
+	case slices.Equal(entries(list, text), cluster):
+		return list, text
+	case text != nil || len(cluster) > maxListEntries:
+		return nil, new(strings.Join(cluster, "\n") + "\n")
+	}
+	return cluster, nil
 }
 
 func readFilter(ctx context.Context, m *mesh, is *filter) error {
@@ -69,7 +101,9 @@ func readFilter(ctx context.Context, m *mesh, is *filter) error {
 	}
 	for _, f := range list.Hooks {
 		if f.Name == is.Name && f.Kind == filterKind {
-			is.Words, is.Domains, is.Mask = optionalList(is.Words, f.Words), optionalList(is.Domains, f.Domains), optionalValue(is.Mask, f.Mask, false)
+			is.Words, is.WordList = refreshEntries(is.Words, is.WordList, f.Words)
+			is.Domains, is.DomainList = refreshEntries(is.Domains, is.DomainList, f.Domains)
+			is.Mask = optionalValue(is.Mask, f.Mask, false)
 			return nil
 		}
 	}

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
 // TestFilter creates, repairs, imports, reduces and destroys a filter that is too large for the directory.
 func TestFilter(t *testing.T) {
@@ -8,17 +12,22 @@ func TestFilter(t *testing.T) {
 	config := func(attributes ...string) string {
 		return block("filter", "rude", append(attributes, `app = "demo"`, `name = "rude"`)...)
 	}
-	full := config(`words = concat(["Darn"], flatten([for a in range(2) : [for b in range(800) : "word${a}x${b}"]]))`, `domains = ["spam.example"]`, "mask = true")
+	var words strings.Builder
+	for i := range 10000 {
+		fmt.Fprintf(&words, "word%dx\n", i)
+	}
+	w.write("words.txt", words.String())
+	full := config(`word_list = file("words.txt")`, `domains = ["spam.example"]`, "mask = true")
 	w.apply(full)
-	newWorkspace(w.started).fails(full, "already has a filter rude")
+	newWorkspace(w.started).fails(config(`words = ["darn"]`), "already has a filter rude")
 	w.run("apps", "filters", "put", "demo", "rude", "--words", "other")
 	w.apply(full)
-	w.shows("apps filters list demo", `"Darn"`, "word1x799", "spam.example", `"mask":true`, "!other")
+	w.shows("apps filters list demo", "word9999x", "spam.example", `"mask":true`, "!other")
 	w.terraform("", "state", "rm", "starling_filter.rude")
 	w.terraform("", "import", "starling_filter.rude", "demo/rude")
 	w.terraform("", "plan", "-detailed-exitcode")
-	w.apply(config(`words = ["darn"]`))
-	w.shows("apps filters list demo", `"darn"`, "!spam.example", `!"mask":true`)
+	w.apply(config(`words = ["Darn"]`, `word_list = " heck\r\n\n"`))
+	w.shows("apps filters list demo", `["Darn","heck"]`, "!spam.example", `!"mask":true`)
 	w.apply("")
 	w.shows("apps filters list demo", "!rude")
 }

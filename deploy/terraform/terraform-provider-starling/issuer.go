@@ -72,7 +72,7 @@ func readIssuer(ctx context.Context, m *mesh, is *issuer) error {
 	}
 	for _, i := range list.Issuers {
 		if i.Issuer == is.Issuer {
-			is.KeySet, is.Audiences, is.AudienceClaim = i.KeySet, optionalList(is.Audiences, i.Audiences), optionalValue(is.AudienceClaim, i.AudienceClaim, "aud")
+			is.KeySet, is.Audiences, is.AudienceClaim = i.KeySet, i.Audiences, optionalValue(is.AudienceClaim, i.AudienceClaim, "aud")
 			return nil
 		}
 	}
