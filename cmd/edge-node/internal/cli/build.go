@@ -5,6 +5,9 @@ import (
 	"runtime/debug"
 )
 
+// sourceVersion is the version of a build without Git history. The Dockerfile sets it.
+var sourceVersion = "(devel)"
+
 // build describes this binary.
 type build struct {
 	Version  string `json:"version"`
@@ -17,12 +20,12 @@ type build struct {
 
 // BuildInfo returns the version information of this binary.
 func BuildInfo() build {
-	b := build{Version: "(devel)", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := build{Version: sourceVersion, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return b
 	}
-	if info.Main.Version != "" {
+	if info.Main.Version != "" && info.Main.Version != "(devel)" {
 		b.Version = info.Main.Version
 	}
 	for _, s := range info.Settings {

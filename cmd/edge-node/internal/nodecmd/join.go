@@ -29,6 +29,7 @@ import (
 type joinOptions struct {
 	init      []string
 	noApp     bool
+	marker    string
 	join      string
 	token     string
 	tokenFile string
@@ -39,7 +40,8 @@ type joinOptions struct {
 
 func (o *joinOptions) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&o.init, "init", nil, "create a new cluster with these regions, starting with this node's region (ignored after the first start)")
-	f.BoolVar(&o.noApp, "no-app", false, "with --init, do not create the open app demo (ignored after the first start)")
+	f.BoolVar(&o.noApp, "no-app", false, "with --init, do not create the open app demo (ignored after the first start; $STARLING_NO_APP)")
+	f.StringVar(&o.marker, "init-marker", "", "with --init, a file on another disk that records that the cluster exists; an empty data folder then needs a join token ($STARLING_INIT_MARKER)")
 	f.StringVar(&o.join, "join", "", "host:port of a cluster node to join through ($STARLING_JOIN; default: the address in the token)")
 	f.StringVar(&o.token, "token", "", `join token from "edge-node join-token create" ($STARLING_TOKEN)`)
 	f.StringVar(&o.tokenFile, "token-file", "", "file that contains the join token")

@@ -104,7 +104,13 @@ func (a *app) resolveConfig(cmd *cobra.Command, path string, join joinOptions) (
 	if err != nil || path != "" {
 		return l, err
 	}
+	if err := join.readInitVariables(cmd.Flags()); err != nil {
+		return nil, err
+	}
 	if configFileIn(l.Config.Data) == "" {
+		if err := join.initOnlyOnce(l.Config.Data); err != nil {
+			return nil, err
+		}
 		join.advertise = canonicalAddr(join.advertise)
 		switch {
 		case len(join.init) > 0 && join.join != "":
@@ -121,6 +127,9 @@ func (a *app) resolveConfig(cmd *cobra.Command, path string, join joinOptions) (
 	own := configFileIn(l.Config.Data)
 	if own == "" && l.Config.Node == "" {
 		return nil, errNoNode(l.Config.Data)
+	}
+	if err := join.writeInitMarker(); err != nil {
+		return nil, err
 	}
 	return loadConfig(own, os.Environ(), cmd.Flags())
 }
