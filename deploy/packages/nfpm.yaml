@@ -11,6 +11,9 @@ umask: 0o022
 contents:
   - {src: "bin/packages/${ARCH}/edge-node", dst: /usr/bin/edge-node, expand: true, file_info: {mode: 0o755}}
   - {src: deploy/packages/edge-node.service, dst: /usr/lib/systemd/system/edge-node.service, file_info: {mode: 0o644}}
+  - {src: deploy/packages/edge-node-backup.service, dst: /usr/lib/systemd/system/edge-node-backup.service, file_info: {mode: 0o644}}
+  - {src: deploy/packages/edge-node-backup.timer, dst: /usr/lib/systemd/system/edge-node-backup.timer, file_info: {mode: 0o644}}
+  - {src: deploy/packages/backup.env, dst: /etc/starling/backup.env, type: config|noreplace, file_info: {mode: 0o600}}
   - {src: deploy/packages/edge-node.openrc, dst: /etc/init.d/edge-node, packager: apk, file_info: {mode: 0o755}}
   - {src: deploy/packages/sysusers.conf, dst: /usr/lib/sysusers.d/edge-node.conf, file_info: {mode: 0o644}}
   - {src: deploy/packages/tmpfiles.conf, dst: /usr/lib/tmpfiles.d/edge-node.conf, file_info: {mode: 0o644}}
