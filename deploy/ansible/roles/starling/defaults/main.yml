@@ -6,12 +6,31 @@ starling_package: edge-node.deb
 # Listen address. On the first host, set an address that the other hosts can reach.
 starling_listen: 0.0.0.0:7400
 
-# Additional keys from docs/reference/config.md, such as {reachability: outbound}.
+# Additional keys from docs/reference/config.md, such as {reachability: outbound, trusted_proxies: [10.0.0.8]}.
 # {max_feature_level: 1} holds the feature level, so that an upgrade can be rolled back.
 starling_settings: {}
 
 # Drain a node even if rooms become unavailable. Required for clusters of one or two nodes.
 starling_force: false
+
+# Create the open app "demo" with a new cluster. Set this to false for production.
+starling_demo_app: true
+
+# The archive for scheduled backups: s3://BUCKET/PREFIX, or a folder on the backup host. Empty means no backups.
+starling_backup_to: ""
+starling_backup_host: "{{ groups.starling[0] }}"
+
+# When to back up, as a systemd calendar event, and how many backups to keep (0: all).
+starling_backup_schedule: hourly
+starling_backup_keep: 48
+
+# The output of "edge-node backup key", which encrypts the archive. Keep it in Ansible Vault.
+starling_backup_key: ""
+
+# More flags for "edge-node backup create", such as [--endpoint=https://s3.example.com], and its
+# environment, such as {AWS_ACCESS_KEY_ID: ..., AWS_SECRET_ACCESS_KEY: ...}.
+starling_backup_flags: []
+starling_backup_environment: {}
 
 # The on-premises site of this host, and the apps that the site starts with. A site has one host or three.
 starling_site: ""

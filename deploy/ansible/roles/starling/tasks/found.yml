@@ -9,8 +9,11 @@
       - init
       - /var/lib/starling
       - --listen={{ starling_listen }}
-      - --regions={{ groups.starling | map('extract', hostvars) | rejectattr('starling_site', 'defined') | map(attribute='starling_region') | unique | join(',') }}
+      - --regions={{ starling_ordinary_hosts | map(attribute='starling_region') | unique | join(',') }}
+      - "{{ '--app=demo' if starling_demo_app | bool else '--no-app' }}"
     creates: /var/lib/starling/node.yaml
+  vars:
+    starling_ordinary_hosts: "{{ groups.starling | map('extract', hostvars) | rejectattr('starling_site', 'defined') | list }}"
 
 - name: Show the next step
   ansible.builtin.debug:

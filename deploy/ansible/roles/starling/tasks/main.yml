@@ -1,47 +1,38 @@
-- name: Copy the package
-  ansible.builtin.copy:
-    src: "{{ starling_package }}"
-    dest: /var/cache/edge-node.deb
-    mode: "0644"
-  register: starling_brought
+- name: Validate the package and the settings
+  ansible.builtin.include_tasks: validate.yml
+  when: starling_validated is not defined
 
-- name: End the dry run if the package would change
-  ansible.builtin.meta: end_host
-  when: ansible_check_mode and starling_brought is changed
+- name: Look for backups that this role has scheduled
+  ansible.builtin.stat:
+    path: "{{ starling_backup_drop_in }}"
+  register: starling_scheduled
+
+# This comes first, because an older package has no timer to disable.
+- name: End the scheduled backups
+  ansible.builtin.include_tasks: no_backup.yml
+  when: starling_scheduled.stat.exists and not starling_backs_up
 
 - name: Install the package
   ansible.builtin.apt:
     deb: /var/cache/edge-node.deb
     allow_downgrade: true
-  notify: Drain the node
-
-- name: Check for an existing node
-  ansible.builtin.stat:
-    path: /var/lib/starling/node.yaml
-  register: starling_node
-
-- name: Create or join the cluster
-  ansible.builtin.include_tasks:
-    file: "{{ 'found' if inventory_hostname == groups.starling[0] else 'site' if starling_site else 'join' }}.yml"
-  when: not starling_node.stat.exists and not (starling_site and ansible_check_mode)
 
 - name: Configure the node
   ansible.builtin.blockinfile:
     path: /etc/starling/edge-node.env
-    block: |
-      {% for key, value in ({'listen': starling_listen} | combine(starling_settings)).items() %}
-      STARLING_{{ key | upper | replace('.', '_') }}={{ value }}
-      {% endfor %}
-  notify: Drain the node
+    block: "{{ starling_variables | starling_env_file }}{{ starling_revision }}"
 
-- name: Check whether the service is running
-  ansible.builtin.service_facts:
+- name: Inspect the host
+  ansible.builtin.import_tasks: inspect.yml
 
-- name: Drain the node if its package or configuration changed
-  ansible.builtin.meta: flush_handlers
+- name: Create or join the cluster
+  ansible.builtin.include_tasks:
+    file: "{{ 'site' if starling_site else 'bootstrap' }}.yml"
+  when: not starling_node.stat.exists and not ansible_check_mode
 
-- name: Start the node and wait until it is ready
-  ansible.builtin.systemd:
-    name: edge-node
-    enabled: true
-    state: started
+- name: Run the wanted package with the wanted settings
+  ansible.builtin.import_tasks: service.yml
+
+- name: Schedule backups
+  ansible.builtin.include_tasks: backup.yml
+  when: starling_backs_up
