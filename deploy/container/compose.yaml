@@ -10,6 +10,8 @@ x-starling: &starling
   mem_limit: 1g
   pids_limit: 1000
   stop_grace_period: 30s
+  environment: &environment
+    STARLING_MAX_FEATURE_LEVEL: ${STARLING_MAX_FEATURE_LEVEL:-0}
   healthcheck:
     test: [CMD, /edge-node, health, --data, /var/lib/starling]
     interval: 5s
@@ -17,6 +19,8 @@ x-starling: &starling
     start_period: 60s
 
 # A join token admits one node within an hour. Each start creates new tokens, which joined nodes ignore.
+# A new node exits and restarts until its token is there. It must not depend on these services:
+# after a restart, fra-1 is not healthy before a second node runs.
 x-invite: &invite
   <<: *starling
   restart: on-failure
@@ -28,8 +32,14 @@ services:
   fra-1:
     <<: *starling
     command: [run, --init, "fra,iad,sin", --advertise, "fra-1:7400"]
+    environment:
+      <<: *environment
+      STARLING_NO_APP: ${STARLING_NO_APP:-false}
+      # With a new volume, fra-1 needs a token to join. It does not create a second cluster.
+      STARLING_INIT_MARKER: /run/starling/created
+      STARLING_TOKEN: ${STARLING_JOIN_TOKEN:-}
     ports: ["127.0.0.1:7400:7400/tcp", "127.0.0.1:7400:7400/udp"]
-    volumes: ["fra-1:/var/lib/starling"]
+    volumes: ["fra-1:/var/lib/starling", "tokens:/run/starling"]
 
   invite-iad:
     <<: *invite
@@ -42,14 +52,12 @@ services:
   iad-1:
     <<: *starling
     command: [run, --join, "fra-1:7400", --token-file, /run/starling/iad, --advertise, "iad-1:7400"]
-    depends_on: {invite-iad: {condition: service_completed_successfully}}
     ports: ["127.0.0.1:7401:7400/tcp", "127.0.0.1:7401:7400/udp"]
     volumes: ["iad-1:/var/lib/starling", "tokens:/run/starling:ro"]
 
   sin-1:
     <<: *starling
     command: [run, --join, "fra-1:7400", --token-file, /run/starling/sin, --advertise, "sin-1:7400"]
-    depends_on: {invite-sin: {condition: service_completed_successfully}}
     ports: ["127.0.0.1:7402:7400/tcp", "127.0.0.1:7402:7400/udp"]
     volumes: ["sin-1:/var/lib/starling", "tokens:/run/starling:ro"]
 

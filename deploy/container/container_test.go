@@ -4,11 +4,14 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
+	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/compose-spec/compose-go/v2/cli"
@@ -98,19 +101,61 @@ func TestNoImage(t *testing.T) {
 	}
 }
 
-// TestCompose reads compose.yaml with the library that docker compose reads it with.
+// TestCompose reads both Compose files with the library that docker compose reads them with.
 func TestCompose(t *testing.T) {
-	options, err := cli.NewProjectOptions([]string{"compose.yaml"}, cli.WithOsEnv)
+	for file, wantBuilds := range map[string]int{"compose.yaml": 0, "../../compose.yaml": 1} {
+		options, err := cli.NewProjectOptions([]string{file}, cli.WithOsEnv)
+		if err != nil {
+			t.Fatal(err)
+		}
+		project, err := options.LoadProject(context.Background())
+		if err != nil {
+			t.Fatal(err)
+		}
+		builds := 0
+		for _, s := range project.Services {
+			if !s.ReadOnly || !slices.Equal(s.CapDrop, []string{"ALL"}) || s.Restart == "" {
+				t.Errorf("%s may do more than it needs, or stays down", s.Name)
+			}
+			if s.Command[0] == "run" && len(s.DependsOn) > 0 {
+				t.Errorf("%s waits for another service, but after a restart no node is ready alone", s.Name)
+			}
+			if wantBuilds > 0 && s.PullPolicy != "never" {
+				t.Errorf("%s of %s asks a registry for its image", s.Name, file)
+			}
+			if s.Build != nil {
+				builds++
+				if _, err := os.Stat(filepath.Join(s.Build.Context, s.Build.Dockerfile)); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+		if builds != wantBuilds {
+			t.Errorf("%s builds %d images, want %d", file, builds, wantBuilds)
+		}
+	}
+}
+
+// TestDockerfile checks that the Dockerfile's image runs like that of a release.
+func TestDockerfile(t *testing.T) {
+	text, err := os.ReadFile("../../Dockerfile")
 	if err != nil {
 		t.Fatal(err)
 	}
-	project, err := options.LoadProject(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range project.Services {
-		if !s.ReadOnly || !slices.Equal(s.CapDrop, []string{"ALL"}) || s.Restart == "" {
-			t.Errorf("%s may do more than it needs, or stays down", s.Name)
+	c := built{}.config()
+	list := func(words []string) string { return `["` + strings.Join(words, `","`) + `"]` }
+	h := c.Healthcheck
+	for _, line := range []string{
+		"USER " + c.User,
+		"ENV " + strings.Join(c.Env, " "),
+		"EXPOSE " + strings.Join(slices.Sorted(maps.Keys(c.ExposedPorts)), " "),
+		"VOLUME " + list(slices.Sorted(maps.Keys(c.Volumes))),
+		fmt.Sprintf("HEALTHCHECK --interval=%v --timeout=%v --start-period=%v --retries=%d CMD %s", h.Interval, h.Timeout, h.StartPeriod, h.Retries, list(h.Test[1:])),
+		"ENTRYPOINT " + list(c.Entrypoint),
+		"CMD " + list(c.Cmd),
+	} {
+		if !strings.Contains(string(text), "\n"+line+"\n") {
+			t.Errorf("the Dockerfile lacks the line %s", line)
 		}
 	}
 }
