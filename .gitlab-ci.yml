@@ -56,6 +56,15 @@ full:
     when: always
     paths: [bin/ci]
 
+deployments:
+  stage: check
+  rules: [if: $CI_PIPELINE_SOURCE == "schedule"]
+  timeout: 2h
+  parallel:
+    matrix:
+      - TARGET: [e2e-ansible, e2e-canary, e2e-compose, e2e-k8s, e2e-packages, e2e-terraform]
+  script: apt-get update -q && make $TARGET
+
 release:
   stage: release
   rules: [if: $CI_COMMIT_TAG]

@@ -58,6 +58,28 @@ pipeline {
                 }
             }
         }
+        stage('Deployments') {
+            when { triggeredBy 'TimerTrigger' }
+            matrix {
+                axes {
+                    axis {
+                        name 'TARGET'
+                        values 'e2e-ansible', 'e2e-canary', 'e2e-compose', 'e2e-k8s', 'e2e-packages', 'e2e-terraform'
+                    }
+                }
+                agent {
+                    docker {
+                        image 'golang:1.26-trixie'
+                        args '--user root --privileged' // tests start machines and containers of their own
+                    }
+                }
+                stages {
+                    stage('Run') {
+                        steps { sh 'apt-get update -q && make "$TARGET"' }
+                    }
+                }
+            }
+        }
         stage('Release') {
             when { beforeAgent true; buildingTag() }
             agent { docker { image 'golang:1.26-trixie'; args '--user root' } }

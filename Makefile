@@ -19,7 +19,7 @@ e2e: ## run the tests that start processes (root, Debian)
 image: ## build the container image and load it into podman or docker
 	.ci/image
 
-release: ## build and sign dist/: make release VERSION=v1.2.3 SIGNING_KEY=file
+release: ## build and sign dist/: make release SIGNING_KEY=file [VERSION=v1.2.3]
 	SIGNING_KEY="$(SIGNING_KEY)" .ci/release "$(VERSION)"
 
 e2e-k8s: ## test the Helm chart on a local Kubernetes (root, Debian; over 7 min, plus 30 min for the first build)
@@ -30,7 +30,7 @@ e2e-k8s: ## test the Helm chart on a local Kubernetes (root, Debian; over 7 min,
 e2e-canary: ## test a canary rollout and rollback (idle machine; 5 min)
 	deploy/canary/e2e
 
-e2e-compose: ## test three regions in containers under faults (podman, podman-compose; 4 min)
+e2e-compose: ## test the Dockerfile and Compose: upgrade, faults, new volumes, restore (root, Debian; 6 min)
 	.ci/e2e-compose
 
 race: ## run the concurrent packages and some cluster tests with the race detector
@@ -129,12 +129,12 @@ measure-relay: ## fan-out, memory and reconnects compared with NATS, Centrifuge 
 packages: ## build deb, rpm and apk packages in bin/packages
 	deploy/packages/build
 
-e2e-packages: ## test package install, upgrade, rollback and removal (root, Debian; 2 min)
+e2e-packages: ## test the packages: install, upgrade, rollback, backups, removal (root, Debian; 5 min)
 	deploy/packages/e2e
 	deploy/packages/e2e-alpine
 	deploy/packages/e2e-sites
 
-e2e-ansible: ## test cluster creation and upgrade with Ansible (root, Debian)
+e2e-ansible: ## test the playbook: upgrade, failed changes, a new disk, restore (root, Debian; 10 min)
 	deploy/ansible/e2e
 
 e2e-terraform: ## test the Terraform provider and cloud-init module (root, Debian)

@@ -75,6 +75,23 @@ jobs:
           name: logs of ${{ matrix.job }}
           path: bin/ci
 
+  deployments:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    container:
+      image: golang:1.26-trixie
+      options: --privileged # tests start machines and containers of their own
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [e2e-ansible, e2e-canary, e2e-compose, e2e-k8s, e2e-packages, e2e-terraform]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # tests upgrade from the last release
+      - run: git config --global --add safe.directory "$PWD"
+      - run: apt-get update -q && make ${{ matrix.target }}
+
   release:
     needs: [scan, full]
     if: github.ref_type == 'tag'
