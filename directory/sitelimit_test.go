@@ -12,7 +12,7 @@ func TestLimitedSite(t *testing.T) {
 		return Change{PutSite: Site{Name: name, Apps: apps, Groups: 1, Signer: signer, Secret: []byte(signer), Limited: limited}}
 	}
 	hook := func(app string, closed bool) Change {
-		return Change{PutHook: AppHook{App: app, Hook: Hook{Name: "check", Kind: BeforeSend, URL: "https://example.com", Secrets: [][]byte{[]byte("secret")}, WithinMs: 100, Closed: closed}}}
+		return Change{PutHook: AppHook{App: app, Hook: Hook{Name: "check", Kind: BeforeSend, URL: "https://example.com", Secrets: [][]byte{make([]byte, 32)}, WithinMs: 100, Closed: closed}}}
 	}
 	rule := func(pattern string) Change {
 		return Change{PutRule: AppRule{App: "works", Rule: Rule{Pattern: pattern, Homes: []string{"plant"}}}}

@@ -13,6 +13,9 @@ const limitedRecheckInterval = 10 * time.Second
 
 // keepChecking ends a limited node's subscription once its access is no longer as it was.
 func (s *Session) keepChecking(c *cursor, was Entry) {
+	if !c.limited {
+		return
+	}
 	time.AfterFunc(limitedRecheckInterval, func() {
 		s.mu.Lock()
 		ended := c.ended

@@ -91,9 +91,7 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	}}})
 	s.watch(c, f.Pending && !c.denied && !c.limited)
 	s.watchList(c, startList)
-	if c.limited {
-		s.keepChecking(c, entry)
-	}
+	s.keepChecking(c, entry)
 	if s.cfg.Events == nil && s.replies.Flush(s.ctx) != nil {
 		return nil // the session ends
 	}
