@@ -3334,6 +3334,8 @@ export interface Site {
   releases: string[]
   /** A release is too old for the feature level, so the site counts as offline. */
   outdated: boolean
+  /** The site is limited to its own rooms and users. */
+  limited: boolean
   /** The route of the uplink, such as udp or tcp. Empty while offline. */
   link: string
   /** The round-trip time of the uplink. */
@@ -3386,6 +3388,8 @@ export interface AddSiteRequest {
   signerChain: string
   /** The private key of the signer, in PEM. */
   signerKey: string
+  /** Limits a new site to its own rooms and users, for good. It needs feature level 4. */
+  limited: boolean
 }
 
 /** The site and its new join tokens. */

@@ -2700,6 +2700,7 @@ class SiteService:
         chat_page: bool = False,
         signer_chain: str = "",
         signer_key: str = "",
+        limited: bool = False,
     ) -> pb.AddSiteResponse:
         """Adds a site, or gives it more apps or nodes. The site's groups and the rule for SITE/* are created when
         its first node joins.
@@ -2713,8 +2714,9 @@ class SiteService:
             signer_chain: The certificates of the site's signer in PEM, from edge-node sites signer. Required for
                 a new or removed site, and ignored if it lacks no node.
             signer_key: The private key of the signer, in PEM.
+            limited: Limits a new site to its own rooms and users, for good. It needs feature level 4.
         """
-        return self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key))
+        return self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key, limited=limited))
 
     def remove_site(
         self,
@@ -5641,6 +5643,7 @@ class AsyncSiteService:
         chat_page: bool = False,
         signer_chain: str = "",
         signer_key: str = "",
+        limited: bool = False,
     ) -> pb.AddSiteResponse:
         """Adds a site, or gives it more apps or nodes. The site's groups and the rule for SITE/* are created when
         its first node joins.
@@ -5654,8 +5657,9 @@ class AsyncSiteService:
             signer_chain: The certificates of the site's signer in PEM, from edge-node sites signer. Required for
                 a new or removed site, and ignored if it lacks no node.
             signer_key: The private key of the signer, in PEM.
+            limited: Limits a new site to its own rooms and users, for good. It needs feature level 4.
         """
-        return await self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key))
+        return await self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key, limited=limited))
 
     async def remove_site(
         self,
