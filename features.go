@@ -127,6 +127,7 @@ func (a *assembly) buildLimited() {
 			}
 			return guest || a.bots.Has(app, user), nil
 		},
+		Claiming: func(app, user string) bool { return a.local.Get(localstore.HomeClaim.Key(app, user)) != "" },
 		Mark: func(c *room.Command) {
 			c.Owed = a.webhooks.Owed(c)
 			a.consumers.Mark(c)

@@ -90,6 +90,12 @@ func (s *State) FollowsHome(app, room string) bool {
 	return h.since > 0 && !h.erased
 }
 
+// WasHome reports whether a region is the home of one of a room's users, or a former one that their
+// rooms have yet to leave.
+func (s *State) WasHome(app, room, region string) bool {
+	return slices.Contains(s.homeOf(app, room).all, region)
+}
+
 // roomHome is what the homes of a room's users mean for the room.
 type roomHome struct {
 	region string   // "" if they have no home, or two different ones

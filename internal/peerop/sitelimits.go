@@ -18,7 +18,11 @@ type ClaimUsersArgs struct {
 }
 
 // HomeOfUserArgs are the arguments of [HomeOfUser].
-type HomeOfUserArgs struct{ App, User string }
+type HomeOfUserArgs struct {
+	App, User string
+	// Latest rules out the answer of a lagging replica.
+	Latest bool `arg:"flag=latest"`
+}
 
 // SiteAccessArgs are the arguments of [SiteAccess].
 type SiteAccessArgs struct {

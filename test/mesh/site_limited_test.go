@@ -385,3 +385,13 @@ func TestRestoreEndsTheKeyOfALimitedSite(t *testing.T) {
 		}
 	})
 }
+
+func TestUnclaimedUserStallsNoRoom(t *testing.T) {
+	withLimitedSite(t, func(t *testing.T, w *limitedWorld) {
+		w.say(w.kai, "lobby", "first")
+		stranger := w.signInWith(w.keyAt(viaBox), viaBox, edge.Claims{User: "stranger"})
+		w.acked(stranger.Publish(w.soon(), client.Message{Room: "lobby", Content: "unclaimed", Level: client.LevelAccepted}))
+		w.acked(w.pia.Publish(w.soon(), client.Message{Room: "lobby", Content: "second", Level: client.LevelAccepted}))
+		w.expectTexts(w.kai, "lobby", "first", "second")
+	})
+}

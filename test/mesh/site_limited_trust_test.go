@@ -289,6 +289,11 @@ func TestLimitedSiteIsRefusedEverythingElse(t *testing.T) {
 		}
 		w.trust.tryRaft(w.trust.cloudGroup)
 		w.tryChanges()
+		second := messageTo(demo("ship/deck"), "a second history")
+		second.User, second.Placement = "pia", state.Placement()+100
+		if text, err := w.ask("fra-1", "a room in another group", proposalFrame(1, second.Append(nil))); wire.Code(err) != wire.CodeStale {
+			t.Errorf("creating a room in another group than its own: %s, %v", text, err)
+		}
 		w.tryFiles(file)
 		w.plantRooms(direct)
 		w.expectNoSecrets(w.key.Secret, hook.Secrets[0], []byte(privateText))

@@ -26,6 +26,8 @@ type Users interface {
 	NoteReader(site string, id room.ID, user string)
 	// Stored returns whether the local replica of a group has a room, or else where it redirects to.
 	Stored(group uint32, id room.ID) (exists bool, redirect uint32, err error)
+	// GroupOf returns the group that has a room, or may create it.
+	GroupOf(ctx context.Context, id room.ID) (uint32, error)
 	// Mark names the webhooks and consumers of a command, which a limited site does not know.
 	Mark(*room.Command)
 }
@@ -104,8 +106,7 @@ func (l *limit) holds(app, name string) bool {
 	if slices.ContainsFunc(room.Parties(name), func(user string) bool { return l.owns(app, user) }) {
 		return true
 	}
-	places, _ := l.state.Places(app, name) // they include the users' former homes
-	return slices.ContainsFunc(places, l.hasGroup) || l.access(room.ID{App: app, Room: name}, 0).Own
+	return l.state.WasHome(app, name, l.site.Name) || l.access(room.ID{App: app, Room: name}, 0).Own
 }
 
 // checkLimited checks a frame that has passed checkFrame. The frames from the site that may need many

@@ -3,6 +3,7 @@ package sitegate
 import (
 	"strings"
 
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -15,13 +16,35 @@ func (l *limit) checkCommand(group uint32, c *room.Command, reserved func(room.I
 	if l.hasGroup(group) || c.Kind == room.Claim { // the former while the site is being removed
 		return nil
 	}
+	if c.Kind > room.Claim {
+		return l.checkArrival(group, c)
+	}
+	if err := l.checkAuthor(c, reserved); err != nil {
+		return err
+	}
+	return l.checkGroup(group, c.ID)
+}
+
+// checkGroup keeps the site from creating a second room with an ID, in a group of its choice.
+func (l *limit) checkGroup(group uint32, id room.ID) error {
+	exists, redirect, err := l.users.Stored(group, id)
+	if err != nil || exists || redirect != 0 {
+		return err
+	}
+	found, err := l.users.GroupOf(l.ctx, id)
+	if err != nil || found != group {
+		return wire.Errorf(wire.CodeStale, "room %q is not known to belong in group %d", id.Room, group).After(cluster.RetryDelay)
+	}
+	return nil
+}
+
+// checkAuthor checks and completes a command that appends an event.
+func (l *limit) checkAuthor(c *room.Command, reserved func(room.ID) bool) error {
 	app, d := c.ID.App, c.Detail
 	if d == nil {
 		d = new(room.Detail)
 	}
 	switch {
-	case c.Kind > room.Claim:
-		return l.checkArrival(group, c)
 	case c.ID.Room == room.InboxID(c.User) && c.Kind == room.News && d.Conversation != nil:
 		return l.verdict(l.holds(app, d.Conversation.Room) || l.actsAs(app, c.User))
 	case c.ID.Room == room.InboxID(c.User) && c.Kind == room.ThreadUpdate && d.ThreadState != nil:
@@ -29,7 +52,8 @@ func (l *limit) checkCommand(group uint32, c *room.Command, reserved func(room.I
 	case c.ID.Room == room.InboxID(c.User):
 		return l.verdict(l.actsAs(app, c.User))
 	case c.ID.Room == room.ErasedRoom: // see room.EraseRoom and room.EraseTitle
-		return l.verdict(c.Kind == room.Action && l.holds(app, c.Type) || c.Kind == room.Message && room.OfMesh(c.Type) && strings.HasPrefix(c.Type, c.User+"/"))
+		isTitle := strings.HasPrefix(c.Type, room.EraseTitle(c.ID, "").User+"/")
+		return l.verdict(c.Kind == room.Action && l.holds(app, c.Type) || c.Kind == room.Message && isTitle)
 	case c.ID.Room == room.DirectID(reportsUser, reportsUser):
 		if c.Kind != room.Message || (c.User != reportsUser || c.Content != "") && !l.actsAs(app, c.User) {
 			return l.verdict(false)

@@ -115,6 +115,12 @@ func (l *lane) send(ctx context.Context, m journal.Message, maybeSent bool) erro
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	cfg, c := &l.s.cfg, commandOf(l.room.id.App, deploy.AuthorPrefix+l.name(), m)
+	if name, _, _ := strings.Cut(strings.TrimPrefix(l.room.id.Room, "~"), "/"); name != "" {
+		// A limited site can write the outboxes of its rooms.
+		if site, _ := cfg.Cluster.State().Site(name); site.Limited && site.Names(l.room.id.Room) && !site.Names(m.Room) {
+			return wire.Errorf(wire.CodeForbidden, "a function in a room of the limited site %q can send only to %s", name, site.Pattern())
+		}
+	}
 	if cfg.Cluster.Reserved(c.ID) { // only the app's backend creates such a room
 		c.Access = room.Members
 	}

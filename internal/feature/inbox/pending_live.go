@@ -15,6 +15,8 @@ import (
 const (
 	// pendingUpdateDelay is how long a live list collects changes of pending messages.
 	pendingUpdateDelay = 250 * time.Millisecond
+	// maxPendingUpdateDelay replaces it while the inbox cannot be read.
+	maxPendingUpdateDelay = time.Minute
 	// maxEntryWaits is how many such delays a committed message gets to reach the inbox, before its
 	// conversation leaves the list.
 	maxEntryWaits = 12
@@ -127,8 +129,8 @@ func (l *pendingList) mark(r *pendingRoom) {
 
 // run sends updates until no room needs one.
 func (l *pendingList) run() {
-	for ctx := l.service.cfg.Tasks.Context(); ctx.Err() == nil; {
-		backoff.Sleep(ctx, pendingUpdateDelay)
+	for ctx, failures := l.service.cfg.Tasks.Context(), 0; ctx.Err() == nil; {
+		backoff.Sleep(ctx, backoff.Exponential(pendingUpdateDelay, maxPendingUpdateDelay, failures))
 		l.mu.Lock()
 		dirty := slices.DeleteFunc(slices.Collect(maps.Keys(l.rooms)), func(name string) bool { return !l.rooms[name].dirty })
 		running := len(dirty) > 0 && !l.stopped
@@ -138,15 +140,18 @@ func (l *pendingList) run() {
 			return
 		}
 		if !l.service.cfg.Router.RoomCutOff(l.inbox) { // otherwise the client polls
+			failures++
 			for _, name := range dirty {
-				l.update(ctx, name)
+				if l.update(ctx, name) == nil {
+					failures = 0
+				}
 			}
 		}
 	}
 }
 
 // update sends the current entry of a room.
-func (l *pendingList) update(ctx context.Context, name string) {
+func (l *pendingList) update(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	l.mu.Lock()
@@ -176,4 +181,5 @@ func (l *pendingList) update(ctx context.Context, name string) {
 	case !pending:
 		delete(l.rooms, name)
 	}
+	return err
 }

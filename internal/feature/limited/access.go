@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/query"
@@ -20,6 +21,8 @@ const (
 	maxSearchedMembers = 10_000
 	// maxRememberedReaders limits the pairs of a site and a room whose reader a node remembers.
 	maxRememberedReaders = 50_000
+	// searchInterval spaces the searches of an unchanged room if each member costs a request.
+	searchInterval       = 10 * time.Minute
 	membersPage          = 500
 	maxConcurrentLookups = 50
 )
@@ -27,6 +30,13 @@ const (
 type siteRoom struct {
 	site string
 	id   room.ID
+}
+
+// reader is the result of the last search of a room's members.
+type reader struct {
+	user     string // "" if none belongs to the site
+	head     uint64
+	searched time.Time
 }
 
 // Access returns what a limited site may read of a room in a group. With group 0 it finds the room.
@@ -70,20 +80,25 @@ func (s *Service) accessHere(ctx context.Context, _ relay.Peer, a peerop.SiteAcc
 	case state.Head == 0 || state.Needs(room.Reading) <= room.Outsider:
 		access.Readable = true
 	default:
-		access, err = s.findReader(ctx, a)
+		access, err = s.findReader(ctx, a, state.Head)
 	}
 	access.Head = state.Head
 	return access, err
 }
 
 // findReader searches a room's members for the site's user who sees most. It tries the last result first.
-func (s *Service) findReader(ctx context.Context, a peerop.SiteAccessArgs) (best peerop.RoomAccess, err error) {
+func (s *Service) findReader(ctx context.Context, a peerop.SiteAccessArgs, head uint64) (best peerop.RoomAccess, err error) {
 	key := siteRoom{a.Site, room.ID{App: a.App, Room: a.Room}}
 	s.mu.Lock()
-	last, known := s.readers[key]
+	last := s.readers[key]
 	s.mu.Unlock()
-	if known {
-		best, err = s.bestReader(ctx, a, best, []string{last})
+	if last.user != "" {
+		best, err = s.bestReader(ctx, a, best, []string{last.user})
+	}
+	// Without a new event, only a change of a member's home could improve the result.
+	costly := s.cfg.Cluster.AtSite() || s.cfg.Cluster.State().HomesInInboxes(a.App)
+	if costly && last.head == head && time.Since(last.searched) < searchInterval && best.Readable == (last.user != "") {
+		return best, err
 	}
 	for after, searched := "", 0; err == nil && !complete(best) && searched < maxSearchedMembers; searched += membersPage {
 		var users []string
@@ -97,20 +112,24 @@ func (s *Service) findReader(ctx context.Context, a peerop.SiteAccessArgs) (best
 		}
 		best, err = s.bestReader(ctx, a, best, users)
 	}
-	if best.Readable {
-		s.NoteReader(a.Site, key.id, best.Reader)
+	if err == nil {
+		s.remember(key, reader{best.Reader, head, time.Now()})
 	}
 	return best, err
 }
 
 // NoteReader remembers a site's user who has read a room, and whom a search might not reach.
 func (s *Service) NoteReader(site string, id room.ID, user string) {
+	s.remember(siteRoom{site, id}, reader{user: user})
+}
+
+func (s *Service) remember(key siteRoom, r reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.readers) >= maxRememberedReaders {
 		clear(s.readers)
 	}
-	s.readers[siteRoom{site, id}] = user
+	s.readers[key] = r
 }
 
 func complete(a peerop.RoomAccess) bool { return a.Readable && a.Floor == 0 }
@@ -167,6 +186,12 @@ func (s *Service) Stored(group uint32, id room.ID) (exists bool, redirect uint32
 		}
 	})
 	return exists, redirect, err
+}
+
+// GroupOf implements sitegate.Users.
+func (s *Service) GroupOf(ctx context.Context, id room.ID) (uint32, error) {
+	at, err := s.cfg.Router.Find(ctx, id)
+	return at.Group, err
 }
 
 func (s *Service) read(group uint32, read func(consensus.Reader)) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -53,6 +54,26 @@ func (s *Service) Claim(ctx context.Context, app string, users []string) error {
 		s.cfg.Log.Warn("this limited site cannot claim users who are known elsewhere; set their home through an ordinary node", "app", app, "users", len(refused))
 	}
 	return err
+}
+
+// checkPending ends the pending send of a user who is not this limited site's and has made no claim.
+// The cloud would wait for that claim for ever, and with it the room's later sends.
+func (s *Service) checkPending(c room.Command, _ time.Time) error {
+	cl, app := s.cfg.Cluster, c.ID.App
+	site, _ := cl.State().Site(cl.Region)
+	if !site.Limited || room.OfMesh(c.User) || s.cfg.Claiming(app, c.User) || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(c.ID)) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), cluster.RequestTimeout)
+	defer cancel()
+	if own, _ := s.Owns(ctx, site.Name, app, c.User); own || s.cfg.Router.Waits(c.ID) {
+		return nil
+	}
+	home, err := query.Call(ctx, s.cfg.Registry, cl.Coordinators()[0], peerop.HomeOfUser, peerop.HomeOfUserArgs{App: app, User: c.User, Latest: true})
+	if err != nil || home == site.Name {
+		return nil
+	}
+	return wire.Errorf(wire.CodeForbidden, "the limited site %q is not the home of %q: the user's token needs the claim home", site.Name, c.User)
 }
 
 // claim handles peerop.ClaimUsers.

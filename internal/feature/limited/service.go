@@ -42,6 +42,8 @@ type Config struct {
 	Nearest func(id room.ID, group uint32) (string, error)
 	// Reserved reports whether a user ID is in use although it needs no inbox, as that of a bot or a guest.
 	Reserved func(app, user string) (bool, error)
+	// Claiming reports whether a token's claim of a home waits on this node.
+	Claiming func(app, user string) bool
 	// Mark names the webhooks and consumers that must receive a command's event.
 	Mark func(*room.Command)
 }
@@ -51,17 +53,22 @@ type Service struct {
 	cfg Config
 
 	mu      sync.Mutex
-	readers map[siteRoom]string // see findReader
+	readers map[siteRoom]reader // see findReader
 }
 
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, readers: map[siteRoom]string{}}
+	s := &Service{cfg: cfg, readers: map[siteRoom]reader{}}
 	query.Handle(cfg.Registry, peerop.ClaimUsers, s.claim)
 	query.Handle(cfg.Registry, peerop.SiteAccess, s.accessHere)
 	query.Handle(cfg.Registry, peerop.HomeOfUser, func(ctx context.Context, _ relay.Peer, a peerop.HomeOfUserArgs) (string, error) {
+		if a.Latest {
+			home, err := cfg.Homes().Latest(ctx, a.App, a.User)
+			return home.Region, err
+		}
 		return cfg.Homes().HomeOf(ctx, a.App, a.User)
 	})
+	cfg.Router.CheckPendingWith(s.checkPending)
 	return s
 }
 

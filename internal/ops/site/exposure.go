@@ -33,7 +33,9 @@ func (s *Service) exposures(state *directory.State, site directory.Site) []admin
 	for _, name := range site.DeletedApps {
 		data = append(data, admin.Exposure{App: name, What: "the data and secrets of this deleted app, unless the site was online after the deletion"})
 	}
-	if !site.Limited {
+	if site.Limited {
+		secrets = append(secrets, admin.Exposure{What: "the keys of guests' IDs and of its apps' avatar links", Action: "edge-node secret rotate"})
+	} else {
 		secrets = append(secrets, admin.Exposure{What: "the keys that sign its apps' download links and resume tokens, and encrypt their settings", Action: "edge-node secret rotate"})
 	}
 	return slices.Concat(secrets, []admin.Exposure{
