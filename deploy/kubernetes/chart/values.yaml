@@ -32,6 +32,8 @@ join:
 peering:
   type: LoadBalancer # or NodePort, where the port of each address is the node port
   annotations: {} # of all these Services
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: [] # these addresses also accept clients
   # One entry per pod, up to replicas or autoscaling.max, such as
   # {address: "fra-0.example.org:7400", annotations: {}, loadBalancerIP: ""}
   pods: []
@@ -77,7 +79,7 @@ backup:
   env: [] # such as the bucket's credentials
   envFrom: []
   resources: {}
-  # Runs a Job that restores from the archive. Meanwhile no backups are made, and no clients are admitted.
+  # Runs a Job that restores from the archive. Meanwhile no backups are made, and only the peering addresses admit clients.
   restore: false
   restoreArgs: [] # for edge-node backup restore, such as --at=NAME
 

@@ -15,7 +15,7 @@ import (
 
 const (
 	// leaderlessGrace is how long a node waits for a group without a leader. After that, the group
-	// must not keep the node from serving the others.
+	// must not keep the node from serving the others, unless it still counts on a predecessor's vote.
 	leaderlessGrace = 30 * time.Second
 	// leaderlessInterval is how often such a group is checked afterwards.
 	leaderlessInterval = 2 * time.Second
@@ -70,7 +70,9 @@ func (t *Tracker) checkGroup(ctx context.Context, g directory.Group) groupProgre
 	plan, err := t.cfg.Explain(ctx, g.ID)
 	if err != nil || plan.Leader == "" {
 		result := groupProgress{leaderless: cmp.Or(t.groups[g.ID].leaderless, time.Now())}
-		if time.Since(result.leaderless) < leaderlessGrace {
+		voters := g.Replicas().Voters
+		replaces := len(voters) > 1 && slices.ContainsFunc(voters, func(v string) bool { return slices.Contains(t.predecessors, v) })
+		if replaces || time.Since(result.leaderless) < leaderlessGrace {
 			result.reason = "no leader responds"
 		}
 		return result

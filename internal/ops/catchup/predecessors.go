@@ -24,6 +24,8 @@ const (
 	predecessorsVersion = 1
 	// gossipDelay is how long a new node waits to hear that a predecessor is still running.
 	gossipDelay = 2 * time.Second
+	// deathTimeout is longer than gossip takes to notice that a node has stopped.
+	deathTimeout = 2 * time.Minute
 	// revokeTimeout bounds one attempt to check and revoke a predecessor.
 	revokeTimeout = 20 * time.Second
 	// refusedRetryDelay spaces the checks of a predecessor that has the last copy of something.
@@ -66,16 +68,17 @@ func (t *Tracker) retire(ctx context.Context, node string) {
 		backoff.Sleep(ctx, pollInterval)
 	}
 	backoff.Sleep(ctx, gossipDelay)
-	for warned := ""; ctx.Err() == nil; {
+	for warned, start := "", time.Now(); ctx.Err() == nil; {
 		if _, member := c.State().Node(node); !member || c.State().IsRevoked(node) {
 			return
 		}
-		if c.Reachable(node) {
+		seen, _ := c.View().Member(node)
+		if c.Reachable(node) || seen.State.Here() && time.Since(start) > deathTimeout {
 			t.cfg.Log.Warn("another running node advertises this node's address", "peer", node)
 			return
 		}
 		delay := pollInterval
-		if seen, _ := c.View().Member(node); !seen.State.Here() {
+		if !seen.State.Here() {
 			err := t.revoke(ctx, node)
 			if err == nil {
 				t.cfg.Log.Warn("audit: revoked the node whose address this node has taken", "peer", node)
@@ -108,6 +111,11 @@ func (t *Tracker) revoke(ctx context.Context, node string) error {
 	}
 	if found.Losses != "" {
 		return errors.New(found.Losses)
+	}
+	for _, id := range found.Files.Unchecked {
+		if slices.Contains(c.Replicas(id).Voters, node) {
+			return fmt.Errorf("the attachments of group %d have not been counted", id)
+		}
 	}
 	_, err = admin.RevokeNode.Call(ctx, t.operator, admin.ChangeNodeArgs{ID: rand.Text(), Node: node})
 	return err

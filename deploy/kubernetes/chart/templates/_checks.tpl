@@ -92,6 +92,8 @@ nor its default while the condition holds.
 {{- range $message, $wrong := dict
   (printf "peering.pods needs an address for each of the %d pods" $pods) (and $addresses (lt (len $addresses) $pods))
   "peering.pods has the same address twice" (ne (len $addresses) (len (uniq $addresses)))
+  "peering.loadBalancerClass and peering.loadBalancerSourceRanges need peering.pods of the type LoadBalancer" (and (or ($v.peering).loadBalancerClass ($v.peering).loadBalancerSourceRanges) (or (not $addresses) (eq (toString ($v.peering).type) "NodePort")))
+  "service.loadBalancerSourceRanges needs peering.loadBalancerSourceRanges, because the peering addresses also accept clients" (and $addresses $v.service.loadBalancerSourceRanges (ne (toString ($v.peering).type) "NodePort") (not ($v.peering).loadBalancerSourceRanges))
   "otherRegions must not contain this release's region" (has $v.region ($v.otherRegions | default list))
   "otherRegions needs peering.pods, so that other regions can reach these pods" (and $v.otherRegions (not $addresses))
   "join.secret needs peering.pods in cluster mode, so that other regions can reach these pods" (and $v.join.secret (eq $v.mode "cluster") (not $addresses))

@@ -16,6 +16,11 @@ spec:
   type: {{ ternary "NodePort" "LoadBalancer" $nodePort }}
   # The address of a node port names one host, and the pod may run on another.
   externalTrafficPolicy: {{ ternary "Cluster" "Local" $nodePort }}
+  {{- range $field := list "loadBalancerClass" "loadBalancerSourceRanges" }}
+  {{- with get $peering $field }}
+  {{ $field }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
   {{- with $pod.loadBalancerIP }}
   loadBalancerIP: {{ quote . }}
   {{- end }}

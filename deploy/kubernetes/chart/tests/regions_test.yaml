@@ -11,6 +11,13 @@ tests:
       - equal: {path: spec.externalTrafficPolicy, value: Local}
       - contains: {path: spec.ports, content: {name: quic, protocol: UDP, port: 7400, targetPort: quic}}
 
+  - it: restricts the sources of the peering addresses
+    template: peering.yaml
+    documentSelector: {path: metadata.name, value: starling-2}
+    set: {peering.loadBalancerSourceRanges: [192.0.2.0/24]}
+    asserts:
+      - equal: {path: spec.loadBalancerSourceRanges, value: [192.0.2.0/24]}
+
   - it: passes the addresses and the choices for a new cluster to the pods
     template: statefulset.yaml
     documentSelector: {path: kind, value: StatefulSet}

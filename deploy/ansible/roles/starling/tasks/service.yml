@@ -18,8 +18,12 @@
     state: "{{ 'started' if 'current' in starling_state.stdout_lines and 'draining' not in starling_state.stdout_lines else 'restarted' }}"
     no_block: "{{ starling_together | default(false) }}"
 
-- name: Wait until the node is ready
-  ansible.builtin.command: edge-node health --data /var/lib/starling
+- name: Wait until the node has caught up, or is ready if its release cannot tell
+  ansible.builtin.shell: |
+    case $(edge-node health --help) in
+    *--caught-up*) edge-node health --caught-up --data /var/lib/starling ;;
+    *) edge-node health --data /var/lib/starling ;;
+    esac
   register: starling_health
   until: starling_health is succeeded
   retries: 150
