@@ -76,6 +76,10 @@ func (r *kind[T]) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 		r.planOmitted(ctx, plan, was, config, diags)
 		r.planFixed(plan, was, resp)
 	}
+	if r.irreplaceable != "" && len(resp.RequiresReplace) > 0 && !req.Config.Raw.IsFullyKnown() {
+		diags.AddError("All attributes of a starling_"+r.name+" that is replaced must be known during the plan",
+			"Otherwise its successor cannot be checked first. "+r.irreplaceable+" Apply the values' sources first, with -target.")
+	}
 	if exists && r.replan != nil {
 		if err := r.replan(plan, was); err != nil {
 			diags.AddError("Cannot plan starling_"+r.name, err.Error())

@@ -24,6 +24,7 @@ type site struct {
 	Nodes    *int64     `tfsdk:"nodes"`
 	LifeS    *int64     `tfsdk:"life_s"`
 	ChatPage *bool      `tfsdk:"chat_page"`
+	Limited  *bool      `tfsdk:"limited"`
 	Signer   *string    `tfsdk:"signer"`
 	Tokens   types.List `tfsdk:"tokens"`
 }
@@ -31,6 +32,7 @@ type site struct {
 func newSite() resource.Resource {
 	return &kind[site]{
 		name: "site", ids: []string{"name"},
+		fixed: map[string]string{"limited": "Remove the site, and add it under a new name."},
 		schema: schema.Schema{
 			MarkdownDescription: "An on-premises site. Destroying it moves its rooms to an ordinary region, and fails while the site is offline.",
 			Attributes: map[string]schema.Attribute{
@@ -38,21 +40,19 @@ func newSite() resource.Resource {
 				"apps":      schema.SetAttribute{Required: true, ElementType: types.StringType, MarkdownDescription: "The apps that the site serves. Apps can be added, but not removed."},
 				"nodes":     schema.Int64Attribute{Optional: true, MarkdownDescription: "The number of nodes to create tokens for: 1, the default, or 3."},
 				"life_s":    schema.Int64Attribute{Optional: true, MarkdownDescription: "The lifetime of the tokens in seconds. Defaults to a day. At most a week."},
-				"chat_page": schema.BoolAttribute{Optional: true, MarkdownDescription: "Turns on the chat page of the apps, on all nodes. Changing it from true turns the page off."},
+				"chat_page": schema.BoolAttribute{Optional: true, MarkdownDescription: "Turns on the chat page of the apps, on all nodes. Other sites may need the page, so only `starling_app` turns it off."},
+				"limited":   schema.BoolAttribute{Optional: true, MarkdownDescription: "Limits a new site to its own rooms and users. It cannot be changed later."},
 				"signer":    schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The output of `edge-node sites signer`. Required to create the site. A removed site needs a new one."},
 				"tokens": schema.ListAttribute{Computed: true, Sensitive: true, ElementType: types.StringType,
 					MarkdownDescription: "A value for `edge-node sites join --token` for each node that the site lacked. Changing `nodes` or `life_s` creates new ones."},
 			},
 		},
 		create: addSite, read: readSite, remove: removeSite, check: checkSite,
-		update: func(ctx context.Context, m *mesh, is, was *site) error {
+		update: func(ctx context.Context, m *mesh, is, _ *site) error {
 			planned := is.Tokens
 			err := addSite(ctx, m, is)
 			if !planned.IsUnknown() {
 				is.Tokens = planned
-			}
-			if err == nil && valueOf(was.ChatPage) && !valueOf(is.ChatPage) {
-				err = turnOffChatPages(ctx, m, was.Apps)
 			}
 			return err
 		},
@@ -89,15 +89,6 @@ func (is *site) signer() (signer map[string]string, _ error) {
 	return signer, nil
 }
 
-func turnOffChatPages(ctx context.Context, m *mesh, apps []string) error {
-	for _, app := range apps {
-		if err := m.call(ctx, "AppService/UpdateApp", fields{"app": app, "settings": appSettings{ChatPage: new(false)}}, &struct{}{}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func addSite(ctx context.Context, m *mesh, is *site) error {
 	signer, err := is.signer()
 	if err != nil {
@@ -105,7 +96,7 @@ func addSite(ctx context.Context, m *mesh, is *site) error {
 	}
 	var added struct{ Tokens []string }
 	err = m.call(ctx, "SiteService/AddSite", fields{
-		"site": is.Name, "apps": is.Apps, "nodes": is.Nodes, "lifeS": is.LifeS, "chatPage": is.ChatPage,
+		"site": is.Name, "apps": is.Apps, "nodes": is.Nodes, "lifeS": is.LifeS, "chatPage": is.ChatPage, "limited": is.Limited,
 		"signerChain": signer["signer_chain"], "signerKey": signer["signer_key"],
 	}, &added)
 	tokens := []attr.Value{}
