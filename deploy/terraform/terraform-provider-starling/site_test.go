@@ -55,7 +55,7 @@ resource "starling_site" "plant" {
 			{Config: strings.Replace(config(`"demo"`, 3), `name   = "plant"`, `name = "plan"`, 1), ExpectError: regexp.MustCompile(`needs\s+its\s+own\s+signer`)},
 			{Config: strings.Replace(config(`"demo"`, 3), "nodes ", "chat_page = true\nnodes ", 1), Check: chatPage(true)},
 			{Config: config(`"demo"`, 3), Check: chatPage(true)},
-			{Config: strings.Replace(config(`"demo"`, 3), "nodes ", "limited = true\nnodes ", 1), ExpectError: regexp.MustCompile(`(?i)cannot\s[\s\w"]*limit`)},
+			{Config: strings.Replace(config(`"demo"`, 3), "nodes ", "limited = true\nnodes ", 1), ExpectError: regexp.MustCompile(`added\s+without\s+limits`)},
 			{Config: config(`"demo"`, 3)},
 		},
 	})
