@@ -12,6 +12,6 @@
 // dirsync.Directory, starts the local groups and follows the directory's room. A component that is
 // not ready answers unavailable, and the caller retries.
 //
-// assemble.go builds the core, ops.go the components that operate the cluster, features.go the
+// assemble.go builds the core, node.go the components that operate the cluster, features.go the
 // features and the ordered list of pre-send steps, and listeners.go the gateways.
 package starling

@@ -74,6 +74,23 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	} else if c.denied { // respond as if the room did not exist
 		c.after, head.Seq = entry.Upto, 0
 	}
+	s.recordAccess(c, entry, head)
+	noSignals := s.listen(c, f.Signals && !c.denied && !entry.Silenced)
+	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
+		Recovered: recovered, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals, List: live,
+	}}})
+	s.watch(c, f.Pending && !c.denied && !c.limited)
+	s.watchList(c, startList)
+	s.keepChecking(c, entry)
+	if s.cfg.Events == nil && s.replies.Flush(s.ctx) != nil {
+		return nil // the session ends
+	}
+	s.enqueue(c)
+	return nil
+}
+
+// recordAccess stores the result of a new subscription's access check.
+func (s *Session) recordAccess(c *cursor, entry Entry, head Head) {
 	checked := entry.Upto
 	if known, _ := c.topic.moderatedAt(s.cfg.Peer.User); known == 0 {
 		checked = max(checked, head.Seq)
@@ -88,18 +105,6 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		s.admittedRoom = room.ID{} // it may have been admitted before the block
 	}
 	s.mu.Unlock()
-	noSignals := s.listen(c, f.Signals && !c.denied && !entry.Silenced)
-	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
-		Recovered: recovered, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals, List: live,
-	}}})
-	s.watch(c, f.Pending && !c.denied && !c.limited)
-	s.watchList(c, startList)
-	s.keepChecking(c, entry)
-	if s.cfg.Events == nil && s.replies.Flush(s.ctx) != nil {
-		return nil // the session ends
-	}
-	s.enqueue(c)
-	return nil
 }
 
 // checkReplayLimit rejects a user's subscription that is more than wire.FollowsBack events behind.
