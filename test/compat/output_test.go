@@ -99,8 +99,9 @@ func observe(t *testing.T, with setup) *observed {
 // timingDependent matches optional keys whose presence differs between runs of one build:
 // a detached command reports whatever progress the node has made by then, and a revoked node has
 // a path and a round-trip time only until its link has closed. A restarted node has no estimated
-// round-trip time until it has a network coordinate again.
-var timingDependent = regexp.MustCompile(`^((leave|drain) .*: \.(leaving|replicas)|node revoke .*: \.(path|rtt_ms)|rtt.*: \[\]\.estimate_ms)$`)
+// round-trip time until it has a network coordinate again. A new issuer has a failure only once its
+// first fetch has ended.
+var timingDependent = regexp.MustCompile(`^((leave|drain) .*: \.(leaving|replicas)|node revoke .*: \.(path|rtt_ms)|rtt.*: \[\]\.estimate_ms|apps issuers put .*: \[\]\.failure)$`)
 
 // vcsKey matches the keys that a binary built with -buildvcs=false omits.
 var vcsKey = regexp.MustCompile(`^version: \.(revision|time)\b`)

@@ -94,9 +94,11 @@ func (c *cluster) checkDisconnectAtSite() {
 	resp, err := (&http.Client{Transport: transport, Timeout: waitTimeout}).Do(req)
 	must(c.t, err)
 	defer resp.Body.Close()
-	if _, err := c.try(send); !strings.Contains(fmt.Sprint(err), "revoked") {
-		c.t.Errorf("a send after the disconnect (%s): %v", resp.Status, err)
+	// For the first 30 seconds the released node closes such a connection without giving a reason.
+	if _, err := c.try(send); err == nil {
+		c.t.Errorf("a send succeeds after the disconnect (%s)", resp.Status)
 	}
+	c.do("messages send plant/new hi --as pia --app works --data plant-1")
 }
 
 // exchangeWithSite sends a message across the uplink in each direction, and reads it back.
