@@ -90,7 +90,7 @@ func (a *app) printChatLinks(ctx context.Context, base, name, room, site string,
 	if !app.Takes(base) {
 		a.Warn(fmt.Sprintf("app %q does not accept the origin %s: add it with `edge-node apps set %s --origins`", name, base, name))
 	}
-	if site, err = a.homeOfLinks(ctx, name, site); err != nil {
+	if site, err = a.homeOfLinks(ctx, name, cli.KeyOf(app).ID, site); err != nil {
 		return err
 	}
 	for _, user := range users {
@@ -111,7 +111,7 @@ func (a *app) printChatLinks(ctx context.Context, base, name, room, site string,
 }
 
 // homeOfLinks checks the given site. Without one it returns the site of the node, or "".
-func (a *app) homeOfLinks(ctx context.Context, app, site string) (string, error) {
+func (a *app) homeOfLinks(ctx context.Context, app, key, site string) (string, error) {
 	if site == "" {
 		uplink, err := cli.CallOp(ctx, a.App, admin.Uplink, admin.UplinkArgs{})
 		if wire.Code(err) == wire.CodeNotFound { // an older release has no sites
@@ -120,8 +120,12 @@ func (a *app) homeOfLinks(ctx context.Context, app, site string) (string, error)
 		return uplink.Site, err
 	}
 	sites, err := cli.CallOp(ctx, a.App, admin.Sites, admin.SitesArgs{})
-	if err == nil && !slices.ContainsFunc(sites, func(s admin.SiteInfo) bool { return s.Name == site && slices.Contains(s.Apps, app) }) {
+	switch i := slices.IndexFunc(sites, func(s admin.SiteInfo) bool { return s.Name == site && slices.Contains(s.Apps, app) }); {
+	case err != nil:
+	case i < 0:
 		err = wire.Errorf(wire.CodeNotFound, "app %q has no site %q: see edge-node sites list", app, site)
+	case sites[i].Limited && key != "site-"+site:
+		err = fmt.Errorf("the limited site %q accepts only its own key: run this command on one of its nodes", site)
 	}
 	return site, err
 }
