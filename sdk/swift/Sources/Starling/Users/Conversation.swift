@@ -104,7 +104,8 @@ extension [Wire.Conversation] {
     /// The entry of an unreachable room may lack the text of a preview that the old list has.
     func keepingPreviews(of old: Self) -> Self {
         map { entry in
-            guard entry.stale, let last = old.first(where: { $0.room == entry.room })?.last, last.seq > 0, last.seq == entry.last?.seq else {
+            let last = entry.stale ? old.first(where: { $0.room == entry.room })?.last : nil
+            guard let last, last.seq > 0, last.seq == entry.last?.seq else {
                 return entry
             }
             var kept = entry
