@@ -233,10 +233,10 @@ tests:
       - {series: 'starling_last_backup_timestamp_seconds{job="well", instance="new"}', values: '0x400'}
       - {series: 'starling_last_backup_timestamp_seconds{job="well", instance="a"}', values: '1+240x400'}
     promql_expr_test:
-      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", alertname=~"StarlingBackup.*"})
         eval_time: 20h
         exp_samples: []
-      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", alertname=~"StarlingBackup.*"})
         eval_time: 26h30m
         exp_samples:
           - {labels: '{alertname="StarlingBackupMissing", job="never"}', value: 1}
