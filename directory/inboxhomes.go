@@ -1,6 +1,6 @@
 package directory
 
-// An app outgrows the directory when that cannot take another home. From then on, new homes are
+// An app outgrows the directory when the directory cannot take another home. From then on, new homes are
 // records in their users' inboxes. They do not affect [State.Locate]: the group that it returns
 // creates the room, and keeps a redirect when the room moves to the home.
 

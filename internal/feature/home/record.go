@@ -105,7 +105,7 @@ func (s *Service) read(ctx context.Context, app, user string, linearizable bool)
 	}
 	if len(events) > 0 {
 		if json.Unmarshal([]byte(events[0].Content), &h) != nil {
-			h = record{} // a site has written it
+			h = record{} // an invalid record, which only a faulty site can write, counts as no home
 		}
 		h.version = events[0].Seq
 	}
