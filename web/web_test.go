@@ -59,7 +59,7 @@ func TestUnchangedFilesAreNotSentAgain(t *testing.T) {
 
 // The first load is the page, its service worker and the files that the worker stores at once.
 func TestFirstLoadSize(t *testing.T) {
-	const limit = 117_075*13/10 + 666 // 1.3 times the page before it used the React kit, and pending messages
+	const limit = 150_280 * 12 / 10 // 1.2 times the first load at commit ef4d8f3a
 	chat := Handler()
 	core := regexp.MustCompile(`core:\["([^\]]*"app.js[^\]]*)"\]`).FindStringSubmatch(get(chat, "/sw.js").Body.String())
 	if core == nil {

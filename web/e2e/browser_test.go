@@ -11,7 +11,7 @@ import (
 
 // chromium starts a browser, once: that takes longer than most of what the tests do in it.
 var chromium = sync.OnceValues(func() (context.Context, error) {
-	ctx, err := startChromium(context.Background())
+	ctx, err := startChromium(context.Background(), chromedp.IgnoreCertErrors) // each node from setup has its own CA
 	endChromium = func() { _ = chromedp.Cancel(ctx) }
 	return ctx, err
 })
@@ -19,7 +19,8 @@ var chromium = sync.OnceValues(func() (context.Context, error) {
 var endChromium = func() {}
 
 func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (context.Context, error) {
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.ExecPath("chromium"), chromedp.Flag("lang", "en-GB"))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.ExecPath("chromium"), chromedp.Flag("lang", "en-GB"),
+		chromedp.Flag("host-resolver-rules", "MAP *.com ~NOTFOUND, MAP *.org ~NOTFOUND")) // no background traffic
 	ctx, _ = chromedp.NewExecAllocator(ctx, append(options, more...)...)
 	ctx, _ = chromedp.NewContext(ctx)
 	return ctx, chromedp.Do(ctx) // the browser lives as long as the context of its first run

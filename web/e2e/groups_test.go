@@ -82,3 +82,18 @@ func TestGroup(t *testing.T) {
 	alice.click("Leave")
 	alice.rooms("bob", "lobby")
 }
+
+func TestLargeGroup(t *testing.T) {
+	t.Parallel()
+	c := startChat(t)
+	room := c.largeGroup()
+	if got := c.call("RoomService/GetRoom", object{"room": room})["members"]; got != float64(largeGroupSize) {
+		t.Fatalf("the group has %v members, want %d", got, largeGroupSize)
+	}
+	c.send(ming, room, "大家好")
+	p := c.open(lastMember, "")
+	p.click(largeGroupTitle)
+	p.shows(".starling-byline", ming.name)
+	p.say("hello, all")
+	p.shows("[data-status=sent]", "hello, all")
+}
