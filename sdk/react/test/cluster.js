@@ -1,6 +1,6 @@
 // A real node with a new closed app, for one test file. STARLING_BIN names the program.
 import { execFile, spawn } from 'node:child_process'
-import { createHmac } from 'node:crypto'
+import { createHmac, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createConnection, createServer } from 'node:net'
@@ -16,8 +16,9 @@ export const run = promisify(execFile)
 /** How long a test waits for anything, in milliseconds. */
 export const patience = Number(process.env.PATIENCE ?? 120_000)
 
+export const program = process.env.STARLING_BIN ?? 'edge-node'
+
 export async function startCluster() {
-  const program = process.env.STARLING_BIN ?? 'edge-node'
   const home = await mkdtemp(join(tmpdir(), 'starling-react-'))
   const env = { ...process.env, STARLING_HOME: home }
   const node = spawn(program, ['dev', '--regions', 'fra', '--no-sync', '--json'], { env, stdio: ['ignore', 'pipe', 'inherit'] })
@@ -28,13 +29,20 @@ export async function startCluster() {
   const url = JSON.parse(line).nodes[0].page
   await run(program, ['apps', 'create', 'shop'], { env })
   const [key] = JSON.parse((await run(program, ['apps', 'keys', 'create', 'shop', 'backend', '--json'], { env })).stdout)
+  return clusterOf({ url, key, node, exited, home })
+}
 
-  function token(user) {
-    const encode = (part) => Buffer.from(JSON.stringify(part)).toString('base64url')
-    const claims = { app: key.app, sub: user, exp: Math.floor(Date.now() / 1000) + 3000 }
-    const signed = `${encode({ alg: 'HS256', typ: 'JWT', kid: key.id })}.${encode(claims)}`
-    return `${signed}.${createHmac('sha256', key.secret).update(signed).digest('base64url')}`
-  }
+/** Signs a token with an app's key. */
+export function mint(key, claims) {
+  const encode = (part) => Buffer.from(JSON.stringify(part)).toString('base64url')
+  const payload = { app: key.app, exp: Math.floor(Date.now() / 1000) + 3000, ...claims }
+  const signed = `${encode({ alg: 'HS256', typ: 'JWT', kid: key.id })}.${encode(payload)}`
+  return `${signed}.${createHmac('sha256', key.secret).update(signed).digest('base64url')}`
+}
+
+/** Wraps a running node. */
+export function clusterOf({ url, key, node, exited, home }) {
+  const token = (user) => mint(key, { sub: user })
   return {
     url,
     key,
@@ -60,7 +68,7 @@ export const fresh = (name) => `${name}-${++names}`
 
 /** Creates a room that anyone may read and write. */
 export async function createRoom(client, access = 'open') {
-  const room = client.room(fresh('room'))
+  const room = client.room(randomUUID())
   await room.create(access).committed
   return room
 }
@@ -90,7 +98,7 @@ export async function startProxy(t, url) {
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const proxy = {
-    url: `http://127.0.0.1:${server.address().port}`,
+    url: `${new URL(url).protocol}//127.0.0.1:${server.address().port}`,
     /** Lets requests through, but drops all that the node sends. */
     dropAnswers() {
       for (const { client, node } of pairs) node.unpipe(client).resume()

@@ -7,9 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { build } from 'esbuild'
 import { chromium } from 'playwright-core'
 import { inCheckout } from '../browser.js'
-import { createRoom, fresh, patience, run, startCluster } from '../cluster.js'
+import { patience, run } from '../cluster.js'
+import { cluster } from './fixture.js'
 
-export const cluster = await startCluster()
+export * from './fixture.js'
 
 const files = new Map()
 for (const react of ['18', '19', '19-production']) {
@@ -39,7 +40,7 @@ after(async () => {
 /** Opens the page until the test ends. An error or a warning of the page fails the test, unless it matches `expected`. */
 export async function open(t, { react = 19, phone = false, expected, ...props }) {
   const viewport = { width: phone ? 390 : 1200, height: 760 }
-  const page = await browser.newPage({ viewport, hasTouch: phone, isMobile: phone, reducedMotion: 'reduce' })
+  const page = await browser.newPage({ viewport, hasTouch: phone, isMobile: phone, reducedMotion: 'reduce', ignoreHTTPSErrors: true })
   const errors = []
   page.context().setDefaultTimeout(patience)
   page.on('pageerror', (error) => errors.push(error.message))
@@ -59,15 +60,6 @@ export async function open(t, { react = 19, phone = false, expected, ...props })
 }
 
 export const picture = (page, name) => process.env.PICTURES && page.screenshot({ path: `${process.env.PICTURES}/kit-${name}.png` })
-
-/** Creates a group of two new users. `room` is that of its owner, bob. */
-export async function createGroup(t) {
-  const [alice, bob] = await Promise.all([cluster.connect(t, fresh('alice')), cluster.connect(t, fresh('bob'))])
-  const room = await createRoom(bob, 'group')
-  await room.invite(alice.user).committed
-  await alice.room(room.name).join().committed
-  return { alice, bob, room, asAlice: { user: alice.user, room: room.name }, asBob: { user: bob.user, room: room.name } }
-}
 
 export const update = (page, change) => page.evaluate((change) => window.update(change), change)
 export const button = (scope, name) => scope.getByRole('button', { name, exact: true })

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { listThreads } from '@starling-im/client/threads'
-import { createRoom, fresh, patience, sendMany } from '../cluster.js'
-import { button, cluster, createGroup, open, picture, until, update, write } from './harness.js'
+import { createRoom, patience, sendMany } from '../cluster.js'
+import { button, createGroup, names, open, person, picture, until, update, write } from './harness.js'
 
 const inView = (page, selector) =>
   page.waitForFunction((selector) => {
@@ -93,13 +93,13 @@ async function scrollThrough({ up, goal, patience }) {
 const count = process.env.STARLING_LONG ? 10_000 : 700
 
 test(`${count} messages load without moving the text, in at most 140 rows`, { timeout: 900_000 }, async (t) => {
-  const room = await createRoom(await cluster.connect(t, fresh('bob')))
+  const room = await createRoom(await person(t, names.bob))
   for (let sent = 0; sent < count; sent += 100) {
-    const author = await cluster.connect(t, fresh('author'))
+    const author = await person(t, `Author ${sent}`)
     await sendMany(author.room(room.name), sent % 200 ? 'one line' : 'two\nlines', 100)
     author.close()
   }
-  const page = await open(t, { user: fresh('alice'), room: room.name, react: '19-production' })
+  const page = await open(t, { user: (await person(t, names.alice)).user, room: room.name, react: '19-production' })
   await inView(page, row(count + 1))
   assert.deepEqual(await page.evaluate(scrollThrough, { up: true, goal: 1, patience }), { seen: count + 1, most: 140 })
   assert.equal((await page.evaluate(scrollThrough, { up: false, goal: 620, patience })).most, 140)

@@ -32,7 +32,9 @@ test('text stays text, links show their target, and code is highlighted on deman
 })
 
 test('users on React 18 and 19 react, quote, edit, pin, forward, report and delete', async (t) => {
-  const { asAlice, asBob } = await createGroup(t)
+  const { asAlice, asBob, alice: client } = await createGroup(t)
+  const name = 'Zoë Núñez' // the search finds the users of all tests
+  await profilesOf(client).set({ name })
   const [alice, bob] = [await open(t, asAlice), await open(t, { ...asBob, react: 18 })]
   await write(bob, 'The launch is on Monday')
   await messageOf(alice, 'launch').hover()
@@ -52,7 +54,7 @@ test('users on React 18 and 19 react, quote, edit, pin, forward, report and dele
   await choose(bob, 'launch', 'Pin message')
   await messageOf(alice, 'launch').getByTitle('Pinned').waitFor()
   await choose(bob, 'launch', 'Read by')
-  await bob.getByRole('dialog').getByText(asAlice.user).waitFor()
+  await bob.getByRole('dialog').getByText(name).waitFor()
   await bob.keyboard.press('Escape')
   await checkAccessibility(alice, 'actions')
 
@@ -62,8 +64,8 @@ test('users on React 18 and 19 react, quote, edit, pin, forward, report and dele
   await button(alice, 'Send report').click()
   await alice.getByText('Reported to the moderators').waitFor()
   await choose(bob, 'sure', 'Forward')
-  await bob.getByRole('searchbox').fill(asAlice.user)
-  await button(bob.getByRole('dialog'), asAlice.user).click()
+  await bob.getByRole('searchbox').fill(name)
+  await bob.getByRole('dialog').getByRole('button', { name }).click()
   await choose(bob, 'launch', 'Delete')
   await button(bob, 'Cancel').click()
   await choose(bob, 'launch', 'Delete')
@@ -71,7 +73,7 @@ test('users on React 18 and 19 react, quote, edit, pin, forward, report and dele
   await messageOf(alice, 'sure').getByText('Message deleted').waitFor()
   assert.doesNotMatch(await alice.getByRole('log').innerText(), /launch/)
   await update(alice, { room: directRoom(asAlice.user, asBob.user) })
-  await alice.getByText(`Forwarded from ${asAlice.user}`).waitFor()
+  await alice.getByText(`Forwarded from ${name}`).waitFor()
 })
 
 test('a read receipt appears although its signal was lost', async (t) => {
