@@ -75,7 +75,9 @@ type Config struct {
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
 	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks, bots and push notifications may call, such as 10.0.0.0/8"`
 	// HookProxy is for networks that allow outbound requests only through a proxy.
-	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots and push notifications; hook_networks still applies"`
+	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots, push notifications and link previews; the address rules still apply"`
+	// LinkPreviewNetworks is separate from HookNetworks, because any user can choose the URL of a preview.
+	LinkPreviewNetworks []string `koanf:"link_preview_networks,omitempty" help:"private networks whose pages get link previews, such as 10.1.2.0/24; users can then read their titles, descriptions and images"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
 	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
 	// The settings of the admin console: see docs/guide/console.md. They are written only if set, because older releases refuse the keys.

@@ -59,6 +59,7 @@ func (c Config) Check() error {
 		{c.keySetLife() <= 0, "key_set_life", fmt.Sprintf("is %q: must be a positive duration, such as 168h", c.KeySetLife)},
 		{c.ContentKeys != "" && c.ContentKeysFrom != "", "content_keys", "cannot be used together with content_keys_from: set only one of them"},
 		{networks(c.HookNetworks) == nil, "hook_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
+		{networks(c.LinkPreviewNetworks) == nil, "link_preview_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
 		{networks(c.ConsoleNetworks) == nil, "console_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
 		{networks(c.MetricsNetworks) == nil, "metrics_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
 		{c.Reachability != ReachFull && c.Reachability != ReachOutbound, "reachability", fmt.Sprintf("is %q: must be %s or %s", c.Reachability, ReachFull, ReachOutbound)},

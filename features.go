@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/limited"
+	"github.com/starling-im/starling/internal/feature/linkpreview"
 	"github.com/starling-im/starling/internal/feature/offline"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
@@ -223,6 +224,10 @@ func (a *assembly) buildConversations() {
 		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, RevokeUser: a.tenants.RevokeErased, ScanSpeedup: a.hooks.ScanSpeedup,
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
+	linkpreview.New(linkpreview.Config{
+		Cluster: a.cluster, Registry: a.registry, Router: a.router, Tasks: &a.tasks, Log: a.log, Users: a.usage.Users(),
+		Transport: hook.NewOutboundClient(networks(a.cfg.LinkPreviewNetworks), a.cfg.hookProxy(), a.env.Transport).Transport,
+	})
 	a.blocks = block.New(block.Config{Cluster: a.cluster, Lists: a.lists, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage})
 	add(a, offline.New(offline.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub,

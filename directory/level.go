@@ -41,6 +41,8 @@ func (c Change) Level() Level {
 	switch d := documentOf(c); {
 	case c.PutSite.Limited, c.SetHomes.InInboxes:
 		return LevelDerivedLists
+	case c.SetApp.LinkPreviews, c.PutApp.LinkPreviews, c.ReplaceApp.App.LinkPreviews:
+		return LevelDerivedLists
 	case d.V >= 8:
 		return LevelLifecycle
 	case d.V == 7 && d.Op != opLevelRaise:

@@ -50,6 +50,8 @@ type Settings struct {
 	// Restoring names the backup of an unfinished restore. Meanwhile the app's bots, functions and
 	// scheduled messages wait. Since directory format 8.
 	Restoring string `json:"restoring,omitzero"`
+	// LinkPreviews lets nodes fetch the pages that messages link to. It needs feature level 4.
+	LinkPreviews bool `json:"link_previews,omitzero"`
 }
 
 // Quota limits an app's use of resources across the cluster. A zero field means no limit.

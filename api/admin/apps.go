@@ -59,6 +59,8 @@ type AppInfo struct {
 	LockProfiles bool `json:"lock_profiles,omitzero"`
 	// IgnoreProfileClaims reports whether the name and picture claims of tokens are ignored.
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
+	// LinkPreviews reports whether nodes fetch previews of the links in messages.
+	LinkPreviews bool `json:"link_previews,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 	// Restoring names the backup of an unfinished restore; see directory.Settings.

@@ -10036,8 +10036,11 @@ type AppSettings struct {
 	LockProfiles *bool `protobuf:"varint,13,opt,name=lock_profiles,json=lockProfiles,proto3,oneof" json:"lock_profiles,omitempty"`
 	// The name and picture claims of tokens are not copied into profiles.
 	IgnoreProfileClaims *bool `protobuf:"varint,14,opt,name=ignore_profile_claims,json=ignoreProfileClaims,proto3,oneof" json:"ignore_profile_claims,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Nodes fetch the pages that messages link to, so that clients can show
+	// previews. Needs feature level 4.
+	LinkPreviews  *bool `protobuf:"varint,15,opt,name=link_previews,json=linkPreviews,proto3,oneof" json:"link_previews,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AppSettings) Reset() {
@@ -10164,6 +10167,13 @@ func (x *AppSettings) GetLockProfiles() bool {
 func (x *AppSettings) GetIgnoreProfileClaims() bool {
 	if x != nil && x.IgnoreProfileClaims != nil {
 		return *x.IgnoreProfileClaims
+	}
+	return false
+}
+
+func (x *AppSettings) GetLinkPreviews() bool {
+	if x != nil && x.LinkPreviews != nil {
+		return *x.LinkPreviews
 	}
 	return false
 }
@@ -13686,7 +13696,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xe3\x05\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x9f\x06\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -13704,7 +13714,8 @@ const file_api_proto_rawDesc = "" +
 	"\vuser_search\x18\f \x01(\tH\vR\n" +
 	"userSearch\x88\x01\x01\x12(\n" +
 	"\rlock_profiles\x18\r \x01(\bH\fR\flockProfiles\x88\x01\x01\x127\n" +
-	"\x15ignore_profile_claims\x18\x0e \x01(\bH\rR\x13ignoreProfileClaims\x88\x01\x01B\t\n" +
+	"\x15ignore_profile_claims\x18\x0e \x01(\bH\rR\x13ignoreProfileClaims\x88\x01\x01\x12(\n" +
+	"\rlink_previews\x18\x0f \x01(\bH\x0eR\flinkPreviews\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -13721,7 +13732,8 @@ const file_api_proto_rawDesc = "" +
 	"\x11_stream_uncheckedB\x0e\n" +
 	"\f_user_searchB\x10\n" +
 	"\x0e_lock_profilesB\x18\n" +
-	"\x16_ignore_profile_claims\"\xa5\x04\n" +
+	"\x16_ignore_profile_claimsB\x10\n" +
+	"\x0e_link_previews\"\xa5\x04\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +

@@ -214,7 +214,7 @@ var importers = map[string][]string{
 	// concurrency helpers
 	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/offline"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
-	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext"},
+	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview"},
 	// each has its own rate limits
 	"golang.org/x/time": {"relay", "edge", "internal/*/*"},
 	// the latter serves /metrics

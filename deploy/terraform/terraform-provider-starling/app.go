@@ -44,6 +44,7 @@ type appSettings struct {
 	UserSearch          *string `tfsdk:"user_search" json:"userSearch,omitempty"`
 	LockProfiles        *bool   `tfsdk:"lock_profiles" json:"lockProfiles,omitempty"`
 	IgnoreProfileClaims *bool   `tfsdk:"ignore_profile_claims" json:"ignoreProfileClaims,omitempty"`
+	LinkPreviews        *bool   `tfsdk:"link_previews" json:"linkPreviews,omitempty"`
 }
 
 // quotas are the fields of the API's Quota.
@@ -66,6 +67,7 @@ func newApp() resource.Resource {
 			"open": off, "edit_s": zero, "recall_s": types.Int64Value(120), "keep_s": zero, "keep_messages": zero, "guests": off,
 			"devices": types.StringValue("any"), "sealed": off, "origins": empty, "reserved_rooms": empty, "chat_page": off,
 			"stream_unchecked": off, "user_search": types.StringValue("auto"), "lock_profiles": off, "ignore_profile_claims": off,
+			"link_previews": off,
 		},
 		schema: schema.Schema{
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
@@ -87,6 +89,7 @@ func newApp() resource.Resource {
 				"user_search":           text("Who may list and search users: `users`, `backend`, or `auto`, which means `users` in an open app and `backend` in any other."),
 				"lock_profiles":         yes("Prevents users from changing their own profiles."),
 				"ignore_profile_claims": yes("Does not copy the name and picture claims of tokens into profiles."),
+				"link_previews":         yes("Lets nodes fetch the pages that messages link to, for previews."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
 					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",

@@ -41,6 +41,7 @@ func appInfo(a directory.App) admin.AppInfo {
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
 		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
 		UserSearch: a.UserSearch, LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
+		LinkPreviews: a.LinkPreviews,
 	}
 }
 
@@ -112,6 +113,8 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.LockProfiles = value == "yes"
 	case name == "ignore_profile_claims" && isBool:
 		s.IgnoreProfileClaims = value == "yes"
+	case name == "link_previews" && isBool:
+		s.LinkPreviews = value == "yes"
 	case name == "user_search" && value == admin.UserSearchAuto:
 		s.UserSearch = ""
 	case name == "user_search":
@@ -129,7 +132,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}
 	return nil
 }

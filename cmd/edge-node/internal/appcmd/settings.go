@@ -73,7 +73,7 @@ the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var edit, recall, keep, devices, origins, reserved, userSearch string
-	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims bool
+	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims, linkPreviews bool
 	var messages uint32
 	cmd := &cobra.Command{
 		Use: "set APP", Short: "Change app settings",
@@ -98,13 +98,14 @@ func (a *app) appsSetCommand() *cobra.Command {
 				{"chat-page", "chat_page=" + yesNo(chatPage)}, {"reserved-rooms", "reserved_rooms=" + reserved},
 				{"stream-unchecked", "stream_unchecked=" + yesNo(streamUnchecked)}, {"user-search", "user_search=" + userSearch},
 				{"lock-profiles", "lock_profiles=" + yesNo(lockProfiles)}, {"ignore-profile-claims", "ignore_profile_claims=" + yesNo(ignoreClaims)},
+				{"link-previews", "link_previews=" + yesNo(linkPreviews)},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
 				}
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -127,6 +128,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cli.Must(cmd.RegisterFlagCompletionFunc("user-search", cobra.FixedCompletions([]string{"auto", "users", "backend"}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.Flags().BoolVar(&lockProfiles, "lock-profiles", false, "forbid users to change their own profiles")
 	cmd.Flags().BoolVar(&ignoreClaims, "ignore-profile-claims", false, "do not copy the name and picture claims of tokens into profiles")
+	cmd.Flags().BoolVar(&linkPreviews, "link-previews", false, "let nodes fetch the pages that messages link to, and show previews of them")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
 	return cmd
@@ -202,12 +204,12 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS RESERVED", func(i starling.AppInfo) []any {
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS RESERVED", func(i starling.AppInfo) []any {
 		if i.Restoring != "" {
 			a.Warn("the restore of backup " + cli.Printable(i.Restoring) + " is unfinished: the app's bots, functions and scheduled messages wait")
 		}
 		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked),
-			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), cli.Printable(i.ReservedRooms)}
+			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), yesNo(i.LinkPreviews), cli.Printable(i.ReservedRooms)}
 	})
 }
 

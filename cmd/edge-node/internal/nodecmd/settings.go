@@ -241,6 +241,7 @@ func WriteConfig(cfg starling.Config) ([]byte, error) {
 		"search_cache_mb":    cfg.SearchCacheMB == 0,
 		"files_region":       cfg.FilesRegion == "",
 		"guests_per_address": cfg.GuestsPerAddress == 0, "connect_rate_per_address": cfg.ConnectRatePerAddress == 0, "console_networks": len(cfg.ConsoleNetworks) == 0,
+		"link_preview_networks": len(cfg.LinkPreviewNetworks) == 0,
 	} {
 		if unset {
 			k.Delete(key) // older releases refuse unknown keys

@@ -138,6 +138,8 @@ export const apps = {
   'Only the backend may create these: room IDs, or prefixes followed by *.': '只有后端可以创建这些房间：填写房间 ID，或以 * 结尾的前缀。',
   'Devices per user': '每个用户的设备数',
   'Allow guests': '允许访客',
+  'Show link previews': '显示链接预览',
+  'Nodes fetch the pages that messages link to.': '节点会抓取消息中链接的网页。',
   'Clients without a token can connect.': '没有令牌的客户端也可以连接。',
   'Show streamed text before it is checked': '在检查之前显示流式文本',
   'A pre-send hook checks only the final text.': '发送前钩子只检查最终文本。',

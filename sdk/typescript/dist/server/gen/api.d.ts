@@ -1278,6 +1278,8 @@ export interface AppSettings {
     lockProfiles?: boolean;
     /** The name and picture claims of tokens are not copied into profiles. */
     ignoreProfileClaims?: boolean;
+    /** Nodes fetch the pages that messages link to, so that clients can show previews. Needs feature level 4. */
+    linkPreviews?: boolean;
 }
 /** Quota limits an app's resource use. 0 means unlimited, or the default in the fields that limit one user, or the guests at one address. */
 export interface Quota {
