@@ -101,17 +101,19 @@ func (p *pages) read(t *topic, pg *page) {
 		pg.block = blockOf(pg.after+1, events)
 	}
 	if pg.block == nil {
-		p.drop(pg)
+		p.drop(pg.done)
 		return
 	}
-	time.AfterFunc(pageTTL, func() { p.drop(pg) })
+	done := pg.done // the timer must not keep an evicted page in memory
+	time.AfterFunc(pageTTL, func() { p.drop(done) })
 }
 
-func (p *pages) drop(pg *page) {
+// drop evicts the page that has this done channel.
+func (p *pages) drop(done chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, x := range p.all {
-		if x == pg {
+		if x.done == done {
 			p.all = append(p.all[:i:i], p.all[i+1:]...)
 			return
 		}

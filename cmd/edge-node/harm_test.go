@@ -33,7 +33,7 @@ const (
 // with a window of 1 GiB and not even acknowledging packets. The others get everything
 // meanwhile, what waits is bounded, and later the slow ones get everything too.
 func TestFault11StalledReadersHarmNobody(t *testing.T) {
-	t.Parallel()
+	t.Setenv("GOGC", "50") // a busy node may otherwise keep 128 MiB of garbage, more than mostMemory
 	j := judgedMesh(t, "--regions", "fra")
 	for _, c := range []struct {
 		name string
