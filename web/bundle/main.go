@@ -28,8 +28,7 @@ var aliases = map[string]string{
 	"@starling-im/client/push":           "../sdk/typescript/dist/push.js",
 	"@starling-im/client/service-worker": "../sdk/typescript/dist/service-worker.js",
 	"entities":                           "./src/chat/unused-packages.ts",
-	"uc.micro":                           "./src/chat/unused-packages.ts",
-	"linkify-it":                         "./src/chat/unused-packages.ts",
+	"@starling-im/client/uploads":        "../sdk/typescript/dist/uploads.js",
 	"@starling-im/client/threads":        "../sdk/typescript/dist/threads.js",
 	"@starling-im/client/photos":         "../sdk/typescript/dist/photos.js",
 	"@starling-im/client/conversations":  "../sdk/typescript/dist/conversations.js",
@@ -38,6 +37,7 @@ var aliases = map[string]string{
 	"react":                              "preact/compat",
 	"preact":                             "preact",
 	"markdown-it":                        "markdown-it",
+	"linkify-it":                         "linkify-it",
 	"lowlight":                           "lowlight",
 }
 

@@ -56,6 +56,7 @@ func TestPhone(t *testing.T) {
 	alice.click("Reply in thread")
 	alice.onlyPane("side")
 	alice.sayIn(".starling-side", "where?")
+	alice.do("taps Send", chromedp.Click(".starling-side .starling-composer [type=submit]:enabled"))
 	alice.sees("Unfollow")
 	alice.click("Close thread")
 	alice.click("Back")

@@ -4,12 +4,14 @@ import { readFileSync, writeFileSync } from 'node:fs'
 /** The group of skin tones and hair styles. */
 const components = 2
 
-const read = (language) => JSON.parse(readFileSync(`node_modules/emojibase-data/${language}/data.json`, 'utf8'))
+const read = (language, file = 'data') => JSON.parse(readFileSync(`node_modules/emojibase-data/${language}/${file}.json`, 'utf8'))
+const shortcodes = read('en', 'shortcodes/github')
 const english = new Map(read('en').map(({ hexcode, tags = [], label }) => [hexcode, [...tags, ...label.toLowerCase().split(' ')]]))
 
 function rowOf({ emoji, label, hexcode, tags = [], group, type, version, skins = [] }) {
   const text = type === 1 && !hexcode.includes('-') ? emoji.replace('\ufe0f', '') : emoji // as keyboards type it
   const keywords = [...new Set([...tags, ...english.get(hexcode)])].sort() // English works in every language
+  for (const code of [shortcodes[hexcode] ?? []].flat()) keywords.push(`:${code}:`)
   return [
     text,
     label,

@@ -116,8 +116,8 @@ function int64ToString(lo, hi) {
   if (negative) {
     bits = negate(bits.lo, bits.hi);
   }
-  const result2 = uInt64ToString(bits.lo, bits.hi);
-  return negative ? "-" + result2 : result2;
+  const result = uInt64ToString(bits.lo, bits.hi);
+  return negative ? "-" + result : result;
 }
 function uInt64ToString(lo, hi) {
   ({ lo, hi } = toUnsigned(lo, hi));
@@ -177,37 +177,37 @@ function varint32write(value, bytes) {
 }
 function varint32read() {
   let b = this.buf[this.pos++];
-  let result2 = b & 127;
+  let result = b & 127;
   if ((b & 128) == 0) {
     this.assertBounds();
-    return result2;
+    return result;
   }
   b = this.buf[this.pos++];
-  result2 |= (b & 127) << 7;
+  result |= (b & 127) << 7;
   if ((b & 128) == 0) {
     this.assertBounds();
-    return result2;
+    return result;
   }
   b = this.buf[this.pos++];
-  result2 |= (b & 127) << 14;
+  result |= (b & 127) << 14;
   if ((b & 128) == 0) {
     this.assertBounds();
-    return result2;
+    return result;
   }
   b = this.buf[this.pos++];
-  result2 |= (b & 127) << 21;
+  result |= (b & 127) << 21;
   if ((b & 128) == 0) {
     this.assertBounds();
-    return result2;
+    return result;
   }
   b = this.buf[this.pos++];
-  result2 |= (b & 15) << 28;
+  result |= (b & 15) << 28;
   for (let readBytes = 5; (b & 128) !== 0 && readBytes < 10; readBytes++)
     b = this.buf[this.pos++];
   if ((b & 128) != 0)
     throw new Error("invalid varint");
   this.assertBounds();
-  return result2 >>> 0;
+  return result >>> 0;
 }
 
 // node_modules/@bufbuild/protobuf/dist/esm/proto-int64.js
@@ -5240,10 +5240,10 @@ var KeyValueStore = class {
     await this.#enqueue(() => this.#storage.removeItem(prefix + key));
   }
   #enqueue(operation) {
-    const result2 = this.#last.then(operation);
-    this.#last = result2.catch(() => {
+    const result = this.#last.then(operation);
+    this.#last = result.catch(() => {
     });
-    return result2;
+    return result;
   }
 };
 function parse2(value) {
@@ -5264,57 +5264,78 @@ function defaultStore() {
   }
 }
 var IndexedDBStore = class {
+  #name;
   #db;
   constructor(name = "starling") {
-    const opening = indexedDB.open(name, 1);
-    opening.onupgradeneeded = () => opening.result.createObjectStore("outbox", { keyPath: "key" }).createIndex("owner", "owner");
-    this.#db = result(opening);
+    this.#name = name;
+    this.#db = this.#open();
     this.#db.catch(() => {
     });
   }
-  async all(owner) {
-    return result((await this.#outbox("readonly")).index("owner").getAll(owner));
+  all(owner) {
+    return this.#run("readonly", (outbox) => outbox.index("owner").getAll(owner));
   }
   async put(message) {
-    await result((await this.#outbox("readwrite")).put(message));
+    await this.#run("readwrite", (outbox) => outbox.put(message));
   }
   async delete(key) {
-    await result((await this.#outbox("readwrite")).delete(key));
+    await this.#run("readwrite", (outbox) => outbox.delete(key));
   }
-  async #outbox(mode) {
-    return (await this.#db).transaction("outbox", mode).objectStore("outbox");
+  #open() {
+    const opening = indexedDB.open(this.#name, 1);
+    opening.onupgradeneeded = () => opening.result.createObjectStore("outbox", { keyPath: "key" }).createIndex("owner", "owner");
+    return new Promise((resolve, reject) => {
+      opening.onsuccess = () => resolve(opening.result);
+      opening.onerror = () => reject(opening.error);
+    });
+  }
+  /** Retries once on a new connection, because Safari closes those of a page in the background. */
+  async #run(mode, operation, retried) {
+    const db = this.#db;
+    try {
+      const transaction = (await db).transaction("outbox", mode);
+      const request = operation(transaction.objectStore("outbox"));
+      return await new Promise((resolve, reject) => {
+        transaction.oncomplete = () => resolve(request.result);
+        transaction.onabort = () => reject(transaction.error);
+      });
+    } catch (e) {
+      if (retried) throw e;
+      db.then((old) => old.close(), () => {
+      });
+      if (db === this.#db) this.#db = this.#open();
+      return this.#run(mode, operation, true);
+    }
   }
 };
-function result(request) {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
-}
 
 // src/persistence.ts
 var Persistence = class {
   #owner;
-  #store;
+  store;
   #onError;
   #running = /* @__PURE__ */ new Set();
   constructor(owner, { store, storage, onStorageError }) {
     if (store && storage) throw new StarlingError("bad_request", "connect takes store or storage, but not both");
     this.#owner = owner;
-    this.#store = store ?? (storage ? new KeyValueStore(storage) : defaultStore());
+    this.store = store ?? (storage ? new KeyValueStore(storage) : defaultStore());
     this.#onError = onStorageError;
+  }
+  /** The owner of the messages that wait for uploads, which `load` must not return. The number is the version of their format. */
+  get uploadsOwner() {
+    return `uploads.1${this.#key()}`;
   }
   /** Resolves with whether the store has the message. */
   async save(body, place) {
     const message = { key: this.#key(body.value.room, body.value.clientMsgId), owner: this.#key(), place };
-    return await this.#run("store a message", (store) => store.put({ ...message, frame: freeze(body) }).then(() => true)) ?? false;
+    return await this.run("store a message", (store) => store.put({ ...message, frame: freeze(body) }).then(() => true)) ?? false;
   }
   remove(room, id) {
     this.#delete(this.#key(room, id));
   }
   /** Returns the stored messages in send order, and removes those that are damaged. */
   async load() {
-    const stored = await this.#run("read the stored messages", (store) => store.all(this.#key())) ?? [];
+    const stored = await this.run("read the stored messages", (store) => store.all(this.#key())) ?? [];
     return stored.sort((a, b) => a.place - b.place).flatMap(({ key, frame: frame2, place }) => {
       try {
         return { body: thaw(frame2), place };
@@ -5328,22 +5349,25 @@ var Persistence = class {
   /** Removes all of the user's messages. It rejects if the store fails. */
   async clear() {
     await this.flush();
-    for (const { key } of await this.#store?.all(this.#key()) ?? []) await this.#store?.delete(key);
+    for (const owner of [this.#key(), this.uploadsOwner]) {
+      for (const { key } of await this.store?.all(owner) ?? []) await this.store?.delete(key);
+    }
   }
   /** Resolves when all operations so far have ended. */
   async flush() {
     await Promise.all(this.#running);
   }
   #delete(key) {
-    void this.#run("remove a stored message", (store) => store.delete(key));
+    void this.run("remove a stored message", (store) => store.delete(key));
   }
   #key(...message) {
     return JSON.stringify([this.#owner.app, this.#owner.user, ...message]);
   }
-  #run(action, operation) {
-    const result2 = new Promise((resolve) => resolve(this.#store && operation(this.#store))).catch((cause) => void this.#report(action, cause)).finally(() => this.#running.delete(result2));
-    this.#running.add(result2);
-    return result2;
+  /** Runs an operation on the store. After a failure, it resolves with undefined. */
+  run(action, operation) {
+    const result = new Promise((resolve) => resolve(this.store && operation(this.store))).catch((cause) => void this.#report(action, cause)).finally(() => this.#running.delete(result));
+    this.#running.add(result);
+    return result;
   }
   #report(action, cause) {
     const error = new StarlingError("internal", `cannot ${action}: ${asError(cause).message}`, { cause });
@@ -6362,7 +6386,8 @@ var Client = class _Client extends Emitter {
   onSettled;
   #keeper;
   #rooms = /* @__PURE__ */ new Map();
-  #persistence;
+  /** @internal */
+  persistence;
   #maxOutbox;
   #outbox = new Outbox((message) => void this.#settled(message));
   #place = 0;
@@ -6377,7 +6402,7 @@ var Client = class _Client extends Emitter {
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()];
     const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType));
     if (owner) entrance.expect(this.app = owner.app, this.user = owner.user);
-    this.#persistence = new Persistence(this, options);
+    this.persistence = new Persistence(this, options);
     this.#maxOutbox = options.maxOutbox ?? maxOutbox;
     if (!(this.#maxOutbox >= 1)) throw new StarlingError("bad_request", `invalid maxOutbox ${options.maxOutbox}: must be at least 1`);
     this.#keeper = new Keeper(origins(options), entrance, options.heartbeatMs ?? heartbeat);
@@ -6398,7 +6423,7 @@ var Client = class _Client extends Emitter {
     const stopped = until([options.signal, waiting.signal], Infinity, (signal) => client.#keeper.once("end", signal)).then((why) => {
       throw why;
     });
-    const stored = client.#keeper.once("up").then(() => client.#persistence.load());
+    const stored = client.#keeper.once("up").then(() => client.persistence.load());
     void client.#keeper.run();
     try {
       client.#restore(await Promise.race([stopped, stored]));
@@ -6414,7 +6439,7 @@ var Client = class _Client extends Emitter {
   static async open(options) {
     if (!options.getToken || ![options.app, options.user].every((id) => id && typeof id === "string")) throw new StarlingError("bad_request", "open requires getToken, and app and user as strings");
     const client = new _Client(options, options);
-    client.#restore(await client.#persistence.load());
+    client.#restore(await client.persistence.load());
     throwIfAborted(options.signal);
     setTimeout(() => client.#keeper.run(true));
     return client;
@@ -6480,7 +6505,7 @@ var Client = class _Client extends Emitter {
    */
   suspend() {
     this.#keeper.suspend();
-    return this.#persistence.flush();
+    return this.persistence.flush();
   }
   /** Reconnects a suspended client at once. Subscriptions then deliver the events that they missed. */
   resume() {
@@ -6497,7 +6522,7 @@ var Client = class _Client extends Emitter {
   /** @internal Closes the client and deletes its unsent messages. */
   closeAndClear() {
     this.close();
-    return this.#persistence.clear();
+    return this.persistence.clear();
   }
   /** @internal Returns a separate object for a room, so that an extension can subscribe without disturbing the application. */
   privateRoom(name) {
@@ -6513,7 +6538,7 @@ var Client = class _Client extends Emitter {
   send(id, room, body) {
     this.#place = Math.max(this.#place + 1, Date.now());
     const refusal = this.#refusal();
-    const message = this.#outgoing(id, room, body, this.#place, refusal ? Promise.resolve(false) : this.#persistence.save(body, this.#place));
+    const message = this.#outgoing(id, room, body, this.#place, refusal ? Promise.resolve(false) : this.persistence.save(body, this.#place));
     if (refusal) queueMicrotask(() => message.failed(refusal));
     else this.#outbox.add(message);
     return message;
@@ -6553,7 +6578,7 @@ var Client = class _Client extends Emitter {
       await this.onSettled(message);
       if (message.error && this.outgoing(room).some((retry2) => retry2.id === id)) return;
     }
-    this.#persistence.remove(room, id);
+    this.persistence.remove(room, id);
   }
   /** Returns why the outbox takes no further message. */
   #refusal() {

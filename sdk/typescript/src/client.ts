@@ -65,7 +65,8 @@ export class Client extends Emitter<ClientEvents> {
 
   readonly #keeper: Keeper
   readonly #rooms = new Map<string | symbol, Room>()
-  readonly #persistence: Persistence
+  /** @internal */
+  readonly persistence: Persistence
   readonly #maxOutbox: number
   readonly #outbox = new Outbox((message) => void this.#settled(message))
   #place = 0
@@ -81,7 +82,7 @@ export class Client extends Emitter<ClientEvents> {
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()]
     const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType))
     if (owner) entrance.expect((this.app = owner.app), (this.user = owner.user))
-    this.#persistence = new Persistence(this, options)
+    this.persistence = new Persistence(this, options)
     this.#maxOutbox = options.maxOutbox ?? maxOutbox
     if (!(this.#maxOutbox >= 1)) throw new StarlingError('bad_request', `invalid maxOutbox ${options.maxOutbox}: must be at least 1`)
     this.#keeper = new Keeper(origins(options), entrance, options.heartbeatMs ?? heartbeat)
@@ -101,7 +102,7 @@ export class Client extends Emitter<ClientEvents> {
     const client = new Client(options)
     const waiting = abortController()
     const stopped = until([options.signal, waiting.signal], Infinity, (signal) => client.#keeper.once('end', signal)).then((why) => { throw why })
-    const stored = client.#keeper.once('up').then(() => client.#persistence.load())
+    const stored = client.#keeper.once('up').then(() => client.persistence.load())
     void client.#keeper.run()
     try {
       client.#restore(await Promise.race([stopped, stored]))
@@ -118,7 +119,7 @@ export class Client extends Emitter<ClientEvents> {
   static async open(options: OpenOptions): Promise<Client> {
     if (!options.getToken || ![options.app, options.user].every((id) => id && typeof id === 'string')) throw new StarlingError('bad_request', 'open requires getToken, and app and user as strings')
     const client = new Client(options, options)
-    client.#restore(await client.#persistence.load())
+    client.#restore(await client.persistence.load())
     throwIfAborted(options.signal)
     setTimeout(() => client.#keeper.run(true)) // after the caller has added its listeners
     return client
@@ -194,7 +195,7 @@ export class Client extends Emitter<ClientEvents> {
    */
   suspend(): Promise<void> {
     this.#keeper.suspend()
-    return this.#persistence.flush()
+    return this.persistence.flush()
   }
 
   /** Reconnects a suspended client at once. Subscriptions then deliver the events that they missed. */
@@ -215,7 +216,7 @@ export class Client extends Emitter<ClientEvents> {
   /** @internal Closes the client and deletes its unsent messages. */
   closeAndClear(): Promise<void> {
     this.close()
-    return this.#persistence.clear()
+    return this.persistence.clear()
   }
 
   /** @internal Returns a separate object for a room, so that an extension can subscribe without disturbing the application. */
@@ -230,7 +231,7 @@ export class Client extends Emitter<ClientEvents> {
   send(id: string, room: string, body: Sendable): Outgoing {
     this.#place = Math.max(this.#place + 1, Date.now())
     const refusal = this.#refusal()
-    const message = this.#outgoing(id, room, body, this.#place, refusal ? Promise.resolve(false) : this.#persistence.save(body, this.#place))
+    const message = this.#outgoing(id, room, body, this.#place, refusal ? Promise.resolve(false) : this.persistence.save(body, this.#place))
     if (refusal) queueMicrotask(() => message.failed(refusal))
     else this.#outbox.add(message)
     return message
@@ -277,7 +278,7 @@ export class Client extends Emitter<ClientEvents> {
       await this.onSettled(message)
       if (message.error && this.outgoing(room).some((retry) => retry.id === id)) return
     }
-    this.#persistence.remove(room, id)
+    this.persistence.remove(room, id)
   }
 
   /** Returns why the outbox takes no further message. */

@@ -13,21 +13,26 @@ interface Owner {
 /** Keeps a client's unsent messages in its store. A failure of the store is reported, and never stops a send. */
 export class Persistence {
   readonly #owner: Owner
-  readonly #store: Store | undefined
+  readonly store: Store | undefined
   readonly #onError: Options['onStorageError']
   readonly #running = new Set<Promise<unknown>>()
 
   constructor(owner: Owner, { store, storage, onStorageError }: Options) {
     if (store && storage) throw new StarlingError('bad_request', 'connect takes store or storage, but not both')
     this.#owner = owner
-    this.#store = store ?? (storage ? new KeyValueStore(storage) : defaultStore())
+    this.store = store ?? (storage ? new KeyValueStore(storage) : defaultStore())
     this.#onError = onStorageError
+  }
+
+  /** The owner of the messages that wait for uploads, which `load` must not return. The number is the version of their format. */
+  get uploadsOwner(): string {
+    return `uploads.1${this.#key()}`
   }
 
   /** Resolves with whether the store has the message. */
   async save(body: Sendable, place: number): Promise<boolean> {
     const message = { key: this.#key(body.value.room, body.value.clientMsgId), owner: this.#key(), place }
-    return await this.#run('store a message', (store) => store.put({ ...message, frame: freeze(body) }).then(() => true)) ?? false
+    return await this.run('store a message', (store) => store.put({ ...message, frame: freeze(body) }).then(() => true)) ?? false
   }
 
   remove(room: string, id: string): void {
@@ -36,7 +41,7 @@ export class Persistence {
 
   /** Returns the stored messages in send order, and removes those that are damaged. */
   async load(): Promise<{ body: Sendable; place: number }[]> {
-    const stored = await this.#run('read the stored messages', (store) => store.all(this.#key())) ?? []
+    const stored = await this.run('read the stored messages', (store) => store.all(this.#key())) ?? []
     return stored.sort((a, b) => a.place - b.place).flatMap(({ key, frame, place }) => {
       try {
         return { body: thaw(frame), place }
@@ -51,7 +56,9 @@ export class Persistence {
   /** Removes all of the user's messages. It rejects if the store fails. */
   async clear(): Promise<void> {
     await this.flush()
-    for (const { key } of await this.#store?.all(this.#key()) ?? []) await this.#store?.delete(key)
+    for (const owner of [this.#key(), this.uploadsOwner]) {
+      for (const { key } of await this.store?.all(owner) ?? []) await this.store?.delete(key)
+    }
   }
 
   /** Resolves when all operations so far have ended. */
@@ -60,15 +67,16 @@ export class Persistence {
   }
 
   #delete(key: string): void {
-    void this.#run('remove a stored message', (store) => store.delete(key))
+    void this.run('remove a stored message', (store) => store.delete(key))
   }
 
   #key(...message: string[]): string {
     return JSON.stringify([this.#owner.app, this.#owner.user, ...message])
   }
 
-  #run<T>(action: string, operation: (store: Store) => Promise<T>): Promise<T | undefined> {
-    const result: Promise<T | undefined> = new Promise<T | undefined>((resolve) => resolve(this.#store && operation(this.#store)))
+  /** Runs an operation on the store. After a failure, it resolves with undefined. */
+  run<T>(action: string, operation: (store: Store) => Promise<T>): Promise<T | undefined> {
+    const result: Promise<T | undefined> = new Promise<T | undefined>((resolve) => resolve(this.store && operation(this.store)))
       .catch((cause) => void this.#report(action, cause))
       .finally(() => this.#running.delete(result))
     this.#running.add(result)

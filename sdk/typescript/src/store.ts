@@ -31,35 +31,52 @@ export function defaultStore(): Store | undefined {
 
 /** A {@link Store} that uses IndexedDB. It is the default in browsers. */
 export class IndexedDBStore implements Store {
-  readonly #db: Promise<IDBDatabase>
+  readonly #name: string
+  #db: Promise<IDBDatabase>
 
   constructor(name = 'starling') {
-    const opening = indexedDB.open(name, 1)
-    opening.onupgradeneeded = () => opening.result.createObjectStore('outbox', { keyPath: 'key' }).createIndex('owner', 'owner')
-    this.#db = result(opening)
+    this.#name = name
+    this.#db = this.#open()
     this.#db.catch(() => {}) // each method reports the failure
   }
 
-  async all(owner: string): Promise<Stored[]> {
-    return result((await this.#outbox('readonly')).index('owner').getAll(owner))
+  all(owner: string): Promise<Stored[]> {
+    return this.#run('readonly', (outbox) => outbox.index('owner').getAll(owner))
   }
 
   async put(message: Stored): Promise<void> {
-    await result((await this.#outbox('readwrite')).put(message))
+    await this.#run('readwrite', (outbox) => outbox.put(message))
   }
 
   async delete(key: string): Promise<void> {
-    await result((await this.#outbox('readwrite')).delete(key))
+    await this.#run('readwrite', (outbox) => outbox.delete(key))
   }
 
-  async #outbox(mode: IDBTransactionMode): Promise<IDBObjectStore> {
-    return (await this.#db).transaction('outbox', mode).objectStore('outbox')
+  #open(): Promise<IDBDatabase> {
+    const opening = indexedDB.open(this.#name, 1)
+    opening.onupgradeneeded = () => opening.result.createObjectStore('outbox', { keyPath: 'key' }).createIndex('owner', 'owner')
+    return new Promise((resolve, reject) => {
+      opening.onsuccess = () => resolve(opening.result)
+      opening.onerror = () => reject(opening.error)
+    })
   }
-}
 
-function result<T>(request: IDBRequest<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result)
-    request.onerror = () => reject(request.error)
-  })
+  /** Retries once on a new connection, because Safari closes those of a page in the background. */
+  async #run<T>(mode: IDBTransactionMode, operation: (outbox: IDBObjectStore) => IDBRequest<T>, retried?: boolean): Promise<T> {
+    const db = this.#db
+    try {
+      const transaction = (await db).transaction('outbox', mode)
+      const request = operation(transaction.objectStore('outbox'))
+      // A full disk aborts the transaction after its request has succeeded.
+      return await new Promise((resolve, reject) => {
+        transaction.oncomplete = () => resolve(request.result)
+        transaction.onabort = () => reject(transaction.error)
+      })
+    } catch (e) {
+      if (retried) throw e
+      db.then((old) => old.close(), () => {})
+      if (db === this.#db) this.#db = this.#open()
+      return this.#run(mode, operation, true)
+    }
+  }
 }

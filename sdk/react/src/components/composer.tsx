@@ -1,5 +1,6 @@
 import { type ReactNode, useState } from 'react'
 import { Field } from '../compose/field.js'
+import { StorageWarning } from '../compose/queued.js'
 import { useSubmit } from '../compose/submit.js'
 import { useKnownMembers } from '../compose/suggestions.js'
 import { AttachButton, Uploads, useDrop } from '../compose/uploads.js'
@@ -32,7 +33,7 @@ export interface ComposerProps {
   className?: string
 }
 
-/** A field to write messages and attach files. Enter sends, Shift+Enter starts a line, and `@` suggests members. */
+/** A field to write messages and attach files. Enter sends, except on a touch screen. `@` suggests members, and `:` emoji. */
 export const Composer = replaceable('Composer', function Composer(props): ReactNode {
   const labels = useLabels()
   const { removed, otherUser = '' } = useRoom(props.room)
@@ -102,6 +103,7 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
       }}
     >
       {!thread && <TypingUsers room={room} />}
+      <StorageWarning />
       <Problem error={error} />
       {about && <About message={subject} editing={!!editing} onCancel={() => draft.cancel()} />}
       {!editing && uploads.length > 0 && <Uploads uploads={uploads} onRemove={(id) => draft.detach(id)} />}

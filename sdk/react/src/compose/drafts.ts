@@ -1,6 +1,6 @@
 import type { Client, FileInfo } from '@starling-im/client'
-import { stripLocation } from '@starling-im/client/photos'
 import { profilesOf } from '@starling-im/client/profiles'
+import { FileUpload } from '@starling-im/client/uploads'
 import { namedMentions, replaceMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
 import { Store } from '../core/store.js'
@@ -18,6 +18,8 @@ export interface Upload {
   id: number
   name: string
   size: number
+  /** The content, for a thumbnail. A draft that was restored after a reload lacks it. */
+  file?: File
   /** The bytes that the node has received. */
   sent: number
   /** Set when the upload is complete. */
@@ -64,7 +66,7 @@ function decode(value: string): Partial<DraftState> {
 export class Draft extends Store<DraftState> {
   readonly #key: string
   readonly #room: string
-  readonly #uploads = new Map<number, AbortController>()
+  readonly #uploads = new Map<number, FileUpload>()
   /** What the user had written before an edit. */
   #suspended?: Pick<DraftState, 'text' | 'mentions' | 'replyTo'>
   #storage?: Storage
@@ -132,8 +134,16 @@ export class Draft extends Store<DraftState> {
     this.#change({ editing: undefined, replyTo: undefined, ...suspended })
   }
 
+  /** Passes the files to `send`, whose message takes over the unfinished uploads, and clears the draft unless that throws. */
+  handOver(send: (files: (FileUpload | FileInfo)[]) => void): void {
+    send(this.state.uploads.flatMap(({ id, info }) => this.#uploads.get(id) ?? info ?? []))
+    this.#uploads.clear()
+    this.clear()
+  }
+
   clear(): void {
-    for (const abort of this.#uploads.values()) abort.abort()
+    for (const upload of this.#uploads.values()) upload.cancel()
+    this.#uploads.clear()
     this.#suspended = undefined
     this.#change({ ...blank, uploads: [] })
   }
@@ -146,35 +156,33 @@ export class Draft extends Store<DraftState> {
         id: nextUpload++,
         name: printable(file.name),
         size: file.size,
+        file,
         sent: 0,
         error: full ? 'too_many_files' : undefined,
       }
       this.update({ uploads: [...this.state.uploads, upload], focusRequests: this.state.focusRequests + 1 })
       if (full) return
-      void this.#upload(client, file, upload.id)
+      this.#upload(client, file, upload.id)
     }
   }
 
   /** Removes a file, and cancels its upload. */
   detach(id: number): void {
-    this.#uploads.get(id)?.abort()
+    this.#uploads.get(id)?.cancel()
+    this.#uploads.delete(id)
     this.#change({ uploads: this.state.uploads.filter((upload) => upload.id !== id) })
   }
 
-  async #upload(client: Client, file: File, id: number): Promise<void> {
-    const abort = new AbortController()
-    const changed = (change: Partial<Upload>) => ({
-      uploads: this.state.uploads.map((old) => (old.id === id ? { ...old, ...change } : old)),
+  #upload(client: Client, file: File, id: number): void {
+    const upload = new FileUpload(client.room(this.#room), file)
+    this.#uploads.set(id, upload)
+    upload.subscribe(() => {
+      if (!this.#uploads.has(id)) return
+      const { sent, info, error } = upload
+      const uploads = this.state.uploads.map((old) => (old.id === id ? { ...old, sent, info, error } : old))
+      if (info) this.#change({ uploads })
+      else this.update({ uploads })
     })
-    this.#uploads.set(id, abort)
-    try {
-      const progress = (sent: number) => this.update(changed({ sent }))
-      const info = await client.room(this.#room).upload(await stripLocation(file), { signal: abort.signal, progress })
-      this.#change(changed({ info }))
-    } catch (error) {
-      this.update(changed({ error: error as Error }))
-    }
-    this.#uploads.delete(id)
   }
 
   #change(change: Partial<DraftState>): void {

@@ -9,6 +9,8 @@ import { anchorOf } from '../ui/dialog.js'
 import { isTouch, useBeforePaint } from '../ui/effects.js'
 import { useOverlays } from '../ui/overlays.js'
 import type { Draft, DraftState } from './drafts.js'
+import { useEmojiCompletion } from './emoji-completion.js'
+import { pastedParts } from './paste.js'
 import { begunMention, MentionSuggestions, useSuggestions } from './suggestions.js'
 
 interface FieldProps {
@@ -45,34 +47,35 @@ export function Field({ room, draft, state, members, label, autoFocus, onKey }: 
     onChange(field.current)
   }
   const complete = ({ user, name }: UserProfile) => insert(`${draft.mention(user, name)} `, begun?.length)
+  const emoji = useEmojiCompletion(id, suggested ? '' : state.text.slice(0, caret), insert)
   const onKeyDown = (event: KeyboardEvent) => {
     const { key } = event
     if (isComposing(event.nativeEvent) || event.shiftKey) return
     if (suggested && (key === 'Tab' || (key === 'Enter' && suggested.user !== begun))) complete(suggested)
     else if (suggested && (key === 'ArrowDown' || key === 'ArrowUp')) setSteps(steps + (key === 'ArrowDown' ? 1 : users.length - 1))
     else if (suggested && key === 'Escape') setCaret(0)
-    else if (!onKey(key)) return
+    else if (!emoji?.onKey(key) && (startsLine(event) || !onKey(key))) return
     event.preventDefault()
     event.stopPropagation()
   }
   const onPaste = (event: ClipboardEvent) => {
-    // Office programs add a picture of the copied text.
-    if (!client || event.clipboardData.files.length === 0 || event.clipboardData.types.includes('text/rtf')) return
-    event.preventDefault()
-    draft.attach(client, event.clipboardData.files)
+    const { text, files } = pastedParts(event.clipboardData)
+    if (!text) event.preventDefault()
+    if (client) draft.attach(client, files)
   }
   return (
     <>
       {suggested && <MentionSuggestions id={id} users={users} selected={selected} onSelect={complete} />}
+      {emoji?.list}
       <textarea
         ref={field}
         rows={1}
         dir={state.text ? 'auto' : undefined}
-        enterKeyHint="send"
+        enterKeyHint="enter"
         placeholder={label}
         aria-label={label}
-        aria-controls={suggested && id}
-        aria-activedescendant={suggested && `${id}-${selected}`}
+        aria-controls={(suggested ?? emoji) && id}
+        aria-activedescendant={suggested ? `${id}-${selected}` : emoji?.active}
         value={state.text}
         onChange={(event) => onChange(event.currentTarget)}
         onKeyUp={(event) => event.key !== 'Escape' && setCaret(event.currentTarget.selectionStart)}
@@ -85,6 +88,9 @@ export function Field({ room, draft, state, members, label, autoFocus, onKey }: 
     </>
   )
 }
+
+/** A phone has no Shift+Enter, so its return key starts a line. An attached keyboard sends with Control or Command. */
+const startsLine = ({ key, ctrlKey, metaKey }: KeyboardEvent) => key === 'Enter' && isTouch() && !ctrlKey && !metaKey
 
 /** Focuses a text area on request, and fits its height to its text. */
 function useTextArea({ text, focusRequests }: DraftState, autoFocus = false): RefObject<HTMLTextAreaElement | null> {

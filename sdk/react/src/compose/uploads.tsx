@@ -1,12 +1,13 @@
 import { StarlingError } from '@starling-im/client'
 import { type DOMAttributes, type DragEvent, type ReactNode, useRef, useState } from 'react'
-import { Icon, IconButton } from '../components/icon.js'
+import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { useClient } from '../hooks/provider.js'
 import type { AllLabels } from '../labels/en.js'
 import { formatSize } from '../message/files.js'
 import { replaceable } from '../ui/components.js'
 import { type Draft, maxAttachments, type Upload } from './drafts.js'
+import { LocalThumbnail } from './thumbnail.js'
 
 function problemOf({ error, size }: Upload, labels: AllLabels): string {
   if (error === 'too_many_files') return labels.tooManyFiles(maxAttachments)
@@ -23,7 +24,7 @@ export const Uploads = replaceable('Uploads', function Uploads({ uploads, onRemo
     <ul className="starling-uploads">
       {uploads.map((upload) => (
         <li key={upload.id} data-done={!!upload.info}>
-          <Icon name="file" />
+          <LocalThumbnail file={upload.file} />
           <bdi>{upload.name}</bdi>
           {upload.error && (
             <small className="starling-problem" role="alert">

@@ -4,7 +4,7 @@ import { tryStorage } from '../ui/storage.js'
 export interface Emoji {
   text: string
   name: string
-  /** Search terms in lower case, each after a space. */
+  /** Search terms in lower case, each after a space. Shortcodes have their colons. */
   keywords: string
   group: number
   /** The variants for the five skin tones, if it has any. */
@@ -28,6 +28,7 @@ export const categories = [
 
 const maxRecent = 24
 const maxResults = 160
+const maxCompletions = 6
 
 /** The emoji that the user chose last in this browser, newest first. */
 export const recent = (): string[] => tryStorage(() => localStorage.getItem('starling.emoji'))?.split(' ') ?? []
@@ -78,6 +79,18 @@ export function searchEmoji(all: Emoji[], query: string): Emoji[] {
     .filter((e) => e.text === query.trim() || words.every((word) => e.keywords.includes(/\p{sc=Han}/u.test(word) ? word : ` ${word}`)))
     .sort((a, b) => rank(a) - rank(b))
     .slice(0, maxResults)
+}
+
+/** Returns the `:name` at the end of a text, or ''. Times, addresses, code and emoticons such as `:D` and `:-)` have none. */
+export function begunEmoji(text: string): string {
+  const begun = /(?:^|[\s(\p{sc=Han}\p{So}\p{Sk}，。！？]|\ufe0f)(:(?:[a-z][\w-]+|[+-]1):?)$|(?:^|\s)(:\p{sc=Han}+)$/u.exec(text)
+  return begun && text.split('`').length % 2 === 1 ? (begun[1] ?? begun[2] ?? '') : ''
+}
+
+/** Returns the emoji for a `:name`: by its shortcode, by the beginning of one, and then by keywords. */
+export function completeEmoji(all: Emoji[], begun: string): Emoji[] {
+  const byCode = (code: string) => all.filter((e) => e.keywords.includes(` ${code}`))
+  return [...new Set([...byCode(`${begun}:`), ...byCode(begun), ...searchEmoji(all, begun.replaceAll('_', ' '))])].slice(0, maxCompletions)
 }
 
 /** Returns the recently used emoji, each in the skin tone in which it was used. */

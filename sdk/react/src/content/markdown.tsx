@@ -6,15 +6,14 @@ import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { CodeBlock } from './code.js'
 import { realTarget } from './links.js'
-import { completeMarkup, type Element, parse, urlPattern } from './parser.js'
+import { completeMarkup, type Element, parse } from './parser.js'
 
-/** Finds a link, one of the mentioned users, or any other `@word`. */
-const patternOf = (mentions: string[]) =>
-  new RegExp(`(${urlPattern.source})|(?<![\\w/])(?:(${mentionOf(mentions)})|${mentionPattern.source})`, 'gu')
+/** Finds one of the mentioned users, or any other `@word`. */
+const patternOf = (mentions: string[]) => new RegExp(`(?<![\\w/])(?:(${mentionOf(mentions)})|${mentionPattern.source})`, 'gu')
 const plainPattern = patternOf([])
 
 /** The elements that Markdown can produce as they are. None takes an attribute from the text. */
-const plainTags = new Set(['p', 'blockquote', 'ul', 'li', 'strong', 'em', 's', 'thead', 'tbody', 'tr', 'hr', 'br'])
+const plainTags = new Set(['p', 'blockquote', 'ul', 'strong', 'em', 's', 'thead', 'tbody', 'tr', 'hr', 'br'])
 
 export interface MarkdownProps {
   text: string
@@ -44,7 +43,7 @@ const textOf = (elements: Element[]): string =>
 function render({ token, children }: Element, pattern: RegExp | undefined): ReactNode {
   const isLink = token.type === 'link_open' || token.type === 'image'
   const inner = children.length > 0 ? join(children.map((child) => render(child, isLink ? undefined : pattern))) : undefined
-  if (token.type === 'text' || token.type === 'text_special') return pattern ? linkify(token.content, pattern) : token.content
+  if (token.type === 'text' || token.type === 'text_special') return pattern ? withMentions(token.content, pattern) : token.content
   if (token.hidden) return inner
   if (plainTags.has(token.tag)) return createElement(token.tag, null, inner)
   if (isLink) {
@@ -66,7 +65,17 @@ function render({ token, children }: Element, pattern: RegExp | undefined): Reac
     case 'heading_open':
       return createElement(`h${Math.min(6, token.markup.length + 2)}`, null, inner) // the page itself uses h1 and h2
     case 'ordered_list_open':
-      return <ol start={Number(token.attrGet('start') ?? 1)}>{inner}</ol>
+      return (
+        <ol
+          start={Number(token.attrGet('start') ?? 1)}
+          style={{ paddingInlineStart: `${Math.max(...children.map((item) => item.token.info.length)) + 1.5}ch` }}
+        >
+          {inner}
+        </ol>
+      )
+    case 'list_item_open':
+      // The marker stays as typed: it may be the number of a question, or the sign of an amount.
+      return <li style={token.markup === '*' ? undefined : { listStyleType: `"${token.info}${token.markup} "` }}>{inner}</li>
     case 'table_open':
       return createElement('div', { className: 'starling-table', tabIndex: 0 }, <table>{inner}</table>)
     case 'th_open':
@@ -77,21 +86,11 @@ function render({ token, children }: Element, pattern: RegExp | undefined): Reac
   }
 }
 
-function linkify(text: string, pattern: RegExp): ReactNode {
+function withMentions(text: string, pattern: RegExp): ReactNode {
   const parts: ReactNode[] = []
   let at = 0
-  for (const { 0: whole, 1: url, 2: mentioned, index } of text.matchAll(pattern)) {
-    const mention = mentioned ? <Mention user={mentioned.slice(1)} /> : <b>{whole}</b>
-    parts.push(
-      text.slice(at, index),
-      url ? (
-        <Link href={url} label={url}>
-          {url}
-        </Link>
-      ) : (
-        mention
-      ),
-    )
+  for (const { 0: whole, 1: mentioned, index } of text.matchAll(pattern)) {
+    parts.push(text.slice(at, index), mentioned ? <Mention user={mentioned.slice(1)} /> : <b>{whole}</b>)
     at = index + whole.length
   }
   return at === 0 ? text : join([...parts, text.slice(at)])

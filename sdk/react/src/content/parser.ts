@@ -1,4 +1,5 @@
 import MarkdownIt, { type Token } from 'markdown-it'
+import { type FoundLink, findLinks, trimEnd } from './autolink.js'
 
 /** A text that needs more parser tokens, looks at punctuation or levels of nesting is shown as plain text. */
 const maxTokens = 8000
@@ -11,13 +12,20 @@ export interface Element {
   children: Element[]
 }
 
-/** A link in running text. */
-export const urlPattern = /https?:\/\/[^\s<>"]+[^\s<>".,;:!?)\]}']/u
-
 // The disabled rules would change or hide ordinary chat: indented lines, a line of dashes under a text, `[a]: b` and `&lt;`.
 // Without `newline`, line breaks and indentation stay in the text.
 const parser = new MarkdownIt({ html: false, maxNesting: maxDepth + 4 }).disable(['code', 'lheading', 'reference', 'entity', 'newline'])
 parser.validateLink = (url) => /^(https?:\/\/|mailto:)[^\s/]/i.test(url)
+
+// A quote needs a space after its marks, so that `>5` and `>= 3` keep their signs.
+const [blockquote] = new MarkdownIt('zero').enable('blockquote').block.ruler.getRules('')
+parser.block.ruler.at(
+  'blockquote',
+  (state, line, end, silent) =>
+    /^\s*>+(\s|$)/.test(state.src.slice((state.bMarks[line] ?? 0) + (state.tShift[line] ?? 0), state.eMarks[line])) &&
+    !!blockquote?.(state, line, end, silent),
+  { alt: ['paragraph', 'blockquote', 'list'] },
+)
 
 class TooComplex extends Error {}
 
@@ -62,17 +70,47 @@ parser.inline.State = class extends parser.inline.State {
   }
 }
 
-/** The rest of a URL after its scheme, a mention that starts with `_`, and a backslash that escapes no Markdown. */
-const verbatim = /(?<=https?):\/\/[^\s<>"`\]]*[^\s<>"`\]*_~]|@_[\p{L}\p{N}._-]*|(?<=¯)\\_|\\\\|\\(?![*_`~[\]#>|.+!-])/uy
+/** Marks that are escaped on both sides of a phrase, as in `\*this\*`. Only these lose their backslashes. */
+const escapedPair = /(?<!\S)((?:\\[*_~`]){1,3})[\p{L}\p{N}][^\\\n]{0,200}(?<!\s)\1(?![\p{L}\p{N}\\])/uy
+/** A mention that starts with `_`, and a backslash with the mark after it, as in paths and regular expressions. */
+const verbatim = /@_[\p{L}\p{N}._-]*|\\[\\*_~`[\]]?/uy
 
-parser.inline.ruler.before('escape', 'verbatim', (state, silent) => {
+const linksOf = new WeakMap<object, FoundLink[]>()
+
+/** Returns the rest of the address around the parser's position, without the marks that may close an emphasis. */
+function restOfLink(state: { src: string; pos: number }): string | undefined {
+  const links = linksOf.get(state) ?? findLinks(state.src)
+  linksOf.set(state, links)
+  const link = links.find(({ start, end }) => start < state.pos && state.pos < end)
+  return link && trimEnd(state.src.slice(state.pos, link.end), '*_~')
+}
+
+parser.inline.ruler.at('escape', (state, silent) => {
   if (--stepsLeft < 0) throw new TooComplex() // this rule sees all punctuation, also while the parser looks for a link's end
-  verbatim.lastIndex = state.pos
-  const text = verbatim.exec(state.src)?.[0].slice(0, state.posMax - state.pos)
+  verbatim.lastIndex = escapedPair.lastIndex = state.pos
+  const escaped = escapedPair.exec(state.src)?.[0]
+  const text = (escaped || restOfLink(state) || verbatim.exec(state.src)?.[0])?.slice(0, state.posMax - state.pos)
   if (!text) return false
-  if (!silent) state.pending += text
+  if (!silent) state.pending += escaped ? text.replaceAll('\\', '') : text
   state.pos += text.length
   return true
+})
+
+// Turns the addresses in running text into the same tokens as Markdown links.
+parser.core.ruler.push('addresses', (state) => {
+  const textToken = (content: string) => Object.assign(new state.Token('text', '', 0), { content })
+  const split = (token: Token): Token[] => {
+    const links = token.type === 'text' ? findLinks(token.content) : []
+    if (links.length === 0) return [token]
+    const slice = (start?: number, end?: number) => textToken(token.content.slice(start, end))
+    const parts = links.flatMap(({ start, end, href }, i) => {
+      const open = new state.Token('link_open', 'a', 1)
+      open.attrSet('href', href)
+      return [slice(links[i - 1]?.end, start), open, slice(start, end), new state.Token('link_close', 'a', -1)]
+    })
+    return [...parts, slice(links.at(-1)?.end)]
+  }
+  for (const block of state.tokens) block.children &&= block.children.flatMap(split)
 })
 
 /** Parses a message. Returns undefined if it is too complex to format. */

@@ -1,4 +1,5 @@
 import type { FileInfo, Fold, Outgoing, RoomEvent, StarlingError } from '@starling-im/client'
+import type { QueuedMessage } from '@starling-im/client/uploads'
 import { printable } from './text.js'
 
 /** A file of a message. `room.file(id)` returns its URL. */
@@ -34,6 +35,8 @@ export interface ChatMessage {
   /** The number of replies in its thread. */
   replies: number
   attachments: Attachment[]
+  /** Its files, while it waits for its own uploads or for those of an earlier message. `discard` then cancels it. */
+  uploads?: QueuedMessage['files']
   /** All other fields, such as `kind`, `mentions`, `metadata` and `stream`. */
   event: RoomEvent
 }
@@ -42,7 +45,10 @@ export interface ChatMessage {
 export const keyOf = (event: RoomEvent): string => (event.id ? JSON.stringify([event.user, event.id]) : String(event.seq))
 
 /** Converts a committed event, or the event of an outgoing message. */
-export function toMessage(event: RoomEvent, outgoing?: Pick<Outgoing, 'state' | 'error'>): ChatMessage {
+export function toMessage(
+  event: RoomEvent,
+  outgoing?: Pick<Outgoing, 'state' | 'error'> & Partial<Pick<QueuedMessage, 'files'>>,
+): ChatMessage {
   const attachments = attachmentsOf(event)
   return {
     key: keyOf(event),
@@ -58,6 +64,7 @@ export function toMessage(event: RoomEvent, outgoing?: Pick<Outgoing, 'state' | 
     reactions: event.fold?.reactions ?? [],
     replies: event.fold?.replies ?? 0,
     attachments,
+    ...(outgoing?.files && { uploads: outgoing.files }),
     event,
   }
 }

@@ -3,7 +3,7 @@ import type { CachedRoom, MessageCache } from '@starling-im/client/cache'
 import { caches, watchView } from './cache.js'
 import { affects, type ChatMessage, keyOf, toMessage } from './message.js'
 import { needsReload, Store } from './store.js'
-import { type Unsent, type UnsentMessage, unsentOf } from './unsent.js'
+import { type Unsent, type UnsentChange, type UnsentMessage, unsentOf } from './unsent.js'
 
 /** How many messages are loaded at a time. */
 const pageSize = 60
@@ -98,7 +98,7 @@ export class Timeline extends Store<TimelineState> {
         if (kind === 'join' && message.state === 'committed' && this.state.error) this.#load() // the user may read it now
         this.#onOutgoing(message)
       }),
-      this.#unsent.subscribe((message, added) => this.#onUnsent(message, added)),
+      this.#unsent.subscribe((message, change) => this.#onUnsent(message, change)),
     )
     for (const message of this.#unsent.in(this.#room.name)) this.#onOutgoing(message)
     const view = this.#room.name.startsWith('inbox/') ? undefined : this.#cache?.room(this.#room.name)
@@ -330,11 +330,11 @@ export class Timeline extends Store<TimelineState> {
     this.#publish()
   }
 
-  #onUnsent(message: UnsentMessage, added: boolean): void {
+  #onUnsent(message: UnsentMessage, change: UnsentChange): void {
     if (message.room !== this.#room.name || !this.#belongs(message.event)) return
-    if (added) {
+    if (change !== 'removed') {
       this.#onOutgoing(message)
-      if (this.state.hasNewer && message.state !== 'failed') this.jumpTo().catch((error: Error) => this.#fail(error))
+      if (this.state.hasNewer && change === 'sent') this.jumpTo().catch((error: Error) => this.#fail(error))
     } else if (this.#outgoing.delete(keyOf(message.event))) {
       this.#publish()
     }

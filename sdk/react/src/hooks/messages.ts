@@ -13,7 +13,7 @@ export interface MessageActions {
   send(text: string, options?: SendOptions): Outgoing
   /** Sends a failed message again. It cannot be stored twice. */
   retry(message: ChatMessage): void
-  /** Removes a failed message from the list. */
+  /** Removes a failed message from the list, or cancels one that has `uploads`. */
   discard(message: ChatMessage): void
   edit(message: ChatMessage, text: string): Promise<void>
   /** Deletes a message for everyone. */

@@ -117,6 +117,7 @@ export const defaultLabels = {
   unfollowThread: 'Unfollow',
   alsoInRoom: 'Also send to the conversation',
   mentionSuggestions: 'Members',
+  notStored: 'A message could not be saved on this device. Keep this page open until it is sent.',
   attachFiles: 'Attach files',
   dropFiles: 'Drop files to attach them',
   remove: (name: string) => `Remove ${name}`,

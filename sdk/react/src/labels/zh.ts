@@ -101,6 +101,7 @@ export const chineseLabels: AllLabels = {
   unfollowThread: '取消关注',
   alsoInRoom: '同时发送到会话',
   mentionSuggestions: '成员',
+  notStored: '有消息无法保存到此设备。发送完成前请勿关闭此页面。',
   attachFiles: '添加文件',
   dropFiles: '松开即可添加文件',
   remove: (name) => `移除 ${name}`,

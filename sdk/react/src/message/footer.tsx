@@ -67,6 +67,7 @@ export function Footer({ message }: { message: ChatMessage }): ReactNode {
       {onOpenThread && replies > 0 && link(labels.replies(replies), () => onOpenThread(seq))}
       {onOpenThread && !!event.thread && seq > 0 && link(labels.thread, () => onOpenThread(event.thread ?? seq, seq))}
       {status === 'accepted' && <span className="starling-sending">{labels.accepted}</span>}
+      {status === 'pending' && message.uploads && link(labels.cancel, () => discard(message))}
       {status === 'failed' && (
         <>
           <span className="starling-problem" role="alert">

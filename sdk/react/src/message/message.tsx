@@ -4,6 +4,7 @@ import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Quote } from '../components/quote.js'
 import { Time } from '../components/time.js'
+import { QueuedFiles } from '../compose/queued.js'
 import type { ChatMessage } from '../core/message.js'
 import { useSingleMessage } from '../hooks/messages.js'
 import { useProfile } from '../hooks/profiles.js'
@@ -104,6 +105,7 @@ function Bubble({ message, quoted, read, latestAnswer }: MessageProps): ReactNod
       {event.forward && <Forwarded {...event.forward} />}
       {!!event.replyTo && !underQuestion && <RepliedTo room={message.room} seq={event.replyTo} loaded={quoted} />}
       <Boundary resetKey={message} fallback={<em>{labels.unreadable}</em>}>
+        {!!message.uploads?.length && <QueuedFiles files={message.uploads} failed={!!message.error} />}
         {!Custom && message.attachments.length > 0 && <Attachments message={message} />}
         {Custom ? <Custom message={message} /> : content}
       </Boundary>

@@ -1,0 +1,16 @@
+import type { FileInfo, Room } from '../starling.js';
+/** An upload that starts at once, and that a message can take over before it ends. A photo loses its GPS position. */
+export declare class FileUpload {
+    #private;
+    readonly file: File;
+    /** The bytes that the node has received. */
+    sent: number;
+    /** Set when the upload is complete. */
+    info?: FileInfo;
+    /** Set when it has failed. */
+    error?: Error;
+    constructor(room: Room, file: File);
+    /** Reports each change. It returns a function that removes the listener. */
+    subscribe(listener: () => void): () => void;
+    cancel(): void;
+}
