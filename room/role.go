@@ -215,8 +215,13 @@ func MayRead(r Reader, id ID, user string) bool {
 	if !ok || !s.Guarded() {
 		return ok
 	}
-	known := func(user string) Standing { return loadStanding(r, appendMemberKey(nil, id, user)) }
-	return s.standing(id, user, known).Role >= s.Needs(Reading)
+	return s.StandingOf(r, id, user).Role >= s.Needs(Reading)
+}
+
+// StandingOf returns a user's membership state. Both users of a direct conversation are members,
+// even after a block.
+func (s *State) StandingOf(r Reader, id ID, user string) Standing {
+	return s.standing(id, user, func(user string) Standing { return loadStanding(r, appendMemberKey(nil, id, user)) })
 }
 
 func loadStanding(r Reader, key []byte) Standing {

@@ -26,6 +26,8 @@ type RoomShown struct {
 	More bool `json:"more,omitempty"`
 	// HidesHistory means that history_visibility = joined is in force.
 	HidesHistory bool `json:"hides_history,omitzero"`
+	// Self is the calling user, without metadata, whichever page lists them. Servers get none.
+	Self *PersonInfo `json:"self,omitempty"`
 }
 
 // SettingInfo is a setting of a room. A truncated value ends with "…".

@@ -49,6 +49,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.ShowRoom, s.showAtLeader)
 	query.Handle(reg, admin.Reactions, s.reactions)
 	query.Handle(reg, peerop.Reactions, s.reactionsAtLeader)
+	query.Handle(reg, admin.OwnPermissions, s.permissions)
 	query.Handle(reg, admin.AddReport, s.addReport)
 	query.Handle(reg, admin.Reports, s.listReports)
 	query.Handle(reg, admin.CloseReport, s.closeReport)

@@ -55,6 +55,10 @@ func (s *Service) describe(r consensus.Reader, id room.ID, after, reader string)
 		Members: state.Members, HidesHistory: state.HidesHistory,
 		Pinned: slices.DeleteFunc(room.Pinned(r, id), func(seq uint64) bool { return seq < floor }),
 	}
+	if reader != "" {
+		own := state.StandingOf(r, id, reader)
+		shown.Self = &admin.PersonInfo{User: reader, Role: own.Role.String(), Joined: own.Joined, Muted: own.Muted, Floor: own.Floor}
+	}
 	dec := s.cfg.Keys.Decrypter(id)
 	if after == "" {
 		for _, e := range room.SettingsOf(r, dec.Decode, id) {

@@ -1,0 +1,30 @@
+package admin
+
+// OwnPermissions tells a client what its token and its app allow, so that it can hide the other
+// controls. The node answers from its copy of the directory, and reads no room.
+var OwnPermissions = Define[OwnPermissionsArgs, PermissionsInfo](Spec{Name: "permissions", Permission: Permission{
+	Guest: ReachSharedRooms, User: ReachOwnRooms, Server: ReachApp, Operator: ReachApp,
+}})
+
+// OwnPermissionsArgs are the arguments of [OwnPermissions].
+type OwnPermissionsArgs struct {
+	// Room need not exist. If it is empty, the answer is for a room that only the pattern * matches.
+	Room string `arg:"optional"`
+}
+
+// PermissionsInfo is the result of [OwnPermissions]. A room's roles restrict the caller further.
+type PermissionsInfo struct {
+	Send bool `json:"send"`
+	Join bool `json:"join"`
+	// Manage covers pins, invitations, moderation and settings.
+	Manage bool `json:"manage"`
+	Create bool `json:"create"`
+	// CreateBySending means that the caller's first message creates the room.
+	CreateBySending bool `json:"create_by_sending"`
+	EditProfile     bool `json:"edit_profile"`
+	// EditS and DeleteS are how many seconds users have to change their own messages; 0 = no limit.
+	EditS   uint32 `json:"edit_s"`
+	DeleteS uint32 `json:"delete_s"`
+	// NowMs is the node's time, by which those limits and mutes end.
+	NowMs int64 `json:"now_ms"`
+}
