@@ -6,9 +6,7 @@ package web
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"embed"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"strings"
@@ -51,29 +49,17 @@ func serve(embedded embed.FS, dir, policy string) http.Handler {
 		panic("web: " + err.Error()) // only if nothing is embedded
 	}
 	server := http.FileServerFS(files)
-	tags := sync.OnceValue(func() map[string]string { return entityTags(files) })
+	assets := sync.OnceValue(func() map[string]asset { return loadAssets(files) })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cache-Control", "no-cache")
-		if tag := tags()[cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")]; tag != "" {
-			h.Set("ETag", tag)
+		if a, ok := assets()[cmp.Or(strings.TrimPrefix(r.URL.Path, "/"), "index.html")]; ok {
+			a.serve(w, r, server)
+			return
 		}
 		server.ServeHTTP(w, r)
 	})
-}
-
-// entityTags returns the ETag of each file. Embedded files have no modification time, so without
-// one a browser would download them for each load, and again for the service worker.
-func entityTags(files fs.FS) map[string]string {
-	tags := map[string]string{}
-	names, _ := fs.Glob(files, "*") // the pattern is valid
-	for _, name := range names {
-		if content, err := fs.ReadFile(files, name); err == nil {
-			tags[name] = fmt.Sprintf(`"%.12x"`, sha256.Sum256(content))
-		}
-	}
-	return tags
 }
