@@ -10,6 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -28,6 +29,7 @@ type conn struct {
 	datagrams func(context.Context) ([]byte, error)
 	close     func()           // closes the connection and waits for its goroutines
 	path      func() pathStats // nil unless the transport is QUIC
+	tcp       *tcpConn         // nil unless the transport is WebSocket
 }
 
 // tls returns the TLS configuration for a connection to addr.
@@ -84,9 +86,9 @@ func (c Config) connectQUIC(ctx context.Context, addr string) (*conn, error) {
 	events := func(ctx context.Context) (EventStream, error) { return q.AcceptUniStream(ctx) }
 	path := func() pathStats {
 		s := q.ConnectionStats()
-		return pathStats{s.PacketsReceived, s.SmoothedRTT + 4*s.MeanDeviation + maxAckDelay}
+		return pathStats{s.PacketsReceived, s.SmoothedRTT + 4*s.MeanDeviation + maxAckDelay, s.BytesSent + s.BytesReceived}
 	}
-	return &conn{commands: commands, events: events, datagrams: q.ReceiveDatagram, close: closeAll, path: path}, nil
+	return &conn{commands: &sendq.StallDuplex{Duplex: commands}, events: events, datagrams: q.ReceiveDatagram, close: closeAll, path: path}, nil
 }
 
 // closedWith returns the code with which the peer closed the connection.

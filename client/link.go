@@ -23,6 +23,7 @@ type link struct {
 	ended   chan error // receives the reason once the link has shut down
 
 	path        func() pathStats // see conn.path
+	tcp         *tcpConn         // see conn.tcp
 	failingOver atomic.Bool
 
 	mu         sync.Mutex
@@ -58,7 +59,7 @@ func (c *Client) open(addr string, timeout time.Duration, hello *wire.Hello) (*l
 			return nil, err
 		}
 	}
-	l := &link{c: c, addr: addr, path: conn.path, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
+	l := &link{c: c, addr: addr, path: conn.path, tcp: conn.tcp, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
 	l.ctx, l.end = context.WithCancelCause(c.active)
 	l.session = NewSession(SessionConfig{
 		Commands: conn.commands, Events: conn.events, MaxFrame: l.c.cfg.MaxFrame, MaxUnsent: max(maxUnsent, 16*l.c.cfg.MaxFrame),

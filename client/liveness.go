@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	maxAckDelay = 25 * time.Millisecond
 	// A Ping may take pingPTOs, which allows for lost packets in both directions.
 	pingPTOs = 5
+	// minProgressBytes is more than a Ping and the ACKs of a node whose session hangs.
+	minProgressBytes = 1000
 	// A link is busy after busyFrames within one heartbeat interval. It is then checked after busyPause
 	// without a frame.
 	busyFrames, busyPause = 16, 150 * time.Millisecond
@@ -29,6 +32,7 @@ const (
 type pathStats struct {
 	packets uint64        // received
 	pto     time.Duration // RFC 9002, section 6.2.1
+	bytes   uint64        // sent and received
 }
 
 // A standby is a connection to the next node, without a session.
@@ -72,11 +76,44 @@ func (l *link) follows() bool {
 	return len(l.subs) > 0
 }
 
-// probe ends the link unless its node responds to a Ping in time.
+// probe ends the link unless its node responds to a Ping in time, or sends anything else: on a slow
+// link, the Pong is behind other data.
 func (l *link) probe() {
-	if errors.Is(l.ping(), context.DeadlineExceeded) {
+	progressed := l.watchProgress()
+	if errors.Is(l.ping(), context.DeadlineExceeded) && !progressed() {
 		l.end(errSilent)
 	}
+}
+
+// watchProgress returns a function that reports whether the link has carried data since this call.
+func (l *link) watchProgress() func() bool {
+	switch {
+	case l.path != nil:
+		before := l.path()
+		return func() bool {
+			now := l.path()
+			return now.packets != before.packets && now.bytes-before.bytes >= minProgressBytes
+		}
+	case l.tcp != nil:
+		before := l.tcp.bytesRead.Load()
+		// Within a frame, TCP may be repeating a lost segment. The idle timeout still applies.
+		return func() bool { return l.tcp.bytesRead.Load() != before || l.session.midFrame.Load() }
+	}
+	return func() bool { return false }
+}
+
+// arrivals sets Session.midFrame.
+type arrivals struct {
+	io.Reader
+	session *Session
+}
+
+func (a arrivals) Read(p []byte) (int, error) {
+	n, err := a.Reader.Read(p)
+	if n > 0 {
+		a.session.midFrame.Store(true)
+	}
+	return n, err
 }
 
 // check is like probe, but keeps a node that is only slow, or that no other node can replace.

@@ -5,9 +5,6 @@ import "github.com/starling-im/starling/wire"
 // expiring refreshes the session's token in the background, with retries. If none succeeds, the
 // link ends when the old token expires.
 func (l *link) expiring(*wire.Expiring) {
-	if l.c.cfg.Token == nil {
-		return
-	}
 	l.c.spawn(func() {
 		for tries := 0; l.ctx.Err() == nil; tries++ {
 			err := l.renew()
@@ -20,11 +17,14 @@ func (l *link) expiring(*wire.Expiring) {
 	})
 }
 
-// renew sends a new token to the node and stores the resume token from the response.
-func (l *link) renew() error {
-	token, err := l.c.cfg.Token(l.ctx)
-	if err != nil {
-		return &tokenError{err}
+// renew sends a new token to the node and stores the resume token from the response. A guest sends
+// an empty token.
+func (l *link) renew() (err error) {
+	var token string
+	if l.c.cfg.Token != nil {
+		if token, err = l.c.cfg.Token(l.ctx); err != nil {
+			return &tokenError{err}
+		}
 	}
 	f, err := l.session.Ask(l.ctx, &wire.Frame{Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: token}}})
 	if err != nil {

@@ -67,6 +67,7 @@ type Session struct {
 	end        chan struct{} // closed when writing has failed
 	late       sync.WaitGroup
 	framesRead atomic.Uint64
+	midFrame   atomic.Bool // bytes have arrived since the last whole frame
 
 	mu       sync.Mutex
 	last     uint64 // the last frame ID assigned
@@ -294,13 +295,14 @@ func (s *Session) readEvents(ctx context.Context) error {
 
 // read handles the frames of one stream in order.
 func (s *Session) read(ctx context.Context, r io.Reader) error {
-	frames := wire.NewReader(r, s.cfg.MaxFrame)
+	frames := wire.NewReader(arrivals{r, s}, s.cfg.MaxFrame)
 	for ctx.Err() == nil {
 		payload, err := frames.Payload()
 		if err != nil {
 			return err
 		}
 		s.framesRead.Add(1)
+		s.midFrame.Store(false)
 		if follow, events, ok := wire.SplitEvents(payload); ok {
 			if s.cfg.OnEvents != nil {
 				s.cfg.OnEvents(follow, events)

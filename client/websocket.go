@@ -9,15 +9,17 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gobwas/ws"
 
+	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/wire"
 )
 
 // webSocketPath is where a node's WebSocket is; see package edge.
-const webSocketPath = "/ws"
+const webSocketPath = "/ws?split=true"
 
 // connectWebSocket is connect over TCP: commands and events share one stream.
 func (c Config) connectWebSocket(ctx context.Context, addr string) (*conn, error) {
@@ -28,10 +30,14 @@ func (c Config) connectWebSocket(ctx context.Context, addr string) (*conn, error
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
 	}
+	tcp := new(tcpConn)
 	d := ws.Dialer{
 		Protocols: []string{wire.WebSocketProtocol},
 		NetDial:   func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, addr) },
-		TLSClient: func(raw net.Conn, _ string) net.Conn { return tls.Client(raw, tc) },
+		TLSClient: func(raw net.Conn, _ string) net.Conn {
+			tcp.Conn = raw
+			return tls.Client(tcp, tc)
+		},
 	}
 	raw, early, hs, err := d.Dial(ctx, "wss://"+addr+webSocketPath)
 	if err != nil {
@@ -49,12 +55,29 @@ func (c Config) connectWebSocket(ctx context.Context, addr string) (*conn, error
 	}
 	var beats sync.WaitGroup
 	beats.Go(s.pingLoop)
-	return &conn{commands: s, close: func() {
+	return &conn{commands: s, tcp: tcp, close: func() {
 		close(s.stop)
 		_ = raw.Close()
 		beats.Wait()
 	}}, nil
 }
+
+// A tcpConn is the connection below TLS, where progress shows before a record is complete.
+type tcpConn struct {
+	net.Conn
+	bytesRead atomic.Uint64
+	stall     sendq.StallTimer
+}
+
+func (c *tcpConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.bytesRead.Add(uint64(n))
+	return n, err
+}
+
+func (c *tcpConn) Write(p []byte) (int, error) { return c.stall.Write(c.Conn, p) }
+
+func (c *tcpConn) SetWriteDeadline(t time.Time) error { return c.stall.SetDeadline(c.Conn, t) }
 
 // webSocket is a connection over WebSocket (RFC 6455) as one stream: the payload of
 // its binary messages.
@@ -72,7 +95,7 @@ type webSocket struct {
 	out     bytes.Buffer
 }
 
-// controlTimeout limits the write of a ping, pong or close frame.
+// controlTimeout limits the write of a close frame.
 const controlTimeout = time.Second
 
 // webSocketClosed is the error for a close frame from the node.
@@ -162,7 +185,11 @@ func (s *webSocket) frame(op ws.OpCode, p []byte) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if op.IsControl() { // the session sets a deadline only for its own writes, and that may have passed
-		if err := s.SetWriteDeadline(time.Now().Add(controlTimeout)); err != nil {
+		timeout := wire.WriteStall
+		if op == ws.OpClose {
+			timeout = controlTimeout
+		}
+		if err := s.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 			return err
 		}
 	}

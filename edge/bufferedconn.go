@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"runtime"
@@ -10,6 +11,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -25,19 +27,22 @@ type bufferedConn struct {
 	readFD  func(fd uintptr) bool // to avoid an allocation per call
 
 	handshakes *handshakeLimiter // of the listener
+	stall      sendq.StallTimer  // of drain
 
 	// Used only by the reading goroutine.
 	first   [recordHeader]byte
 	ahead   []byte // the part of first that Read has not returned yet
 	readErr error  // from readAhead
 	noWait  bool   // Read returns errWouldBlock instead of blocking
+	onRead  func() // if not nil, Read calls it when data has arrived
 
 	mu          sync.Mutex
 	hasSlot     bool // holds a handshake slot
 	nonblocking bool
-	writeErr    error  // permanent: buffered data was lost
-	waiting     bool   // drain waits for the peer
-	unsent      []byte // not yet accepted by the kernel
+	writeErr    error   // permanent: buffered data was lost
+	waiting     bool    // drain waits for the peer
+	unsent      []byte  // not yet accepted by the kernel
+	held        *[]byte // collects the writes of a batch
 
 	// Argument and results of writeFD.
 	p   []byte
@@ -198,7 +203,21 @@ func (e *bufferedConn) Read(p []byte) (int, error) {
 	case e.noWait:
 		return 0, errWouldBlock
 	}
-	return e.Conn.Read(p)
+	n, err := e.Conn.Read(p)
+	if n > 0 && e.onRead != nil {
+		e.onRead()
+	}
+	return n, err
+}
+
+// SetWriteDeadline implements net.Conn. After setNonblocking, progress extends the deadline.
+func (e *bufferedConn) SetWriteDeadline(t time.Time) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.nonblocking {
+		return e.stall.SetDeadline(e.Conn, t)
+	}
+	return e.Conn.SetWriteDeadline(t)
 }
 
 // Write implements net.Conn.
@@ -210,6 +229,30 @@ func (e *bufferedConn) Write(p []byte) (int, error) {
 		return e.Conn.Write(p)
 	}
 	defer e.mu.Unlock()
+	if e.held != nil {
+		*e.held = append(*e.held, p...)
+		return len(p), nil
+	}
+	return e.writeOrBuffer(p)
+}
+
+// batch combines the non-blocking writes of f, of at most size bytes, into one system call.
+func (e *bufferedConn) batch(size int, f func() error) error {
+	held := newPooled(size)
+	defer releasePooled(held)
+	e.mu.Lock()
+	e.held = held
+	e.mu.Unlock()
+	failed := f()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.held = nil
+	_, err := e.writeOrBuffer(*held)
+	return cmp.Or(failed, err)
+}
+
+// writeOrBuffer is the non-blocking Write. e.mu must be held.
+func (e *bufferedConn) writeOrBuffer(p []byte) (int, error) {
 	if e.writeErr != nil {
 		return 0, e.writeErr
 	}
@@ -253,7 +296,7 @@ func (e *bufferedConn) drain(bound func() error) error {
 		}
 		err := bound()
 		if err == nil {
-			_, err = e.Conn.Write(rest)
+			_, err = e.stall.Write(e.Conn, rest)
 		}
 		if err != nil {
 			e.mu.Lock()

@@ -10,9 +10,11 @@ import (
 // SiteClockSkew replaces wire.ClockSkew at an on-premises site, which may have no time server.
 const SiteClockSkew = 5*time.Minute + wire.ClockSkew
 
+func (d *Door) atSite() bool { return d.cfg.AtSite != nil && d.cfg.AtSite() }
+
 // clockSkew returns how far this node's clock may differ from that of a token's issuer.
 func (d *Door) clockSkew() time.Duration {
-	if d.cfg.AtSite != nil && d.cfg.AtSite() {
+	if d.atSite() {
 		return SiteClockSkew
 	}
 	return wire.ClockSkew

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -41,8 +42,11 @@ func newQUICConn(conn *quic.Conn) clientConn {
 	}
 	return clientConn{
 		transport: overQUIC, datagram: datagram,
-		remote:   conn.RemoteAddr(),
-		commands: func(ctx context.Context) (Commands, error) { return conn.AcceptStream(ctx) },
+		remote: conn.RemoteAddr(),
+		commands: func(ctx context.Context) (Commands, error) {
+			s, err := conn.AcceptStream(ctx)
+			return &sendq.StallDuplex{Duplex: s}, err
+		},
 		events: func(ctx context.Context) (Stream, error) {
 			s, err := conn.OpenUniStreamSync(ctx)
 			return &quicEvents{SendStream: s}, err
@@ -87,6 +91,7 @@ const closeTimeout = 200 * time.Millisecond
 type quicEvents struct {
 	*quic.SendStream
 	queued int // bytes that were queued since a write last waited for the peer
+	stall  sendq.StallTimer
 
 	mu      sync.Mutex
 	aborted bool // the session is over
@@ -98,8 +103,11 @@ func (s *quicEvents) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.aborted = s.aborted || !t.IsZero() && t.Before(time.Now())
-	return s.SendStream.SetWriteDeadline(t)
+	return s.stall.SetDeadline(s.SendStream, t)
 }
+
+// Write implements io.Writer.
+func (s *quicEvents) Write(p []byte) (int, error) { return s.stall.Write(s.SendStream, p) }
 
 // renewDeadline gives the next write wire.WriteStall, unless the stream was aborted.
 func (s *quicEvents) renewDeadline() error {
@@ -108,7 +116,7 @@ func (s *quicEvents) renewDeadline() error {
 	if s.aborted {
 		return nil
 	}
-	return s.SendStream.SetWriteDeadline(time.Now().Add(wire.WriteStall))
+	return s.stall.SetDeadline(s.SendStream, time.Now().Add(wire.WriteStall))
 }
 
 const (

@@ -43,6 +43,8 @@ type Client struct {
 	// Refresh verifies a replacement token, which must have the same user and role but may grant
 	// other permissions. It returns the new identity, the new expiry and a resume token.
 	Refresh func(token string) (id Identity, until time.Time, resume string, err error)
+	// Failover is nil unless the session has come from another region.
+	Failover *Failover
 }
 
 // A Stream carries frames to a client.
@@ -189,7 +191,7 @@ func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err e
 	}
 	serve := d.cfg.Serve(Client{
 		Identity: c.Identity, Device: c.device, Session: c.session, Resumed: hello.GetHello().Resume != "", Until: d.until(c), Frames: frames, Commands: commands,
-		Events: l.events, Datagram: l.datagram, Refresh: d.refresher(p.watch),
+		Events: l.events, Datagram: l.datagram, Refresh: d.refresher(p.watch), Failover: c.failover,
 	})
 	gone := l.gone // so that the closure does not retain l
 	return func() error {

@@ -28,6 +28,7 @@ type testServer struct {
 	roots  *x509.CertPool
 	dial   func() (net.Conn, error)
 	cancel context.CancelFunc
+	query  string // of the upgrade request
 }
 
 // open starts a testServer on l, to which dial connects. serve runs each session.
@@ -129,7 +130,7 @@ func (h *testServer) upgradeWith(protocol string, more ...[]byte) *testClient {
 	c := tls.Client(raw, &tls.Config{RootCAs: h.roots, ServerName: "example.com"})
 	h.Cleanup(func() { _ = raw.Close() })
 	g := &testClient{h, c, bufio.NewReader(c)}
-	g.write(append([][]byte{[]byte(strings.Replace(request, wire.WebSocketProtocol, protocol, 1))}, more...)...)
+	g.write(append([][]byte{[]byte(strings.NewReplacer(wire.WebSocketProtocol, protocol, "/ws", "/ws"+h.query).Replace(request))}, more...)...)
 	r, err := http.ReadResponse(g.in, nil)
 	if err != nil || r.StatusCode != http.StatusSwitchingProtocols || r.Header.Get("Sec-WebSocket-Protocol") != protocol {
 		h.Fatalf("%+v, %v", r, err)

@@ -11,12 +11,19 @@ var writePools [bits.UintSize]sync.Pool
 
 // copyToPooled returns a copy of p, to be passed to releasePooled.
 func copyToPooled(p []byte) *[]byte {
-	class := sizeClass(len(p))
+	b := newPooled(len(p))
+	*b = append(*b, p...)
+	return b
+}
+
+// newPooled returns an empty buffer with room for size bytes, to be passed to releasePooled.
+func newPooled(size int) *[]byte {
+	class := sizeClass(size)
 	b, _ := writePools[class].Get().(*[]byte)
 	if b == nil {
 		b = new(make([]byte, 0, 1<<class))
 	}
-	*b = append((*b)[:0], p...)
+	*b = (*b)[:0]
 	return b
 }
 

@@ -24,6 +24,8 @@ type caller struct {
 	origin  string // of its page; "" if it is not a browser
 	device  string
 	session string
+
+	failover *Failover
 }
 
 // until is when the caller's session ends.
@@ -47,6 +49,9 @@ type resumeClaims struct {
 	// IssuerKey verified the issuer's token.
 	IssuerKey *issuerKey `json:"iss_key,omitempty"`
 	AppID     string     `json:"app_id,omitempty"`
+	// Node and Region are where the client returns to after a failover.
+	Node   string `json:"node,omitempty"`
+	Region string `json:"region,omitempty"`
 }
 
 // resumeBytes limits a resume token's size. A session whose token would be longer gets none.
@@ -137,6 +142,7 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 		return nil, errNotResumed
 	}
 	is.device, is.session, is.Guest = c.Device, c.Session, c.Guest
+	is.failover = d.failoverOf(&c)
 	return is, nil
 }
 
@@ -177,6 +183,7 @@ func (d *Door) resumeToken(c *caller) string {
 	if !d.resumes() {
 		return ""
 	}
+	node, region := d.returnsTo(c)
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, resumeClaims{
 		jwtClaims: jwtClaims{
 			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms,
@@ -186,6 +193,7 @@ func (d *Door) resumeToken(c *caller) string {
 			},
 		},
 		Device: c.device, Session: c.session, Guest: c.Guest, AudienceClaim: c.claims.audienceClaim, IssuerKey: c.claims.issuerKey, AppID: c.app.ID,
+		Node: node, Region: region,
 	})
 	t.Header["typ"], t.Header["kid"] = "resume", c.key.ID
 	signed, err := t.SignedString(resumeKey(d.resumeSecrets(c.App)[0], c.key))

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -173,12 +174,12 @@ func (s *sse) decode(text string) ([]byte, error) {
 // Write sends frames as one base64 event, or as one JSON event each.
 func (s *sse) Write(p []byte) (int, error) {
 	if !s.json {
-		return len(p), s.event("", base64.StdEncoding.EncodeToString(p))
+		return len(p), s.message(base64.StdEncoding.EncodeToString(p))
 	}
 	for rest := p; len(rest) > 0; {
 		text, after, err := s.door.texts.Next(nil, rest)
 		if err == nil {
-			err = s.event("", string(text))
+			err = s.message(string(text))
 		}
 		if err != nil {
 			return 0, err
@@ -188,7 +189,27 @@ func (s *sse) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// event sends an event of the given type; "" is the default type, message.
+// sseWriteStall replaces wire.WriteStall. Above TLS, progress shows only in large steps.
+const sseWriteStall = 3 * wire.WriteStall
+
+// message sends an event of the default type. Each piece has its own TLS record and deadline.
+func (s *sse) message(data string) error {
+	s.events.Lock()
+	defer s.events.Unlock()
+	for piece := range slices.Chunk([]byte("data: "+data+"\n\n"), maxPieceBytes) {
+		s.mu.Lock()
+		if time.Until(s.until) > closeTimeout {
+			s.until = time.Now().Add(sseWriteStall)
+		}
+		s.mu.Unlock()
+		if err := s.flush(piece, time.Time{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// event sends an event of the given type.
 func (s *sse) event(kind, data string) error {
 	s.events.Lock()
 	defer s.events.Unlock()
@@ -197,6 +218,11 @@ func (s *sse) event(kind, data string) error {
 
 // send writes an event before a deadline; zero means that of SetWriteDeadline. The caller holds s.events.
 func (s *sse) send(kind, data string, until time.Time) error {
+	return s.flush([]byte("event: "+kind+"\ndata: "+data+"\n\n"), until)
+}
+
+// flush is send for any part of an event.
+func (s *sse) flush(text []byte, until time.Time) error {
 	s.mu.Lock()
 	if until.IsZero() {
 		until = s.until
@@ -208,10 +234,7 @@ func (s *sse) send(kind, data string, until time.Time) error {
 	s.writing = true
 	_ = s.control.SetWriteDeadline(until)
 	s.mu.Unlock()
-	if kind != "" {
-		kind = "event: " + kind + "\n"
-	}
-	_, err := io.WriteString(s.response, kind+"data: "+data+"\n\n")
+	_, err := s.response.Write(text)
 	err = errors.Join(err, s.control.Flush())
 	s.mu.Lock()
 	defer s.mu.Unlock()

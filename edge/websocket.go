@@ -38,6 +38,9 @@ func (d *Door) WebSocket(ctx context.Context) http.Handler {
 		// Return from the handler, to free the HTTP server's stack and buffers.
 		early, _ := rw.Reader.Peek(rw.Reader.Buffered())
 		s := newWebSocket(conn, bytes.Clone(early), agreed.Protocol == wire.WebSocketJSON)
+		if !s.text && r.URL.Query().Get("split") == "true" {
+			s.enableSplit()
+		}
 		if released, ok := innermost(conn).(interface{ Released() }); ok {
 			released.Released()
 		}
@@ -138,16 +141,18 @@ func innermost(inner net.Conn) net.Conn {
 // A webSocket is a client's only stream over WebSocket (RFC 6455). One goroutine reads. Write
 // blocks on a slow peer, and Send does not.
 type webSocket struct {
-	conn net.Conn      // a *tls.Conn, or tcp itself
-	tcp  *bufferedConn // below conn; if nil, Send writes on a new goroutine
-	text bool          // messages are text, not binary
+	conn  net.Conn      // a *tls.Conn, or tcp itself
+	tcp   *bufferedConn // below conn; if nil, Send writes on a new goroutine
+	text  bool          // messages are text, not binary
+	split bool          // see maxPieceBytes
 
 	// Used only by the reading goroutine.
-	early  []byte // read ahead, with the upgrade request or by wait
-	first  [ws.MinHeaderSize]byte
-	open   bool // a message has more fragments
-	header ws.Header
-	at     int64 // offset in the frame's payload
+	early    []byte // read ahead, with the upgrade request or by wait
+	first    [ws.MinHeaderSize]byte
+	open     bool // a message has more fragments
+	header   ws.Header
+	at       int64     // offset in the frame's payload
+	arriving time.Time // when the frame began to arrive, or of the last sign of life since
 
 	mu            sync.Mutex
 	readDeadline  time.Time // zero means none
@@ -220,6 +225,7 @@ func (s *webSocket) Await() error {
 // wait waits for data until the read deadline. It blocks outside TLS, whose call stack is deep, so
 // that an idle session keeps a small stack.
 func (s *webSocket) wait() error {
+	s.arriving = time.Time{}
 	if err := s.renewReadDeadline(); err != nil || s.tcp == nil || len(s.early) > 0 {
 		return err
 	}

@@ -12,9 +12,17 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Write writes whole frames as one message, and blocks until the kernel has accepted them.
+// Write writes whole frames, and blocks until the kernel has accepted them.
 func (s *webSocket) Write(p []byte) (int, error) {
-	if err := s.write(messageOf(ws.OpBinary, p), false); err != nil {
+	var messages []byte
+	if s.split {
+		pooled := splitMessages(p)
+		defer releasePooled(pooled)
+		messages = *pooled
+	} else {
+		messages = messageOf(ws.OpBinary, p)
+	}
+	if err := s.write(messages, false); err != nil {
 		return 0, err
 	}
 	return len(p), nil
@@ -26,8 +34,9 @@ func (s *webSocket) write(messages []byte, stallOnly bool) error {
 	for !s.take(stallOnly) {
 	}
 	defer s.release()
-	s.prolong(time.Since(began))
 	for part := range slices.Chunk(messages, maxWriteChunk) {
+		s.prolong(time.Since(began))
+		began = time.Now()
 		if err := s.put(part); err != nil {
 			return err
 		}
@@ -41,9 +50,14 @@ func (s *webSocket) write(messages []byte, stallOnly bool) error {
 // maxWriteChunk limits the bytes of one put, so that they always fit in the bufferedConn.
 const maxWriteChunk = maxBufferedBytes / 4
 
-// Send implements the Sender of package relay. It writes the whole frames in buf[wire.Headroom:] as
-// one message, and is serialized with Write.
+// Send implements the Sender of package relay. It writes the whole frames in buf[wire.Headroom:],
+// and is serialized with Write.
 func (s *webSocket) Send(buf []byte, sent func(error)) (done bool, err error) {
+	if frames := buf[wire.Headroom:]; s.split && len(frames) > maxPiecePayload {
+		pooled := splitMessages(frames)
+		defer releasePooled(pooled)
+		return s.send(*pooled, sent)
+	}
 	return s.send(message(ws.OpBinary, buf), sent)
 }
 
@@ -54,6 +68,11 @@ func (s *webSocket) send(messages []byte, sent func(error)) (done bool, err erro
 		go func() { sent(s.write(p, true)) }()
 		return false, nil
 	}
+	return s.sendTaken(messages, sent)
+}
+
+// sendTaken is send after a successful tryTake.
+func (s *webSocket) sendTaken(messages []byte, sent func(error)) (done bool, err error) {
 	if err := s.put(messages); err != nil || s.tcp.empty() {
 		s.release()
 		return true, err
@@ -103,6 +122,9 @@ func (s *webSocket) put(messages []byte) error {
 		if err != nil {
 			return err
 		}
+	}
+	if s.split && len(messages) > maxPieceBytes {
+		return s.putPieces(messages)
 	}
 	_, err := s.conn.Write(messages)
 	return err
@@ -182,8 +204,7 @@ func (s *webSocket) SetWriteDeadline(t time.Time) error {
 	return s.transport().SetWriteDeadline(s.deadline())
 }
 
-// prolong extends the deadline of a Write by its wait for the lock, during which the peer was
-// reading.
+// prolong extends the deadline of a Write by a wait during which the peer was reading.
 func (s *webSocket) prolong(waited time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -207,6 +228,9 @@ func (s *webSocket) Close() error { return nil }
 func (s *webSocket) closeConn(code uint64, e *wire.Error) {
 	tcp := s.transport()
 	defer tcp.Close()
+	if s.split && s.tcp != nil {
+		s.tcp.onRead = nil // nothing may follow the close frame
+	}
 	why := ""
 	if e != nil {
 		why = e.Error()

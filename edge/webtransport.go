@@ -15,6 +15,7 @@ import (
 	"github.com/quic-go/webtransport-go"
 
 	"github.com/starling-im/starling/internal/connlimit"
+	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -123,9 +124,15 @@ func (d *Door) WebTransport(ctx context.Context) http.Handler {
 func (w *h3Conn) clientConn(s *webtransport.Session, origin string) clientConn {
 	return clientConn{
 		transport: overWebTransport, remote: w.conn.RemoteAddr(), origin: origin, slot: w.slot, datagram: s.SendDatagram,
-		commands: func(ctx context.Context) (Commands, error) { return s.AcceptStream(ctx) },
-		events:   func(ctx context.Context) (Stream, error) { return s.OpenUniStreamSync(ctx) },
-		gone:     s.Context().Done(),
+		commands: func(ctx context.Context) (Commands, error) {
+			stream, err := s.AcceptStream(ctx)
+			return &sendq.StallDuplex{Duplex: stream}, err
+		},
+		events: func(ctx context.Context) (Stream, error) {
+			stream, err := s.OpenUniStreamSync(ctx)
+			return &sendq.StallWriter{Writer: stream}, err
+		},
+		gone: s.Context().Done(),
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 const table = `
 needs   guest  user  server  operator  node
 -       rooms  own   app     app       all   Ping Unfollow ReadStream
--       -      own   app     app       -     Refresh
+-       rooms  own   app     app       -     Refresh
 read    rooms  own   app     app       all   Follow History
 read    -      own   app     app       -     Presence
 send    rooms  own   app     app       -     Signal Publish:message Publish:action Publish:edit Publish:recall Publish:react

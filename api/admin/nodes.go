@@ -32,6 +32,8 @@ type NodeHere struct {
 	Out DrainInfo `json:"out"`
 	// Closed is set while it refuses new clients.
 	Closed bool `json:"closed,omitzero"`
+	// AdvertiseClients are the load balancers through which clients reach it, if any.
+	AdvertiseClients []string `json:"advertise_clients,omitempty"`
 	// Doubts are its replicas that may have lost acknowledged data, because the
 	// disk is damaged or an older copy. They do not vote until they catch up.
 	Doubts []DoubtInfo `json:"doubts"`

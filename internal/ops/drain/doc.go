@@ -1,5 +1,5 @@
-// Package drain takes a node out of service without interrupting its clients, and
-// balances clients between the nodes of a region.
+// Package drain takes a node out of service without interrupting its clients, balances
+// clients between the nodes of a region, and returns them to their region after a failover.
 //
 // A drain hands over the node's leaderships, asks its clients to reconnect elsewhere,
 // and then stops the node. A node that leaves is decommissioned: the leaders of its

@@ -93,6 +93,7 @@ type Drainer struct {
 	cluster  *cluster.Cluster
 	log      *slog.Logger
 	sessions sessionSet
+	failover failoverSet
 	balanced atomic.Uint64 // clients asked to move to a node that has fewer
 	started  chan struct{} // closed when the drain starts
 
@@ -117,6 +118,8 @@ func (d *Drainer) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	workers.Go(func() { d.balance(ctx) })
+	workers.Go(func() { d.watchRegions(ctx) })
+	workers.Go(func() { d.failBack(ctx) })
 	workers.Go(func() { d.drainWhenVacated(ctx) })
 
 	select {

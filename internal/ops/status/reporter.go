@@ -50,6 +50,8 @@ type Config struct {
 	Draining func() bool
 	// Closed is drain.Drainer.Closed.
 	Closed func() error
+	// AdvertiseClients are the load balancers in front of the node.
+	AdvertiseClients []string
 	// DrainProgress is drain.Drainer.Progress.
 	DrainProgress func() admin.DrainInfo
 	// CertificateExpiry is pki.Manager.CertificateExpiry.
@@ -129,7 +131,7 @@ func (r *Reporter) ObserveUnsent(_, unsent int) {
 // nodeStatus is this node's report about itself.
 func (r *Reporter) nodeStatus() admin.NodeHere {
 	status := admin.NodeHere{
-		Zone: r.cfg.Zone, CertificateUntil: r.cfg.CertificateExpiry().UnixMilli(),
+		Zone: r.cfg.Zone, CertificateUntil: r.cfg.CertificateExpiry().UnixMilli(), AdvertiseClients: r.cfg.AdvertiseClients,
 		Out: r.cfg.DrainProgress(), Closed: r.cfg.Closed() != nil, Doubts: []admin.DoubtInfo{},
 	}
 	for _, s := range r.cfg.Replicas.Host().Status() {
