@@ -34,37 +34,50 @@ func (p *tab) offers(want string) {
 	}
 }
 
+// startChatWithBot adds the bot "assistant" to the team's group.
+func startChatWithBot(t *testing.T, modelURL string, flags ...string) *chatApp {
+	t.Helper()
+	c := startChat(t, "--hook-networks", "127.0.0.0/8")
+	c.addBot("assistant", modelURL, flags...)
+	return c
+}
+
+func (c *chatApp) addBot(name, modelURL string, flags ...string) {
+	c.t.Helper()
+	// The model is silent while pages load, which can take long on a busy machine.
+	c.cli(append([]string{"bots", "put", "myapp", name, "--url", modelURL, "--model", "scripted", "--silence-timeout", "5m"}, flags...)...)
+	c.call("RoomService/AddMember", object{"room": teamRoom, "user": name})
+}
+
 func TestAnswerGrows(t *testing.T) {
 	t.Parallel()
 	model := startModel(t)
-	m := startMesh(t, "--ai", model.url)
-	// The model is silent while pages load, which can take long on a busy machine.
-	m.run(t, "bots", "put", "demo", "assistant", "--url", model.url, "--model", "scripted", "--silence-timeout", "5m")
-	alice := m.open(t, "alice", 0, "lobby")
-	alice.say("@assistant hello")
+	c := startChatWithBot(t, model.url)
+	zoeTab := c.open(zoe, teamRoom)
+	zoeTab.say("@assistant hello")
 	request := model.next()
-	alice.seesAnswer("open", "")
-	alice.until("sees the waiting indicator", `() => document.querySelector('.starling-answer .starling-cursor') && document.querySelector('.starling-answer .starling-text').ariaBusy === 'true'`)
+	zoeTab.seesAnswer("open", "")
+	zoeTab.until("sees the waiting indicator", `() => document.querySelector('.starling-answer .starling-cursor') && document.querySelector('.starling-answer .starling-text').ariaBusy === 'true'`)
 	request.choice(object{"delta": object{"reasoning_content": "A greeting."}})
 	for _, step := range [][2]string{ // unfinished markup never shows
 		{"One", "One"}, {" **two", "One two"}, {" 三*", "One two 三"}, {"* `fo", "One two 三 fo"}, {"ur` [five](https://exa", "One two 三 four five"},
 	} {
 		request.write(step[0])
-		alice.seesAnswer("open", step[1])
+		zoeTab.seesAnswer("open", step[1])
 	}
-	alice.offers("Stop")
+	zoeTab.offers("Stop")
 
-	bob := m.open(t, "bob", 1, "lobby")
-	bob.seesAnswer("open", "One two 三 four five")
-	bob.offers("")
-	alice.reload()
-	alice.seesAnswer("open", "One two 三 four five")
+	joseTab := c.open(jose, teamRoom)
+	joseTab.seesAnswer("open", "One two 三 four five")
+	joseTab.offers("")
+	zoeTab.reload()
+	zoeTab.seesAnswer("open", "One two 三 four five")
 
 	const hostile = ` <img src=x onerror="document.title='run'"><script>document.title='run'</script> [six](javascript:alert(1))`
 	request.write("mple.org)" + hostile)
-	alice.seesAnswer("open", "One two 三 four five (example.org)"+hostile)
+	zoeTab.seesAnswer("open", "One two 三 four five (example.org)"+hostile)
 	request.finish("stop")
-	for _, who := range []*tab{alice, bob} {
+	for _, who := range []*tab{zoeTab, joseTab} {
 		who.seesAnswer("done", "One two 三 four five (example.org)"+hostile)
 		got := evaluate[string](who, `[...document.querySelectorAll('.starling-answer .starling-text p *')].map((e) => e.href ?? e.localName).join()`)
 		if got != "strong,code,https://example.org/,bdi" {
@@ -72,50 +85,50 @@ func TestAnswerGrows(t *testing.T) {
 		}
 		who.until("has the reasoning, folded", `() => document.querySelector('.starling-reasoning:not([open]) .starling-markdown')?.textContent === 'A greeting.'`)
 	}
-	bob.reload()
-	bob.seesAnswer("done", "One two 三 four five (example.org)"+hostile)
-	if evaluate[bool](bob, `document.body.innerText.includes('edited') || !!document.querySelector('[aria-busy=true], .starling-cursor')`) {
+	joseTab.reload()
+	joseTab.seesAnswer("done", "One two 三 four five (example.org)"+hostile)
+	if evaluate[bool](joseTab, `document.body.innerText.includes('edited') || !!document.querySelector('[aria-busy=true], .starling-cursor')`) {
 		t.Error("the finished answer is shown as edited or busy")
 	}
-	bob.offers("")
-	alice.offers("Regenerate")
+	joseTab.offers("")
+	zoeTab.offers("Regenerate")
 }
 
 func TestStopAndRegenerate(t *testing.T) {
 	t.Parallel()
 	model := startModel(t)
-	m := startMesh(t, "--ai", model.url)
-	alice := m.open(t, "alice", 0, "lobby")
-	alice.do("opens a direct conversation", chromedp.SendKeys(".starling-sidebar > input", "@assistant\r"))
-	alice.until("is in it", `() => document.querySelector('.starling-room h1')?.textContent === 'assistant'`)
-	alice.say("tell me a story")
+	c := startChatWithBot(t, model.url)
+	zoeTab := c.open(zoe, teamRoom)
+	zoeTab.typeIn(".starling-sidebar > input", "@assistant\r")
+	zoeTab.until("is in it", `() => document.querySelector('.starling-room h1')?.textContent === 'assistant'`)
+	zoeTab.say("tell me a story")
 	request := model.next()
 	request.write("Once upon")
-	alice.seesAnswer("open", "Once upon")
-	alice.click("Stop")
+	zoeTab.seesAnswer("open", "Once upon")
+	zoeTab.click("Stop")
 	select {
 	case <-request.closed:
 	case <-time.After(within):
 		t.Fatal("Stop did not end the model's request")
 	}
-	alice.seesAnswer("cancelled", "Once upon")
-	alice.sees("Stopped")
+	zoeTab.seesAnswer("cancelled", "Once upon")
+	zoeTab.sees("Stopped")
 
-	alice.click("Regenerate")
+	zoeTab.click("Regenerate")
 	if request = model.next(); !strings.Contains(request.body, "tell me a story") || strings.Contains(request.body, "Once upon") {
 		t.Errorf("the second request is %s", request.body)
 	}
 	request.write("Long ago")
-	alice.seesAnswer("open", "Long ago")
+	zoeTab.seesAnswer("open", "Long ago")
 	request.send(`{"error":{"message":"out of memory"}}`)
 	close(request.chunks)
-	alice.sees("Failed")
+	zoeTab.sees("Failed")
 
-	alice.click("Regenerate")
+	zoeTab.click("Regenerate")
 	request = model.next()
 	request.write(strings.Repeat("word ", 7000))
-	alice.sees("Cut off: too long")
-	alice.until("sees the end", atEnd)
+	zoeTab.sees("Cut off: too long")
+	zoeTab.until("sees the end", atEnd)
 }
 
 const atEnd = `() => { const l = [...document.querySelectorAll('.starling-log')].at(-1); return l.scrollTop > 0 && l.scrollHeight - l.scrollTop - l.clientHeight < 2 }`
@@ -124,32 +137,32 @@ const atEnd = `() => { const l = [...document.querySelectorAll('.starling-log')]
 func TestAnswerScrolls(t *testing.T) {
 	t.Parallel()
 	model := startModel(t)
-	alice := startMesh(t, "--ai", model.url).open(t, "alice", 0, "lobby")
+	zoeTab := startChatWithBot(t, model.url).open(zoe, teamRoom)
 	const list = `[...document.querySelectorAll('.starling-log')].at(-1)`
 	for _, part := range []string{".starling-room", ".starling-side"} {
 		if part == ".starling-side" {
-			alice.deed("@assistant count", "Reply in thread")
-			alice.do("sees the thread", chromedp.WaitVisible(".starling-side textarea"))
+			zoeTab.deed("@assistant count", "Reply in thread")
+			zoeTab.waitFor(".starling-side textarea")
 		}
-		alice.sayIn(part, "@assistant count")
+		zoeTab.sayIn(part, "@assistant count")
 		request := model.next()
 		grow := func(marker string) {
 			t.Helper()
 			request.write(strings.Repeat("line\n\n", 40) + marker + part + "\n\n")
-			alice.sees(marker + part)
+			zoeTab.sees(marker + part)
 		}
 		grow("first")
-		alice.until("follows the answer", atEnd)
-		alice.do("scrolls up", js(list+`.scrollTop = 100`))
+		zoeTab.until("follows the answer", atEnd)
+		zoeTab.script("scrolls up", list+`.scrollTop = 100`)
 		grow("second")
-		if top := evaluate[float64](alice, `new Promise((done) => requestAnimationFrame(() => setTimeout(() => done(`+list+`.scrollTop))))`); top != 100 {
-			t.Errorf("%s moved from 100 to %v while alice was reading", part, top)
+		if top := evaluate[float64](zoeTab, `new Promise((done) => requestAnimationFrame(() => setTimeout(() => done(`+list+`.scrollTop))))`); top != 100 {
+			t.Errorf("%s moved from 100 to %v while Zoë Müller was reading", part, top)
 		}
-		alice.do("scrolls down", js(list+`.scrollTop = 1e6`))
+		zoeTab.script("scrolls down", list+`.scrollTop = 1e6`)
 		grow("third")
-		alice.until("follows the answer again", atEnd)
+		zoeTab.until("follows the answer again", atEnd)
 		request.finish("stop")
-		alice.until("sees the end of the answer", `() => `+lastAnswer+`.dataset.state === 'done'`)
+		zoeTab.until("sees the end of the answer", `() => `+lastAnswer+`.dataset.state === 'done'`)
 	}
 }
 
@@ -162,7 +175,7 @@ func TestToolApprovalAndSources(t *testing.T) {
 		fmt.Fprint(w, "<b>booked</b>")
 	}))
 	t.Cleanup(tool.Close)
-	m, dir := startMesh(t), t.TempDir()
+	c, dir := startChat(t, "--hook-networks", "127.0.0.0/8"), t.TempDir()
 	for name, text := range map[string]string{
 		"rooms.md": "To book a meeting room, name its floor.",
 		"bot.json": `{"tools":[{"name":"book","description":"Books a room.","url":"` + tool.URL + `","parameters":{"type":"object"}}]}`,
@@ -171,40 +184,40 @@ func TestToolApprovalAndSources(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m.run(t, "knowledge", "add", "demo", "office", filepath.Join(dir, "rooms.md"))
-	m.run(t, "bots", "put", "demo", "clerk", "--url", model.url, "--model", "scripted", "--knowledge", "office", "--file", filepath.Join(dir, "bot.json"))
-	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
-	for i, c := range []struct{ button, status string }{{"Deny", "denied"}, {"Approve", "done"}} {
-		alice.say("@clerk book a meeting room")
+	c.cli("knowledge", "add", "myapp", "office", filepath.Join(dir, "rooms.md"))
+	c.addBot("clerk", model.url, "--knowledge", "office", "--file", filepath.Join(dir, "bot.json"))
+	zoeTab, joseTab := c.open(zoe, teamRoom), c.open(jose, teamRoom)
+	for i, choice := range []struct{ button, status string }{{"Deny", "denied"}, {"Approve", "done"}} {
+		zoeTab.say("@clerk book a meeting room")
 		request := model.next()
 		request.choice(object{"delta": object{"tool_calls": []object{{"index": 0, "id": "c1", "function": object{"name": "book", "arguments": `{"floor":3}`}}}}})
 		request.finish("tool_calls")
-		for _, who := range []*tab{alice, bob} {
+		for _, who := range []*tab{zoeTab, joseTab} {
 			who.until("sees what needs approval", `() => document.querySelector('.starling-call[data-call=awaiting_approval]')?.innerText.includes('{"floor":3}')`)
 		}
-		alice.offers("Approve,Deny,Stop")
-		bob.offers("")
+		zoeTab.offers("Approve,Deny,Stop")
+		joseTab.offers("")
 		if i == 1 {
-			alice.openToAll("approval")
+			zoeTab.openToAll("approval")
 		}
-		alice.click(c.button)
+		zoeTab.click(choice.button)
 		request = model.next()
 		if got := calls.Load(); got != int32(i) {
-			t.Errorf("after %s the tool has had %d calls", c.button, got)
+			t.Errorf("after %s the tool has had %d calls", choice.button, got)
 		}
 		request.choice(object{"delta": object{"reasoning_content": "Report the result."}})
 		request.write("## Booking\n\nSee the **plan** [1]:\n\n| floor | seats |\n|---|--:|\n| 3 | 12 |\n\n1. Go up.\n2. Run `open`:\n\n```sh\nopen --floor 3 --room 'the one with the long table and the view'\n```")
 		request.finish("stop")
-		bob.until("sees the outcome and one source", `(status) => {
+		joseTab.until("sees the outcome and one source", `(status) => {
 			const answer = `+lastAnswer+`
 			return answer.dataset.state === 'done' && answer.querySelector('.starling-call').dataset.call === status &&
 				answer.querySelector('.starling-sources').textContent.includes('rooms.md') && !/rooms.md|approve/.test(answer.querySelector('.starling-text').textContent)
-		}`, c.status)
+		}`, choice.status)
 	}
-	alice.until("sees the tool's result as text", `() => `+lastAnswer+`.querySelector('.starling-call').textContent.includes('<b>booked</b>')`)
-	alice.openToAll("answer")
+	zoeTab.until("sees the tool's result as text", `() => `+lastAnswer+`.querySelector('.starling-call').textContent.includes('<b>booked</b>')`)
+	zoeTab.openToAll("answer")
 
-	chinese := open(t, "bob", m.Nodes[0].Page+"/?room=lobby#token="+m.tokens["bob"], chromedp.Flag("accept-lang", "zh-CN"))
+	chinese := open(t, jose.name, c.link(jose, teamRoom), c.node.trusting, chromedp.Flag("accept-lang", "zh-CN"))
 	for _, text := range []string{"思考过程", "工具 book", "已完成", "来源", "复制"} {
 		chinese.sees(text)
 	}

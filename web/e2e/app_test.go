@@ -49,15 +49,11 @@ func newTab(t *testing.T, browser context.Context, name, link string) *tab {
 // The page is installable, and works from the device while its only node is stopped.
 func TestInstalledApp(t *testing.T) {
 	t.Parallel()
-	const room = "dm/5/alice/bob"
-	n := setUp(t)
-	run := func(args ...string) string {
-		return string(n.run(t, append(args, "--app", "myapp", "--data", n.data)...))
-	}
-	link := strings.Fields(string(n.run(t, "apps", "chat-link", "myapp", "alice", "bob", "--data", n.data)))[0]
+	c, room := startChat(t), direct(zoe, jose)
+	n, link := c.node, c.link(zoe, room)
 	chat, _, _ := strings.Cut(link, "?")
-	run("messages", "send", room, "soon deleted", "--as", "bob")
-	run("messages", "send", room, "still here", "--as", "bob")
+	c.send(jose, room, "soon deleted")
+	c.send(jose, room, "still here")
 	browser, err := startChromium(t.Context(), n.trusting)
 	if err != nil {
 		t.Fatal(err)
@@ -75,16 +71,16 @@ func TestInstalledApp(t *testing.T) {
 
 	first.type_("a draft")
 	first.settings()
-	first.do("stays signed in", chromedp.Click("[name=stay]"))
+	first.clickOn("[name=stay]")
 	first.click("Close")
 	first.stores(true, "soon deleted", true)
 	first.hasDraft("a draft")
-	first.do("leaves", chromedp.Navigate("about:blank"))
-	run("messages", "recall", room, "1") // as the backend, which has no time limit
+	first.goTo("about:blank")
+	c.cli("messages", "recall", room, "1", "--app", "myapp") // as the backend, which has no time limit
 	n.stop()
 
 	second.reload()
-	second.click("bob")
+	second.click(jose.name)
 	second.shows(".starling-log", "soon deleted")
 	second.say("written offline")
 	second.stores(true, "written offline", true)
@@ -96,11 +92,11 @@ func TestInstalledApp(t *testing.T) {
 	second.shows("[data-status=sent]", "written offline")
 	second.until("loses the deleted message", `() => !document.body.innerText.includes('soon deleted')`)
 	second.stores(true, "soon deleted", false)
-	if history := run("messages", "list", room, "--as", "bob"); strings.Count(history, "written offline") != 1 || second.count("written offline") != 1 {
+	if history := c.cli("messages", "list", room, "--as", jose.id, "--app", "myapp"); strings.Count(history, "written offline") != 1 || second.count("written offline") != 1 {
 		t.Errorf("the page shows the message %d times, and the room has:\n%s", second.count("written offline"), history)
 	}
 
-	first.do("returns", chromedp.Navigate(chat))
+	first.goTo(chat)
 	first.sees("written offline")
 	signOutEverywhere(second, first)
 }
@@ -124,19 +120,22 @@ func signOutEverywhere(p, other *tab) {
 
 func TestSignIn(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	chat := m.Nodes[0].Page + "/"
-	p := browse(t, "alice", chat+"#token=nonsense")
+	c := startChat(t)
+	chat, zoeToken, joseToken := c.url+"/chat/myapp/", c.token(zoe), c.token(jose)
+	for _, room := range []string{"attic", "cellar"} {
+		c.createRoom(room, "ACCESS_OPEN", "", ming, nil)
+	}
+	p := browse(t, zoe.name, chat+"#token=nonsense")
 	p.sees("expired or is not valid")
 
-	p.do("has what release 0.2.0 stored", js(`sessionStorage.token = `+quote(m.tokens["alice"])+`; localStorage.visited = '["attic", "dm/3/bob/carol"]'`))
+	p.script("has what release 0.2.0 stored", `sessionStorage.token = `+quote(zoeToken)+`; localStorage.visited = '["attic", "`+direct(jose, ming)+`"]'`)
 	p.click("Retry")
-	p.rooms("attic")
+	p.rooms(teamTitle, "attic")
 	p.click("attic")
 	p.say("for my eyes")
 	p.shows("[data-status=sent]", "for my eyes")
 	p.stores(false, "for my eyes", true)
-	m.run(t, "users", "erase", "alice", "--app", "demo", "--yes")
+	c.cli("users", "erase", zoe.id, "--app", "myapp", "--yes")
 	p.sees("expired or is not valid")
 	p.stores(false, "for my eyes", false)
 	if text := p.valueOf(`document.body.innerText`); strings.Contains(text, "edge-node") {
@@ -144,23 +143,23 @@ func TestSignIn(t *testing.T) {
 	}
 	p.click("Sign out")
 	p.sees("You are signed out")
-	p.stores(false, m.tokens["alice"], false)
+	p.stores(false, zoeToken, false)
 
 	var requests atomic.Int32
-	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	backend := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
 		if requests.Add(1) == 1 {
 			http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway)
 			return
 		}
-		fmt.Fprintln(w, m.tokens["bob"])
+		fmt.Fprintln(w, joseToken)
 	}))
 	t.Cleanup(backend.Close)
 	expired := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"exp":1}`)) + ".AA"
-	p.fill("Sign-in link", chat+"?room=attic#token="+expired+"&token_url="+url.QueryEscape(backend.URL))
+	p.fill("Sign-in link", chat+"?room=cellar#token="+expired+"&token_url="+url.QueryEscape(backend.URL))
 	p.click("Sign in")
-	p.stores(false, m.tokens["bob"], true)
-	p.rooms("attic") // without the rooms that alice's list had
+	p.stores(false, joseToken, true)
+	p.rooms(teamTitle, "cellar") // without the rooms that Zoë's list had
 	p.say("with a renewed token")
 	p.shows("[data-status=sent]", "with a renewed token")
 }

@@ -30,6 +30,9 @@ func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (c
 // of its own.
 func browse(t *testing.T, name, link string, more ...chromedp.ExecAllocatorOption) *tab {
 	t.Helper()
+	if *inFirefox && len(more) == 0 {
+		return browseFirefox(t, name, link)
+	}
 	browser, err := chromium()
 	if len(more) > 0 {
 		browser, err = startChromium(t.Context(), more...)
@@ -52,6 +55,6 @@ func navigate(ctx context.Context, t *testing.T, name, link string) *tab {
 		t.Fatal(err)
 	}
 	p := &tab{t, name, ctx}
-	p.do("comes", chromedp.Navigate(link))
+	p.goTo(link)
 	return p
 }

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
 
 // picture writes a PNG, and returns where it is.
@@ -35,20 +33,21 @@ func picture(t *testing.T) string {
 // attach adds a file to the draft.
 func (p *tab) attach(file string) {
 	p.t.Helper()
-	p.do("attaches a file", chromedp.SetUploadFiles(".starling-room .starling-composer input[type=file]", []string{file}), chromedp.WaitVisible(".starling-uploads"))
+	p.chooseFile(".starling-room .starling-composer input[type=file]", file)
+	p.waitFor(".starling-uploads")
 }
 
 // bring has the user drop a file on a part of the page, or paste it there.
 func (p *tab) bring(how, on, name, text string) {
 	p.t.Helper()
-	p.do(how+"s "+name, js(`{
+	p.script(how+"s "+name, `{
 		const all = new DataTransfer()
 		all.items.add(new File([`+quote(text)+`], `+quote(name)+`))
 		const how = `+quote(how)+`
 		const event = how === 'drop' ? new DragEvent(how, {dataTransfer: all, bubbles: true, cancelable: true})
 			: new ClipboardEvent(how, {clipboardData: all, bubbles: true, cancelable: true})
 		document.querySelector(`+quote(on)+`).dispatchEvent(event)
-	}`))
+	}`)
 }
 
 // recordMedia drops a silent WAV file and a short WebM film on the room.
@@ -67,48 +66,48 @@ const recordMedia = `(async () => {
 	document.querySelector('.starling-log').dispatchEvent(new DragEvent('drop', {dataTransfer: all, bubbles: true, cancelable: true}))
 })()`
 
-// Users choose, drop and paste files. Pictures are seen in the other region, others come by a link.
+// Users choose, drop and paste files. Pictures are shown, others come by a link.
 func TestFiles(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
-	bob.do("has a dense screen", chromedp.EmulateViewport(1360, 850, chromedp.EmulateScale(2)))
-	alice.attach(picture(t))
-	alice.bring("drop", ".starling-log", "plan.txt", "leave at dawn")
-	alice.bring("paste", ".starling-room .starling-composer textarea", "draft.txt", "not meant for bob")
-	alice.click("Remove draft.txt")
-	alice.say("for tomorrow") // waits for the uploads
-	bob.until("sees one message with the text and both files", `() => {
+	c := startChat(t)
+	zoeTab, joseTab := c.open(zoe, teamRoom), c.open(jose, teamRoom)
+	joseTab.resize(1360, 850, 2)
+	zoeTab.attach(picture(t))
+	zoeTab.bring("drop", ".starling-log", "plan.txt", "leave at dawn")
+	zoeTab.bring("paste", ".starling-room .starling-composer textarea", "draft.txt", "not meant to be sent")
+	zoeTab.click("Remove draft.txt")
+	zoeTab.say("for tomorrow") // waits for the uploads
+	joseTab.until("sees one message with the text and both files", `() => {
 		const all = document.querySelectorAll('.starling-message')
 		return all.length === 1 && all[0].innerText.includes('for tomorrow') && all[0].querySelectorAll('.starling-files > button').length === 2
 	}`)
-	alice.attach(picture(t))
-	alice.press("Enter")
-	bob.until("sees sharp pictures", `() => {
+	zoeTab.attach(picture(t))
+	zoeTab.press("Enter")
+	joseTab.until("sees sharp pictures", `() => {
 		const all = [...document.querySelectorAll('.starling-picture img[alt="sunset.png"]')]
 		return all.length === 2 && all[1].width === 320 && all.every((img) => img.naturalWidth >= img.width * devicePixelRatio)
 	}`)
-	alice.bring("paste", ".starling-room .starling-composer textarea", "answer.txt", "not before noon")
-	alice.shows(".starling-uploads", "answer.txt")
-	alice.press("Enter")
-	bob.shows(".starling-file", "answer.txt")
-	bob.do("opens it", js(`window.open = (url) => { window.opened = url }; [...document.querySelectorAll('.starling-file')].at(-1).click()`))
-	bob.until("gets it", `async () => window.opened && (await (await fetch(opened)).text()) === 'not before noon'`)
-	bob.click("sunset.png")
-	bob.until("sees it in the lightbox", `() => document.querySelector('.starling-lightbox img')?.naturalWidth === 640`)
-	bob.check("lightbox")
-	bob.click("Close")
-	alice.do("records a sound and a film", chromedp.Evaluate[chromedp.Void](recordMedia, chromedp.EvalAwaitPromise))
-	alice.say("to play")
-	bob.until("can play both", `() => ['audio', 'video'].every((player) => document.querySelector(player)?.readyState > 0)`)
-	bob.shoot("files.png", 1200, 800)
+	zoeTab.bring("paste", ".starling-room .starling-composer textarea", "answer.txt", "not before noon")
+	zoeTab.shows(".starling-uploads", "answer.txt")
+	zoeTab.press("Enter")
+	joseTab.shows(".starling-file", "answer.txt")
+	joseTab.script("opens it", `window.open = (url) => { window.opened = url }; [...document.querySelectorAll('.starling-file')].at(-1).click()`)
+	joseTab.until("gets it", `async () => window.opened && (await (await fetch(opened)).text()) === 'not before noon'`)
+	joseTab.click("sunset.png")
+	joseTab.until("sees it in the lightbox", `() => document.querySelector('.starling-lightbox img')?.naturalWidth === 640`)
+	joseTab.check("lightbox")
+	joseTab.click("Close")
+	zoeTab.script("records a sound and a film", recordMedia)
+	zoeTab.say("to play")
+	joseTab.until("can play both", `() => ['audio', 'video'].every((player) => document.querySelector(player)?.readyState > 0)`)
+	joseTab.shoot("files.png", 1200, 800)
 
-	m.run(t, "apps", "quota", "demo", "--file-size", "1000")
+	c.cli("apps", "quota", "myapp", "--file-size", "1000")
 	big := filepath.Join(t.TempDir(), "big.bin")
 	if err := os.WriteFile(big, make([]byte, 5000), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	alice.attach(big)
-	alice.sees("The file is too large: 5 kB, at most 1 kB")
-	alice.shoot("too-large.png", 390, 800)
+	zoeTab.attach(big)
+	zoeTab.sees("The file is too large: 5 kB, at most 1 kB")
+	zoeTab.shoot("too-large.png", 390, 800)
 }

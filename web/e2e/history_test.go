@@ -2,9 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
 
 // reader reads a room as people do, some lines at a time. What they look at must stay where it is
@@ -36,27 +35,29 @@ const reader = `async (up, last) => {
 	return seen.size + ' events from ' + Math.min(...seen) + ' to ' + Math.max(...seen)
 }`
 
-// A room with many lines that people wrote, more than a page keeps, is read up to its first and back to its last.
+// A room with many lines, more than a page keeps, is read up to its first and back to its last.
 func TestHistory(t *testing.T) {
 	t.Parallel()
-	const runs, records = 3, 300
-	m := startMesh(t)
-	for i := range runs {
-		m.run(t, "replay", "../../cmd/edge-node/testdata/sample.jsonl", "--run", fmt.Sprint(i))
+	const events = 900
+	c := startChat(t)
+	room := c.room("ACCESS_OPEN", "Help Desk", zoe)
+	for seq := 0; seq < events; {
+		seq = c.send(team[seq/3%len(team)], room, strings.Repeat("Some lines wrap. 有些行会换行。", 1+seq%7/5*4))
 	}
-	alice := m.open(t, "alice", 0, "%23ubuntu")
-	alice.until("is there", `() => document.querySelectorAll('.starling-row').length > 50`)
+	p := c.open(c.person("Inès Dubois"), room)
+	p.until("is there", `() => document.querySelectorAll('.starling-row').length > 50`)
 	for _, up := range []string{"true", "false"} {
-		said, err := chromedp.Run(alice.ctx, chromedp.Evaluate[string](fmt.Sprintf("(%s)(%s, %d)", reader, up, runs*records), chromedp.EvalAwaitPromise))
-		if want := fmt.Sprintf("%d events from 1 to %d", runs*records, runs*records); err != nil || said != want {
+		var said string // on a busy machine this takes longer than a step may
+		err := driverOf(p.ctx).evaluate(p.ctx, fmt.Sprintf("(%s)(%s, %d)", reader, up, events), &said)
+		if want := fmt.Sprintf("%d events from 1 to %d", events, events); err != nil || said != want {
 			t.Errorf("up: %s: %s, %v; want %s", up, said, err, want)
 		}
 	}
-	alice.shoot("history.png", 1200, 800)
-	alice.do("goes up", js(`document.querySelector('.starling-log').scrollTop = 0`))
-	alice.until("is there", `() => document.querySelector('.starling-latest')`)
-	alice.say("all of it read")
-	alice.until("has in sight what she said", `() => {
+	p.shoot("history.png", 1200, 800)
+	p.script("goes up", `document.querySelector('.starling-log').scrollTop = 0`)
+	p.until("is there", `() => document.querySelector('.starling-latest')`)
+	p.say("all of it read")
+	p.until("has in sight what was sent", `() => {
 		const last = [...document.querySelectorAll('.starling-row')].at(-1)
 		const end = document.querySelector('.starling-log').getBoundingClientRect().bottom
 		return last.innerText.includes('all of it read') && last.getBoundingClientRect().bottom <= end

@@ -64,22 +64,22 @@ func readSlot(t *testing.T, url string) llamaSlot {
 func TestLlamaAnswersAndStops(t *testing.T) {
 	t.Parallel()
 	const maxTokens = 6000
-	m, url := startMesh(t), startLlama(t)
-	m.run(t, "bots", "put", "demo", "assistant", "--url", url+"/v1", "--model", "any", "--max-output-tokens", strconv.Itoa(maxTokens))
-	alice := m.open(t, "alice", 0, "lobby")
+	url := startLlama(t)
+	c := startChatWithBot(t, url+"/v1", "--max-output-tokens", strconv.Itoa(maxTokens))
+	zoeTab := c.open(zoe, teamRoom)
 	// The page itself clicks Stop, since the generated model is fast.
-	alice.do("watches the answer", js(`window.texts = []
+	zoeTab.script("watches the answer", `window.texts = []
 		new MutationObserver(() => {
 			const text = document.querySelector('.starling-answer[data-state=open] .starling-text')?.textContent
 			if (text && text.length > (texts.at(-1)?.length ?? 0) && texts.push(text) === 5) document.querySelector('.starling-answer .starling-controls button').click()
-		}).observe(document.body, {subtree: true, childList: true, characterData: true})`))
-	alice.say("@assistant Tell me a long story about a bird.")
+		}).observe(document.body, {subtree: true, childList: true, characterData: true})`)
+	zoeTab.say("@assistant Tell me a long story about a bird.")
 	for n := range 5 { // each step has its own timeout
-		alice.until("sees the answer grow", `(n) => texts.length > n`, n)
+		zoeTab.until("sees the answer grow", `(n) => texts.length > n`, n)
 	}
-	alice.sees("Stopped")
-	texts := evaluate[[]string](alice, `texts`)
-	final := evaluate[string](alice, `document.querySelector('.starling-answer .starling-text').textContent`)
+	zoeTab.sees("Stopped")
+	texts := evaluate[[]string](zoeTab, `texts`)
+	final := evaluate[string](zoeTab, `document.querySelector('.starling-answer .starling-text').textContent`)
 	t.Logf("the answer grew through %.70q to %.200q", texts, final)
 	if !strings.HasPrefix(final, texts[0]) || len(final) < len(texts[3]) {
 		t.Errorf("the stopped answer %q does not continue %q", final, texts[3])
@@ -96,5 +96,5 @@ func TestLlamaAnswersAndStops(t *testing.T) {
 	if n := slot.Next[0].Decoded; n == 0 || n >= maxTokens {
 		t.Errorf("llama-server generated %d tokens; its limit was %d", n, maxTokens)
 	}
-	alice.shoot("llama.png", 1200, 800)
+	zoeTab.shoot("llama.png", 1200, 800)
 }

@@ -3,19 +3,7 @@ package e2e
 import (
 	"strings"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
-
-// evaluate returns the value of a JavaScript expression.
-func evaluate[T any](p *tab, script string) T {
-	p.t.Helper()
-	v, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
-	if err != nil {
-		p.t.Fatalf("%s: %s: %v", p.name, script, err)
-	}
-	return v
-}
 
 // hasLoaded reports whether the page has requested a module that loads on demand.
 func (p *tab) hasLoaded(module string) bool {
@@ -26,11 +14,11 @@ func (p *tab) hasLoaded(module string) bool {
 // paste puts a text into the composer at once and sends it.
 func (p *tab) paste(text string) {
 	p.t.Helper()
-	p.do("pastes", js(`{
+	p.script("pastes", `{
 		const field = document.querySelector('.starling-room .starling-composer textarea')
 		field.value = `+quote(text)+`
 		field.dispatchEvent(new Event('input'))
-	}`))
+	}`)
 	p.press("Enter")
 }
 
@@ -56,14 +44,14 @@ func (p *tab) rendered(text string) string {
 
 func TestMarkdown(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	alice := m.open(t, "alice", 0, "lobby")
+	c := startChat(t)
+	zoeTab := c.open(zoe, teamRoom)
 	for _, c := range [][2]string{
 		{"**bold** *one* _two_ ~~gone~~ `a<b> @bob`", "p{strong{bold} em{one} em{two} s{gone} code{a<b> @bob}}"},
 		{"**注意：**这是**重点**。", "p{strong{注意：}这是strong{重点}。}"},
 		{"# Title\n- a\n  - b\n\n3. c\n\n> d", "h3{Title}ul{li{aul{li{b}}}}ol=3{li{c}}blockquote{p{d}}"},
 		{"|a|b|\n|-|-:|\n|1|2|", "table{thead{tr{th{a}th{b}}}tbody{tr{td{1}td{2}}}}"},
-		{"@bob see https://example.org/_a_/*b*/c.", "p{b{bdi{@bob}} see a=https://example.org/_a_/*b*/c{https://example.org/_a_/*b*/c}.}"},
+		{"@" + jose.id + " see https://example.org/_a_/*b*/c.", "p{b{bdi{@José García}} see a=https://example.org/_a_/*b*/c{https://example.org/_a_/*b*/c}.}"},
 		{"**https://example.org** [mail](mailto:a@example.org)", "p{strong{a=https://example.org{https://example.org}} a=mailto:a@example.org{mail} bdi{(a@example.org)}}"},
 		{"[https://a.example](https://b.example)", "p{a=https://b.example{https://a.example} bdi{(b.example)}}"},
 		{"![cat](https://example.org/cat.png)", "p{a=https://example.org/cat.png{cat} bdi{(example.org)}}"},
@@ -71,7 +59,7 @@ func TestMarkdown(t *testing.T) {
 		{">_<", ">_<"},
 		{"-", "-"},
 	} {
-		if got := alice.rendered(c[0]); got != c[1] {
+		if got := zoeTab.rendered(c[0]); got != c[1] {
 			t.Errorf("%q became\n%s, want\n%s", c[0], got, c[1])
 		}
 	}
@@ -82,37 +70,37 @@ func TestMarkdown(t *testing.T) {
 		`<img src=x onerror=alert(1)><script>alert(1)</script>`,
 		"[a](javascript:alert(1)) [b](JaVa\tScript:x) [c](data:text/html,x) [d](//example.org) [e](/x) <javascript:alert(1)> ![f](data:image/png;base64,AA)",
 	} {
-		if got := alice.rendered(text); got != "p{"+text+"}" {
+		if got := zoeTab.rendered(text); got != "p{"+text+"}" {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
-	if !evaluate[bool](alice, `[...document.querySelectorAll('.starling-text a')].every((a) => a.relList.contains('noopener') && a.relList.contains('noreferrer'))`) {
+	if !evaluate[bool](zoeTab, `[...document.querySelectorAll('.starling-text a')].every((a) => a.relList.contains('noopener') && a.relList.contains('noreferrer'))`) {
 		t.Error("a link lacks noopener or noreferrer")
 	}
 
-	alice.rendered("مرحبا بالعالم")
-	alice.until("sees Arabic from the right", `() => getComputedStyle(`+lastText+`).direction === 'rtl'`)
-	if alice.hasLoaded("highlight") {
+	zoeTab.rendered("مرحبا بالعالم")
+	zoeTab.until("sees Arabic from the right", `() => getComputedStyle(`+lastText+`).direction === 'rtl'`)
+	if zoeTab.hasLoaded("highlight") {
 		t.Error("the highlighter was loaded before any code")
 	}
-	if got, want := alice.rendered("```go\nif a < b {\n\t**c**\n}\n```"), "small{go}button{Copy}pre{code{if a < b {\n\t**c**\n}}}"; got != want {
+	if got, want := zoeTab.rendered("```go\nif a < b {\n\t**c**\n}\n```"), "small{go}button{Copy}pre{code{if a < b {\n\t**c**\n}}}"; got != want {
 		t.Errorf("a code block became %q, want %q", got, want)
 	}
-	alice.shows(".starling-code .hljs-keyword", "if")
-	alice.do("watches the clipboard", js(`navigator.clipboard.writeText = async (text) => { window.copied = text }`))
-	alice.click("Copy")
-	alice.until("has copied the code", `(code) => window.copied === code`, "if a < b {\n\t**c**\n}")
-	alice.sees("Copied")
-	if !alice.hasLoaded("highlight") {
+	zoeTab.shows(".starling-code .hljs-keyword", "if")
+	zoeTab.script("watches the clipboard", `navigator.clipboard.writeText = async (text) => { window.copied = text }`)
+	zoeTab.click("Copy")
+	zoeTab.until("has copied the code", `(code) => window.copied === code`, "if a < b {\n\t**c**\n}")
+	zoeTab.sees("Copied")
+	if !zoeTab.hasLoaded("highlight") {
 		t.Error("the highlighter is not a file of its own")
 	}
-	alice.openToAll("markdown")
+	zoeTab.openToAll("markdown")
 }
 
 // Text that is built to be expensive is shown whole, as plain text.
 func TestPathologicalMarkdown(t *testing.T) {
 	t.Parallel()
-	alice := startMesh(t).open(t, "alice", 0, "lobby")
+	zoeTab := startChat(t).open(zoe, teamRoom)
 	table := strings.Repeat("|a", 250) + "\n" + strings.Repeat("|-", 250) + "\n" + strings.Repeat("a\n", 250) + "\n"
 	for _, text := range []string{
 		strings.Repeat("[", 32000) + "a",
@@ -124,7 +112,7 @@ func TestPathologicalMarkdown(t *testing.T) {
 		strings.Repeat("*", 16000) + "a" + strings.Repeat("*", 16000),
 		strings.Repeat(table, 20) + "a",
 	} {
-		if got := alice.rendered(text); got != "p{"+text+"}" {
+		if got := zoeTab.rendered(text); got != "p{"+text+"}" {
 			t.Errorf("%.20q… became %.60q…", text, got)
 		}
 	}

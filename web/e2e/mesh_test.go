@@ -3,6 +3,7 @@ package e2e
 import (
 	"bufio"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -50,7 +51,11 @@ var program = sync.OnceValues(func() (string, error) {
 })
 
 func TestMain(m *testing.M) {
+	if flag.Parse(); *inFirefox {
+		_ = flag.Set("test.parallel", "1") // the windows share the focus
+	}
 	code := m.Run()
+	endFirefox()
 	endChromium()
 	if file, err := program(); err == nil {
 		_ = os.RemoveAll(filepath.Dir(file))
@@ -138,7 +143,7 @@ func open(t *testing.T, user, link string, more ...chromedp.ExecAllocatorOption)
 	began := time.Now()
 	p := browse(t, user, link, more...)
 	p.until("is in", `() => document.querySelector('.starling-room textarea') && document.querySelector('.badge.connected') && !/Loading…|加载中/.test(document.body.innerText)`)
-	paint, _ := chromedp.Run(p.ctx, chromedp.Evaluate[float64](`performance.getEntriesByName('first-contentful-paint')[0]?.startTime ?? 0`))
+	paint := evaluate[float64](p, `performance.getEntriesByName('first-contentful-paint')[0]?.startTime ?? 0`)
 	t.Logf("%s sees the page after %.0f ms, and is in after %v", user, paint, time.Since(began).Round(time.Millisecond))
 	return p
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
@@ -31,89 +30,88 @@ func (p *tab) besidePanel() {
 
 func TestMessageActions(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	m.run(t, "users", "set", "bob", "--name", "Bob")
-	alice, bob := m.open(t, "alice", 0, "dm/5/alice/bob"), m.open(t, "bob", 1, "dm/5/alice/bob")
-	alice.do("has a laptop", chromedp.EmulateViewport(1360, 850))
+	c := startChat(t)
+	c.cli("apps", "set", "myapp", "--user-search", "users")
+	zoeTab, joseTab := c.open(zoe, direct(zoe, jose)), c.open(jose, direct(zoe, jose))
+	zoeTab.resize(1360, 850, 1)
 	const text = "the zeppelin " + htmlText + " lands"
-	bob.say(text)
-	alice.shows(".starling-title", "Bob")
-	alice.click("Bob")
-	alice.deed(text, "Reply in thread")
-	alice.besidePanel()
-	alice.sayIn(".starling-side", "a zeppelin in a thread")
-	alice.shows(".starling-side .starling-log", "a zeppelin in a thread")
-	alice.click("Members")
-	alice.shows(".starling-side", "Members")
-	alice.besidePanel()
+	joseTab.say(text)
+	zoeTab.shows(".starling-title", jose.name)
+	zoeTab.click(jose.name)
+	zoeTab.deed(text, "Reply in thread")
+	zoeTab.besidePanel()
+	zoeTab.sayIn(".starling-side", "a zeppelin in a thread")
+	zoeTab.shows(".starling-side .starling-log", "a zeppelin in a thread")
+	zoeTab.click("Members")
+	zoeTab.shows(".starling-side", "Members")
+	zoeTab.besidePanel()
 
-	useEmoji(t, alice, bob, text)
-	useMenu(t, m, alice, bob, text)
-	searchAndJump(t, alice, bob)
+	useEmoji(t, zoeTab, joseTab, text)
+	useMenu(t, c, zoeTab, joseTab, text)
+	searchAndJump(t, zoeTab, joseTab)
 }
 
-func useEmoji(t *testing.T, alice, bob *tab, text string) {
-	if alice.hasLoaded("en") {
+func useEmoji(t *testing.T, zoeTab, joseTab *tab, text string) {
+	if zoeTab.hasLoaded("en") {
 		t.Error("the emoji were loaded before the picker opened")
 	}
-	alice.keys(kb.Escape)
-	alice.deed(text, "React")
-	alice.click("More emoji")
-	alice.sees("Smileys")
-	if !alice.hasLoaded("en") {
+	zoeTab.keys(kb.Escape)
+	zoeTab.deed(text, "React")
+	zoeTab.click("More emoji")
+	zoeTab.sees("Smileys")
+	if !zoeTab.hasLoaded("en") {
 		t.Error("the emoji are not a file of their own")
 	}
-	alice.fill("Search emoji", "rocket")
-	alice.sees("Results")
-	alice.check("emoji")
-	alice.keys(kb.Enter)
-	bob.sees("🚀 1")
-	alice.type_("go ")
-	alice.click("Emoji")
-	alice.sees("Recently used")
-	alice.click("rocket")
-	alice.focuses("Write a message")
-	alice.keys("!" + kb.Enter)
-	bob.sees("go 🚀!")
+	zoeTab.fill("Search emoji", "rocket")
+	zoeTab.sees("Results")
+	zoeTab.check("emoji")
+	zoeTab.keys(kb.Enter)
+	joseTab.sees("🚀 1")
+	zoeTab.type_("go ")
+	zoeTab.click("Emoji")
+	zoeTab.sees("Recently used")
+	zoeTab.click("rocket")
+	zoeTab.focuses("Write a message")
+	zoeTab.keys("!" + kb.Enter)
+	joseTab.sees("go 🚀!")
 }
 
-func useMenu(t *testing.T, m *mesh, alice, bob *tab, text string) {
-	alice.action(text, "Pin message")
-	bob.click("Pinned messages")
-	bob.shows(".starling-pins", text)
-	bob.check("pins")
-	bob.click("Unpin message")
-	bob.sees("No pinned messages")
-	bob.click("Close")
+func useMenu(t *testing.T, c *chatApp, zoeTab, joseTab *tab, text string) {
+	zoeTab.action(text, "Pin message")
+	joseTab.click("Pinned messages")
+	joseTab.shows(".starling-pins", text)
+	joseTab.check("pins")
+	joseTab.click("Unpin message")
+	joseTab.sees("No pinned messages")
+	joseTab.click("Close")
 
-	alice.do("watches the clipboard", js(`navigator.clipboard.writeText = async (text) => { window.copied = text }`))
-	alice.action(text, "Copy text")
-	alice.until("has copied it", `(text) => window.copied === text`, text)
+	zoeTab.script("watches the clipboard", `navigator.clipboard.writeText = async (text) => { window.copied = text }`)
+	zoeTab.action(text, "Copy text")
+	zoeTab.until("has copied it", `(text) => window.copied === text`, text)
 
-	alice.action(text, "Report")
-	alice.do("gives a reason", chromedp.Click("[name=reason][value=spam]"))
-	alice.fill("Details (optional)", "there is no airfield")
-	alice.click("Send report")
-	alice.sees("Reported to the moderators")
-	if got := string(m.run(t, "reports", "list", "--json")); !strings.Contains(got, "there is no airfield") || !strings.Contains(got, "spam") {
+	zoeTab.action(text, "Report")
+	zoeTab.clickOn("[name=reason][value=spam]")
+	zoeTab.fill("Details (optional)", "there is no airfield")
+	zoeTab.click("Send report")
+	zoeTab.sees("Reported to the moderators")
+	if got := c.cli("reports", "list", "--json", "--app", "myapp"); !strings.Contains(got, "there is no airfield") || !strings.Contains(got, "spam") {
 		t.Errorf("the reports are %s", got)
 	}
 
-	m.run(t, "users", "set", "carol", "--name", "Carol")
-	alice.action(text, "Forward")
-	alice.fill("Forward to", "car")
-	alice.shows("dialog .starling-option", "Carol")
-	alice.check("forward")
-	alice.click("Carol")
-	alice.sees("Forwarded to Carol")
-	alice.click("Carol")
-	alice.shows(".starling-message", "Forwarded from Bob")
-	alice.shows(".starling-message", text)
+	zoeTab.action(text, "Forward")
+	zoeTab.fill("Forward to", "王")
+	zoeTab.shows("dialog .starling-option", ming.name)
+	zoeTab.check("forward")
+	zoeTab.click(ming.name)
+	zoeTab.sees("Forwarded to 王小明")
+	zoeTab.click(ming.name)
+	zoeTab.shows(".starling-message", "Forwarded from José García")
+	zoeTab.shows(".starling-message", text)
 }
 
-func searchAndJump(t *testing.T, alice, bob *tab) {
+func searchAndJump(t *testing.T, zoeTab, joseTab *tab) {
 	const later = 70 // more than a page
-	bob.do("writes on", chromedp.Evaluate[chromedp.Void](`(async () => {
+	joseTab.script("writes on", `(async () => {
 		const field = document.querySelector('.starling-room .starling-composer textarea')
 		for (let i = 1; i <= `+strconv.Itoa(later)+`; i++) {
 			field.value = 'filler ' + i
@@ -121,30 +119,30 @@ func searchAndJump(t *testing.T, alice, bob *tab) {
 			field.form.requestSubmit()
 			await Promise.resolve()
 		}
-	})()`, chromedp.EvalAwaitPromise))
-	alice.sees("filler " + strconv.Itoa(later))
+	})()`)
+	zoeTab.sees("filler " + strconv.Itoa(later))
 
 	hits := func(n int) {
 		t.Helper()
-		alice.until("counts the hits", `(n) => [...document.querySelectorAll('.starling-search mark')].map((m) => m.innerText).join() === Array(n).fill('zeppelin').join()`, n)
+		zoeTab.until("counts the hits", `(n) => [...document.querySelectorAll('.starling-search mark')].map((m) => m.innerText).join() === Array(n).fill('zeppelin').join()`, n)
 	}
-	alice.click("Search this conversation")
-	alice.fill("Search messages", "Zeppelin")
+	zoeTab.click("Search this conversation")
+	zoeTab.fill("Search messages", "Zeppelin")
 	hits(1)
-	alice.click("All conversations")
+	zoeTab.click("All conversations")
 	hits(3)
-	alice.shows(".starling-search .starling-words", htmlText)
-	alice.parsedNothing()
-	alice.do("opens the oldest hit", chromedp.Click(".starling-search li:nth-child(3) button"))
-	alice.jumped(".starling-room", "the zeppelin")
-	alice.sees("New messages")
-	alice.do("opens the hit in the thread", chromedp.Click(".starling-search li:nth-child(2) button"))
-	alice.jumped(".starling-side", "a zeppelin in a thread")
-	alice.click("Close thread")
-	alice.click("Search this conversation")
-	alice.check("search")
-	alice.fill("Search messages", "before:someday")
-	alice.shows(".starling-search [role=alert]", "someday")
-	alice.click("Close search")
-	alice.until("has not read what she has not seen", `() => Number(document.querySelector('[aria-current=true] .starling-unread')?.innerText) > 30`)
+	zoeTab.shows(".starling-search .starling-words", htmlText)
+	zoeTab.parsedNothing()
+	zoeTab.clickOn(".starling-search li:nth-child(3) button")
+	zoeTab.jumped(".starling-room", "the zeppelin")
+	zoeTab.sees("New messages")
+	zoeTab.clickOn(".starling-search li:nth-child(2) button")
+	zoeTab.jumped(".starling-side", "a zeppelin in a thread")
+	zoeTab.click("Close thread")
+	zoeTab.click("Search this conversation")
+	zoeTab.check("search")
+	zoeTab.fill("Search messages", "before:someday")
+	zoeTab.shows(".starling-search [role=alert]", "someday")
+	zoeTab.click("Close search")
+	zoeTab.until("has not read what she has not seen", `() => Number(document.querySelector('[aria-current=true] .starling-unread')?.innerText) > 30`)
 }

@@ -23,20 +23,19 @@ import (
 // chat's service worker shows them.
 func TestNotifications(t *testing.T) {
 	t.Parallel()
-	n := setUp(t, "--hook-networks", "127.0.0.0/8")
-	run := func(args ...string) []byte { return n.run(t, append(args, "--data", n.data)...) }
-	run("push", "setup", "webpush", "--subject", "mailto:ops@example.com", "--app", "myapp")
-	links := strings.Fields(string(run("apps", "chat-link", "myapp", "alice", "dave")))
+	c := startChat(t, "--hook-networks", "127.0.0.0/8")
+	c.cli("push", "setup", "webpush", "--subject", "mailto:ops@example.com", "--app", "myapp")
+	links := []string{c.link(zoe, teamRoom), c.link(sam, teamRoom)}
 	chat, _, _ := strings.Cut(links[0], "?")
 	service := startPushService(t)
-	p := openWithPush(t, n, service, links[0])
+	p := openWithPush(t, c.node, service, links[0])
 
 	p.toggleNotifications(true)
 	vapidKey := p.valueOf(`'[' + localStorage.vapidKey + ']'`)
-	p.do("leaves the chat", chromedp.Navigate(chat+"licenses.txt"))
+	p.goTo(chat + "licenses.txt")
 	deliver := p.pushDeliverer(chat)
-	send := func(room, from, text string) string {
-		run("messages", "send", room, text, "--as", from, "--app", "myapp")
+	send := func(from person, text string) string {
+		c.send(from, direct(zoe, from), text)
 		got := service.next(text)
 		key, _ := base64.RawURLEncoding.DecodeString(got.vapidKey)
 		if signed := strings.ReplaceAll(fmt.Sprint(key), " ", ","); signed != vapidKey {
@@ -45,37 +44,37 @@ func TestNotifications(t *testing.T) {
 		deliver(got.payload, true)
 		return got.payload
 	}
-	const withBob, withCarol = "dm/5/alice/bob", "dm/5/alice/carol"
-	first := send(withBob, "bob", "first of bob")
-	p.showsNotifications("bob: first of bob")
-	fromCarol := send(withCarol, "carol", "<b>first</b> of carol")
-	send(withBob, "bob", "second of bob")
-	p.showsNotifications("bob: second of bob", "carol: <b>first</b> of carol")
+	first := send(jose, "first of José")
+	p.showsNotifications("José García: first of José")
+	fromMing := send(ming, "<b>first</b> of Ming")
+	send(jose, "second of José")
+	p.showsNotifications("José García: second of José", "王小明: <b>first</b> of Ming")
 
 	// The worker handles pushes in order, so the last one shows that it has seen the others.
 	deliver(first, true)
-	deliver(withFields(t, first, map[string]any{"user": "dave", "tag": "another"}), false)
-	deliver(withFields(t, fromCarol, map[string]any{"body": "repeated"}), true)
-	p.showsNotifications("bob: second of bob", "carol: repeated")
+	deliver(withFields(t, first, map[string]any{"user": sam.id, "tag": "another"}), false)
+	deliver(withFields(t, fromMing, map[string]any{"body": "repeated"}), true)
+	p.showsNotifications("José García: second of José", "王小明: repeated")
 
 	// A click opens such a link in a new tab, which has no token of its own.
-	p.do("opens the room", js(`sessionStorage.clear()`), chromedp.Navigate(chat+"?room="+url.QueryEscape(withBob)))
-	p.sees("second of bob")
-	p.showsNotifications("carol: repeated")
+	p.script("opens the room", `sessionStorage.clear()`)
+	p.goTo(chat + "?room=" + url.QueryEscape(direct(zoe, jose)))
+	p.sees("second of José")
+	p.showsNotifications("王小明: repeated")
 
 	p.toggleNotifications(false)
 	p.showsNotifications()
-	if devices := run("push", "devices", "alice", "--json", "--app", "myapp"); strings.Contains(string(devices), "webpush") {
+	if devices := c.cli("push", "devices", zoe.id, "--json", "--app", "myapp"); strings.Contains(devices, "webpush") {
 		t.Errorf("the browser is still registered: %s", devices)
 	}
 
 	p.toggleNotifications(true)
-	p.do("leaves the chat again", chromedp.Navigate(chat+"licenses.txt"))
-	deliver(fromCarol, true)
-	p.showsNotifications("carol: <b>first</b> of carol")
-	p.do("signs in as another user", chromedp.Navigate(links[1]))
+	p.goTo(chat + "licenses.txt")
+	deliver(fromMing, true)
+	p.showsNotifications("王小明: <b>first</b> of Ming")
+	p.goTo(links[1])
 	p.showsNotifications()
-	p.until("forgets alice", `() => !localStorage.vapidKey && !localStorage['token:' + location.pathname]`)
+	p.until("forgets Zoë Müller", `() => !localStorage.vapidKey && !localStorage['token:' + location.pathname]`)
 }
 
 // openWithPush signs in with permission to show notifications. It uses the default profile of a
@@ -86,7 +85,7 @@ func openWithPush(t *testing.T, n *productionNode, service *pushService, link st
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &tab{t, "alice", ctx}
+	p := &tab{t, zoe.name, ctx}
 	p.do("signs in", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.CallBrowser(ctx, browser.SetPermission, browser.SetPermissionParams{
 			Permission: &browser.PermissionDescriptor{Name: "notifications"}, Setting: browser.PermissionSettingGranted,
@@ -109,7 +108,7 @@ func (p *tab) toggleNotifications(on bool) {
 	const hasState = `(on) => ` + box + `?.checked === on && !` + box + `.indeterminate && !!localStorage['token:' + location.pathname] === on`
 	p.until("opens the settings", `() => !!document.querySelector('dialog[open]') || document.querySelector('button[title="Profile and settings"]')?.click()`)
 	p.until("sees the setting", hasState, !on)
-	p.do("changes the setting", js(box+`.click()`))
+	p.script("changes the setting", box+`.click()`)
 	p.until("sees the new setting", hasState, on)
 }
 
@@ -175,11 +174,7 @@ func (p *tab) showsNotifications(want ...string) {
 // valueOf returns the value of a script's expression.
 func (p *tab) valueOf(expression string) string {
 	p.t.Helper()
-	value, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](expression, chromedp.EvalAwaitPromise))
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	return value
+	return evaluate[string](p, expression)
 }
 
 // withFields returns a JSON object with some fields replaced.

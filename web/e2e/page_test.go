@@ -1,4 +1,4 @@
-// Package e2e has a real Chromium use the chat page of a real mesh.
+// Package e2e tests the web pages in real browsers against real nodes.
 package e2e
 
 import (
@@ -6,50 +6,49 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
-// Two users in two regions chat, and do each thing that the page offers.
+// Two users chat, and do each thing that the page offers.
 func TestChat(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
-	alice.say("good morning")
-	bob.sees("good morning")
-	bob.say("@alice hello")
-	alice.shows(".starling-log", "@alice hello")
+	c := startChat(t)
+	zoeTab, joseTab := c.open(zoe, teamRoom), c.open(jose, teamRoom)
+	zoeTab.say("good morning")
+	joseTab.sees("good morning")
+	joseTab.mention(zoe, "hello")
+	zoeTab.shows(".starling-log", "@Zoë Müller hello")
 
-	alice.press("ArrowUp") // edits the last one
-	alice.shows(".starling-about", "Edit\ngood morning")
-	alice.say("good morning, Washington")
-	bob.sees("good morning, Washington")
-	bob.deed("good morning, Washington", "React")
-	bob.click("👍")
-	alice.sees("👍 1")
-	bob.deed("good morning, Washington", "Reply")
-	bob.say("it is evening here")
-	alice.shows(".starling-quote", "alice\ngood morning, Washington")
-	alice.deed("it is evening here", "Reply in thread")
-	alice.sayIn(".starling-side", "under it")
-	bob.sees("1 reply")
-	alice.keys(kb.Escape)
-	bob.action("it is evening here", "Delete")
-	bob.sees("deleted for everyone")
-	bob.click("Delete")
-	alice.sees("Message deleted")
-	bob.type_("something")
-	alice.sees("bob is typing")
-	alice.shoot("desktop.png", 1200, 800)
-	alice.shoot("phone.png", 390, 800)
-	alice.do("writes a book", js(`{
+	zoeTab.press("ArrowUp") // edits the last one
+	zoeTab.shows(".starling-about", "Edit\ngood morning")
+	zoeTab.say("good morning, Washington")
+	joseTab.sees("good morning, Washington")
+	joseTab.deed("good morning, Washington", "React")
+	joseTab.click("👍")
+	zoeTab.sees("👍 1")
+	joseTab.deed("good morning, Washington", "Reply")
+	joseTab.say("it is evening here")
+	zoeTab.shows(".starling-quote", "Zoë Müller\ngood morning, Washington")
+	zoeTab.deed("it is evening here", "Reply in thread")
+	zoeTab.sayIn(".starling-side", "under it")
+	joseTab.sees("1 reply")
+	zoeTab.keys(kb.Escape)
+	joseTab.action("it is evening here", "Delete")
+	joseTab.sees("deleted for everyone")
+	joseTab.click("Delete")
+	zoeTab.sees("Message deleted")
+	joseTab.type_("something")
+	zoeTab.sees("José García is typing")
+	zoeTab.shoot("desktop.png", 1200, 800)
+	zoeTab.shoot("phone.png", 390, 800)
+	zoeTab.script("writes a book", `{
 		const field = document.querySelector('.starling-room .starling-composer textarea')
 		field.value = 'x'.repeat(40_000)
 		field.dispatchEvent(new Event('input'))
-	}`))
-	alice.press("Enter")
-	alice.sees("the limit is 32768")
-	alice.sees("Retry")
+	}`)
+	zoeTab.press("Enter")
+	zoeTab.sees("the limit is 32768")
+	zoeTab.sees("Retry")
 }
 
 // Who comes by the link for others in the network can do the same, though browsers give a page less that came
@@ -74,7 +73,8 @@ func TestLAN(t *testing.T) {
 	m.signal(t, m.Nodes[0].PID, syscall.SIGKILL) // that of both
 	bob.say("still here")
 	alice.sees("still here")
-	bob.do("makes a group", js(`document.querySelector('[aria-label="New conversation"]').click()`), chromedp.SendKeys("dialog input", "sofa party"))
+	bob.script("makes a group", `document.querySelector('[aria-label="New conversation"]').click()`)
+	bob.typeIn("dialog input", "sofa party")
 	bob.addPerson("alice")
 	bob.click("Create")
 	bob.sees("sofa party")
@@ -84,25 +84,24 @@ func TestLAN(t *testing.T) {
 // What is on its way survives a reload, and goes once.
 func TestReloadWithPendingSends(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
-	alice.say("before")
-	bob.sees("before")
-	for _, n := range m.Nodes {
-		m.signal(t, n.PID, syscall.SIGSTOP)
-	}
-	alice.say("said into the void")
-	alice.sees("said into the void")
-	alice.stores(true, "said into the void", true)
-	alice.reload()
-	for _, n := range m.Nodes {
-		m.signal(t, n.PID, syscall.SIGCONT)
-	}
-	bob.sees("said into the void")
-	alice.sees("said into the void")
-	bob.say("after")
-	alice.sees("after")
-	for _, who := range []*tab{alice, bob} {
+	c := startChat(t)
+	zoeTab, joseTab := c.open(zoe, teamRoom), c.open(jose, teamRoom)
+	zoeTab.say("before")
+	joseTab.sees("before")
+	zoeTab.until("has its service worker", `() => navigator.serviceWorker.controller`)
+	pid := c.node.process.Process.Pid
+	c.node.signal(t, pid, syscall.SIGSTOP)
+	defer c.node.signal(t, pid, syscall.SIGCONT)
+	zoeTab.say("said into the void")
+	zoeTab.sees("said into the void")
+	zoeTab.stores(true, "said into the void", true)
+	zoeTab.reload()
+	c.node.signal(t, pid, syscall.SIGCONT)
+	joseTab.sees("said into the void")
+	zoeTab.sees("said into the void")
+	joseTab.say("after")
+	zoeTab.sees("after")
+	for _, who := range []*tab{zoeTab, joseTab} {
 		if n := who.count("said into the void"); n != 1 {
 			t.Errorf("%s sees it %d times", who.name, n)
 		}

@@ -3,30 +3,39 @@ package e2e
 import (
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
 // addPerson picks a user in the dialog for a new room.
-func (p *tab) addPerson(user string) {
+func (p *tab) addPerson(name string) {
 	p.t.Helper()
-	p.fill("Add people", user)
-	p.until("picks "+user, `(id) => {
-		const option = [...document.querySelectorAll('dialog .starling-option')].find((o) => o.querySelector('.starling-identity').lastChild.innerText.replace('@', '') === id)
+	p.fill("Add people", name)
+	p.until("picks "+name, `(name) => {
+		const option = [...document.querySelectorAll('dialog .starling-option')].find((o) => o.querySelector('.starling-identity bdi').innerText === name)
 		const field = document.querySelector('dialog [type=search]')
 		if (!option && (!field.value || field.closest('dialog').innerText.includes('No user matches'))) { // a new user's inbox is not there yet
-			field.value = field.value ? '' : id
+			field.value = field.value ? '' : name
 			field.dispatchEvent(new Event('input'))
 		}
 		option?.click()
 		return !!option
-	}`, user)
-	p.do("has chosen "+user, chromedp.WaitVisible(".starling-chosen li"))
+	}`, name)
+	p.waitFor(".starling-chosen li")
+}
+
+// mention picks a member from the suggestions, and sends a text after the name.
+func (p *tab) mention(who person, text string) {
+	p.t.Helper()
+	p.type_("@" + string([]rune(who.name)[:2]))
+	p.shows(".starling-suggestions [aria-selected=true]", who.name)
+	p.keys(kb.Tab + text + kb.Enter)
 }
 
 func (p *tab) settings() {
 	p.t.Helper()
-	p.do("opens the settings", chromedp.WaitVisible(".starling-self"), js(`document.querySelector('.starling-self').click()`), chromedp.WaitVisible("dialog .starling-profile"))
+	p.waitFor(".starling-self")
+	p.script("opens the settings", `document.querySelector('.starling-self').click()`)
+	p.waitFor("dialog .starling-profile")
 }
 
 // check audits the page at desktop width in light colours and at phone width in dark ones.
@@ -51,108 +60,110 @@ func (p *tab) parsedNothing() {
 
 func TestPeople(t *testing.T) {
 	t.Parallel()
-	m := startMesh(t)
-	m.run(t, "users", "set", "u_8f3a", "--name", "Night Owl")
-	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
-	alice.say("hello")
-	bob.sees("hello")
-	bob.say("hi")
-	alice.shows(".starling-log", "hi")
-	changeProfile(t, alice, bob)
-	pickPeople(t, m, bob)
-	blockAndUnblock(t, alice, bob)
+	c := startChat(t)
+	c.cli("apps", "set", "myapp", "--user-search", "users")
+	owl := c.person("Night Owl")
+	zoeTab, joseTab := c.open(zoe, teamRoom), c.open(jose, teamRoom)
+	zoeTab.say("hello")
+	joseTab.sees("hello")
+	joseTab.say("hi")
+	zoeTab.shows(".starling-log", "hi")
+	changeProfile(t, zoeTab, joseTab)
+	pickPeople(c, joseTab, owl)
+	blockAndUnblock(t, zoeTab, joseTab)
 }
 
-func changeProfile(t *testing.T, alice, bob *tab) {
+func changeProfile(t *testing.T, zoeTab, joseTab *tab) {
 	const name = "Al " + htmlText
-	alice.settings()
-	alice.fill("Display name", name)
-	alice.click("Save")
-	bob.shows(".starling-byline", name)
-	alice.do("chooses an avatar", chromedp.SetUploadFiles("dialog input[type=file]", []string{picture(t)}))
-	bob.until("sees the avatar", `() => document.querySelector('.starling-message .starling-avatar img')?.naturalWidth > 0`)
-	alice.bringAvatar("this is no image")
-	alice.shows("dialog [role=alert]", "avatar")
-	alice.do("limits her presence", chromedp.Click("[value=rooms]:enabled"), chromedp.WaitReady("[aria-busy=false] [value=rooms]:checked"))
-	alice.check("settings")
-	alice.keys(kb.Escape)
-	alice.settings()
-	alice.until("finds the setting stored", `() => document.querySelector('[value=rooms]:checked')`)
-	alice.keys(kb.Escape)
-	alice.type_("x")
-	bob.sees(name + " is typing")
+	zoeTab.settings()
+	zoeTab.fill("Display name", name)
+	zoeTab.click("Save")
+	joseTab.shows(".starling-byline", name)
+	zoeTab.chooseFile("dialog input[type=file]", picture(t))
+	joseTab.until("sees the avatar", `() => document.querySelector('.starling-message .starling-avatar img')?.naturalWidth > 0`)
+	zoeTab.bringAvatar("this is no image")
+	zoeTab.shows("dialog [role=alert]", "avatar")
+	zoeTab.clickOn("[value=rooms]:enabled")
+	zoeTab.waitFor("[aria-busy=false] [value=rooms]:checked")
+	zoeTab.check("settings")
+	zoeTab.keys(kb.Escape)
+	zoeTab.settings()
+	zoeTab.until("finds the setting stored", `() => document.querySelector('[value=rooms]:checked')`)
+	zoeTab.keys(kb.Escape)
+	zoeTab.type_("x")
+	joseTab.sees(name + " is typing")
 
-	bob.type_("ask @al")
-	bob.shows(".starling-suggestions", name)
-	bob.check("mention")
-	bob.keys(kb.Tab + "now" + kb.Enter)
-	alice.shows("[data-mentioned]", "ask @"+name+" now")
-	alice.parsedNothing()
-	bob.parsedNothing()
+	joseTab.type_("ask @al")
+	joseTab.shows(".starling-suggestions", name)
+	joseTab.check("mention")
+	joseTab.keys(kb.Tab + "now" + kb.Enter)
+	zoeTab.shows("[data-mentioned]", "ask @"+name+" now")
+	zoeTab.parsedNothing()
+	joseTab.parsedNothing()
 
-	alice.settings()
-	alice.fill("Display name", "Alice")
-	alice.click("Save")
-	alice.keys(kb.Escape)
-	bob.shows(".starling-message", "ask @Alice now") // the message has her ID
-	bob.shows(".starling-conversations .starling-preview", "ask @Alice now")
+	zoeTab.settings()
+	zoeTab.fill("Display name", "Zoë Roth")
+	zoeTab.click("Save")
+	zoeTab.keys(kb.Escape)
+	joseTab.shows(".starling-message", "ask @Zoë Roth now") // the message has her ID
+	joseTab.shows(".starling-conversations .starling-preview", "ask @Zoë Roth now")
 }
 
 // bringAvatar chooses a file with this content in the profile dialog.
 func (p *tab) bringAvatar(content string) {
 	p.t.Helper()
-	p.do("chooses a file", js(`{
+	p.script("chooses a file", `{
 		const [all, input] = [new DataTransfer(), document.querySelector('dialog input[type=file]')]
 		all.items.add(new File([`+quote(content)+`], 'me.png', {type: 'image/png'}))
 		input.files = all.files
 		input.dispatchEvent(new Event('change'))
-	}`))
+	}`)
 }
 
-func pickPeople(t *testing.T, m *mesh, bob *tab) {
+func pickPeople(c *chatApp, joseTab *tab, owl person) {
 	const field = "Search or start a conversation"
-	bob.writes(field, "@alcie")
-	bob.sees("No user matches “alcie”.")
-	bob.shows(".starling-room h1", "lobby")
-	bob.fill(field, "owl")
-	bob.shows(".starling-finder .starling-option", "@u_8f3a")
+	joseTab.writes(field, "@nobody")
+	joseTab.sees("No user matches “nobody”.")
+	joseTab.shows(".starling-room h1", teamTitle)
+	joseTab.fill(field, "owl")
+	joseTab.shows(".starling-finder .starling-option", owl.name)
 
-	m.run(t, "apps", "set", "demo", "--user-search", "backend")
-	bob.click("New conversation")
-	bob.fill("Room name", "private")
-	bob.fill("Add people", "night")
-	bob.sees("Enter the exact user ID.")
-	bob.click("Create") // must not create a public room
-	bob.sees("Choose “night” from the list")
-	bob.fill("Add people", "u_8f3a")
-	bob.click("Night Owl")
-	bob.shows(".starling-chosen", "Night Owl")
-	bob.check("picker")
-	bob.fill("Room name", "")
-	bob.click("Create")
-	bob.shows(".starling-room h1", "Night Owl")
-	bob.fill(field, "")
-	bob.click("lobby")
+	c.cli("apps", "set", "myapp", "--user-search", "backend")
+	joseTab.click("New conversation")
+	joseTab.fill("Room name", "private")
+	joseTab.fill("Add people", "night")
+	joseTab.sees("Enter the exact user ID.")
+	joseTab.click("Create") // must not create a public room
+	joseTab.sees("Choose “night” from the list")
+	joseTab.fill("Add people", owl.id)
+	joseTab.click("Night Owl")
+	joseTab.shows(".starling-chosen", "Night Owl")
+	joseTab.check("picker")
+	joseTab.fill("Room name", "")
+	joseTab.click("Create")
+	joseTab.shows(".starling-room h1", "Night Owl")
+	joseTab.fill(field, "")
+	joseTab.click(teamTitle)
 }
 
-func blockAndUnblock(t *testing.T, alice, bob *tab) {
-	bob.action("hello", "Block Alice")
-	bob.click("Block")
-	bob.shows(".starling-log", "Message from a blocked user")
-	if n := bob.count("hello"); n != 0 {
-		t.Errorf("bob sees the blocked user's message %d times", n)
+func blockAndUnblock(t *testing.T, zoeTab, joseTab *tab) {
+	joseTab.action("hello", "Block Zoë Roth")
+	joseTab.click("Block")
+	joseTab.shows(".starling-log", "Message from a blocked user")
+	if n := joseTab.count("hello"); n != 0 {
+		t.Errorf("José García sees the blocked user's message %d times", n)
 	}
-	alice.writes("Search or start a conversation", "bob")
-	alice.shows(".starling-room h1", "bob")
-	alice.say("let me explain")
-	alice.sees("Retry")
+	zoeTab.writes("Search or start a conversation", jose.name)
+	zoeTab.shows(".starling-room h1", jose.name)
+	zoeTab.say("let me explain")
+	zoeTab.sees("Retry")
 
-	bob.reload()
-	bob.settings()
-	bob.click("Unblock Alice")
-	bob.sees("You have not blocked anyone.")
-	bob.keys(kb.Escape)
-	bob.shows(".starling-message", "hello")
-	alice.click("Retry")
-	bob.shows(".starling-preview", "let me explain")
+	joseTab.reload()
+	joseTab.settings()
+	joseTab.click("Unblock Zoë Roth")
+	joseTab.sees("You have not blocked anyone.")
+	joseTab.keys(kb.Escape)
+	joseTab.shows(".starling-message", "hello")
+	zoeTab.click("Retry")
+	joseTab.shows(".starling-preview", "let me explain")
 }

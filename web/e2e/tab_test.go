@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,38 +16,105 @@ import (
 // within bounds each step of a test; most take milliseconds.
 const within = 90 * time.Second
 
-// tab is a page of Chromium, in which one user is signed in.
+// tab is a page of a browser, in which one user is signed in.
 type tab struct {
 	t    *testing.T
 	name string
 	ctx  context.Context
 }
 
-func (p *tab) do(what string, steps ...chromedp.Action[chromedp.Void]) {
+// drive runs one step. If that fails, it ends the test with the page's text and a screenshot.
+func (p *tab) drive(what string, step func(context.Context, driver) error) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, within)
-	defer cancel()
-	if err := chromedp.Do(ctx, steps...); err != nil {
-		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string](`document.body.innerText`))
+	if err := p.attempt(step); err != nil {
+		var text string
+		_ = p.attempt(func(ctx context.Context, d driver) error { return d.evaluate(ctx, `document.body.innerText`, &text) })
+		p.t.Errorf("%s: %s: %v\nthe page says:\n%s", p.name, what, err, text)
 		p.capture("failed-" + filepath.Base(p.t.Name()) + ".png")
-		p.t.Fatalf("%s: %s: %v\nthe page says:\n%s", p.name, what, err, text)
+		p.t.FailNow()
 	}
 }
 
-// until waits until a function returns a true value, also across a navigation that the page starts.
-func (p *tab) until(what, script string, args ...any) {
+func (p *tab) attempt(step func(context.Context, driver) error) error {
+	ctx, cancel := context.WithTimeout(p.ctx, within)
+	defer cancel()
+	return step(ctx, driverOf(ctx))
+}
+
+// do runs steps that work only in Chromium.
+func (p *tab) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	poll := chromedp.PollFunction[chromedp.Void](script, chromedp.WithPollingArgs(args...), chromedp.WithPollingTimeout(within), chromedp.WithPollingInterval(50*time.Millisecond))
-	p.do(what, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		for {
-			if err := chromedp.Do(ctx, poll); err == nil || !navigated.MatchString(err.Error()) {
+	p.drive(what+" (needs Chromium)", func(ctx context.Context, _ driver) error { return chromedp.Do(ctx, steps...) })
+}
+
+// script runs a script and awaits its value.
+func (p *tab) script(what, script string) {
+	p.t.Helper()
+	p.drive(what, func(ctx context.Context, d driver) error { return d.evaluate(ctx, script, nil) })
+}
+
+// evaluate returns the value of a JavaScript expression.
+func evaluate[T any](p *tab, script string) (value T) {
+	p.t.Helper()
+	p.drive(script, func(ctx context.Context, d driver) error { return d.evaluate(ctx, script, &value) })
+	return value
+}
+
+// until waits until a function returns a true value, also across a navigation that the page starts.
+func (p *tab) until(what, function string, args ...any) {
+	p.t.Helper()
+	list, _ := json.Marshal(append([]any{}, args...)) // plain values
+	script := fmt.Sprintf("(async () => !!await (%s)(...%s))()", function, list)
+	p.drive(what, func(ctx context.Context, d driver) error {
+		for poll := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-poll {
+			var done bool
+			if err := d.evaluate(ctx, script, &done); done || err != nil && !navigated.MatchString(err.Error()) {
 				return err
 			}
 		}
-	}))
+		return ctx.Err()
+	})
 }
 
-var navigated = regexp.MustCompile(`context was destroyed|Cannot find context|target navigated`)
+var navigated = regexp.MustCompile(`context was destroyed|Cannot find (default execution )?context|target navigated|destroyed before query`)
+
+// waitFor waits until the first element that matches a selector is visible.
+func (p *tab) waitFor(selector string) {
+	p.t.Helper()
+	p.until("waits for "+selector, `(selector) => document.querySelector(selector)?.checkVisibility()`, selector)
+}
+
+// clickOn clicks an element with the mouse.
+func (p *tab) clickOn(selector string) {
+	p.t.Helper()
+	p.waitFor(selector)
+	p.drive("clicks "+selector, func(ctx context.Context, d driver) error { return d.click(ctx, selector) })
+}
+
+// typeIn focuses a field and types.
+func (p *tab) typeIn(selector, keys string) {
+	p.t.Helper()
+	p.until("focuses "+selector, `(selector) => { const field = document.querySelector(selector); field?.focus(); return field && field === document.activeElement }`, selector)
+	p.keys(keys)
+}
+
+// chooseFile sets the file of an input.
+func (p *tab) chooseFile(selector, file string) {
+	p.t.Helper()
+	p.drive("chooses "+file, func(ctx context.Context, d driver) error { return d.upload(ctx, selector, file) })
+}
+
+// resize sets the viewport and the pixel ratio, and waits for the layout.
+func (p *tab) resize(width, height int64, scale float64) {
+	p.t.Helper()
+	p.drive("resizes", func(ctx context.Context, d driver) error { return d.resize(ctx, width, height, scale) })
+	p.script("is laid out", `new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done())))`)
+}
+
+func (p *tab) goTo(link string) {
+	p.t.Helper()
+	p.drive("opens a link", func(ctx context.Context, d driver) error { return d.navigate(ctx, link) })
+}
 
 // hasDraft waits until the room's field has a text.
 func (p *tab) hasDraft(text string) {
@@ -60,18 +128,20 @@ func (p *tab) say(text string) { p.t.Helper(); p.sayIn(".starling-room", text) }
 func (p *tab) sayIn(part, text string) {
 	p.t.Helper()
 	field := part + " .starling-composer textarea"
-	p.do("says "+text, chromedp.WaitVisible(field), js(`document.querySelector(`+quote(field)+`).select()`), chromedp.SendKeys(field, text+"\r"))
+	p.waitFor(field)
+	p.script("selects the draft", `document.querySelector(`+quote(field)+`).select()`)
+	p.typeIn(field, text+"\r")
 }
 
 func (p *tab) type_(text string) {
 	p.t.Helper()
-	p.do("types", chromedp.SendKeys(".starling-room .starling-composer textarea", text))
+	p.typeIn(".starling-room .starling-composer textarea", text)
 }
 
 // press presses a key in the field for messages.
 func (p *tab) press(key string) {
 	p.t.Helper()
-	p.do("presses "+key, js(`document.querySelector('.starling-room .starling-composer textarea').dispatchEvent(new KeyboardEvent('keydown', {key: `+quote(key)+`, bubbles: true}))`))
+	p.script("presses "+key, `document.querySelector('.starling-room .starling-composer textarea').dispatchEvent(new KeyboardEvent('keydown', {key: `+quote(key)+`, bubbles: true}))`)
 }
 
 func (p *tab) sees(text string) {
@@ -82,11 +152,7 @@ func (p *tab) sees(text string) {
 // count returns how many messages say exactly this.
 func (p *tab) count(text string) int {
 	p.t.Helper()
-	n, err := chromedp.Run(p.ctx, chromedp.Evaluate[int](`[...document.querySelectorAll('.starling-room .starling-log .starling-text')].filter((e) => e.innerText === `+quote(text)+`).length`))
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	return n
+	return evaluate[int](p, `[...document.querySelectorAll('.starling-room .starling-log .starling-text')].filter((e) => e.innerText === `+quote(text)+`).length`)
 }
 
 // deed does something with a message, by the name of the button.
@@ -115,12 +181,18 @@ func (p *tab) click(label string) {
 func (p *tab) action(text, item string) {
 	p.t.Helper()
 	p.deed(text, "More actions")
-	p.do("opens the menu", chromedp.WaitVisible("[role=menu]"))
+	p.waitFor("[role=menu]")
 	p.click(item)
 }
 
 // keys types into the element that has the focus.
-func (p *tab) keys(keys string) { p.t.Helper(); p.do("types "+keys, chromedp.KeyEvent(keys)) }
+func (p *tab) keys(keys string) { p.t.Helper(); p.keysWith("", keys) }
+
+// keysWith types while it holds kb.Shift or kb.Control.
+func (p *tab) keysWith(held, keys string) {
+	p.t.Helper()
+	p.drive("types "+keys, func(ctx context.Context, d driver) error { return d.keys(ctx, held, keys) })
+}
 
 // focuses waits until the element with this label has the focus.
 func (p *tab) focuses(label string) {
@@ -146,13 +218,16 @@ func (p *tab) fill(label, text string) {
 	}`, label, text)
 }
 
-func (p *tab) reload() { p.t.Helper(); p.do("reloads", chromedp.Reload()) }
+func (p *tab) reload() {
+	p.t.Helper()
+	p.drive("reloads", func(ctx context.Context, d driver) error { return d.reload(ctx) })
+}
 
 // shoot keeps a picture for people to look at, in the folder PICTURES, if that is set.
 func (p *tab) shoot(name string, width, height int64) {
 	p.t.Helper()
 	if os.Getenv("PICTURES") != "" {
-		p.do("is shot", chromedp.EmulateViewport(width, height), chromedp.Sleep(300*time.Millisecond))
+		p.resize(width, height, 1)
 		p.capture(name)
 	}
 }
@@ -164,10 +239,13 @@ func (p *tab) capture(name string) {
 	if folder == "" {
 		return
 	}
-	picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
-	if err == nil {
-		err = os.WriteFile(filepath.Join(folder, name), picture, 0o644)
-	}
+	err := p.attempt(func(ctx context.Context, d driver) error {
+		picture, err := d.screenshot(ctx)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(folder, name), picture, 0o644)
+	})
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -82,7 +82,7 @@ func TestNothingButHTTP(t *testing.T) {
 	m := startMesh(t)
 	web := &httputil.ReverseProxy{Rewrite: func(*httputil.ProxyRequest) {}, ErrorLog: log.New(io.Discard, "", 0)} // Chromium looks for its makers
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodConnect || r.Header.Get("Upgrade") != "" {
+		if r.Method == http.MethodConnect || r.Header.Get("Upgrade") != "" || r.URL.Hostname() != "127.0.0.1" && r.URL.Hostname() != "localhost" {
 			http.Error(w, "this proxy is for web pages", http.StatusForbidden)
 			return
 		}
@@ -102,4 +102,7 @@ func TestNothingButHTTP(t *testing.T) {
 	bob.sees("plan.txt")
 	bob.press("Enter")
 	alice.sees("plan.txt")
+	bob.attach(picture(t))
+	bob.press("Enter")
+	alice.until("sees the picture in the other region", `() => document.querySelector('.starling-picture img')?.naturalWidth > 0`)
 }
