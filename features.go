@@ -89,8 +89,11 @@ func (a *assembly) buildFeatures() error {
 		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage, Lists: a.lists,
 		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport,
 		// An import would be a cycle: push uses profiles, which use the filters.
-		Devices:   func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
-		Quiet:     func(group uint32, id room.ID) (func(time.Time) bool, error) { return a.push.QuietHours(group, id) },
+		Devices: func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
+		Quiet:   func(group uint32, id room.ID) (func(time.Time) bool, error) { return a.push.QuietHours(group, id) },
+		WithNames: func(ctx context.Context, app, text string, mentioned []string) string {
+			return a.profiles.WithNames(ctx, app, text, mentioned)
+		},
 		KnownUser: func(ctx context.Context, app, user string) (bool, error) { return a.profiles.Known(ctx, app, user) },
 	}))
 	a.local = add(a, localstore.New(localstore.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router}))
@@ -187,6 +190,9 @@ func (a *assembly) buildBots() {
 		Streams: a.streams, Failures: &a.failures, Log: a.log, HTTP: a.outbound, ToolHTTP: a.botToolClient(),
 		Catalog: a.bots, Functions: a.functions, Knowledge: bases, Usage: a.usage,
 		Attachments: a.attachments, Worker: a.env.FunctionWorker,
+		Names: func(ctx context.Context, app string, users []string) map[string]string {
+			return a.profiles.Names(ctx, app, users)
+		},
 	})
 	a.collectors = append(a.collectors, answers.Collect)
 	a.bots.SetInspector(answers)
@@ -212,7 +218,7 @@ func (a *assembly) buildPush() {
 
 // buildConversations builds the features that work on rooms and inboxes.
 func (a *assembly) buildConversations() {
-	details := rooms.New(rooms.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage})
+	details := rooms.New(rooms.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage, Profiles: a.profiles})
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
@@ -236,7 +242,7 @@ func (a *assembly) buildConversations() {
 	add(a, search.New(search.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Peers: a.peers,
 		Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
-		Users: a.usage.Users(),
-		Scan:  scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
+		Users: a.usage.Users(), Profiles: a.profiles, FindMembers: details.FindMembers,
+		Scan: scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
 	}))
 }

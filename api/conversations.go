@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -24,7 +26,28 @@ func (service) ListConversations(ctx context.Context, r *apiv1.ListConversations
 		return true
 	})
 	list.NextPageToken, list.Unread, list.UnreadReplies, list.Stale = next, unread.messages, unread.replies, unread.stale
+	namePreviews(ctx, list.Conversations)
 	return list, err
+}
+
+// namePreviews puts display names in place of the mentioned IDs.
+func namePreviews(ctx context.Context, list []*apiv1.Conversation) {
+	var users []string
+	for _, c := range list {
+		c.Preview = mention.TrimCut(c.Preview)
+		users = append(users, mention.Guess(c.Preview)...)
+	}
+	if len(users) == 0 {
+		return
+	}
+	found, _ := query(ctx, admin.Profiles, admin.ProfilesArgs{Users: users[:min(len(users), admin.MaxProfileLookups)]}) // IDs are better than no list
+	names := map[string]string{}
+	for _, p := range found.Profiles {
+		names[p.User] = cmp.Or(p.Name, mention.Unnamed(p.User))
+	}
+	for _, c := range list {
+		c.Preview = room.Shorten(mention.Replace(c.Preview, users, names), room.GlimpseBytes)
+	}
 }
 
 // badge holds the totals of an inbox.

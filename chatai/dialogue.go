@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/feature/profile/mention"
 )
 
 // Message is one message of a model's context. Its JSON is that of OpenAI-compatible servers.
@@ -104,7 +105,8 @@ func (w *worker) contextOf(ctx context.Context, trigger client.Event, answer uin
 			return e.User != w.name || replyTo(e) == 0 || replyTo(e) >= trigger.Seq
 		})...)
 	}
-	return fit(dialogue(append(events, trigger), w.name), w.name, w.ContextMessages, w.ContextBytes), nil
+	turns := dialogue(append(events, trigger), w.name)
+	return fit(turns, w.namesIn(ctx, turns), w.name, w.ContextMessages, w.ContextBytes), nil
 }
 
 // dialogue orders folded history so that each of the bot's answers follows its question. It leaves
@@ -141,22 +143,23 @@ func dialogue(events []client.Event, bot string) []client.Event {
 }
 
 // fit converts the newest turns that fit the limits. The last one always fits.
-func fit(turns []client.Event, bot string, maxMessages, maxBytes int) (messages []Message) {
+func fit(turns []client.Event, names map[string]string, bot string, maxMessages, maxBytes int) (messages []Message) {
 	for _, e := range slices.Backward(turns) {
 		if s := e.StreamInfo(); e.Content == "" || s != nil && s.State == client.StreamFailed {
 			continue
 		}
+		e.Content = mention.Replace(e.Content, mentionedIn(e), names)
 		if maxBytes -= len(e.Content); len(messages) >= maxMessages || len(messages) > 0 && maxBytes < 0 {
 			break
 		}
 		if author := forwardedFrom(e); author != "" {
-			e.Content = "[forwarded from " + author + "] " + e.Content
+			e.Content = "[forwarded from " + cmp.Or(names[author], author) + "] " + e.Content
 		}
 		m := Message{RoleUser, e.Content}
 		if e.User == bot {
 			m.Role = RoleAssistant
 		} else if !isDirect(e, bot) {
-			m.Content = e.User + ": " + e.Content
+			m.Content = cmp.Or(names[e.User], e.User) + ": " + e.Content
 		}
 		messages = append(messages, m)
 	}

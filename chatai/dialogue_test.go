@@ -46,7 +46,7 @@ func TestContext(t *testing.T) {
 		{"the question always fits", history(direct, "ann a", "ann long"), 9, 2, "user:long"},
 	} {
 		var got []string
-		for _, m := range fit(dialogue(c.events, "bot"), "bot", c.messages, c.bytes) {
+		for _, m := range fit(dialogue(c.events, "bot"), nil, "bot", c.messages, c.bytes) {
 			got = append(got, m.Role+":"+m.Content)
 		}
 		if strings.Join(got, "|") != c.want {

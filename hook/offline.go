@@ -139,7 +139,7 @@ func (c *Courier) offlineEncoder(ctx context.Context, group uint32, inbox room.I
 	if hasThreads {
 		recipient.UnreadReplies = threads.ThreadBadge(group, inbox)
 	}
-	encode := alerts(recipient, c.now().UnixMilli())
+	encode := alerts(recipient, c.now().UnixMilli(), func(g room.Glimpse) room.Glimpse { return c.namedPreview(ctx, inbox.App, g) })
 	return func(e *room.Event) []byte {
 		if isQuiet(c.now()) || isQuiet(time.UnixMilli(e.TS)) {
 			return nil
@@ -185,7 +185,7 @@ func withPendingAlert(e *room.Event, delivered uint64) *room.Event {
 
 // alerts returns an encoder for the inbox events of an offline user. The encoder returns nil for
 // events that need no notification.
-func alerts(recipient data, now int64) func(*room.Event) []byte {
+func alerts(recipient data, now int64, named func(room.Glimpse) room.Glimpse) func(*room.Event) []byte {
 	return func(e *room.Event) []byte {
 		d := e.Detail
 		if e.Kind != room.News || d == nil || d.Conversation == nil || d.Silent || d.Conversation.Quiet(now) || now-e.TS >= OfflineFor.Milliseconds() {
@@ -195,7 +195,7 @@ func alerts(recipient data, now int64) func(*room.Event) []byte {
 		if last.Seq == 0 {
 			return nil
 		}
-		return encodeOffline(recipient, e, last)
+		return encodeOffline(recipient, e, named(last))
 	}
 }
 

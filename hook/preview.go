@@ -21,3 +21,14 @@ func withPreview(ctx context.Context, source ThreadSource, inbox room.ID, e *roo
 	event.Detail, detail.Conversation, detail.Silent = &detail, &c, !exists
 	return &event
 }
+
+// namedPreview returns a preview with names in place of mentioned IDs, if the source has a method for that.
+func (c *Courier) namedPreview(ctx context.Context, app string, g room.Glimpse) room.Glimpse {
+	source, ok := c.source.(interface {
+		NamedPreview(ctx context.Context, app, preview string) string
+	})
+	if ok {
+		g.Preview = room.Shorten(source.NamedPreview(ctx, app, g.PreviewText()), room.GlimpseBytes)
+	}
+	return g
+}

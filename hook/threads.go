@@ -30,6 +30,7 @@ func (c *Courier) encodeReply(ctx context.Context, source ThreadSource, inbox ro
 	}
 	for _, seq := range slices.Backward(t.Alerts) {
 		if reply, ok := source.Reply(ctx, inbox, t, seq); ok {
+			reply = c.namedPreview(ctx, inbox.App, reply)
 			payload.Room, payload.Epoch, payload.To, payload.Detail = t.Room, t.Epoch, e.User, &detail{Thread: t.Root}
 			payload.Seq, payload.TSMs, payload.User = seq, cmp.Or(int64(reply.TS), e.TS), reply.User
 			payload.Type, payload.Content, payload.Preview = reply.Type, reply.Text, room.AlertText(reply.Preview)

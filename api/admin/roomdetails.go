@@ -8,6 +8,9 @@ import (
 type ShowRoomArgs struct {
 	Room  string `arg:"room"`
 	After string `arg:"optional"` // the last user of the previous page
+	// Name is a query as in ListUsersArgs. The result then has the 20 members who match it best,
+	// without their metadata, and no settings.
+	Name string `arg:"key=name"`
 }
 
 // RoomShown is the result of ShowRoom.

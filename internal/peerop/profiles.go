@@ -31,7 +31,12 @@ type UserScan struct {
 	Limit  int  `json:"limit"`
 	Budget int  `json:"budget"`
 	Guests bool `json:"guests,omitzero"` // include guests who have an inbox
+	// Names asks for ScannedUsers.Named instead of profiles. Older releases answer without it.
+	Names []string `json:"names,omitempty"`
 }
+
+// MaxScanNames limits UserScan.Names.
+const MaxScanNames = 32
 
 // ScanUsersArgs are the arguments of ScanUsers.
 type ScanUsersArgs struct {
@@ -48,6 +53,8 @@ type ScannedUsers struct {
 	Upto string `json:"upto,omitzero"`
 	// Incomplete means that some profiles could not be read.
 	Incomplete bool `json:"incomplete,omitzero"`
+	// Named has the IDs for each of UserScan.Names.
+	Named [][]string `json:"named,omitempty"`
 }
 
 var (

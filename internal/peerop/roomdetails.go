@@ -8,6 +8,7 @@ type ShowRoomArgs struct {
 	Room   string
 	After  string
 	Reader string // the user who must be allowed to read the room; "" = a server
+	Name   string `arg:"key=name"`
 }
 
 // ReactionsArgs are the arguments of Reactions.

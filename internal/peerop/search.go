@@ -50,6 +50,8 @@ type SearchRequest struct {
 
 	// Query is the query's text. Since and Before replace its dates.
 	Query string `json:"query"`
+	// Named has for each part of Query the users whose display name it matches.
+	Named [][]string `json:"named,omitempty"`
 	// Me is the user of from:me. The default is Reader.
 	Me string `json:"me,omitempty"`
 	// Hits are not older than Since, in Unix milliseconds, and are before the position Before.

@@ -250,6 +250,10 @@ func TestProfilesInAnotherRegion(t *testing.T) {
 		if got := listedUsers(t, alice, "") + "|" + listedUsers(t, alice, "geh") + "|" + listedUsers(t, eva, "geh"); got != "alice=Alice, eu-eva||eu-eva=Geheim" {
 			t.Errorf("lists: %s", got)
 		}
+		say(t, alice, withMention("lobby", "hi @", "eu-eva"))
+		time.Sleep(time.Second)
+		expectSearch(t, alice, "geheim", "")
+		expectSearch(t, eva, "geheim", "hi @eu-eva")
 		ok(t, eva.Close())
 		w.kill("fra-1", 100)
 		start := time.Now()

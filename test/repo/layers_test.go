@@ -52,7 +52,7 @@ var layers = map[int][]string{
 		"api/v1", "blob", "identity", "wire",
 		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
-		"internal/feature/function/cron", "internal/feature/search/fulltext", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
+		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
 		"internal/core/dirsync/delta", "internal/core/space/budget",
 		"examples/functions", // the templates of "functions init"
 	},
@@ -63,7 +63,7 @@ var layers = map[int][]string{
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
 		"internal/core/clock",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
-		"internal/feature/knowledge/doctext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",
+		"internal/feature/knowledge/doctext", "internal/feature/search/fulltext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",
 	},
 	layerComponent: {
 		"api", "backup", "client", "consensus", "edge", "files", "function", "hook", "keyset", "mesh", "pending", "relay",
@@ -212,7 +212,7 @@ var importers = map[string][]string{
 	// thumbnails; avatars, also in the SDK
 	"golang.org/x/image": {"files", "internal/picture"},
 	// concurrency helpers
-	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/offline"},
+	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/offline", "internal/feature/profile"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
 	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview"},
 	// each has its own rate limits

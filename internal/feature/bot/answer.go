@@ -146,10 +146,7 @@ func (a *answer) write(ctx context.Context) error {
 	case len(a.bot.Regions) > 0 && !slices.Contains(a.bot.Regions, region):
 		return &failure{reason: fmt.Sprintf("this room is served from the region %s, where my model may not be used", region)}
 	}
-	err := a.job.read(func(v view) {
-		t := newTranscript(a.bot, a.bots, v.id.Room, v.around(&a.trigger, a.reader))
-		a.prompt.conversation = t.conversation(&a.trigger, func(seq uint64) room.Event { return v.message(seq, a.reader) })
-	})
+	err := a.readConversation(ctx)
 	switch p := &a.prompt; {
 	case err != nil:
 		return err

@@ -33,6 +33,8 @@ type transcript struct {
 	answer map[uint64]uint64
 	// waiting holds the questions whose answer has not ended.
 	waiting map[uint64]bool
+	// names has what the model reads in place of users' IDs.
+	names map[string]string
 }
 
 func newTranscript(bot *admin.Bot, bots []admin.Bot, roomID string, messages []room.Event) *transcript {
@@ -80,7 +82,7 @@ func (t *transcript) text(m *room.Event) string {
 	case m.User == t.bot.Name:
 		return withoutNotices(textOf(m))
 	}
-	return parseRequest(m, t.bot, t.bots).text
+	return t.withNames(m, parseRequest(m, t.bot, t.bots).text)
 }
 
 // attributed prefixes a text with its author's name, unless the room has only one other user.
@@ -88,7 +90,7 @@ func (t *transcript) attributed(m *room.Event, text string) string {
 	if private, _ := room.Private(t.room, ""); private {
 		return text
 	}
-	return m.User + ": " + text
+	return t.author(m) + ": " + text
 }
 
 // visible reports whether the bot's context rule admits a message into an answer to asker.
@@ -107,6 +109,7 @@ func (t *transcript) conversation(trigger *room.Event, load func(seq uint64) roo
 		original := parseRequest(question, t.bot, t.bots)
 		c.preset, c.text = cmp.Or(c.preset, original.preset), original.text
 	}
+	c.text = t.withNames(question, c.text)
 	turns := t.before(question)
 	for _, m := range turns {
 		if m.User == t.bot.Name {
@@ -123,7 +126,7 @@ func (t *transcript) conversation(trigger *room.Event, load func(seq uint64) roo
 		}
 	}
 	if quoted.Seq != 0 && (len(turns) == 0 || turns[len(turns)-1].Seq != quoted.Seq) {
-		text := quoted.User + ": " + cutTokens(t.text(&quoted), maxQuoteTokens)
+		text := t.author(&quoted) + ": " + cutTokens(t.text(&quoted), maxQuoteTokens)
 		c.asked = "> " + strings.ReplaceAll(text, "\n", "\n> ") + "\n\n" + c.asked
 	}
 	c.followUp = t.followUp(question, &quoted, turns)

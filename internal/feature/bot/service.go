@@ -50,6 +50,8 @@ type Config struct {
 	Functions *function.Service
 	Knowledge *knowledge.Service
 	Usage     *usage.Meter
+	// Names is profile.Service.Names.
+	Names func(ctx context.Context, app string, users []string) map[string]string
 
 	Attachments *attachment.Service
 	// Worker is the command line of the process that parses documents; see document.Read.

@@ -63,7 +63,7 @@ func textOf(e *room.Event) (text string) {
 		text = strings.TrimSpace(fmt.Sprintf("%s\n[attached files: %d]", text, len(attachments)))
 	}
 	if e.Detail.Forward != nil && text != "" { // after this prefix, the text is no command
-		text = "[forwarded from " + e.Detail.Forward.User + "] " + text
+		text = forwardMark(e.Detail.Forward.User) + text
 	}
 	return text
 }

@@ -30,6 +30,7 @@ const (
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.applyQueues(ctx) })
+	loops.Go(func() { s.sweepNames(ctx) })
 	var content maphash.Hash
 	for pause := queueInterval; s.cfg.Cluster.AtSite() && ctx.Err() == nil; {
 		backoff.Sleep(ctx, pause)

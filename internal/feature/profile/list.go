@@ -57,15 +57,12 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs)
 	if app, _ := s.cfg.Cluster.State().App(p.App); !isBackend(p) && !app.UsersMaySearch() {
 		return none, wire.Errorf(wire.CodeForbidden, "only the backend of app %q may list its users; allow users with: edge-node apps set %s --user-search users", p.App, p.App)
 	}
-	if len(a.Query) > admin.MaxUserQueryBytes {
-		return none, wire.TooLarge("the query", uint64(len(a.Query)), admin.MaxUserQueryBytes)
-	}
 	if a.Limit > admin.MaxUserPage {
 		return none, wire.Errorf(wire.CodeBadRequest, "invalid limit %d: must be at most %d", a.Limit, admin.MaxUserPage)
 	}
 	at, err := parseCursor(a.Cursor)
 	if err == nil {
-		err = s.searches.admit(p)
+		err = s.AdmitQuery(p, a.Query)
 	}
 	if err == nil {
 		err = s.cfg.Usage.Users().Take(usage.Searches, p.App, p.Reader(), 1)

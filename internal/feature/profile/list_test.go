@@ -31,6 +31,8 @@ func TestMatching(t *testing.T) {
 		{"ａｎｎ", "u1", "Ann", true},
 		{"luc", "u1", "Jean-Luc", true},
 		{"8f3a", "u_8f3a2c91", "", true},
+		{"ada", "ada41c07-52aa-4f0e-8d3c-5b6a7e8f9a01", "Bo", false},
+		{"5B6A7E8F", "ada41c07-52aa-4f0e-8d3c-5b6a7e8f9a01", "Bo", true},
 		{"42", "user42", "", true},
 		{"2", "user42", "", false},
 		{"example", "ann@example.org", "", true},
@@ -79,10 +81,11 @@ func (m *memoryStore) Last(from, to []byte) (last []byte, ok bool) {
 
 // fakeGroups has the inboxes of users in three groups.
 type fakeGroups struct {
-	names  map[string]string
-	stores map[uint32]*memoryStore
-	down   uint32
-	reads  atomic.Int64
+	names   map[string]string
+	stores  map[uint32]*memoryStore
+	indexed bool
+	down    uint32
+	reads   atomic.Int64
 }
 
 func newFakeGroups(t *testing.T, random *rand.Rand) *fakeGroups {
@@ -122,6 +125,14 @@ func (g *fakeGroups) ask(group uint32, scan peerop.UserScan) (peerop.ScannedUser
 		// Some profiles are so large that a response holds only a few.
 		return admin.Profile{User: user, Name: strings.Repeat("x", 4000*strings.Count(user, "1"))}, wanted(g.names[user]), nil
 	})
+	if g.indexed && x.wantsIndex() {
+		index := newIndex()
+		for _, user := range slices.Backward(usersAfter(g.stores[group], "demo", "", "", 1000)) {
+			index.put(user, "nobody now")
+			index.put(user, g.names[user])
+		}
+		x.narrow(index)
+	}
 	for x.step(g.stores[group]) {
 	}
 	return x.found, nil
@@ -150,8 +161,9 @@ func TestPagesEqualTheModel(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	g := newFakeGroups(t, random)
 	queries := []string{"", "an", "ann", "anna", "ann1", "AN", "bob zo", "小", "明", "nobody", "starling", "guest"}
-	for i := range 5 * len(queries) {
+	for i := range 6 * len(queries) {
 		scan := peerop.UserScan{Query: queries[i%len(queries)], Limit: 1 + random.IntN(1+i*2), Budget: 1 + random.IntN(70)}
+		g.indexed = i/len(queries)%2 == 1
 		g.down = uint32(random.IntN(2) * 2)
 		var got []string
 		for text, pages := "", 0; pages == 0 || text != ""; pages++ {

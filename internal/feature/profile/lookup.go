@@ -223,13 +223,23 @@ func (s *Service) readRecord(r consensus.Reader, inbox room.ID, group uint32, re
 	if !s.cfg.Cluster.AllowsTransit(inbox, group, region) {
 		return record{}, true, nil
 	}
+	stored, err := s.decryptRecord(r, inbox)
+	return stored, false, err
+}
+
+// storedName reads a display name for this node's own index.
+func (s *Service) storedName(r consensus.Reader, inbox room.ID) (string, error) {
+	stored, err := s.decryptRecord(r, inbox)
+	return stored.name(), err
+}
+
+func (s *Service) decryptRecord(r consensus.Reader, inbox room.ID) (record, error) {
 	decrypter := s.cfg.Keys.Decrypter(inbox)
 	e, _ := room.RecordOf(r, decrypter.Decode, inbox, room.RecordProfile, profileRecord)
 	if err := decrypter.Err(); err != nil {
-		return record{}, false, err
+		return record{}, err
 	}
-	stored, err := parseRecord(e.Content)
-	return stored, false, err
+	return parseRecord(e.Content)
 }
 
 // viewAt returns the public form of a result of readRecord.

@@ -6,42 +6,86 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
+	"github.com/starling-im/starling/internal/feature/profile/mention"
 )
 
-// matcher holds the normalized words of a query.
-type matcher []string
+// minUUIDPart is the length from which a word is looked for inside UUIDs. Shorter ones, such as
+// "Ada" and "Ed", occur in them by chance.
+const minUUIDPart = 8
 
-func newMatcher(query string) matcher { return strings.Fields(textindex.Normalize(query)) }
+// matcher holds the normalized words of a query.
+type matcher struct {
+	words []string
+	whole bool // a word of the query must also end where a word may end
+}
+
+func newMatcher(query string) matcher {
+	return matcher{words: strings.Fields(textindex.Normalize(query))}
+}
+
+// newNameMatcher returns a matcher for whole words, or for prefixes if the name ends with "*".
+// A name without words matches nobody.
+func newNameMatcher(name string) matcher {
+	name, prefix := strings.CutSuffix(name, "*")
+	m := newMatcher(name)
+	m.whole = !prefix || len(m.words) == 0
+	return m
+}
+
+// searchText returns the text in which a user's words are looked for.
+func searchText(user, name string) string {
+	if mention.IsUUID(user) {
+		return textindex.Normalize(name)
+	}
+	return textindex.Normalize(user + " " + name)
+}
+
+func partOfUUID(word string) bool {
+	return len(word) >= minUUIDPart && strings.Trim(word, "0123456789abcdef-") == ""
+}
+
+// skipsUUIDs reports whether a query that begins a UUID is more likely to mean a name.
+func skipsUUIDs(query string) bool {
+	return query != "" && len(query) < minUUIDPart && !strings.ContainsAny(query, "0123456789")
+}
+
+// beginsID reports whether a query finds a user by the beginning of the ID.
+func beginsID(user, query string) bool {
+	return strings.HasPrefix(user, query) && (!skipsUUIDs(query) || !mention.IsUUID(user))
+}
 
 // matches reports whether each word of the query is found in the user's ID or name.
-func (m matcher) matches(user, name string) bool {
-	if len(m) == 0 {
-		return true
-	}
-	text := textindex.Normalize(user + " " + name)
-	for _, word := range m {
-		if !beginsWord(text, word) {
+func (m matcher) matches(user, name string) bool { return m.matchesText(user, searchText(user, name)) }
+
+// matchesText is matches for a result of searchText.
+func (m matcher) matchesText(user, text string) bool {
+	for _, word := range m.words {
+		if !m.hasWord(text, word) && (m.whole || !partOfUUID(word) || !m.hasWord(strings.ToLower(user), word)) {
 			return false
 		}
 	}
-	return true
+	return len(m.words) > 0 || !m.whole
 }
 
-// beginsWord reports whether prefix occurs in text where a word may begin. In scripts without
+// hasWord reports whether word occurs in text where a word may begin. In scripts without
 // spaces that is anywhere.
-func beginsWord(text, prefix string) bool {
-	first, size := utf8.DecodeRuneInString(prefix)
+func (m matcher) hasWord(text, word string) bool {
 	for from := 0; ; {
-		i := strings.Index(text[from:], prefix)
+		i := strings.Index(text[from:], word)
 		if i < 0 {
 			return false
 		}
-		before, _ := utf8.DecodeLastRuneInString(text[:from+i])
-		if !continues(before, first) {
+		if from += i; isBoundary(text, from) && (!m.whole || isBoundary(text, from+len(word))) {
 			return true
 		}
-		from += i + size
+		from++
 	}
+}
+
+func isBoundary(text string, at int) bool {
+	before, _ := utf8.DecodeLastRuneInString(text[:at])
+	next, _ := utf8.DecodeRuneInString(text[at:])
+	return !continues(before, next)
 }
 
 // continues reports whether next belongs to the same word as the character before it.

@@ -17,11 +17,19 @@ import (
 // maxScans limits the scans that a node runs at once.
 const maxScans = 4
 
+// spareCandidates is how many more users than a page a scan takes from an index, because it may reject some.
+const spareCandidates = 64
+
+var inboxPrefix = room.InboxID("")
+
 // guestID matches the IDs that nodes give to guests.
 var guestID = regexp.MustCompile(`^guest-[a-z2-7]{26}$`)
 
 // scanHere handles peerop.ScanUsers.
 func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsersArgs) (found peerop.ScannedUsers, err error) {
+	if len(a.Scan.Names) > 0 {
+		return s.namedHere(ctx, a)
+	}
 	x := newScanner(a.App, a.Scan, func(r consensus.Reader, user string, wanted func(name string) bool) (admin.Profile, bool, error) {
 		stored, restricted, err := s.readRecord(r, inboxOf(a.App, user), a.Group, a.Region)
 		if !wanted(stored.name()) {
@@ -33,6 +41,9 @@ func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsers
 		return s.viewAt(r, a.App, user, &stored, restricted), true, err
 	})
 	x.found.Incomplete = s.cfg.Replicas.Host().Fresh(a.Group).IsZero() // the replica may be empty
+	if x.wantsIndex() {
+		s.indexes.use(ctx, appGroup{a.App, a.Group}, x.narrow)
+	}
 	busy := s.scans.run(ctx, a.App, "user searches", func() {
 		for more := true; more && err == nil; err = cmp.Or(err, ctx.Err()) { // no read stays open for long
 			err = s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) { more = x.step(r) })
@@ -51,49 +62,88 @@ type scanner struct {
 	read    readFunc
 	matcher matcher
 	found   peerop.ScannedUsers
+
+	// If indexed is set, the scan examines only the candidates.
+	indexed    bool
+	candidates []string
 }
 
 func newScanner(app string, scan peerop.UserScan, read readFunc) *scanner {
 	return &scanner{app: app, scan: scan, read: read, matcher: newMatcher(scan.Query)}
 }
 
+// wantsIndex reports whether the scan is more than a short range of keys.
+func (x *scanner) wantsIndex() bool { return !x.scan.ByPrefix || skipsUUIDs(x.scan.Query) }
+
+// narrow takes the users to examine from an index, if there is one. The store still decides who matches.
+func (x *scanner) narrow(from *index) {
+	if x.indexed = from != nil; !x.indexed {
+		return
+	}
+	scan := &x.scan
+	scan.Budget = min(scan.Budget, scan.Limit+spareCandidates)
+	if scan.ByPrefix {
+		x.candidates = from.plainIDs(scan.Query, scan.After, scan.Budget+1)
+	} else {
+		x.candidates = from.find(x.matcher, scan.Query, scan.After, scan.Budget+1)
+	}
+}
+
+// next returns the next users to examine.
+func (x *scanner) next(r consensus.Reader) (users []string) {
+	scan := &x.scan
+	switch batch := max(min(scan.Budget, replica.ScanPage), 1); {
+	case x.indexed:
+		users, x.candidates = x.candidates, nil
+		return users
+	case scan.ByPrefix:
+		return usersAfter(r, x.app, scan.Query, scan.After, min(batch, scan.Limit+1))
+	default:
+		return usersAfter(r, x.app, "", scan.After, batch)
+	}
+}
+
 // step examines the next inboxes, and reports whether the scan goes on.
 func (x *scanner) step(r consensus.Reader) (more bool) {
-	scan := &x.scan
-	prefix, batch := room.InboxID(""), min(scan.Budget, replica.ScanPage)
-	if scan.ByPrefix {
-		prefix, batch = room.InboxID(scan.Query), min(batch, scan.Limit+1)
-	}
-	after := room.InboxID(scan.After)
-	var inboxes []room.Info
-	if after < prefix { // List begins behind a room, and the query may be a whole ID
-		if _, exists := room.Load(r, room.ID{App: x.app, Room: prefix}); exists {
-			inboxes = append(inboxes, room.Info{ID: room.ID{App: x.app, Room: prefix}})
-		}
-		after = prefix
-	}
-	inboxes = append(inboxes, room.List(r, x.app, after, max(batch, 1))...)
-	for _, inbox := range inboxes {
-		if !strings.HasPrefix(inbox.ID.Room, prefix) {
-			return false
-		}
+	scan, users := &x.scan, x.next(r)
+	for _, user := range users {
 		if len(x.found.Users) >= scan.Limit || scan.Budget <= 0 {
 			x.found.Upto = scan.After
 			return false
 		}
-		scan.After = strings.TrimPrefix(inbox.ID.Room, room.InboxID(""))
+		scan.After = user
 		scan.Budget--
-		if p, ok := x.examine(r, scan.After); ok {
+		if p, ok := x.examine(r, user); ok && (!x.indexed || hasRoom(r, inboxOf(x.app, user))) {
 			x.found.Users = append(x.found.Users, p)
 		}
 	}
-	return len(inboxes) > 0
+	return len(users) > 0
+}
+
+// usersAfter returns about limit users with an inbox, whose IDs have a prefix and sort after the given one.
+func usersAfter(r consensus.Reader, app, prefix, after string, limit int) (users []string) {
+	if after < prefix { // List begins behind a room, and the prefix may be a whole ID
+		if after = prefix; hasRoom(r, inboxOf(app, prefix)) {
+			users = append(users, prefix)
+		}
+	}
+	for _, inbox := range room.List(r, app, room.InboxID(after), limit) {
+		if user, ok := strings.CutPrefix(inbox.ID.Room, inboxPrefix); ok && strings.HasPrefix(user, prefix) {
+			users = append(users, user)
+		}
+	}
+	return users
+}
+
+func hasRoom(r consensus.Reader, id room.ID) bool {
+	_, exists := room.Load(r, id)
+	return exists
 }
 
 // examine returns a user's profile if the user belongs in the result.
 func (x *scanner) examine(r consensus.Reader, user string) (admin.Profile, bool) {
 	scan := &x.scan
-	if room.OfMesh(user) || !scan.ByPrefix && strings.HasPrefix(user, scan.Query) || !scan.Guests && guestID.MatchString(user) {
+	if room.OfMesh(user) || scan.ByPrefix != beginsID(user, scan.Query) || !scan.Guests && guestID.MatchString(user) {
 		return admin.Profile{}, false
 	}
 	p, ok, err := x.read(r, user, func(name string) bool { return scan.ByPrefix || x.matcher.matches(user, name) })

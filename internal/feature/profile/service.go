@@ -55,6 +55,8 @@ type Service struct {
 	edits, searches userLimiter
 	decoding, scans slots
 	claims          claimQueues
+	indexes         *indexes
+	names           nameCache
 }
 
 // New returns a Service and registers its operations.
@@ -64,6 +66,8 @@ func New(cfg Config) *Service {
 		edits:    userLimiter{what: "profile changes", limit: maxEdits, window: editWindow, off: cfg.NoRateLimits},
 		searches: userLimiter{what: "user searches", limit: maxSearches, window: searchWindow, off: cfg.NoRateLimits},
 	}
+	s.indexes = newIndexes(cfg.Tasks, cfg.Replicas.Read, s.storedName)
+	s.followNames()
 	query.Handle(cfg.Registry, admin.Profiles, s.profiles)
 	query.Handle(cfg.Registry, peerop.Profiles, s.profilesHere)
 	query.Handle(cfg.Registry, admin.SetProfile, s.set)
@@ -86,6 +90,9 @@ func (s *Service) Name(ctx context.Context, app, user string) string {
 
 // Known reports whether a user has an inbox with more than invitations, or is a bot. The error is retryable.
 func (s *Service) Known(ctx context.Context, app, user string) (bool, error) {
+	if checkUser(user) != nil {
+		return false, nil
+	}
 	found := s.lookup(ctx, app, []string{user}, false)[0]
 	if found.Unavailable {
 		return false, wire.Errorf(wire.CodeUnavailable, "the group that stores the profile of %q is not responding", user).After(time.Second)

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/room"
@@ -108,7 +109,7 @@ func (s *Service) describe(ctx context.Context, privacy string, m *message, e *r
 	}
 	if privacy != admin.PushPrivacyNone {
 		if n.Sender = e.User; e.User != "" {
-			n.SenderName = cmp.Or(s.cfg.Profiles.Name(ctx, n.App, e.User), e.User)
+			n.SenderName = cmp.Or(s.cfg.Profiles.Name(ctx, n.App, e.User), mention.Unnamed(e.User))
 		}
 		n.RoomTitle = room.Shorten(m.Title, room.GlimpseBytes-utf8.UTFMax) // the inbox may have cut a longer one
 	}
@@ -122,7 +123,7 @@ func (s *Service) describe(ctx context.Context, privacy string, m *message, e *r
 	case n.Invitation:
 		n.Body = "Invited you to join"
 	case privacy == admin.PushPrivacyText && e.Seq != 0:
-		n.Body, m.expires = room.ReadableText(e), expiry(e)
+		n.Body, m.expires = s.cfg.Profiles.WithNames(ctx, n.App, room.ReadableText(e), mention.In(e)), expiry(e)
 	}
 }
 

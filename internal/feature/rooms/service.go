@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -23,6 +24,7 @@ type Config struct {
 	Replicas *replica.Replicas
 	Keys     *replica.Keys
 	Router   *router.Router
+	Profiles *profile.Service
 	// Usage limits sends. A report counts as one.
 	Usage *usage.Meter
 }
@@ -44,7 +46,12 @@ func New(cfg Config) *Service {
 		return cfg.Cluster.UnreachableGroups(), nil
 	})
 	query.Handle(reg, admin.ShowRoom, func(ctx context.Context, p relay.Peer, a admin.ShowRoomArgs) (admin.RoomShown, error) {
-		return s.Show(ctx, room.ID{App: p.App, Room: a.Room}, a.After, p.Reader())
+		if a.Name != "" {
+			if err := cfg.Profiles.AdmitQuery(p, a.Name); err != nil {
+				return admin.RoomShown{}, err
+			}
+		}
+		return s.show(ctx, peerop.ShowRoomArgs{App: p.App, Room: a.Room, After: a.After, Reader: p.Reader(), Name: a.Name})
 	})
 	query.Handle(reg, peerop.ShowRoom, s.showAtLeader)
 	query.Handle(reg, admin.Reactions, s.reactions)

@@ -22,20 +22,32 @@ const usersPageSize = 200
 // Show describes a room, with the page of its users that follows after. The reader
 // must be allowed to read the room; "" is a server, which may read all.
 func (s *Service) Show(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error) {
-	group, err := s.locate(ctx, id)
+	return s.show(ctx, peerop.ShowRoomArgs{App: id.App, Room: id.Room, After: after, Reader: reader})
+}
+
+func (s *Service) show(ctx context.Context, a peerop.ShowRoomArgs) (admin.RoomShown, error) {
+	group, err := s.locate(ctx, room.ID{App: a.App, Room: a.Room})
 	if err != nil {
 		return admin.RoomShown{}, err
 	}
-	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ShowRoom, peerop.ShowRoomArgs{App: id.App, Room: id.Room, After: after, Reader: reader})
+	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ShowRoom, a)
 }
 
 // showAtLeader handles peerop.ShowRoom.
 func (s *Service) showAtLeader(ctx context.Context, _ relay.Peer, a peerop.ShowRoomArgs) (shown admin.RoomShown, _ error) {
 	id := room.ID{App: a.App, Room: a.Room}
 	var showErr error
-	err := s.readAsLeader(ctx, id, func(r consensus.Reader) { shown, showErr = s.describe(r, id, a.After, a.Reader) })
+	var members map[string]room.Person
+	err := s.readAsLeader(ctx, id, func(r consensus.Reader) {
+		if shown, showErr = s.describe(r, id, a.After, a.Reader); showErr == nil && a.Name != "" {
+			members = candidates(r, id, a.Name)
+		}
+	})
 	if err = cmp.Or(err, showErr); err != nil {
 		return admin.RoomShown{}, err
+	}
+	if a.Name != "" {
+		shown.People, shown.More, shown.Settings = s.matching(ctx, a.App, members, a.Name), false, nil
 	}
 	fitResponse(&shown)
 	return shown, nil
@@ -72,9 +84,13 @@ func (s *Service) describe(r consensus.Reader, id room.ID, after, reader string)
 		}
 		metadata := room.MemberMetadata(r, dec.Decode, id, p.User)
 		size += len(metadata)
-		shown.People = append(shown.People, admin.PersonInfo{User: p.User, Role: p.Role.String(), Joined: p.Joined, Muted: p.Muted, Metadata: rawJSON(metadata), Floor: p.Floor})
+		shown.People = append(shown.People, personInfo(p, metadata))
 	}
 	return shown, dec.Err()
+}
+
+func personInfo(p room.Person, metadata string) admin.PersonInfo {
+	return admin.PersonInfo{User: p.User, Role: p.Role.String(), Joined: p.Joined, Muted: p.Muted, Metadata: rawJSON(metadata), Floor: p.Floor}
 }
 
 // fitResponse makes a description fit into one response. It truncates long settings

@@ -33,6 +33,8 @@ type page struct {
 	named []string
 	// request is the part that the requests to all groups share.
 	request peerop.SearchRequest
+	// unsureNames are the names in the query whose users may not all have been found.
+	unsureNames []string
 
 	mu sync.Mutex
 	// hidden has the reader's hidden ranges for each room that has been looked up.
@@ -89,6 +91,7 @@ func (pg *page) gather(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	pg.resolveNames(ctx)
 	requests := requests{}
 	for _, name := range rooms {
 		requests.add(pg, pg.s.cfg.Router.LikelyGroup(pg.id(name)), name)

@@ -28,6 +28,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/search/scan"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
@@ -53,6 +54,9 @@ type Config struct {
 	Keys     *replica.Keys
 	Router   *router.Router
 	Users    *usage.Users
+	Profiles *profile.Service
+	// FindMembers is rooms.Service.FindMembers.
+	FindMembers func(ctx context.Context, id room.ID, name, reader string) ([]string, error)
 	// Nearest returns the nearest node with a replica of a room's group.
 	Nearest func(id room.ID, group uint32) (string, error)
 

@@ -66,6 +66,8 @@ func (pg *page) whyNoMatch(part fulltext.Part, only string) (code, reason string
 		return warnContradiction, "the query's first day has not begun: after: excludes the day that it names"
 	case older && part.Extended:
 		return warnOlderNode, "some rooms were searched by a node of an earlier release, which does not support this form"
+	case part.Filter != "" && slices.Contains(pg.unsureNames, part.Name):
+		return warnUnknownUser, "some users with this name may be missing: give the full name, or search again later"
 	case part.Filter != "in" || part.Negated:
 	case !slices.ContainsFunc(part.Values, allowed):
 		return warnContradiction, "the rest of the search excludes this room"
@@ -119,9 +121,16 @@ func (pg *page) unknownUsers(ctx context.Context, p relay.Peer, a admin.SearchMe
 		if probe.named = pg.named; probe.gather(ctx) == nil && probe.foundNothing() {
 			warnings = append(warnings, admin.SearchWarning{
 				Filter: fmt.Sprintf("%.150s", part.Text), Code: warnUnknownUser,
-				Message: "no message in the searched rooms " + reasons[part.Filter] + " a user with this ID: IDs are case-sensitive, and are not display names",
+				Message: "no message in the searched rooms " + reasons[part.Filter] + unknownUser(part),
 			})
 		}
 	}
 	return warnings
+}
+
+func unknownUser(part fulltext.Part) string {
+	if part.Name != "" {
+		return " a user with this name or ID"
+	}
+	return " a user with this ID: IDs are case-sensitive, and a display name needs an @ before it"
 }

@@ -53,6 +53,8 @@ type Config struct {
 	Devices hook.DevicesFunc
 	// Quiet is push.Service.QuietHours.
 	Quiet hook.QuietFunc
+	// WithNames is profile.Service.WithNames.
+	WithNames func(ctx context.Context, app, text string, mentioned []string) string
 	// KnownUser is profile.Service.Known.
 	KnownUser func(ctx context.Context, app, user string) (bool, error)
 	// Failures learns the outcome of each request; may be nil.

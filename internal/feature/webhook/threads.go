@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/room"
 )
 
@@ -52,3 +53,11 @@ func (s source) Reply(ctx context.Context, inbox room.ID, thread *room.ThreadSta
 
 // Now returns the time by which events are too old for an alert.
 func (s source) Now() time.Time { return s.cfg.Cluster.Now() }
+
+// NamedPreview returns the preview of an offline event with the names of the mentioned users.
+func (s source) NamedPreview(ctx context.Context, app, preview string) string {
+	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
+	defer cancel()
+	preview = mention.TrimCut(preview)
+	return s.cfg.WithNames(ctx, app, preview, mention.Guess(preview))
+}

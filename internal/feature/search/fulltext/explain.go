@@ -17,6 +17,8 @@ type Part struct {
 	Filter string
 	// Values are the IDs that a filter can mean, the most likely last, or else its value in lower case.
 	Values []string
+	// Name is the display name that the part can also mean, or "". A final * makes it a prefix.
+	Name string
 	// Extended means that a node with Syntax 0 would misread the part.
 	Extended bool
 }

@@ -152,6 +152,7 @@ func (q *Query) MayMatch(f Filter) bool {
 // filterNeeds returns the keys that the filter of a matching message must have.
 func (q *Query) filterNeeds() (needs [][]uint64) {
 	for _, t := range q.terms {
+		first := len(needs)
 		switch {
 		case t.negated:
 		case t.separated == nil:
@@ -162,6 +163,9 @@ func (q *Query) filterNeeds() (needs [][]uint64) {
 					needs = append(needs, slices.Concat(one, other[0]))
 				}
 			}
+		}
+		for i := first; i < len(needs); i++ {
+			needs[i] = append(needs[i], keys(keyMention, t.users)...)
 		}
 	}
 	if len(q.from) > 0 {

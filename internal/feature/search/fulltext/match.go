@@ -66,7 +66,7 @@ func NewMatcher(q *Query) *Matcher {
 	return m
 }
 
-// Excludes is a quick test for a message whose only text is content, or a name in content's JSON.
+// Excludes is a quick test for a message without mentions whose only text is content, or a name in content's JSON.
 // If it returns true, the message does not match. It allocates nothing.
 func (m *Matcher) Excludes(content []byte) bool { return excludes(m, content) }
 
@@ -103,7 +103,7 @@ func (m *Matcher) Match(msg *Message) bool {
 		return false
 	case slices.ContainsFunc(q.notMentions, mentioned), slices.ContainsFunc(q.mentions, func(users []string) bool { return !slices.ContainsFunc(users, mentioned) }):
 		return false
-	case len(msg.Texts) == 1 && excludes(m, msg.Texts[0]):
+	case len(msg.Texts) == 1 && len(msg.Mentions) == 0 && excludes(m, msg.Texts[0]):
 		return false
 	}
 	switch m.passages = appendPassages(m.passages[:0], msg); {
@@ -114,7 +114,7 @@ func (m *Matcher) Match(msg *Message) bool {
 	}
 	m.split()
 	for i := range q.terms {
-		found := false
+		found := len(q.terms[i].mentionsIn(msg)) > 0
 		for n, p := range m.passages {
 			q.terms[i].find(p.text, m.units[n], func(int, int) bool { found = true; return false })
 		}
@@ -140,6 +140,11 @@ func (m *Matcher) Highlights(msg *Message) []Range {
 	m.passages = appendPassages(m.passages[:0], msg)
 	m.split()
 	var all []Range
+	for _, t := range m.q.terms {
+		for _, span := range t.mentionsIn(msg) {
+			all = append(all, Range{0, span.Start, span.End})
+		}
+	}
 	for n, p := range m.passages {
 		for _, t := range m.q.terms {
 			if left := MaxHighlights; !t.negated {

@@ -71,7 +71,8 @@ var filterNames = []string{"from", "in", "mentions", "has", "is", "before", "aft
 func Parse(text string, zone *time.Location) (*Query, error) { return ParseFor("", text, zone) }
 
 // ParseFor parses a query of the user me, whose dates are days in zone. Its errors are written for the user.
-func ParseFor(me, text string, zone *time.Location) (*Query, error) {
+// named has for each part the users who have its Part.Name.
+func ParseFor(me, text string, zone *time.Location, named ...[]string) (*Query, error) {
 	switch {
 	case len(text) > MaxQueryBytes:
 		return nil, fmt.Errorf("the query has %d bytes, the limit is %d", len(text), MaxQueryBytes)
@@ -86,6 +87,9 @@ func ParseFor(me, text string, zone *time.Location) (*Query, error) {
 			return nil, fmt.Errorf("the query has more than %d words, phrases and filters", MaxTerms)
 		}
 		p, after, err := cutPart(rest)
+		if n < len(named) {
+			p.users = named[n]
+		}
 		if err == nil {
 			err = q.add(p, rest[:len(rest)-len(after)], me, zone)
 		}
@@ -100,14 +104,14 @@ func ParseFor(me, text string, zone *time.Location) (*Query, error) {
 
 // add adds a part, which the user has written as text.
 func (q *Query) add(p part, text, me string, zone *time.Location) error {
-	added := Part{Text: text, Negated: p.negated, Filter: p.filter, Values: p.values(me)}
+	added := Part{Text: text, Negated: p.negated, Filter: p.filter, Values: p.values(me), Name: p.name()}
 	if p.negated {
 		added.Text = text[1:]
 	}
 	if p.filter != "" {
 		added.Extended = sigils[p.filter] != "" && !slices.Equal(added.Values, []string{p.value})
 		q.Parts = append(q.Parts, added)
-		return q.addFilter(p, added.Values, zone)
+		return q.addFilter(p, slices.Concat(added.Values, p.users), zone)
 	}
 	if err := q.addTerm(p); err != nil {
 		return err
@@ -134,6 +138,7 @@ func Quote(value string) string {
 type part struct {
 	filter, value   string
 	negated, quoted bool
+	users           []string // who have the part as their name
 }
 
 // cutPart removes the first part from a text that does not start with a space.
@@ -144,9 +149,13 @@ func cutPart(text string) (p part, rest string, err error) {
 	if name, value, ok := strings.Cut(text, ":"); ok && slices.Contains(filterNames, strings.ToLower(name)) {
 		p.filter, text = strings.ToLower(name), value
 	}
-	if quote, size := utf8.DecodeRuneInString(text); quote == '"' || quote == '“' || quote == '„' {
-		p.quoted = true
-		p.value, rest, err = cutQuoted(text[size:], quote)
+	sign := ""
+	if sigils[p.filter] == "@" && strings.HasPrefix(text, "@") {
+		sign = "@" // in from:@"Ann Lee", the quotes only keep the words together
+	}
+	if quote, size := utf8.DecodeRuneInString(text[len(sign):]); quote == '"' || quote == '“' || quote == '„' {
+		p.value, rest, err = cutQuoted(text[len(sign)+size:], quote)
+		p.value, p.quoted = sign+p.value, sign == ""
 		return p, rest, err
 	}
 	end := strings.IndexFunc(text, unicode.IsSpace)

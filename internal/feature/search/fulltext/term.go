@@ -48,6 +48,8 @@ type term struct {
 	negated bool
 	// prefix lets the last word continue in the message. suffix lets the first word be the end of a longer one.
 	prefix, suffix bool
+	// users have the term in their names, so a mention of one of them matches too.
+	users []string
 }
 
 func (q *Query) addTerm(p part) error {
@@ -64,6 +66,7 @@ func (q *Query) addTerm(p part) error {
 	if q.words += words; q.words > MaxWords {
 		return fmt.Errorf("the query has more than %d words, or characters of a script without spaces: shorten %.40q", MaxWords, p.value)
 	}
+	t.users = p.users
 	q.terms = append(q.terms, t)
 	return nil
 }

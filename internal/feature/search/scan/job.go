@@ -42,7 +42,7 @@ type job struct {
 }
 
 func newJob(e *Engine, replica Replica, req *peerop.SearchRequest) (*job, error) {
-	q, err := fulltext.ParseFor(cmp.Or(req.Me, req.Reader), req.Query, time.UTC)
+	q, err := fulltext.ParseFor(cmp.Or(req.Me, req.Reader), req.Query, time.UTC, req.Named...)
 	if err != nil {
 		return nil, wire.Errorf(wire.CodeBadRequest, "%v", err)
 	}

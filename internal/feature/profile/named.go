@@ -1,0 +1,86 @@
+package profile
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/peerop"
+)
+
+// MaxNamesakes limits the users whom one name in a message search stands for.
+const MaxNamesakes = 100
+
+// Named returns for each name the users whose display name has all of its words. A final "*" makes
+// them prefixes. The lists are sorted, and end at MaxNamesakes. Unless overUplinks is set, the names
+// cross no site's uplink. complete reports whether all groups have answered.
+func (s *Service) Named(ctx context.Context, app string, names []string, overUplinks bool) (users [][]string, complete bool) {
+	users = make([][]string, len(names))
+	groups, answered := s.cfg.Cluster.GroupsOf(app), 0
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, group := range groups {
+		if !s.mayAsk(app, group, overUplinks) {
+			continue
+		}
+		calls.Go(func() {
+			args := peerop.ScanUsersArgs{App: app, Group: group, Region: s.cfg.Cluster.Region, Scan: peerop.UserScan{Names: names}}
+			found, err := askGroup(ctx, s, inboxOf(app, ""), group, false, peerop.ScanUsers, args)
+			if err != nil || len(found.Named) != len(names) {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			answered++
+			for i, more := range found.Named {
+				all := slices.Compact(slices.Sorted(slices.Values(append(users[i], more...))))
+				users[i] = all[:min(len(all), MaxNamesakes)]
+			}
+		})
+	}
+	calls.Wait()
+	return users, answered == len(groups)
+}
+
+// NamedAmong returns those of the users whom Named would find for a name.
+func (s *Service) NamedAmong(ctx context.Context, app, name string, users []string) []string {
+	m, names := newNameMatcher(name), s.Names(ctx, app, users)
+	return slices.DeleteFunc(slices.Clone(users), func(user string) bool { return !m.matches("", names[user]) })
+}
+
+func (s *Service) mayAsk(app string, group uint32, overUplinks bool) bool {
+	if s.cfg.Replicas.Has(group) {
+		return true
+	}
+	state := s.cfg.Cluster.State()
+	g, _ := state.Group(group)
+	a, _ := state.App(app)
+	here, atSite := state.Site(s.cfg.Cluster.Region)
+	_, ofSite := state.Site(g.Region)
+	if (atSite || ofSite) && g.Region != s.cfg.Cluster.Region && (!overUplinks || here.Limited && !a.UsersMaySearch()) {
+		return false
+	}
+	return !s.cfg.Router.GroupCutOff(group)
+}
+
+// namedHere is one group's part of Named. Without an index it has no answer.
+func (s *Service) namedHere(ctx context.Context, a peerop.ScanUsersArgs) (found peerop.ScannedUsers, err error) {
+	names := a.Scan.Names[:min(len(a.Scan.Names), peerop.MaxScanNames)]
+	s.indexes.use(ctx, appGroup{a.App, a.Group}, func(x *index) {
+		for i := 0; x != nil && i < len(names); i++ {
+			found.Named = append(found.Named, x.find(newNameMatcher(names[i]), "", "", MaxNamesakes))
+		}
+	})
+	for i, users := range found.Named {
+		m := newNameMatcher(names[i])
+		err = cmp.Or(err, s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) {
+			found.Named[i] = slices.DeleteFunc(users, func(user string) bool {
+				stored, _, _ := s.readRecord(r, inboxOf(a.App, user), a.Group, a.Region) // an unreadable record has no name
+				return !m.matches("", stored.name())
+			})
+		}))
+	}
+	return found, err
+}
