@@ -23,6 +23,7 @@ var aliases = map[string]string{
 	"@starling-im/client":                "../sdk/typescript/dist/starling.js",
 	"@starling-im/client/streams":        "../sdk/typescript/dist/streams.js",
 	"@starling-im/client/profiles":       "../sdk/typescript/dist/profiles.js",
+	"@starling-im/client/account":        "../sdk/typescript/dist/account.js",
 	"@starling-im/client/blocks":         "../sdk/typescript/dist/blocks.js",
 	"@starling-im/client/search":         "../sdk/typescript/dist/search.js",
 	"@starling-im/client/push":           "../sdk/typescript/dist/push.js",

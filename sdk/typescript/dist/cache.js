@@ -1,4 +1,5 @@
 // src/cache/messagecache.ts
+import { signOut } from "./account.js";
 import { StarlingError as StarlingError3 } from "./starling.js";
 
 // src/abort.ts
@@ -882,7 +883,7 @@ var MessageCache = class {
   }
   /** For signing out: closes the client, and deletes the cache and the user's unsent messages. Other tabs stop storing. */
   async clear() {
-    await Promise.all([this.#client.closeAndClear(), this.#db.clear()]);
+    await Promise.all([signOut(this.#client), this.#db.clear()]);
   }
   #replica(name) {
     const replica = this.#rooms.get(name) ?? new RoomReplica(this.#client, name, this.#store, this.#inbox.loaded);

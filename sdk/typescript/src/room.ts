@@ -85,6 +85,8 @@ export interface RoomInfo {
   more?: boolean
   /** New members cannot read earlier messages: the setting `history_visibility` is `joined`. See each member's `floor_seq`. */
   hides_history?: boolean
+  /** The user's own role and mute, on every page. Nodes before 0.4.0 omit it. */
+  self?: { user: string; role: Role; joined_seq?: number; floor_seq?: number; muted_until_ms?: number }
 }
 
 /** One reaction of one user. A user can add several reactions to a message. */

@@ -53,7 +53,16 @@ export function App({ account: { app, user }, options, onRefused }: Props): Reac
   const onVisited = useMemo(() => (room: string) => setRooms(visit({ app, user }, room)), [app, user])
   return (
     <StarlingProvider key={key} {...options} app={app} user={user} cache={cacheOptions(stay)}>
-      <Chat room={room} onRoomChange={setRoom} rooms={rooms} components={components} labels={labels} draftStorage={draftStorage(stay)} headingLevel={1} />
+      <Chat
+        room={room}
+        onRoomChange={setRoom}
+        rooms={rooms}
+        components={components}
+        labels={labels}
+        draftStorage={draftStorage(stay)}
+        headingLevel={1}
+        backButton
+      />
       <Effects room={room} onRoomChange={setRoom} onVisited={onVisited} onRefused={onRefused} />
     </StarlingProvider>
   )
@@ -71,7 +80,13 @@ function useRoomInAddress(): [string, (room: string) => void] {
   }, [])
   const open = useMemo(
     () => (room: string) => {
-      history.pushState(null, '', room ? `?room=${encodeURIComponent(room)}` : location.pathname)
+      const { fromList, starlingViews = 0 } = history.state ?? {}
+      if (!room && fromList) {
+        // A new entry for the list would make Back open the room again.
+        history.replaceState({ starlingViews }, '') // a second tap must not go further back
+        return history.go(-1 - starlingViews)
+      }
+      if (room !== read()) history.pushState({ fromList: !read() }, '', room ? `?room=${encodeURIComponent(room)}` : location.pathname)
       setRoom(room)
     },
     [],

@@ -75,6 +75,7 @@ function SignOut(): ReactNode {
   useCountedAsOpen()
   const submit = async () => {
     const account = savedAccount()
+    settingsOpen.value++ // clearing the cache closes this dialog, which must not start another client
     if (client) await unsubscribe(client).catch(console.warn)
     await cache?.clear().catch(console.warn)
     if (isVerified(account)) await signOut(account)

@@ -2,6 +2,7 @@
 import { effect, signal } from '@preact/signals'
 import { type Options, open } from '@starling-im/client'
 import { openCache } from '@starling-im/client/cache'
+import { isSuspension } from '@starling-im/react'
 import { render } from 'preact'
 import type { ReactElement } from 'react'
 import { language } from '../language'
@@ -45,7 +46,7 @@ async function signOutRefused(account: Account, options: Options): Promise<void>
 /** A node's reason is written for operators, so it goes to the console. */
 function refuse(error: unknown, onSignOut?: () => void): void {
   console.warn(error)
-  show(<SignIn state="refused" onSignOut={onSignOut} />)
+  show(<SignIn state={isSuspension(error) ? 'suspended' : 'refused'} onSignOut={onSignOut} />)
 }
 
 // Release 0.2.0 stored the choices of the emoji picker under other keys.

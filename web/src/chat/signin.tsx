@@ -1,8 +1,10 @@
 import { type ReactNode, useState } from 'react'
 import { say } from './words'
 
+const headings = { 'signed-out': 'You are signed out', refused: 'Your sign-in has expired or is not valid', suspended: 'Your account is suspended' } as const
+
 /** The page without a user. It takes a pasted link, because an installed app has no address bar. */
-export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'connecting' | 'signed-out' | 'refused' }): ReactNode {
+export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'connecting' | keyof typeof headings }): ReactNode {
   const [link, setLink] = useState('')
   if (state === 'connecting')
     return (
@@ -18,23 +20,31 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
   return (
     <div className="starling starling-placeholder signin">
       <img src="app-icon.png" alt="" width={72} height={72} />
-      <h1>{say(state === 'refused' ? 'Your sign-in has expired or is not valid' : 'You are signed out')}</h1>
-      <p className="starling-hint">{say('Open a new sign-in link, or paste it here. The person or service that invited you can give you one.')}</p>
-      <form className="starling-inline" onSubmit={submit}>
-        <input
-          type="url"
-          className="starling-input"
-          required
-          pattern=".*#(.*&)?token=.+"
-          autoComplete="off"
-          placeholder={say('Sign-in link')}
-          aria-label={say('Sign-in link')}
-          value={link}
-          onChange={(event) => setLink(event.target.value)}
-        />
-        <button className="starling-button">{say('Sign in')}</button>
-      </form>
-      {state === 'refused' && (
+      <h1>{say(headings[state])}</h1>
+      <p className="starling-hint">
+        {say(
+          state === 'suspended'
+            ? 'You cannot read or send messages until a moderator restores it.'
+            : 'Open a new sign-in link, or paste it here. The person or service that invited you can give you one.',
+        )}
+      </p>
+      {state !== 'suspended' && (
+        <form className="starling-inline" onSubmit={submit}>
+          <input
+            type="url"
+            className="starling-input"
+            required
+            pattern=".*#(.*&)?token=.+"
+            autoComplete="off"
+            placeholder={say('Sign-in link')}
+            aria-label={say('Sign-in link')}
+            value={link}
+            onChange={(event) => setLink(event.target.value)}
+          />
+          <button className="starling-button">{say('Sign in')}</button>
+        </form>
+      )}
+      {state !== 'signed-out' && (
         <button className="starling-link" onClick={() => location.reload()}>
           {say('Retry')}
         </button>

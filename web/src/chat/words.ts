@@ -13,6 +13,8 @@ export const say = speaker({
   'Open a new sign-in link, or paste it here. The person or service that invited you can give you one.':
     '请打开新的登录链接，或将它粘贴到这里。邀请你的人或服务可以提供链接。',
   'Your drafts, unsent messages and saved conversations will be removed from this device.': '草稿、未发送的消息和已保存的会话将从此设备移除。',
+  'Your account is suspended': '你的账号已被停用',
+  'You cannot read or send messages until a moderator restores it.': '在管理员恢复之前，你无法查看或发送消息。',
   Retry: '重试',
   Theme: '配色',
   system: '跟随系统',

@@ -8,18 +8,17 @@ import { useDraft } from '../compose/use-draft.js'
 import { type ChatMessage, isEditable } from '../core/message.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { useMessages, useSingleMessage } from '../hooks/messages.js'
-import { useProfile, useProfiles } from '../hooks/profiles.js'
+import { useProfiles } from '../hooks/profiles.js'
 import { useClient, useSession } from '../hooks/provider.js'
-import { useRoom } from '../hooks/room.js'
 import { useThreadState } from '../hooks/thread-state.js'
 import { useTyping } from '../hooks/typing.js'
 import { replaceable } from '../ui/components.js'
 import { Overlays } from '../ui/overlays.js'
-import { useBlockItem } from './block.js'
 import { Icon, IconButton } from './icon.js'
 import { useLabels } from './labels.js'
 import { Problem } from './problem.js'
 import { Quote } from './quote.js'
+import { useWriteBarrier } from './write-barrier.js'
 
 /** The most typing users who are named. */
 const maxNames = 3
@@ -35,15 +34,15 @@ export interface ComposerProps {
 
 /** A field to write messages and attach files. Enter sends, except on a touch screen. `@` suggests members, and `:` emoji. */
 export const Composer = replaceable('Composer', function Composer(props): ReactNode {
-  const labels = useLabels()
-  const { removed, otherUser = '' } = useRoom(props.room)
-  const blocked = useBlocks().blocked.has(otherUser)
+  const barrier = useWriteBarrier(props.room)
   const key = JSON.stringify([useSession().identity, props.room, props.thread])
   return (
     <Overlays>
-      {removed || blocked ? (
+      {barrier ? (
         <div className={`starling starling-composer ${props.className ?? ''}`}>
-          <p className="starling-banner">{blocked ? <Blocked user={otherUser} /> : labels.removedFromRoom}</p>
+          <p className="starling-banner" role="status">
+            {barrier}
+          </p>
         </div>
       ) : (
         <Form key={key} {...props} />
@@ -51,18 +50,6 @@ export const Composer = replaceable('Composer', function Composer(props): ReactN
     </Overlays>
   )
 })
-
-function Blocked({ user }: { user: string }): ReactNode {
-  const labels = useLabels()
-  return (
-    <>
-      {labels.youBlocked(useProfile(user).name)}
-      <button type="button" className="starling-link" onClick={useBlockItem(user).run}>
-        {labels.unblock}
-      </button>
-    </>
-  )
-}
 
 const preventDefault = (event: { preventDefault(): void }) => event.preventDefault()
 

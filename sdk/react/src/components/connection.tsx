@@ -9,7 +9,7 @@ const offlineDelay = 2000
 /** Says that the client is offline, or that it has given up, with a retry button. `MessageList` includes it. */
 export const ConnectionBanner = replaceable('ConnectionBanner', function ConnectionBanner({ className = '' }): ReactNode {
   const labels = useLabels()
-  const { state, error, retry } = useConnection()
+  const { state, error, retry, reason } = useConnection()
   const [offline, setOffline] = useState(false)
   useEffect(() => {
     if (state !== 'connecting') return setOffline(false)
@@ -17,10 +17,11 @@ export const ConnectionBanner = replaceable('ConnectionBanner', function Connect
     return () => clearTimeout(timer)
   }, [state])
   if (state !== 'closed' && !offline) return null
+  const why = reason ? labels[reason] : labels.disconnected + (error ? `: ${error.message}` : '')
   return (
     <p className={`starling starling-banner ${className}`} role={state === 'closed' ? 'alert' : 'status'}>
-      {state === 'closed' ? labels.disconnected + (error ? `: ${error.message}` : '') : labels.offline}
-      {retry && (
+      {state === 'closed' ? why : labels.offline}
+      {retry && reason !== 'signedOut' && (
         <button type="button" className="starling-button" onClick={() => retry()}>
           {labels.retry}
         </button>

@@ -1,4 +1,5 @@
 import type { ReactNode } from 'react'
+import { useToday } from '../hooks/clock.js'
 import { useLabels } from './labels.js'
 
 const styles = {
@@ -18,7 +19,7 @@ export const sameDay = (a: Date, b: Date): boolean => a.toDateString() === b.toD
 /** `recent` is the time of day for today, and otherwise the date. */
 export function Time({ of, as }: { of: Date; as: Style | 'recent' }): ReactNode {
   const { locale, today, yesterday } = useLabels()
-  const now = new Date()
+  const now = useToday(as === 'day' || as === 'recent')
   const style = as !== 'recent' ? as : sameDay(of, now) ? 'clock' : of.getFullYear() === now.getFullYear() ? 'date' : 'year'
   const dayBefore = new Date(now.getFullYear(), now.getMonth(), now.getDate() - 1)
   const word = as === 'day' && (sameDay(of, now) ? today : sameDay(of, dayBefore) && yesterday)

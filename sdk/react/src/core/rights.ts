@@ -1,9 +1,12 @@
-import type { Role, RoomInfo } from '@starling-im/client'
+import type { Access, Role, RoomInfo } from '@starling-im/client'
+import type { Permissions } from '@starling-im/client/account'
 
 export interface Member {
   user: string
   /** Undefined in a room without memberships. */
   role?: Role
+  /** When the member's last mute ends or has ended, in Unix milliseconds. */
+  muted_until_ms?: number
 }
 
 /** What the user may do in a room. It only selects the controls to show: the room enforces its own rules. */
@@ -17,21 +20,82 @@ export interface Rights {
   remove(member: Member): boolean
 }
 
+/** The rights that `useRoom` returns. */
+export interface RoomRights extends Rights {
+  /** True while the room is unknown, so that an offline client can queue messages. */
+  send: boolean
+  react: boolean
+  join: boolean
+  /** May change the settings that only admins can. */
+  administer: boolean
+  mute(member: Member): boolean
+  ban(member: Member): boolean
+  /** Returns the roles that the user can give to a member. */
+  assignable(member: Member): Role[]
+}
+
 const roles: Role[] = ['banned', 'outsider', 'invited', 'member', 'moderator', 'admin', 'owner']
 const rank = (role = 'outsider') => roles.indexOf(role as Role)
+
+export const atLeast = (role: Role | undefined, least: string): boolean => rank(role) >= rank(least)
 
 export const settingOf = (info: RoomInfo | undefined, name: string): string | undefined =>
   info?.settings?.find((s) => s.name === name)?.value
 
-export function rightsOf(info: RoomInfo | undefined, role: Role | undefined): Rights {
-  const hasMembers = !!info && ['group', 'members', 'channel'].includes(info.access)
-  const may = (action: string, byDefault: Role) => rank(role) >= rank(settingOf(info, `needs.${action}`) ?? byDefault)
+/** The lowest role for each action, unless the room's type or a `needs.` setting has another. As in room/role.go. */
+const defaultRoles = {
+  message: 'member',
+  react: 'member',
+  join: 'outsider',
+  invite: 'member',
+  pin: 'moderator',
+  recall: 'moderator',
+  kick: 'moderator',
+  ban: 'moderator',
+  mute: 'moderator',
+  set: 'admin',
+  appoint: 'admin',
+} satisfies Record<string, Role>
+
+type Action = keyof typeof defaultRoles
+
+const rolesByAccess: Partial<Record<Access, Partial<Record<Action, Role>>>> = {
+  open: { message: 'outsider', react: 'outsider' },
+  live: { message: 'outsider', react: 'outsider' },
+  direct: { message: 'outsider', react: 'outsider', pin: 'outsider' }, // only its two users can load it
+  group: { join: 'invited' },
+  channel: { message: 'moderator' },
+}
+
+export const hasMembers = (info: RoomInfo | undefined): boolean => !!info && ['group', 'members', 'channel'].includes(info.access)
+
+export function rightsOf(
+  info: RoomInfo | undefined,
+  role: Role | undefined,
+  token: Pick<Permissions, 'send' | 'join' | 'manage'>,
+  muted: boolean,
+): RoomRights {
+  const may = (action: Action) =>
+    atLeast(role, settingOf(info, `needs.${action}`) ?? (info && rolesByAccess[info.access]?.[action]) ?? defaultRoles[action])
+  const manages = (action: Action) => token.manage && may(action)
+  const outranks = (member: Member) => role === 'owner' || rank(member.role) < rank(role)
+  const writes = (action: Action) => token.send && !muted && (!(info?.self || (info && role)) || may(action))
+  const rename = hasMembers(info) && !muted && manages('set')
   return {
-    pin: info?.access === 'direct' || may('pin', 'moderator'),
-    moderate: may('recall', 'moderator'),
-    leave: hasMembers && rank(role) >= rank('member'),
-    invite: hasMembers && may('invite', 'member'),
-    rename: hasMembers && may('set', 'admin'),
-    remove: (member) => hasMembers && may('kick', 'moderator') && (role === 'owner' || rank(member.role) < rank(role)),
+    send: writes('message'),
+    react: writes('react'),
+    pin: !muted && manages('pin'),
+    moderate: token.send && may('recall'),
+    join: hasMembers(info) && token.join && !atLeast(role, 'member') && may('join'),
+    leave: hasMembers(info) && token.join && atLeast(role, 'member'),
+    invite: hasMembers(info) && !muted && manages('invite'),
+    rename,
+    administer: rename && atLeast(role, 'admin'),
+    remove: (member) => hasMembers(info) && manages('kick') && outranks(member) && atLeast(member.role ?? 'member', 'invited'),
+    // A mute has no effect on moderators.
+    mute: (member) => manages('mute') && outranks(member) && member.role !== 'banned' && !atLeast(member.role, 'moderator'),
+    ban: (member) => manages('ban') && outranks(member),
+    assignable: (member) =>
+      manages('appoint') && outranks(member) && atLeast(member.role, 'member') ? roles.slice(rank('member'), rank(role) + 1) : [],
   }
 }

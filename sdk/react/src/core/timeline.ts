@@ -62,6 +62,7 @@ export class Timeline extends Store<TimelineState> {
   /** The messages of a direct conversation that wait on the node. In other rooms, nobody has checked their senders. */
   #pending: ChatMessage[] = []
   readonly #direct: boolean
+  readonly #user: string
   /** The messages that have changed since they were loaded. */
   readonly #stale = new Set<number>()
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
@@ -77,6 +78,7 @@ export class Timeline extends Store<TimelineState> {
     this.#unsent = unsentOf(client)
     this.#cache = caches.get(client)
     this.#direct = room.startsWith('dm/')
+    this.#user = client.user
     this.#options = options
     this.#root = options.thread?.root ?? 0
   }
@@ -254,6 +256,8 @@ export class Timeline extends Store<TimelineState> {
     if (this.state.loading || this.state.cached) return
     this.#apply(event)
     this.#publish()
+    // The history that is hidden from a new member has arrived without content, and would look deleted.
+    if (event.kind === 'join' && event.user === this.#user && this.#recent.some(({ removed }) => removed)) this.#load()
   }
 
   /** Appends an event if the window ends right before it, and notes which messages it changes. Repeating it does no harm. */

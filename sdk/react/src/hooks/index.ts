@@ -8,7 +8,16 @@ export { type FollowedThreads, useFollowedThreads } from './followed-threads.js'
 export { type MessageActions, type Messages, type ThreadMessages, useMessageActions, useMessages, useThread } from './messages.js'
 export { usePresence } from './presence.js'
 export { type UserProfile, useProfile, useProfiles } from './profiles.js'
-export { type Connection, StarlingProvider, type StarlingProviderProps, useCache, useClient, useConnection } from './provider.js'
+export {
+  type Connection,
+  isSuspension,
+  StarlingProvider,
+  type StarlingProviderProps,
+  useCache,
+  useClient,
+  useConnection,
+  useSignOut,
+} from './provider.js'
 export { useReadReceipts } from './receipts.js'
 export { type Pins, type RoomDetails, usePins, useRoom } from './room.js'
 export { type SearchResults, useSearch } from './search.js'

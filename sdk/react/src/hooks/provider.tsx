@@ -1,4 +1,5 @@
 import { type Client, type ClientState, connect, type Options, open as openClient, StarlingError } from '@starling-im/client'
+import { onSignOut, signOut } from '@starling-im/client/account'
 import { type CacheOptions, type MessageCache, openCache } from '@starling-im/client/cache'
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { caches } from '../core/cache.js'
@@ -27,6 +28,8 @@ interface ClientProps {
 export type StarlingProviderProps = (ConnectProps | ClientProps) & {
   /** The presence that others see. Default: `online`. With `null`, the provider reports none, and replaces its earlier report with `offline`. */
   presence?: 'online' | 'away' | 'offline' | null
+  /** Called in each tab after the user has signed out in one of them, and their data is deleted. */
+  onSignedOut?(): void
   children?: ReactNode
 }
 
@@ -40,6 +43,7 @@ interface Session {
   failed?: boolean
   /** Replaces the client with a new one. */
   retry?(): void
+  signedOut?: boolean
 }
 
 interface OwnedSession extends Session {
@@ -48,19 +52,21 @@ interface OwnedSession extends Session {
    * It is undefined while the application passes no client, because the user is then unknown.
    */
   owner: string | undefined
+  /** Deletes what the components have stored, with one function for each storage. */
+  signOutCleanup: Map<unknown, () => void>
 }
 
 const SessionContext = createContext<OwnedSession | undefined>(undefined)
 
 /** Connects to Starling, and gives the client to the hooks and components below it. It connects only after mounting, never on a server. */
-export function StarlingProvider({ children, presence = 'online', ...props }: StarlingProviderProps): ReactNode {
+export function StarlingProvider({ children, presence = 'online', onSignedOut, ...props }: StarlingProviderProps): ReactNode {
   const own = useOwnSession('client' in props ? undefined : props)
   const given = useGivenSession(props.client, 'onRetry' in props ? props.onRetry : undefined)
   // Children start their stores before an effect of the provider would run.
   if (props.client && props.cache) caches.set(props.client, props.cache)
   const owner =
     'client' in props ? props.client && given.identity : JSON.stringify([props.app ?? props.guestOf ?? props.servers, props.user])
-  const session = useMemo(() => ({ ...(own ?? given), owner }), [own, given, owner])
+  const session = useUntilSignOut(own ?? given, owner, onSignedOut)
   const { client } = session
   const reportedTo = useRef<Client>(undefined)
   useEffect(() => {
@@ -68,6 +74,40 @@ export function StarlingProvider({ children, presence = 'online', ...props }: St
     reportedTo.current = presence ? client : undefined
   }, [client, presence])
   return <SessionContext.Provider value={session}>{children}</SessionContext.Provider>
+}
+
+/** Closes the client, and deletes its cache and unsent messages. */
+const erase = (client: Client) => caches.get(client)?.clear() ?? signOut(client)
+
+/** Returns the session, and after a sign-out in any tab one without a client, so that nothing of the user stays on the screen. */
+function useUntilSignOut(session: Session, owner: string | undefined, onSignedOut?: () => void): OwnedSession {
+  const { client } = session
+  const [signOutCleanup] = useState(() => new Map<unknown, () => void>())
+  const [ended, setEnded] = useState<Client>()
+  const latest = useRef(onSignedOut)
+  useEffect(() => {
+    latest.current = onSignedOut
+  })
+  useEffect(() => {
+    if (!client) return
+    return onSignOut(client, async () => {
+      setEnded(client)
+      for (const cleanup of signOutCleanup.values()) cleanup()
+      await erase(client).catch(console.warn)
+      latest.current?.()
+    })
+  }, [client, signOutCleanup])
+  const signedOut = !!client && ended === client
+  return useMemo(() => {
+    if (!signedOut) return { ...session, owner, signOutCleanup }
+    return { identity: 'signed out', owner: undefined, failed: true, retry: session.retry, signedOut, signOutCleanup }
+  }, [session, owner, signedOut, signOutCleanup])
+}
+
+/** Returns a function that ends the user's session in all tabs, and deletes their cache, drafts and unsent messages. */
+export function useSignOut(): () => Promise<void> {
+  const client = useClient()
+  return useMemo(() => async () => erase(connected(client)), [client])
 }
 
 function useGivenSession(client: Client | undefined, retry?: () => void): Session {
@@ -167,7 +207,7 @@ export function useClient(): Client | undefined {
   return useSession().client
 }
 
-/** Returns the provider's cache, if it has one. Call its `clear` when the user signs out. */
+/** Returns the provider's cache, if it has one. Its `clear` signs the user out, like `useSignOut`. */
 export function useCache(): MessageCache | undefined {
   const client = useClient()
   return client && caches.get(client)
@@ -186,13 +226,20 @@ export interface Connection {
   error?: Error
   /** Connects again. It is set while the state is `closed`; with your own `client`, it is the provider's `onRetry`. */
   retry?(): void
+  /** Set if the state is `closed` because the user has signed out, or is suspended from the app. */
+  reason?: 'signedOut' | 'suspended'
 }
+
+/** Whether an error says that the user is suspended from the app. It shares its code with other refusals. */
+export const isSuspension = (error: unknown): boolean =>
+  error instanceof StarlingError && error.code === 'forbidden' && error.message.includes('the user is suspended')
 
 /** Returns the state of the connection. */
 export function useConnection(): Connection {
-  const { client, error, failed, retry } = useSession()
+  const { client, error, failed, retry, signedOut } = useSession()
   const subscribe = useMemo(() => (notify: () => void) => client?.on('state', notify) ?? (() => {}), [client])
   const read = () => client?.state ?? (failed ? 'closed' : 'connecting')
   const state = useSyncExternalStore(subscribe, read, read)
-  return { state, error, ...(state === 'closed' && { retry }) }
+  const reason = signedOut ? 'signedOut' : isSuspension(error) && 'suspended'
+  return { state, error, ...(state === 'closed' && { retry, ...(reason && { reason }) }) }
 }

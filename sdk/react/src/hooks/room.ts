@@ -1,10 +1,12 @@
-import type { Role, RoomEvent, RoomInfo } from '@starling-im/client'
+import type { Role, RoomEvent, RoomInfo, StarlingError } from '@starling-im/client'
 import { useMemo } from 'react'
 import { otherUser } from '../core/inbox.js'
 import { affects, type ChatMessage, toMessage } from '../core/message.js'
-import { type Member, type Rights, rightsOf, settingOf } from '../core/rights.js'
-import { Cell, coalesced, combined } from '../core/store.js'
-import { useConversation } from './conversations.js'
+import { atLeast, hasMembers, type Member, type Rights, type RoomRights, rightsOf, settingOf } from '../core/rights.js'
+import { Cell, coalesced, combined, needsReload } from '../core/store.js'
+import { useIsFuture } from './clock.js'
+import { inboxes, useConversation } from './conversations.js'
+import { usePermissions } from './permissions.js'
 import { useClient } from './provider.js'
 import { checkRoom, SharedStores, useSharedStore } from './shared.js'
 import { timelines } from './timelines.js'
@@ -25,13 +27,21 @@ export interface RoomDetails {
   /** The first page of members and invited users. In an open room, also the authors of the loaded messages. */
   members: readonly Member[]
   rights: Rights
-  /** The user was removed or banned while the room was shown. */
+  /** The user was removed or banned while the room was shown, and has not returned. */
   removed: boolean
+  /** The room was deleted, is closed to the user, or does not exist and a message would not create it. */
+  unavailable?: boolean
+  /** Set while a moderator has muted the user. */
+  mutedUntil?: Date
   /** The number of users who have the room open. */
   subscribers: number
 }
 
-const unknown: Pick<RoomDetails, 'info' | 'removed' | 'subscribers'> & { authors: string[] } = {
+const unknown: Pick<RoomDetails, 'info' | 'removed' | 'subscribers'> & {
+  authors: string[]
+  title?: string
+  missing?: 'not_found' | 'deleted'
+} = {
   removed: false,
   subscribers: 0,
   authors: [],
@@ -44,19 +54,45 @@ const rooms = new SharedStores<Cell<typeof unknown>, [room: string]>(unknown, (c
   const load = coalesced(abort.signal, async () => {
     // A replica that lags answers with the state before the change.
     for (let delay = 100; delay < 5000 && !abort.signal.aborted; delay *= 3) {
-      const info = await room.info('', abort.signal).catch(() => undefined) // the timeline reports errors
-      if (info) store.update({ info })
-      if ((info?.seq ?? 0) >= changedAt) return
+      try {
+        const info = await room.info('', abort.signal)
+        const current = info.seq >= changedAt
+        const outside = hasMembers(info) && !atLeast(info.self?.role ?? 'member', 'member')
+        store.update({
+          info,
+          title: settingOf(info, 'title') ?? '',
+          missing: undefined,
+          removed: store.state.removed && (outside || !current),
+        })
+        if (current) return
+      } catch (error) {
+        const { code } = error as StarlingError
+        const removed = code === 'not_found' && (store.state.removed || !!store.state.info) // the user may have missed the event
+        if (code === 'not_found' || code === 'deleted') return store.update({ info: undefined, missing: code, removed, subscribers: 0 })
+        if (changedAt === 0) return // the timeline reports errors
+      }
       await new Promise((resolve) => setTimeout(resolve, delay))
     }
   })
   const onEvent = ({ kind, subject, undo, target, seq }: RoomEvent) => {
     // In a direct conversation, a ban is a block, which is not announced.
     const removes = kind === 'kick' || (kind === 'ban' && !otherUser(client.user, name))
-    if (removes && subject === client.user) store.update({ removed: !undo })
-    if (target || (kind === 'message' && seq > 1)) return // a first message creates the room
+    if (removes && subject === client.user && !undo) store.update({ removed: true })
+    if (!store.state.missing && (target || (kind === 'message' && seq > 1))) return // a first message creates the room
     changedAt = seq
     void load()
+  }
+  const onEnd = (error: { code: string }) => {
+    changedAt = 0
+    if (needsReload(error) || error.code === 'deleted') void timeline.loaded.then(load)
+  }
+  // A user who is removed while offline gets no event from the room.
+  const [inbox, releaseInbox] = inboxes.acquire(client)
+  let listedRole = inbox.state.byRoom.get(name)?.role
+  const onInbox = () => {
+    const before = listedRole
+    listedRole = inbox.state.byRoom.get(name)?.role
+    if (before && before !== listedRole) void load()
   }
   const noteAuthors = () => {
     const loaded = timeline.state.messages.filter((m) => m.event.kind === 'message').map((m) => m.user)
@@ -68,30 +104,40 @@ const rooms = new SharedStores<Cell<typeof unknown>, [room: string]>(unknown, (c
   const stop = combined(
     () => abort.abort(),
     room.on('event', onEvent),
-    room.on('outgoing', ({ event, state }) => event.kind === 'join' && state === 'committed' && store.update({ removed: false })),
+    room.on('end', onEnd),
     room.on('signals', ({ users }) => users !== store.state.subscribers && store.update({ subscribers: users })),
     timeline.subscribe(noteAuthors),
+    inbox.subscribe(onInbox),
+    releaseInbox,
     release,
   )
   return [store, stop]
 })
 
 /** Returns a room's settings and members and the user's rights, and keeps them current. */
-export function useRoom(room: string): RoomDetails {
+export function useRoom(room: string): RoomDetails & { rights: RoomRights } {
   checkRoom(room)
   const client = useClient()
-  const { info, authors, removed, subscribers } = useSharedStore(rooms, client, room)
+  const { info, title: lastTitle, authors, removed, missing, subscribers } = useSharedStore(rooms, client, room)
   const { role: listedRole, title: listedTitle = '' } = useConversation(room).conversation ?? {}
   const me = client?.user ?? ''
+  const title = lastTitle ?? listedTitle
+  const permissions = usePermissions(room)
+  const self = info?.self ?? info?.people?.find(({ user }) => user === me)
+  // A user without a record in the room has no role.
+  const role = self && (self.role !== 'outsider' || listedRole) && !otherUser(me, room) ? self.role : listedRole
+  const muteEnd = (!atLeast(role, 'moderator') && self?.muted_until_ms) || 0
+  const muted = useIsFuture(muteEnd && muteEnd + permissions.clockAhead)
+  const unavailable = missing === 'deleted' || (!!missing && (removed || listedRole === 'outsider' || !permissions.create_by_sending))
   return useMemo(() => {
     const other = otherUser(me, room)
-    const role = info?.people?.find(({ user }) => user === me)?.role ?? listedRole
     const listed = info?.people?.filter((p) => p.role !== 'outsider' && p.role !== 'banned') ?? []
-    const unlisted = other ? [...new Set([me, other])] : listed.length === 0 || info?.access === 'open' ? authors : []
+    const unlisted = other ? [...new Set([me, other])] : listed.length === 0 || !hasMembers(info) ? authors : []
     const members = [...listed, ...unlisted.filter((user) => !listed.some((p) => p.user === user)).map((user) => ({ user }))]
-    const title = info ? (settingOf(info, 'title') ?? '') : listedTitle
-    return { info, title, otherUser: other, role, members, rights: rightsOf(info, role), removed, subscribers }
-  }, [me, room, info, authors, removed, subscribers, listedRole, listedTitle])
+    const rights = rightsOf(info, role, unavailable ? { send: false, join: false, manage: false } : permissions, muted)
+    const mutedUntil = muted ? new Date(muteEnd) : undefined
+    return { info, title, otherUser: other, role, members, rights, removed, unavailable, mutedUntil, subscribers }
+  }, [me, room, info, authors, removed, subscribers, role, title, permissions, unavailable, muted, muteEnd])
 }
 
 export interface Pins {

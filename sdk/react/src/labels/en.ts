@@ -113,6 +113,14 @@ export const defaultLabels = {
   youBlocked: (name: string) => `You have blocked ${name}.`,
   blockedMessage: 'Message from a blocked user',
   removedFromRoom: 'You are no longer in this room',
+  notAMember: 'You are not a member of this room',
+  roomUnavailable: 'This conversation is not available',
+  roomDeleted: 'The room was deleted',
+  readOnly: 'You can read this conversation, but not write in it',
+  youAreMuted: 'You are muted in this room',
+  youAreMutedUntil: (time: string) => `You are muted until ${time}`,
+  signedOut: 'You are signed out',
+  suspended: 'Your account is suspended',
   followThread: 'Follow',
   unfollowThread: 'Unfollow',
   alsoInRoom: 'Also send to the conversation',
@@ -160,10 +168,13 @@ export const defaultLabels = {
   emojiSymbols: 'Symbols',
   emojiFlags: 'Flags',
   /** Like `notice`, for bans, mutes, roles and settings. */
-  change({ kind, undo, role, key, content }: RoomEvent, user: string, subject: string): string | undefined {
+  change({ kind, undo, role, key, content, until, time }: RoomEvent, user: string, subject: string): string | undefined {
     if (kind === 'ban') return `${user} ${undo ? 'unbanned' : 'banned'} ${subject}`
-    if (kind === 'mute') return `${user} muted ${subject}`
+    if (kind === 'mute') return `${user} ${!until || until <= time ? 'unmuted' : 'muted'} ${subject}`
     if (kind === 'appoint') return `${user} made ${subject} ${role}`
+    if (kind === 'set' && key === 'history_visibility') {
+      return `${user} ${content === 'joined' ? 'hid the history from' : 'opened the history to'} new members`
+    }
     if (kind === 'set') return content ? `${user} set ${key} to ${content}` : `${user} cleared ${key}`
     return undefined
   },

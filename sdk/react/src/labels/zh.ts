@@ -97,6 +97,14 @@ export const chineseLabels: AllLabels = {
   youBlocked: (name) => `你已屏蔽 ${name}。`,
   blockedMessage: '来自已屏蔽用户的消息',
   removedFromRoom: '你已不在这个房间',
+  notAMember: '你不是这个房间的成员',
+  roomUnavailable: '此会话不可用',
+  roomDeleted: '房间已删除',
+  readOnly: '你可以查看此会话，但不能发言',
+  youAreMuted: '你已被禁言',
+  youAreMutedUntil: (time) => `你已被禁言至 ${time}`,
+  signedOut: '已退出登录',
+  suspended: '你的账号已被停用',
   followThread: '关注',
   unfollowThread: '取消关注',
   alsoInRoom: '同时发送到会话',
@@ -152,10 +160,11 @@ export const chineseLabels: AllLabels = {
     if (kind === 'kick') return `${user} 移除了 ${subject}`
     return undefined
   },
-  change({ kind, undo, role = 'member', key, content }, user, subject) {
+  change({ kind, undo, role = 'member', key, content, until, time }, user, subject) {
     if (kind === 'ban') return `${user} ${undo ? '解封了' : '封禁了'} ${subject}`
-    if (kind === 'mute') return `${user} 禁言了 ${subject}`
+    if (kind === 'mute') return !until || until <= time ? `${user} 解除了 ${subject} 的禁言` : `${user} 禁言了 ${subject}`
     if (kind === 'appoint') return `${user} 将 ${subject} 设为${roles[role] ?? role}`
+    if (kind === 'set' && key === 'history_visibility') return `${user} 对新成员${content === 'joined' ? '隐藏' : '开放'}了历史消息`
     if (kind === 'set') return content ? `${user} 将 ${key} 设为 ${content}` : `${user} 清除了 ${key}`
     return undefined
   },

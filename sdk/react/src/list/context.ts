@@ -8,6 +8,9 @@ export type RenderText = (text: string, message: ChatMessage) => ReactNode
 /** What the messages of one list share. */
 export interface ListScope {
   direct?: boolean
+  /** Default: true. */
+  maySend?: boolean
+  mayReact?: boolean
   mayPin?: boolean
   mayModerate?: boolean
   /** The users whose messages are hidden. */

@@ -31,6 +31,7 @@ export function Log(props: LogProps): ReactNode {
   const labels = useLabels()
   const me = useClient()?.user
   const closed = useConnection().state === 'closed'
+  const { unavailable } = useRoom(room)
   const list = useRef<HTMLDivElement>(null)
   const [viewport] = useState(() => new Viewport())
   const snapshot = () => viewport.state
@@ -78,10 +79,10 @@ export function Log(props: LogProps): ReactNode {
             )}
             <Rows {...{ room, rows, timeline, state }} />
           </ListContext.Provider>
-          {rows.length === 0 && !lead && !problem && !closed && !withoutHistory && <EmptyList loading={loading} />}
+          {rows.length === 0 && !lead && !problem && !closed && !withoutHistory && !unavailable && <EmptyList loading={loading} />}
         </div>
       </div>
-      <Problem error={problem} />
+      <Problem error={problem && 'code' in problem && problem.code === 'deleted' ? new Error(labels.roomDeleted) : problem} />
       {!state.atEnd && (
         <button type="button" className="starling-latest" aria-label={labels.latestMessages} onClick={jump('showLatest')}>
           <Icon name="down" />
@@ -117,6 +118,8 @@ function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Vi
   return useMemo(
     () => ({
       direct: !!otherUser,
+      maySend: rights.send,
+      mayReact: rights.react,
       mayPin: rights.pin,
       mayModerate: rights.moderate,
       blocked: otherUser ? undefined : blocked,
@@ -126,6 +129,19 @@ function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Vi
       onOpenUser,
       show: (seq, root) => (root && root !== thread ? onOpenThread?.(root, seq) : viewport.show(seq)),
     }),
-    [otherUser, rights.pin, rights.moderate, blocked, draft, renderText, onOpenThread, onOpenUser, thread, viewport],
+    [
+      otherUser,
+      rights.send,
+      rights.react,
+      rights.pin,
+      rights.moderate,
+      blocked,
+      draft,
+      renderText,
+      onOpenThread,
+      onOpenUser,
+      thread,
+      viewport,
+    ],
   )
 }

@@ -6,8 +6,10 @@ import { Quote, usePlainText } from '../components/quote.js'
 import { EmojiPopup } from '../content/emoji-picker.js'
 import { type ChatMessage, hasReacted, isEditable } from '../core/message.js'
 import { useMessageActions } from '../hooks/messages.js'
+import { usePermissions } from '../hooks/permissions.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useReadReceipts } from '../hooks/receipts.js'
+import { useRoom } from '../hooks/room.js'
 import { type ListScope, useList } from '../list/context.js'
 import { copyText } from '../ui/clipboard.js'
 import { replaceable } from '../ui/components.js'
@@ -28,7 +30,7 @@ export interface MessageMenuProps {
 /** The buttons that appear when a message is pointed at or has the focus. */
 export const MessageToolbar = replaceable('MessageToolbar', function MessageToolbar({ message, onOpenMenu }): ReactNode {
   const labels = useLabels()
-  const { draft, onOpenThread } = useList()
+  const { draft, onOpenThread, maySend = true, mayReact = true } = useList()
   const { show } = useOverlays()
   const react = (anchor: DOMRect) =>
     show(
@@ -38,9 +40,9 @@ export const MessageToolbar = replaceable('MessageToolbar', function MessageTool
     )
   return (
     <div className="starling-toolbar">
-      <IconButton icon="react" label={labels.react} onClick={(event) => react(anchorOf(event))} />
+      {mayReact && <IconButton icon="react" label={labels.react} onClick={(event) => react(anchorOf(event))} />}
       {draft && <IconButton icon="reply" label={labels.reply} onClick={() => draft.reply(message.seq)} />}
-      {onOpenThread && (
+      {maySend && onOpenThread && (
         <IconButton icon="thread" label={labels.replyInThread} onClick={() => onOpenThread(message.event.thread || message.seq)} />
       )}
       <IconButton icon="more" label={labels.moreActions} onClick={(event) => onOpenMenu(anchorOf(event))} />
@@ -56,6 +58,7 @@ function QuickReactions({ message, anchor }: Omit<MessageMenuProps, 'items'>): R
     show()
     void attempt(() => toggleReaction(message, key))
   }
+  if (!useRoom(message.room).rights.react) return null
   return (
     <div className="starling-quick">
       {quickReactions.map((key) => (
@@ -79,7 +82,7 @@ export const MessageMenu = replaceable('MessageMenu', ({ message, anchor, items 
 /** Gives `MessageMenu` its items. It renders outside the list, so it takes the list's scope as a prop. */
 export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, 'items'> & { list: ListScope }): ReactNode {
   const { room, seq, user, event } = message
-  const { draft, onOpenThread } = list
+  const { draft, onOpenThread, maySend = true } = list
   const labels = useLabels()
   const client = useClient()
   const { show, toast, attempt } = useOverlays()
@@ -87,12 +90,16 @@ export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, '
   const block = useBlockItem(user)
   const readers = [...useReadReceipts(room)].flatMap(([reader, upTo]) => (upTo >= seq && !event.thread ? reader : []))
   const own = client?.user === user
+  const { send, edit_s, delete_s, clockAhead } = usePermissions(room)
+  const mayChange = (seconds: number) => own && send && (!seconds || Date.now() - clockAhead - +message.time <= seconds * 1000)
   const pin = event.fold?.pinnedBy ? 'unpin' : 'pin'
   const finished = event.stream?.state !== 'open'
   const items: (MenuItem | false | undefined)[] = [
     draft && { icon: 'reply', label: labels.reply, run: () => draft.reply(seq) },
-    onOpenThread && { icon: 'thread', label: labels.replyInThread, run: () => onOpenThread(event.thread || seq) },
-    own && isEditable(message) && draft && { icon: 'edit', label: labels.edit, run: () => draft.edit(connected(client), message) },
+    maySend && onOpenThread && { icon: 'thread', label: labels.replyInThread, run: () => onOpenThread(event.thread || seq) },
+    mayChange(edit_s) &&
+      isEditable(message) &&
+      draft && { icon: 'edit', label: labels.edit, run: () => draft.edit(connected(client), message) },
     finished && { icon: 'copy', label: labels.copyText, run: async () => toast((await copyText(text)) ? labels.copied : labels.notCopied) },
     finished && { icon: 'forward', label: labels.forward, run: () => show(<ForwardDialog message={message} />) },
     list.mayPin && {
@@ -103,7 +110,12 @@ export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, '
     own && !list.direct && readers.length > 0 && { icon: 'seen', label: labels.readBy, run: () => show(<ReadersDialog users={readers} />) },
     !own && { icon: 'flag', label: labels.report, run: () => show(<ReportDialog message={message} />) },
     !own && block,
-    (own || list.mayModerate) && { icon: 'trash', label: labels.delete, danger: true, run: () => show(<DeleteDialog message={message} />) },
+    (mayChange(delete_s) || list.mayModerate) && {
+      icon: 'trash',
+      label: labels.delete,
+      danger: true,
+      run: () => show(<DeleteDialog message={message} />),
+    },
   ]
   return <MessageMenu message={message} anchor={anchor} items={items.filter((item) => !!item)} />
 }

@@ -1,11 +1,13 @@
 import type { Conversation } from '@starling-im/client'
 import { type ReactNode, useCallback, useEffect, useMemo, useRef, useState } from 'react'
+import { ConnectionBanner } from '../components/connection.js'
 import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import type { RoomHeaderProps } from '../components/room-header.js'
 import { useConversations } from '../hooks/conversations.js'
 import { useClient, useSession } from '../hooks/provider.js'
 import { useUplink } from '../hooks/uplink.js'
+import { useBackButton, useView } from '../ui/back.js'
 import { useBeforePaint, useStable } from '../ui/effects.js'
 import { UIProvider, type UIProviderProps } from '../ui/provider.js'
 import { type ChatLocation, ListingContext, type Visits } from './listing.js'
@@ -26,19 +28,22 @@ export interface ChatProps extends Omit<UIProviderProps, 'children'>, Pick<RoomH
   onRoomChange?(room: string): void
   /** Rooms to list although they are not in the user's inbox, such as public rooms. */
   rooms?: readonly string[]
+  /** Lets the browser's Back close the top dialog, panel or search. It adds history entries with the same URL. */
+  backButton?: boolean
   className?: string
 }
 
 /** A whole chat. It is as high as the window or `--starling-height`, and shows one pane at a time if it is narrow. */
 export function Chat({ components, labels, theme, dir, draftStorage, ...props }: ChatProps): ReactNode {
+  const { identity, signedOut } = useSession()
   return (
     <UIProvider {...{ components, labels, theme, dir, draftStorage }}>
-      <Panes key={useSession().identity} {...props} />
+      {signedOut ? <ConnectionBanner /> : <Panes key={identity} {...props} />}
     </UIProvider>
   )
 }
 
-function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, headingLevel, className = '' }: ChatProps): ReactNode {
+function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, backButton, headingLevel, className = '' }: ChatProps): ReactNode {
   const labels = useLabels()
   const element = useRef<HTMLDivElement>(null)
   const [chosen, setChosen] = useState(defaultRoom)
@@ -60,6 +65,8 @@ function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, headingLeve
     if (next !== room) onRoomChange?.(next)
   })
   const covered = !!search?.inFront
+  useView(!!search && (covered || !room), () => setSearch(undefined))
+  useBackButton(!!backButton)
   return (
     <ListingContext.Provider value={listing}>
       <div ref={element} className={`starling starling-chat ${className}`} data-pane={room && !covered ? 'room' : 'list'}>
@@ -71,6 +78,7 @@ function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, headingLeve
               <Sidebar selected={room} onSelect={onOpen} onSearch={(query) => setSearch({ request: { query }, inFront: true })} />
             )}
           </div>
+          <View open={given === undefined && onePane && !!room} onClose={onOpen} />
           {room ? (
             <RoomView
               key={room}
@@ -88,6 +96,12 @@ function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, headingLeve
       </div>
     </ListingContext.Provider>
   )
+}
+
+/** Registers the room as a view. As a component it does so before the room's panel, which must be on top. */
+function View({ open, onClose }: { open: boolean; onClose(): void }): ReactNode {
+  useView(open, onClose)
+  return null
 }
 
 /** Returns the open room, the rooms that were open before and `rooms`, and a function that records a room's last message. */

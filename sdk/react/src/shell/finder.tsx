@@ -1,11 +1,12 @@
-import { directRoom } from '@starling-im/client'
-import type { ReactNode } from 'react'
+import { directRoom, type StarlingError } from '@starling-im/client'
+import { type ReactNode, useEffect, useState } from 'react'
 import { ConversationSummary } from '../components/conversation-list.js'
 import { Icon, type IconName } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import type { ConversationItem } from '../hooks/conversations.js'
+import { loadPermissions } from '../hooks/permissions.js'
 import { useProfiles } from '../hooks/profiles.js'
-import { useClient } from '../hooks/provider.js'
+import { useClient, useConnection } from '../hooks/provider.js'
 import { useUserSearch } from '../hooks/users.js'
 import { useBeforePaint } from '../ui/effects.js'
 import { useListing } from './listing.js'
@@ -28,7 +29,8 @@ export function Finder({ typed, entered, onEntered, onOpen, onSearch }: FinderPr
   const name = typed.replace(/^[@#]/, '')
   const [wantsPeople, wantsRooms] = [typed[0] !== '#', typed[0] !== '@']
   const matches = useUserSearch(wantsPeople ? name : undefined)
-  const settled = !wantsPeople || matches.text === name
+  const openable = useOpenable(wantsRooms ? name : '')
+  const settled = wantsPeople ? matches.text === name : openable !== undefined
   const candidates = useListing().filter((c) => (c.otherUser ? wantsPeople : wantsRooms))
   const others = useProfiles(candidates.map((c) => c.otherUser ?? ''))
   const isExact = (c: ConversationItem) => (c.otherUser ?? c.room) === name
@@ -44,8 +46,8 @@ export function Finder({ typed, entered, onEntered, onOpen, onSearch }: FinderPr
     const person = people.find((user) => user === name || (!first && !people.includes(name)))
     if (first && (!person || isExact(first))) onOpen(first.room)
     else if (person) onOpen(directRoom(me, person))
-    else if (!wantsPeople) onOpen(name)
-    else if (wantsRooms) onSearch(typed) // a text that names nothing must not create a room
+    else if (!wantsPeople && openable) onOpen(name)
+    else if (wantsPeople && wantsRooms) onSearch(typed) // a text that names nothing must not create a room
   })
   const offer = (icon: IconName, label: string, onClick: () => void) => (
     <li>
@@ -76,8 +78,40 @@ export function Finder({ typed, entered, onEntered, onOpen, onSearch }: FinderPr
         ))}
         {wantsPeople && settled && people.length + known.length === 0 && <li className="starling-empty">{nobodyFound(labels, matches)}</li>}
         {wantsPeople && wantsRooms && offer('search', labels.searchMessagesFor(typed), () => onSearch(typed))}
-        {wantsRooms && !known.some((c) => c.room === name) && offer('add', labels.openPublicRoom(name), () => onOpen(name))}
+        {!wantsPeople && openable === false && known.length === 0 && <li className="starling-empty">{labels.noResults}</li>}
+        {wantsRooms && openable && !known.some((c) => c.room === name) && offer('add', labels.openPublicRoom(name), () => onOpen(name))}
       </ul>
     </div>
   )
+}
+
+/** How long typing must pause before a room is looked up, in milliseconds. */
+const lookupDelay = 200
+
+/** Returns whether a room exists or a message would create it, and undefined until that is known. An unreachable room may exist. */
+function useOpenable(room: string): boolean | undefined {
+  const client = useClient()
+  const online = useConnection().state === 'connected'
+  const [result, setResult] = useState<{ room: string; openable: boolean }>()
+  useEffect(() => {
+    if (!client || !room) return
+    const abort = new AbortController()
+    const exists = () =>
+      client
+        .room(room)
+        .messages({ limit: 1, signal: abort.signal })
+        .then(
+          ({ head }) => head > 0,
+          (error: StarlingError) => error.code === 'unavailable',
+        )
+    const timer = setTimeout(async () => {
+      const openable = (await loadPermissions(client, room, abort.signal)).create_by_sending || (await exists())
+      if (!abort.signal.aborted) setResult({ room, openable })
+    }, lookupDelay)
+    return () => {
+      clearTimeout(timer)
+      abort.abort()
+    }
+  }, [client, room])
+  return !online || (result?.room === room ? result.openable : undefined)
 }

@@ -1,10 +1,11 @@
-import { directRoom, type Role } from '@starling-im/client'
-import { type ReactNode, useState } from 'react'
+import { directRoom, type RoomInfo } from '@starling-im/client'
+import { type ReactNode, useEffect, useRef, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
 import { useBlockItem } from '../components/block.js'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
-import type { Member } from '../core/rights.js'
+import { Problem, useAction } from '../components/problem.js'
+import { hasMembers, type Member } from '../core/rights.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { usePresence } from '../hooks/presence.js'
 import { useProfiles } from '../hooks/profiles.js'
@@ -14,9 +15,10 @@ import { replaceable } from '../ui/components.js'
 import { anchorOf, FormDialog, Menu } from '../ui/dialog.js'
 import { Overlays, useOverlays } from '../ui/overlays.js'
 import { Panel } from '../ui/panel.js'
-import { DefaultLevel } from './default-level.js'
+import { roleNames, useIsMuted, useModerationItems } from './moderation.js'
 import { PeoplePicker } from './people-picker.js'
 import { ProfileCard } from './profile-card.js'
+import { RoomSettings } from './room-settings.js'
 
 /** Presence is shown for this many members, which leaves room in the client's watch list. */
 const maxMemberPresence = 100
@@ -39,7 +41,7 @@ export interface MembersProps {
   className?: string
 }
 
-/** A panel with a room's members, and the controls to invite, remove, rename and leave that the user has the right to. */
+/** A panel with a room's members, and the controls to invite, moderate, configure and leave that the user has the right to. */
 export const Members = replaceable('Members', function Members({ onClose, className, ...props }): ReactNode {
   return (
     <Overlays>
@@ -50,34 +52,57 @@ export const Members = replaceable('Members', function Members({ onClose, classN
   )
 })
 
-/** Returns the first page of members and the further ones that were asked for. A change of the room drops those. */
-function useMemberPages(room: string): { members: readonly Member[]; loadMore?(): Promise<void> } {
+/** Returns the users on the first page and on the further ones that were asked for. A change of the room loads those again. */
+function useMemberPages(room: string): { members: readonly Member[]; error?: Error; loadMore?(): void } {
   const client = useClient()
-  const { info, members } = useRoom(room)
-  const [loaded, setLoaded] = useState<NonNullable<typeof info>[]>([])
-  const pages = loaded[0] === info ? loaded : info ? [info] : []
-  const further = pages
-    .slice(1)
-    .flatMap(({ people = [] }) => people)
-    .filter(({ user, role }) => role !== 'outsider' && role !== 'banned' && !members.some((m) => m.user === user))
-  const last = pages.at(-1)
-  const loadMore = async () => setLoaded([...pages, await connected(client).room(room).info(last?.people?.at(-1)?.user)])
-  return { members: [...members, ...further], loadMore: last?.more ? loadMore : undefined }
+  const { info, members, rights } = useRoom(room)
+  const [wanted, setWanted] = useState({ pages: 1 })
+  const [further, setFurther] = useState<RoomInfo[]>([])
+  const [run, error] = useAction()
+  const loaded = useRef<RoomInfo[]>([])
+  useEffect(() => {
+    if (!client || !info) return setFurther([])
+    const abort = new AbortController()
+    const load = async () => {
+      const pages = loaded.current[0] === info ? [...loaded.current] : [info]
+      while (pages.length < wanted.pages && pages.at(-1)?.more) {
+        pages.push(await client.room(room).info(pages.at(-1)?.people?.at(-1)?.user, abort.signal))
+      }
+      loaded.current = pages
+      setFurther(pages.slice(1))
+    }
+    void run(() => load().catch((cause) => abort.signal.aborted || Promise.reject(cause)))
+    return () => abort.abort()
+  }, [client, room, info, wanted, run])
+  const pages = info && info.access !== 'direct' ? [info, ...further] : []
+  const byUser = new Map(members.map((member) => [member.user, member]))
+  for (const person of pages.flatMap(({ people = [] }) => people)) {
+    // Without memberships, a mute is the only record of a user.
+    if (person.role !== 'outsider' || !hasMembers(info)) byUser.set(person.user, person)
+  }
+  return {
+    members: [...byUser.values()].filter((member) => member.role !== 'banned' || rights.ban(member)),
+    error,
+    loadMore: pages.at(-1)?.more ? () => setWanted({ pages: pages.length + 1 }) : undefined,
+  }
 }
 
 function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
   const labels = useLabels()
   const client = useClient()
   const { show, attempt } = useOverlays()
-  const { info, role, rights, title } = useRoom(room)
-  const { members, loadMore } = useMemberPages(room)
+  const { info, rights, title } = useRoom(room)
+  const { members, error, loadMore } = useMemberPages(room)
   const users = members.map(({ user }) => user)
   const [profiles, online] = [useProfiles(users), useOnlineMembers(members)]
   const [typed, setTyped] = useState<string>()
   const target = () => connected(client).room(room)
   const sorted = members
     .map((member, i) => ({ ...member, name: profiles[i]?.name ?? '', online: online.has(member.user) }))
-    .sort((a, b) => Number(b.online) - Number(a.online) || a.name.localeCompare(b.name))
+    .sort(
+      (a, b) =>
+        Number(a.role === 'banned') - Number(b.role === 'banned') || Number(b.online) - Number(a.online) || a.name.localeCompare(b.name),
+    )
   const leave = async () => {
     await target().leave().committed
     onLeft?.()
@@ -112,25 +137,21 @@ function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
           </button>
         </form>
       )}
+      {info && rights.administer && <RoomSettings room={room} info={info} />}
       {rights.invite && (
         <PeoplePicker label={labels.inviteUser} except={users} onPick={(user) => attempt(() => target().invite(user).committed)} />
       )}
       <ul>
         {sorted.map((member) => (
-          <MemberRow
-            key={member.user}
-            {...member}
-            onOpenRoom={onOpenRoom}
-            onRemove={rights.remove(member) ? () => attempt(() => target().kick(member.user).committed) : undefined}
-          />
+          <MemberRow key={member.user} {...member} onOpenRoom={onOpenRoom} room={room} />
         ))}
       </ul>
+      <Problem error={error} />
       {loadMore && (
-        <button type="button" className="starling-link" onClick={() => attempt(loadMore)}>
+        <button type="button" className="starling-link" onClick={loadMore}>
           {labels.moreConversations}
         </button>
       )}
-      {info && rights.rename && (role === 'admin' || role === 'owner') && <DefaultLevel room={room} info={info} />}
       {rights.leave && (
         <button type="button" className="starling-button starling-leave" data-variant="quiet" onClick={confirmLeave}>
           {labels.leaveRoom}
@@ -140,37 +161,37 @@ function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
   )
 }
 
-interface RowProps extends Member, Pick<MembersProps, 'onOpenRoom'> {
+interface RowProps extends Member, Pick<MembersProps, 'room' | 'onOpenRoom'> {
   name: string
   online: boolean
-  onRemove?(): void
 }
 
-function MemberRow({ user, role, name, online, onOpenRoom, onRemove }: RowProps): ReactNode {
+function MemberMenu({ anchor, room, onOpenRoom, ...member }: RowProps & { anchor: DOMRect }): ReactNode {
+  const labels = useLabels()
+  const me = useClient()?.user ?? ''
+  const items = [...useModerationItems(room, member), useBlockItem(member.user)]
+  if (onOpenRoom) items.unshift({ icon: 'thread', label: labels.sendDirectMessage, run: () => onOpenRoom(directRoom(me, member.user)) })
+  return <Menu anchor={anchor} items={items} />
+}
+
+function MemberRow(props: RowProps): ReactNode {
+  const { room, user, role, name, online, onOpenRoom } = props
   const labels = useLabels()
   const me = useClient()?.user ?? user
   const { show } = useOverlays()
-  const roles: Partial<Record<Role, string>> = {
-    invited: labels.roleInvited,
-    moderator: labels.roleModerator,
-    admin: labels.roleAdmin,
-    owner: labels.roleOwner,
-  }
-  const items = [useBlockItem(user)]
-  if (onOpenRoom) items.unshift({ icon: 'thread', label: labels.sendDirectMessage, run: () => onOpenRoom(directRoom(me, user)) })
-  if (onRemove) items.push({ icon: 'trash', label: labels.removeFromRoom, danger: true, run: onRemove })
+  const states = [role && roleNames(labels)[role], useIsMuted(room, props) && labels.muted, useBlocks().blocked.has(user) && labels.blocked]
   return (
     <li className="starling-inline">
       <button type="button" className="starling-option" onClick={() => show(<ProfileCard user={user} onOpenRoom={onOpenRoom} />)}>
         <Avatar user={user} online={online} />
         <Identity user={user} />
       </button>
-      <span className="starling-hint">{useBlocks().blocked.has(user) ? labels.blocked : role && roles[role]}</span>
+      <span className="starling-hint">{states.filter(Boolean).join(' · ')}</span>
       {user !== me && (
         <IconButton
           icon="more"
           label={labels.actionsFor(name)}
-          onClick={(event) => show(<Menu anchor={anchorOf(event)} items={items} />)}
+          onClick={(event) => show(<MemberMenu anchor={anchorOf(event)} {...props} />)}
         />
       )}
     </li>

@@ -3,6 +3,7 @@ import { type ReactNode, useState } from 'react'
 import { Avatar } from '../components/avatar.js'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
+import { loadPermissions, usePermissions } from '../hooks/permissions.js'
 import { useProfiles } from '../hooks/profiles.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
@@ -18,7 +19,7 @@ export interface NewConversationProps {
 /** Returns an ID that cannot be guessed. `crypto.randomUUID` is missing on pages that are served over plain HTTP. */
 const newRoomId = () => Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(36)).join('-')
 
-/** A dialog that starts a direct conversation, a group or a public room. */
+/** A dialog that starts a direct conversation, a group or a public room, as far as the app allows. */
 export const NewConversation = replaceable('NewConversation', function NewConversation({ onCreated }): ReactNode {
   const labels = useLabels()
   const client = useClient()
@@ -28,13 +29,19 @@ export const NewConversation = replaceable('NewConversation', function NewConver
   const [typed, setTyped] = useState('')
   const [group] = useState(newRoomId)
   const profiles = useProfiles(members)
-  const title = name.trim()
+  const may = usePermissions()
+  const named = may.create || (may.create_by_sending && members.length === 0)
+  const title = named ? name.trim() : ''
   const direct = members.length === 1 && !title ? members[0] : undefined
   const create = async () => {
     // Without this check, a mistyped member would turn a private group into a public room.
     if (typed) throw new Error(labels.chooseFromList(typed))
     if (direct) return onCreated(directRoom(connected(client).user, direct))
-    if (members.length === 0) return onCreated(title)
+    if (members.length === 0 && may.create_by_sending) {
+      const [app, own] = await Promise.all(['', title].map((room) => loadPermissions(connected(client), room)))
+      if (own?.create_by_sending) return onCreated(title)
+      if (app?.create_by_sending) throw new Error(labels.nameUnavailable)
+    }
     const room = connected(client).room(group)
     await room.create('group').committed.catch((error: { code: string }) => {
       if (error.code !== 'exists') throw error // an earlier attempt failed at the title
@@ -43,21 +50,24 @@ export const NewConversation = replaceable('NewConversation', function NewConver
     await attempt(() => Promise.all(members.map((user) => room.invite(user).committed)))
     onCreated(group)
   }
+  const roomHint = members.length === 0 && may.create_by_sending ? labels.publicHint : labels.groupHint
   return (
-    <FormDialog title={labels.newConversation} submit={labels.create} onSubmit={create}>
-      <label className="starling-labelled">
-        {labels.roomName}
-        <input
-          className="starling-input"
-          dir="auto"
-          required={!direct}
-          pattern=".*\S.*"
-          data-autofocus
-          maxLength={100}
-          value={name}
-          onChange={(event) => setName(event.target.value)}
-        />
-      </label>
+    <FormDialog title={labels.newConversation} submit={labels.create} disabled={!named && !direct} onSubmit={create}>
+      {named && (
+        <label className="starling-labelled">
+          {labels.roomName}
+          <input
+            className="starling-input"
+            dir="auto"
+            required={!direct}
+            pattern=".*\S.*"
+            data-autofocus
+            maxLength={100}
+            value={name}
+            onChange={(event) => setName(event.target.value)}
+          />
+        </label>
+      )}
       <ul className="starling-chosen" aria-label={labels.members}>
         {profiles.map(({ user, name }) => (
           <li key={user}>
@@ -67,8 +77,14 @@ export const NewConversation = replaceable('NewConversation', function NewConver
           </li>
         ))}
       </ul>
-      <PeoplePicker label={labels.addPeople} suggest except={members} onPick={(user) => setMembers([...members, user])} onText={setTyped} />
-      <p className="starling-hint">{direct ? labels.directHint : members.length > 0 ? labels.groupHint : labels.publicHint}</p>
+      <PeoplePicker
+        label={labels.addPeople}
+        suggest
+        except={members}
+        onPick={(user) => setMembers(may.create ? [...members, user] : [user])}
+        onText={setTyped}
+      />
+      <p className="starling-hint">{named && (direct ? labels.directHint : roomHint)}</p>
     </FormDialog>
   )
 })

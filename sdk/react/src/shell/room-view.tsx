@@ -12,6 +12,7 @@ import { useConversation, useConversations } from '../hooks/conversations.js'
 import { useMessages } from '../hooks/messages.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
+import { useView } from '../ui/back.js'
 import { anchorOf, Dialog, Menu, type MenuItem } from '../ui/dialog.js'
 import { isTouch, useBeforePaint, useStable } from '../ui/effects.js'
 import { useOverlays } from '../ui/overlays.js'
@@ -67,9 +68,10 @@ function OpenRoom(props: RoomViewProps): ReactNode {
     () => typeof document !== 'undefined' && !isTouch() && !!document.activeElement?.matches('body, .starling *'),
   )
   const close = () => setSide(undefined)
+  useView(!!side, close)
   const openThread = (root: number, seq?: number) => setSide({ root, target: seq ? { seq } : undefined })
   const openRoom = (room: string) => onOpen({ room })
-  const openUser = (user: string) => show(<ProfileCard user={user} onOpenRoom={openRoom} />)
+  const openUser = (user: string) => show(<ProfileCard user={user} room={room} onOpenRoom={openRoom} />)
   const reveal = useStable(({ seq, thread }: ChatLocation) => (thread ? openThread(thread, seq) : onePane && close()))
   useBeforePaint(() => jump && reveal(jump), [jump, reveal])
   const target = useMemo(() => {

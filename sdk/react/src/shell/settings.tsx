@@ -5,6 +5,7 @@ import { Avatar, Identity } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
 import { Problem, useAction } from '../components/problem.js'
 import { useBlocks } from '../hooks/blocks.js'
+import { usePermissions } from '../hooks/permissions.js'
 import { useProfile, useProfiles } from '../hooks/profiles.js'
 import { useSession } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
@@ -30,10 +31,10 @@ export const Settings = replaceable('Settings', function Settings({ children }):
   )
 })
 
-/** A form for the user's own name and picture. */
+/** A form for the user's own name and picture. It is empty if the app locks profiles. */
 export const ProfileEditor = replaceable('ProfileEditor', function ProfileEditor({ className = '' }): ReactNode {
   const { client, identity } = useSession()
-  return client && <ProfileForm key={identity} client={client} className={className} />
+  return usePermissions().edit_profile && client && <ProfileForm key={identity} client={client} className={className} />
 })
 
 function ProfileForm({ client, className }: { client: Client; className: string }): ReactNode {

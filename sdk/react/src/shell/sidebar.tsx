@@ -1,3 +1,4 @@
+import { directRoom } from '@starling-im/client'
 import { type KeyboardEvent, type ReactNode, type RefObject, useContext, useEffect, useRef, useState } from 'react'
 import { Avatar } from '../components/avatar.js'
 import { ConnectionBanner } from '../components/connection.js'
@@ -7,6 +8,7 @@ import { useLabels } from '../components/labels.js'
 import { isComposing } from '../core/text.js'
 import { useConversations } from '../hooks/conversations.js'
 import { useFollowedThreads } from '../hooks/followed-threads.js'
+import { usePermissions } from '../hooks/permissions.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
@@ -38,6 +40,8 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
   const { show } = useOverlays()
   const me = useProfile(useClient()?.user ?? '')
   const { uplink } = useContext(ListingContext)
+  const may = usePermissions()
+  const mayStart = usePermissions(me.user && directRoom(me.user, me.user)).send || may.create || may.create_by_sending
   const [tab, setTab] = useState<Tab>('chats')
   const [{ text, entered }, setField] = useState({ text: '', entered: false })
   const setText = (text: string) => setField({ text, entered: false })
@@ -67,7 +71,9 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
         </button>
         <IconButton icon="search" label={labels.searchMessages} onClick={() => onSearch(typed)} />
         {tools}
-        <IconButton icon="compose" label={labels.newConversation} onClick={() => show(<NewConversation onCreated={open} />)} />
+        {mayStart && (
+          <IconButton icon="compose" label={labels.newConversation} onClick={() => show(<NewConversation onCreated={open} />)} />
+        )}
       </div>
       <input
         ref={field}

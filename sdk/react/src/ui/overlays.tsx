@@ -1,5 +1,7 @@
 import { createContext, Fragment, type ReactNode, useContext, useEffect, useMemo, useState } from 'react'
 import { useSession } from '../hooks/provider.js'
+import { useView } from './back.js'
+import { useSignOutCleanup } from './sign-out.js'
 
 /** How long a toast is shown, in milliseconds. */
 const toastDuration = 6000
@@ -22,6 +24,7 @@ export function Overlays({ own, children }: { own?: boolean; children?: ReactNod
 
 function Host({ children }: { children?: ReactNode }): ReactNode {
   const { identity } = useSession()
+  useSignOutCleanup()
   const [dialog, setDialog] = useState<{ identity?: string; key: number; node?: ReactNode }>({ key: 0 })
   const [status, setStatus] = useState<{ identity: string; text: string }>()
   useEffect(() => {
@@ -43,6 +46,7 @@ function Host({ children }: { children?: ReactNode }): ReactNode {
       },
     }
   }, [identity])
+  useView(dialog.identity === identity && !!dialog.node, controls.show)
   return (
     <OverlayContext.Provider value={controls}>
       {children}

@@ -3,6 +3,7 @@ import { LabelsProvider } from '../components/labels.js'
 import type { Labels } from '../labels/en.js'
 import { type Components, ComponentsContext } from './components.js'
 import { Overlays } from './overlays.js'
+import { useSignOutCleanup } from './sign-out.js'
 
 export interface UIProviderProps {
   /** Replaces parts of the kit. */
@@ -26,6 +27,7 @@ const noLabels = {}
 export function UIProvider({ components, labels = noLabels, theme, dir, draftStorage, children }: UIProviderProps): ReactNode {
   const outer = useContext(ComponentsContext)
   const outerStorage = useContext(DraftStorageContext)
+  useSignOutCleanup(draftStorage ?? outerStorage)
   const merged = useMemo(
     () => ({ ...outer, ...components, messageTypes: { ...outer.messageTypes, ...components?.messageTypes } }),
     [outer, components],

@@ -1,3 +1,4 @@
+import { signOut } from '../account.js'
 import { type Client, type Conversation, type Outgoing, type RoomEvent, StarlingError } from '../starling.js'
 import { BlockedUsers } from './blocked.js'
 import { Database } from './database.js'
@@ -124,7 +125,7 @@ export class MessageCache {
 
   /** For signing out: closes the client, and deletes the cache and the user's unsent messages. Other tabs stop storing. */
   async clear(): Promise<void> {
-    await Promise.all([this.#client.closeAndClear(), this.#db.clear()])
+    await Promise.all([signOut(this.#client), this.#db.clear()])
   }
 
   #replica(name: string): RoomReplica {

@@ -1,0 +1,39 @@
+import type { Client } from '@starling-im/client'
+import { getPermissions, type Permissions } from '@starling-im/client/account'
+import { Cell, coalesced, combined } from '../core/store.js'
+import { useClient } from './provider.js'
+import { SharedStores, useSharedStore } from './shared.js'
+
+export interface KnownPermissions extends Omit<Permissions, 'now_ms'> {
+  /** How far the device's clock is ahead of the node's, in milliseconds. */
+  clockAhead: number
+}
+
+/** Applies until a node answers, and with a node of an older release. */
+const unrestricted: KnownPermissions = {
+  send: true,
+  join: true,
+  manage: true,
+  create: true,
+  create_by_sending: true,
+  edit_profile: true,
+  edit_s: 0,
+  delete_s: 0,
+  clockAhead: 0,
+}
+
+export const loadPermissions = (client: Client, room: string, signal?: AbortSignal): Promise<KnownPermissions> =>
+  getPermissions(client, room, signal).then(
+    ({ now_ms, ...permissions }) => ({ ...permissions, clockAhead: Date.now() - now_ms }),
+    () => unrestricted,
+  )
+
+const stores = new SharedStores<Cell<KnownPermissions>, [room: string]>(unrestricted, (client, room) => {
+  const [store, abort] = [new Cell(unrestricted), new AbortController()]
+  const load = coalesced(abort.signal, async () => store.update(await loadPermissions(client, room, abort.signal)))
+  if (client.state === 'connected') void load()
+  return [store, combined(() => abort.abort(), client.on('node', load))]
+})
+
+/** Returns what the token and the app allow in a room, or for new rooms. Each new connection loads it again. */
+export const usePermissions = (room = ''): KnownPermissions => useSharedStore(stores, useClient(), room)

@@ -1,0 +1,23 @@
+import type { Client } from './starling.js';
+/** What the user's token and app allow. A room's roles restrict the user further. */
+export interface Permissions {
+    send: boolean;
+    join: boolean;
+    /** Covers pins, invitations, moderation and settings. */
+    manage: boolean;
+    create: boolean;
+    /** The user's first message creates the room. */
+    create_by_sending: boolean;
+    edit_profile: boolean;
+    /** How many seconds users have to edit and to delete their own messages. 0 means no limit. */
+    edit_s: number;
+    delete_s: number;
+    /** The node's time, by which those limits and mutes end. */
+    now_ms: number;
+}
+/** Returns the permissions for a room, which need not exist, or for new rooms in general. Nodes before 0.4.0 answer `not_found`. */
+export declare function getPermissions(client: Client, room?: string, signal?: AbortSignal): Promise<Permissions>;
+/** Closes the client, deletes the user's unsent messages, and calls {@link onSignOut} in all tabs. A cache's `clear` includes it. */
+export declare function signOut(client: Client): Promise<void>;
+/** Calls a listener once when the client's user signs out, in this tab or another. Returns a function that removes it. */
+export declare function onSignOut(client: Client, listener: () => void): () => void;

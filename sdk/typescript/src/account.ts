@@ -1,0 +1,55 @@
+import type { Client } from './starling.js'
+
+/** What the user's token and app allow. A room's roles restrict the user further. */
+export interface Permissions {
+  send: boolean
+  join: boolean
+  /** Covers pins, invitations, moderation and settings. */
+  manage: boolean
+  create: boolean
+  /** The user's first message creates the room. */
+  create_by_sending: boolean
+  edit_profile: boolean
+  /** How many seconds users have to edit and to delete their own messages. 0 means no limit. */
+  edit_s: number
+  delete_s: number
+  /** The node's time, by which those limits and mutes end. */
+  now_ms: number
+}
+
+/** Returns the permissions for a room, which need not exist, or for new rooms in general. Nodes before 0.4.0 answer `not_found`. */
+export function getPermissions(client: Client, room = '', signal?: AbortSignal): Promise<Permissions> {
+  return client.query('permissions', room ? [room] : [], signal)
+}
+
+const listeners = new WeakMap<Client, Set<() => void>>()
+const signedOut = new WeakSet<Client>()
+
+const openChannel = ({ app, user }: Client) =>
+  typeof BroadcastChannel === 'undefined' ? undefined : new BroadcastChannel(`starling.sign-out.${JSON.stringify([app, user])}`)
+
+function notify(client: Client): void {
+  if (signedOut.has(client)) return
+  signedOut.add(client)
+  for (const listener of listeners.get(client) ?? []) queueMicrotask(listener)
+}
+
+/** Closes the client, deletes the user's unsent messages, and calls {@link onSignOut} in all tabs. A cache's `clear` includes it. */
+export function signOut(client: Client): Promise<void> {
+  const channel = signedOut.has(client) ? undefined : openChannel(client) // an echo could end the user's next sign-in
+  channel?.postMessage(null)
+  channel?.close()
+  notify(client)
+  return client.closeAndClear()
+}
+
+/** Calls a listener once when the client's user signs out, in this tab or another. Returns a function that removes it. */
+export function onSignOut(client: Client, listener: () => void): () => void {
+  const channel = openChannel(client)
+  if (channel) channel.onmessage = () => notify(client)
+  listeners.set(client, (listeners.get(client) ?? new Set<() => void>()).add(listener))
+  return () => {
+    listeners.get(client)?.delete(listener)
+    channel?.close()
+  }
+}
