@@ -40,6 +40,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/limited"
+	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -117,6 +118,7 @@ type assembly struct {
 
 	usage       *usage.Meter
 	tenants     *tenant.Service
+	moderation  *moderation.Service
 	webhooks    *webhook.Service
 	bots        *catalog.Service
 	functions   *function.Service

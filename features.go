@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/linkpreview"
+	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/offline"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
@@ -43,7 +44,8 @@ import (
 // preSendSteps lists the steps that a client's command passes before it is proposed, in order.
 func (a *assembly) preSendSteps() []router.Step {
 	return []router.Step{
-		// These two come first, so that a refused command causes no work.
+		// These three come first, so that a refused command causes no work.
+		a.moderation.PreSend(),
 		{Name: "space", Plan: func(c room.Command) (router.Plan, error) {
 			return router.Plan{Command: c}, a.space.AdmitSend(&c, a.router.LikelyGroup)
 		}},
@@ -73,6 +75,7 @@ func (a *assembly) buildFeatures() error {
 		Connections: func() map[string]int { return a.door.Apps() },
 		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
+	a.moderation = moderation.New(moderation.Config{Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Tasks: &a.tasks, Log: a.log})
 	a.buildLimited()
 	if err := a.buildAttachments(); err != nil {
 		return err

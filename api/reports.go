@@ -14,7 +14,7 @@ func reportOf(r admin.ReportInfo) *apiv1.Report {
 	report := &apiv1.Report{
 		ReportId: r.ID, Time: timeOf(r.TS), User: r.By, Reason: r.Reason, Note: r.Note, Outcome: r.Outcome, ClosedBy: r.ClosedBy,
 		Message: &apiv1.Message{
-			Room: r.Room, Seq: r.Seq, User: r.User, Type: r.Type, Content: r.Text, Time: timeOf(r.Said),
+			Room: r.Room, Seq: r.Seq, Thread: r.Thread, User: r.User, Type: r.Type, Content: r.Text, Time: timeOf(r.Said),
 			Metadata: metadataOf(string(r.Metadata)), Attachments: attachmentsOf(string(r.Attachments)),
 		},
 	}

@@ -135,12 +135,24 @@ func (service) GetRoom(ctx context.Context, r *apiv1.GetRoomRequest) (*apiv1.Roo
 const roomsOfPage = 500
 
 func (service) ListRooms(ctx context.Context, r *apiv1.ListRoomsRequest) (*apiv1.ListRoomsResponse, error) {
-	rooms, next, err := roomsAfter(ctx, r.PageToken)
+	rooms, next, err := roomsMatching(ctx, r.Query, r.PageToken)
 	if err != nil {
 		return nil, err
 	}
 	missing, err := missingGroups(ctx)
 	return &apiv1.ListRoomsResponse{Rooms: rooms, NextPageToken: next, Incomplete: len(missing) > 0}, err
+}
+
+// roomsMatching is roomsAfter for the rooms whose title has the words, if there are any.
+func roomsMatching(ctx context.Context, words, after string) (rooms []*apiv1.Room, next string, err error) {
+	if words == "" {
+		return roomsAfter(ctx, after)
+	}
+	page, err := query(ctx, admin.FindRooms, admin.FindRoomsArgs{Query: words, After: after})
+	for _, found := range page.Rooms {
+		rooms = append(rooms, &apiv1.Room{Room: found.Room, Seq: found.Seq})
+	}
+	return rooms, page.Next, err
 }
 
 // missingGroups are those whose rooms are in no list now.

@@ -16,7 +16,8 @@ import (
 // selectedApp is an app to restore, with what was revoked in it up to the newest backup.
 type selectedApp struct {
 	archivedApp
-	revocations map[string]directory.Expelled // by user
+	revocations map[string]directory.Expelled   // by user
+	suspensions map[string]directory.Suspension // by user
 	report      appmerge.Report
 	paused      bool
 }
@@ -34,7 +35,7 @@ func (r *restoration) selectApps(ctx context.Context, a *Archive, m *Manifest) e
 			r.done.Settings = append(r.done.Settings, admin.RestoredApp{App: app.Name, Action: admin.AppSkipped})
 		} else if r.App == "" || r.App == app.Name {
 			app.Restoring = ""
-			r.apps[app.Name] = &selectedApp{archivedApp: app, revocations: map[string]directory.Expelled{}}
+			r.apps[app.Name] = &selectedApp{archivedApp: app, revocations: map[string]directory.Expelled{}, suspensions: map[string]directory.Suspension{}}
 			r.apps[app.Name].learn(app)
 		}
 	}
@@ -44,7 +45,7 @@ func (r *restoration) selectApps(ctx context.Context, a *Archive, m *Manifest) e
 	return nil
 }
 
-// learn takes over the deleted keys and revocations of the app's entry in a later backup. It returns
+// learn takes over the deleted keys, revocations and suspensions of the app's entry in a later backup. It returns
 // false if that is a successor, whose users are other people.
 func (s *selectedApp) learn(later archivedApp) bool {
 	related := s.is(later) || appmerge.SharesSecret(s.identity(), later.identity())
@@ -62,6 +63,11 @@ func (s *selectedApp) learn(later archivedApp) bool {
 		deleted = append(deleted, appmerge.NotIn(later.App, appmerge.Records(s.Keys...))...)
 	}
 	s.App = s.report.DropDeletedKeys(s.App, deleted)
+	for _, u := range later.History.Suspensions {
+		if u.At > s.suspensions[u.User].At {
+			s.suspensions[u.User] = u
+		}
+	}
 	for _, e := range later.History.Revocations {
 		if e.Before > s.revocations[e.User].Before {
 			s.revocations[e.User] = e
@@ -102,6 +108,9 @@ func (r *restoration) restoreApps(ctx context.Context, m *Manifest) error {
 		r.done.Settings = append(r.done.Settings, result)
 		if err := r.restoreRevocations(ctx, app); err != nil {
 			return fmt.Errorf("cannot restore the revocations of app %s: %w", app.Name, err)
+		}
+		if err := r.restoreSuspensions(ctx, app); err != nil {
+			return fmt.Errorf("cannot restore the suspensions of app %s: %w", app.Name, err)
 		}
 		if result.Action == admin.AppCreated {
 			r.done.Apps = append(r.done.Apps, app.Name)
@@ -160,6 +169,23 @@ func (r *restoration) restoreRevocations(ctx context.Context, app *selectedApp) 
 	all := slices.SortedFunc(maps.Values(app.revocations), func(x, y directory.Expelled) int { return cmp.Compare(x.Before, y.Before) })
 	for some := range slices.Chunk(all, admin.MaxRestoreBatch) {
 		if _, err := call(ctx, r.caller, admin.RestoreRevocations, admin.RestoreRevocationsArgs{App: app.Name, Revocations: some}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreSuspensions locks suspended users out before any room is restored.
+func (r *restoration) restoreSuspensions(ctx context.Context, app *selectedApp) error {
+	if len(app.suspensions) == 0 || r.DryRun {
+		return nil
+	}
+	if r.caller == nil {
+		return wire.Errorf(wire.CodeUnsupported, "the node's release cannot suspend users: upgrade it")
+	}
+	all := slices.SortedFunc(maps.Values(app.suspensions), func(x, y directory.Suspension) int { return cmp.Compare(x.At, y.At) })
+	for some := range slices.Chunk(all, directory.MaxSuspensionsPerChange) {
+		if _, err := call(ctx, r.caller, admin.RestoreSuspensions, admin.RestoreSuspensionsArgs{App: app.Name, Users: some}); err != nil {
 			return err
 		}
 	}

@@ -19,10 +19,13 @@ func (s *State) Without(apps ...string) *State {
 	return &next
 }
 
-// EventsSince returns the session revocations and room moves that s has and old lacks, for the apps
+// EventsSince returns the session revocations, suspensions and room moves that s has and old lacks, for the apps
 // of both. A node that skips changes must still act on these.
 func (s *State) EventsSince(old *State) (changes []Change) {
 	for _, app := range old.Apps() {
+		if added := s.suspensionsSince(old, app.Name); len(added) > 0 {
+			changes = append(changes, Change{Suspend: Suspensions{App: app.Name, Users: added}})
+		}
 		for _, e := range s.revocations[app.Name] {
 			if !old.Knows(e) {
 				changes = append(changes, Change{Expel: e})

@@ -67,7 +67,7 @@ func (s *State) horizon() uint64 {
 // App returns the app whose entry, placement exceptions or revocations c writes, or "".
 func (c Change) App() string {
 	d := documentOf(c)
-	return cmp.Or(d.App.Name, d.Exception.App, d.Rule.App, d.Issuer.App, d.Settings.App, d.Key.App, d.Hook.App, d.Expelled.App, d.Homes.App, d.Delegation.App)
+	return cmp.Or(d.App.Name, d.Exception.App, d.Rule.App, d.Issuer.App, d.Settings.App, d.Key.App, d.Hook.App, d.Expelled.App, d.Homes.App, d.Delegation.App, d.Suspensions.App)
 }
 
 // endApp deletes an app and records that. The app need not exist: a deletion below LevelLifecycle

@@ -76,6 +76,8 @@ type Change struct {
 	// SetHomes sets the homes of users, and Delegate records a Delegation. Since directory format 8.
 	SetHomes UserHomes
 	Delegate Delegation
+	// Suspend suspends users, or lifts their suspensions. It needs feature level 4.
+	Suspend Suspensions
 }
 
 // The values of Change.Reconcile.
@@ -135,6 +137,7 @@ const (
 	opSiteRemove  = "site.remove"
 	opHomesSet    = "homes.set"
 	opDelegate    = "delegate"
+	opSuspend     = "users.suspend"
 )
 
 // op returns the operation of c, or "" unless exactly one field is set.
@@ -154,7 +157,7 @@ func (c Change) op() string {
 		{opAppSet, c.SetApp}, {opKeyPut, c.PutKey}, {opKeyDelete, c.DeleteKey}, {opHookPut, c.PutHook}, {opUserExpel, c.Expel},
 		{opLevelRaise, c.RaiseLevel}, {opAppEnd, c.EndApp}, {opAppsRelease, c.ReleaseApps}, {opAppReplace, c.ReplaceApp},
 		{opSecretPut, c.PutSecret}, {opSitePut, c.PutSite}, {opSiteRemove, c.RemoveSite},
-		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate},
+		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -210,6 +213,8 @@ type document struct {
 
 	Homes      UserHomes  `json:"homes,omitzero"`
 	Delegation Delegation `json:"delegation,omitzero"`
+
+	Suspensions Suspensions `json:"suspensions,omitzero"`
 }
 
 // Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
@@ -257,8 +262,8 @@ func documentOf(c Change) document {
 		d.V, d.Level = 7, c.RaiseLevel
 	case opAppEnd, opAppsRelease:
 		d.V, d.Deletion, d.Released = 8, c.EndApp, c.ReleaseApps
-	case opHomesSet, opDelegate:
-		d.V, d.Homes, d.Delegation = 8, c.SetHomes, c.Delegate
+	case opHomesSet, opDelegate, opSuspend:
+		d.V, d.Homes, d.Delegation, d.Suspensions = 8, c.SetHomes, c.Delegate, c.Suspend
 	case opSitePut, opSiteRemove:
 		d.V, d.Site, d.SiteRemoval = 8, c.PutSite, c.RemoveSite
 	case opSecretPut:

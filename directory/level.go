@@ -39,7 +39,7 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
-	case c.PutSite.Limited, c.SetHomes.InInboxes:
+	case c.PutSite.Limited, c.SetHomes.InInboxes, d.Op == opSuspend:
 		return LevelDerivedLists
 	case c.SetApp.LinkPreviews, c.PutApp.LinkPreviews, c.ReplaceApp.App.LinkPreviews:
 		return LevelDerivedLists

@@ -37,6 +37,8 @@ type snapshot struct {
 	Secret SecretState `json:"secret,omitzero"`
 
 	Homes map[string]appHomes `json:"homes,omitempty"`
+
+	Suspensions map[string]appSuspensions `json:"suspensions,omitempty"` // since feature level 4
 }
 
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
@@ -44,7 +46,7 @@ type snapshot struct {
 func (s *State) Snapshot() ([]byte, error) {
 	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.directoryReplicas, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level, Secret: s.secret}
 	d.Deletions, d.Released, d.Sites = s.deletions, s.released, s.Sites()
-	d.Homes = s.homes
+	d.Homes, d.Suspensions = s.homes, s.suspensions
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -131,6 +133,9 @@ func Restore(b []byte, rank Rank) (*State, error) {
 	}
 	for app, homes := range d.Homes {
 		s.setAppHomes(app, homes)
+	}
+	for app, users := range d.Suspensions {
+		s.setSuspensions(app, users)
 	}
 	for _, site := range d.Sites {
 		s.loadSite(site)

@@ -33,7 +33,8 @@ type State struct {
 	deletions         []Deletion            // see Deletions
 	released          uint64                // see Released
 	sites             map[string]Site
-	homes             map[string]appHomes // by app
+	homes             map[string]appHomes       // by app
+	suspensions       map[string]appSuspensions // by app
 
 	// Indexes derived from the fields above.
 	keys    map[string]Key
@@ -149,7 +150,7 @@ func (s *State) apply(c Change) *Refusal {
 		s.nodes[c.PutNode.ID] = c.PutNode
 	case opNodeDelete:
 		r = s.deleteNode(c.DeleteNode)
-	case opExceptionPut, opExceptionDelete, opRoomMove, opUserExpel, opHomesSet, opDelegate:
+	case opExceptionPut, opExceptionDelete, opRoomMove, opUserExpel, opHomesSet, opDelegate, opSuspend:
 		return s.applyFrequent(c)
 	case opIssuerPut, opIssuerDelete, opAppSet, opKeyPut, opKeyDelete, opHookPut:
 		r = s.changeApp(c)
@@ -202,6 +203,8 @@ func (s *State) applyFrequent(c Change) *Refusal {
 		return s.moveRoom(c.MoveRoom)
 	case opUserExpel:
 		return s.revokeSessions(c.Expel)
+	case opSuspend:
+		return s.suspend(c.Suspend)
 	case opDelegate:
 		return s.delegate(c.Delegate)
 	}
@@ -237,6 +240,7 @@ func (s *State) deleteApp(name string) *Refusal {
 	s.recordEarlier(was, App{})
 	s.deleteSiteApp(name)
 	s.setAppHomes(name, appHomes{})
+	s.setSuspensions(name, nil)
 	return nil
 }
 
@@ -262,7 +266,8 @@ func (s *State) same(t *State) bool {
 	return s.LastDeletion() == t.LastDeletion() && s.released == t.released && reflect.DeepEqual(s.sites, t.sites) && reflect.DeepEqual(s.homes, t.homes) &&
 		s.level == t.level && s.secret == t.secret && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.directoryReplicas, t.directoryReplicas) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&
-		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.revocations, t.revocations)
+		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.revocations, t.revocations) &&
+		reflect.DeepEqual(s.suspensions, t.suspensions)
 }
 
 // putApp stores a copy of a. Empty lists become nil, as they are after a snapshot.

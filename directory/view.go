@@ -80,6 +80,7 @@ func (s *State) copyApps(from *State, site Site) {
 	for _, app := range site.Apps {
 		s.apps[app] = from.appForSite(site, app)
 		s.setAppHomes(app, from.homes[app])
+		s.setSuspensions(app, from.suspensions[app])
 		if list, ok := from.earlier[app]; ok {
 			s.earlier[app] = list
 		}

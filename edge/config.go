@@ -34,6 +34,8 @@ type Config struct {
 	// Expelled returns when the app last revoked the user's sessions, or zero if it has not. Tokens
 	// issued up to that time are rejected. It may be nil.
 	Expelled func(app, user string) time.Time
+	// CheckUser returns a forbidden error if a user is suspended from an app. It may be nil.
+	CheckUser func(app, user string) error
 	// Quota returns an error if the app may not have another connection on this node. open is its
 	// current number of connections. If Quota is nil, no app has a quota.
 	Quota func(app string, open int) error

@@ -39,7 +39,7 @@ type Credential struct {
 func (d *Door) Vouch(id Identity, check func() error) *Credential {
 	app, _ := d.app(id.App)
 	c := &Credential{Identity: id, door: d, apps: []string{id.App}, check: func() error {
-		if err := d.checkApp(id.App, app); err != nil || check == nil {
+		if err := cmp.Or(d.checkApp(id.App, app), d.checkSuspended(id)); err != nil || check == nil {
 			return err
 		}
 		return check()
@@ -103,7 +103,7 @@ func (d *Door) checkApp(name string, was App) error {
 // checkCaller returns an error if c would not be authenticated now, or with other permissions. It
 // verifies no signature: it checks that the key that did is still in place.
 func (d *Door) checkCaller(c *caller) error {
-	if err := d.checkApp(c.App, c.app); err != nil {
+	if err := cmp.Or(d.checkApp(c.App, c.app), d.checkSuspended(c.Identity)); err != nil {
 		return err
 	}
 	switch {

@@ -135,7 +135,7 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 	}
 	c.audienceClaim, c.issuerKey = c.AudienceClaim, c.IssuerKey
 	is, err := d.callerOf(c.jwtClaims, key)
-	if c.Guest && wire.Code(err) == wire.CodeUnavailable { // a new session would have another user ID
+	if code := wire.Code(err); c.Guest && (code == wire.CodeUnavailable || code == wire.CodeForbidden) { // a new session would have another user ID
 		return nil, err
 	}
 	if err != nil || is.app.ID != c.AppID {
@@ -172,7 +172,11 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
 	claims.Name, claims.Picture, claims.Home, claims.issuerKey = string(c.Name), string(c.Picture), string(c.Home), c.issuerKey
 	app, _ := d.app(c.App)
-	return &caller{Identity: d.identity(claims, rooms, k, c.App), claims: claims, key: k, app: app}, nil
+	id := d.identity(claims, rooms, k, c.App)
+	if err := d.checkSuspended(id); err != nil {
+		return nil, err
+	}
+	return &caller{Identity: id, claims: claims, key: k, app: app}, nil
 }
 
 // resumeToken returns a token with which c can resume on any node until its own token expires. The

@@ -29,7 +29,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-
 
 // consolePolicy confines the console to its own files and its own node. Browsers that support
 // Trusted Types also refuse to parse any string as HTML.
-const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; " +
+const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
 	"form-action 'none'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 // ChatPath is the prefix of the chat pages on a node: an app's page is at ChatPath + app + "/".

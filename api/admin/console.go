@@ -6,7 +6,16 @@ type ConsoleLinkArgs struct {
 	Name string
 	// App limits the session to one app; "" = an operator's session.
 	App string `arg:"optional"`
+	// Role limits what the session may do; "" = ConsoleRoleAdmin.
+	Role string `arg:"optional"`
 }
+
+// The roles of a console session.
+const (
+	ConsoleRoleAdmin     = "admin"
+	ConsoleRoleModerator = "moderator" // only with an app
+	ConsoleRoleReadOnly  = "read-only"
+)
 
 // ConsoleLinkInfo is the result of ConsoleLink.
 type ConsoleLinkInfo struct {

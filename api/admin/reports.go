@@ -35,6 +35,8 @@ type ReportInfo struct {
 	Type string `json:"type,omitempty"`
 	Text string `json:"text"`
 	Said int64  `json:"said"` // when it was sent, Unix ms
+	// Thread is the seq of the root message if the message is a reply in a thread.
+	Thread uint64 `json:"thread,omitzero"`
 	// Metadata is a JSON object and Attachments a JSON array. Either is omitted if it is too large to store.
 	Metadata    RawJSON `json:"metadata,omitempty"`
 	Attachments RawJSON `json:"attachments,omitempty"`

@@ -39,6 +39,8 @@ type AppHistory struct {
 	Homes []directory.UserHome `json:"homes,omitempty"`
 	// InboxHomes reports that the app's inboxes may hold further homes.
 	InboxHomes bool `json:"inbox_homes,omitzero"`
+	// Suspensions include the lifted ones.
+	Suspensions []directory.Suspension `json:"suspensions,omitempty"`
 }
 
 // ExportReplicaArgs are the arguments of [ExportReplica].

@@ -5,6 +5,8 @@ type ConsoleSession struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 	App  string `json:"app,omitempty"` // "" = an operator
+	// Role is as in admin.ConsoleLinkArgs.
+	Role string `json:"role,omitempty"`
 	// Lacks are the scopes that the key of the link's creator did not have, as a grant.Scope.
 	Lacks uint8 `json:"lacks,omitzero"`
 	// OperatorKeys and AppKeys are fingerprints of the keys that existed when the link was created.

@@ -22,6 +22,16 @@ type RoomsArgs struct {
 // Rooms lists the rooms in a node's replicas.
 var Rooms = define[RoomsArgs, []admin.RoomInfo]("rooms.here")
 
+// FindRoomsArgs are the arguments of FindRooms.
+type FindRoomsArgs struct {
+	App   string `arg:"envelope"`
+	Query string
+	After string `arg:"optional"`
+}
+
+// FindRooms searches the titles in a node's replicas, and returns one page.
+var FindRooms = define[FindRoomsArgs, []admin.FoundRooms]("rooms.find.here")
+
 // SurvivorsArgs names a group. With AcceptLoss, the node's replica continues alone in a new epoch.
 type SurvivorsArgs struct {
 	Group      uint32

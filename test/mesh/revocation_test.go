@@ -37,6 +37,9 @@ var authorityLosses = []authorityLoss{
 		_, err := h.backend.DisconnectUser(h.t.Context(), &apiv1.DisconnectUserRequest{User: "alice"})
 		ok(h.t, err)
 	}},
+	{name: "user-suspended", ends: viaToken, apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "alice", "false") }},
+	{name: "issuer-user-suspended", holder: "issuer", ends: viaToken, apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "alice", "false") }},
+	{name: "other-user-suspended", apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "bob", "false") }},
 	{name: "console-revoked", ends: viaConsole, apply: func(h *accessHolder) { h.operate("console.revoke", h.console.Name) }},
 	{name: "other-key-deleted", apply: func(h *accessHolder) { h.edit("apps.keys.delete", "spare") }},
 	{name: "harmless-settings", apply: func(h *accessHolder) { h.edit("apps.set", "guests=no", "edit=5", "origins="+accessOrigin) }},

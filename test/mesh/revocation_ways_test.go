@@ -210,7 +210,7 @@ func (p *accessPoint) watchEnd(wait func() string) accessProbe {
 	return func() string {
 		select {
 		case state = <-end:
-			if strings.Contains(state, wire.CodeTokenExpired) {
+			if strings.Contains(state, wire.CodeTokenExpired) || strings.Contains(state, suspendedText) {
 				state = accessEnded
 			}
 		default:
@@ -274,7 +274,7 @@ func (p *accessPoint) grpcStream(h *accessHolder) accessProbe {
 		defer stream.Close()
 		for stream.Receive() {
 		}
-		return codeOf(stream.Err())
+		return fmt.Sprint(codeOf(stream.Err()), stream.Err())
 	})
 }
 
@@ -294,7 +294,8 @@ func (p *accessPoint) httpStream(h *accessHolder) accessProbe {
 // accessOf returns the result of a probe for an HTTP response.
 func accessOf(status int, body string) string {
 	switch {
-	case status == http.StatusUnauthorized, strings.Contains(body, "has just ended the user's sessions"), strings.Contains(body, "has not fetched the key set"):
+	case status == http.StatusUnauthorized, strings.Contains(body, suspendedText),
+		strings.Contains(body, "has just ended the user's sessions"), strings.Contains(body, "has not fetched the key set"):
 		return accessEnded
 	case status == http.StatusOK, status == http.StatusNotFound && strings.Contains(body, "lobby"):
 		return accessOpen

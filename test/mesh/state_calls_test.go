@@ -42,8 +42,10 @@ var apiCalls = map[string]apiCall{
 	"GetPushPreferences":    readsApp.with(`{"user":"mira"}`),
 	"GetRoom":               readsApp.with(`{"room":"team"}`, `{"room":"shed"}`),
 	"GetUserHome":           readsApp.with(`{"user":"traveler"}`),
+	"GetSuspensions":        readsApp.with(`{"users":["troll","mira"]}`),
 	"GetThread":             readsApp.with(`{"user":"odo","room":"team","thread":<message>}`),
 	"ListApps":              readsApp.with(`{}`),
+	"ListAuditEntries":      readsApp.with(`{}`),
 	"ListBlocks":            readsApp.with(`{"user":"mira"}`),
 	"ListBots":              readsApp.with(`{}`),
 	"ListConversations":     readsApp.with(`{"user":"mira"}`, `{"user":"odo"}`, `{"user":"ben"}`, `{"user":"ida"}`),
@@ -131,6 +133,7 @@ var apiCalls = map[string]apiCall{
 	"SetMemberMetadata":  {kind: fillsContent},
 	"SetRole":            {kind: fillsContent},
 	"SetSetting":         {kind: fillsContent},
+	"SuspendUser":        {kind: fillsContent},
 	"UpdateConversation": {kind: fillsContent},
 	"UpdateProfile":      {kind: fillsContent},
 

@@ -50,6 +50,9 @@ func (w *stateWorld) fillApp() {
 		time.Sleep(time.Second)
 	}
 	w.call("DisconnectUser", `{"user":"troll"}`)
+	w.call("SuspendUser", `{"user":"troll"}`)
+	w.call("SuspendUser", `{"user":"mira","reason":"$user.suspension"}`)
+	w.call("SuspendUser", `{"user":"mira","undo":true}`)
 }
 
 // notesFunction copies messages to all the places that a function can write to.

@@ -122,6 +122,9 @@ func (j *jump) lostChanges(old, recovered *directory.State) (lists [][]directory
 				changes = append(changes, directory.Change{Expel: e})
 			}
 		}
+		for some := range slices.Chunk(old.Suspensions(app.Name), directory.MaxSuspensionsPerChange) {
+			changes = append(changes, directory.Change{Suspend: directory.Suspensions{App: app.Name, Users: some}})
+		}
 		lists = append(lists, append(changes, sites...))
 	}
 	return lists

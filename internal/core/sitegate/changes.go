@@ -38,7 +38,7 @@ func (s scope) mayChange(a peerop.SiteChangeArgs, _ direction) bool {
 	case c.SetApp.App != "":
 		return s.hasApp(c.SetApp.App) && operatorSettings(c.SetApp.Settings) == operatorSettings(c.SetApp.Was)
 	}
-	return s.hasApp(cmp.Or(c.Expel.App, c.PutHook.App, c.SetHomes.App)) || s.hasNode(cmp.Or(c.LeaveNode, c.StayNode, c.DeleteNode, c.RevokeNode))
+	return s.hasApp(cmp.Or(c.Expel.App, c.Suspend.App, c.PutHook.App, c.SetHomes.App)) || s.hasNode(cmp.Or(c.LeaveNode, c.StayNode, c.DeleteNode, c.RevokeNode))
 }
 
 // operatorSettings clears the settings that an app's backend may change at a site.

@@ -136,6 +136,14 @@ func limitRooms() {
 	limitOp(peerop.Carries, readableRoom[peerop.CarriesArgs](), nil)
 	limitOp(peerop.RoomTraffic, nil, readableRoom[admin.RoomHomeArgs]())
 	limitOp(peerop.SiteAccess, readableRoom[peerop.SiteAccessArgs](), anyArgs)
+	limitWith(peerop.FindRooms, checks[peerop.FindRoomsArgs, []admin.FoundRooms]{
+		toSite: anyArgs[peerop.FindRoomsArgs],
+		answer: func(l *limit, _ peerop.FindRoomsArgs, pages *[]admin.FoundRooms) {
+			for i, page := range *pages {
+				(*pages)[i].Rooms = slices.DeleteFunc(page.Rooms, func(r admin.RoomInfo) bool { return !l.site.MayStore(r.Room) })
+			}
+		},
+	})
 	limitWith(peerop.Rooms, checks[peerop.RoomsArgs, []admin.RoomInfo]{
 		fromSite: ownUser[peerop.RoomsArgs]("Reader"), toSite: anyArgs[peerop.RoomsArgs],
 		answer: func(l *limit, _ peerop.RoomsArgs, rooms *[]admin.RoomInfo) {

@@ -26,6 +26,7 @@ var appRules = []rule{
 	ofApp(peerop.UserOnline, bothWays),
 	ofApp(peerop.ConnectedUsers, bothWays),
 	ofApp(peerop.Rooms, bothWays),
+	ofApp(peerop.FindRooms, bothWays),
 	ofApp(peerop.ShowRoom, bothWays),
 	ofApp(peerop.Reactions, bothWays),
 	ofApp(peerop.SearchInbox, bothWays),

@@ -100,6 +100,9 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 	if !ok || !g.holds(withSiteKeys(state, app, g), upload) || s.cfg.Revoked(l.App, g.User).UnixMilli() > g.Revoked {
 		return errURLRevoked
 	}
+	if !g.Backend && state.Suspended(l.App, g.User) {
+		return errURLRevoked
+	}
 	if g.IssuerKey != "" {
 		if err := s.cfg.CheckIssuerKey(app, g.IssuerKey); wire.Code(err) == wire.CodeOverloaded {
 			return err // the node is fetching the issuer's keys

@@ -149,6 +149,9 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 		return dec.Err()
 	}
 	rt, c := s.cfg.Router, d.Command()
+	if s.cfg.Cluster.State().Suspended(c.ID.App, c.User) {
+		return nil // it must not appear when the suspension is lifted
+	}
 	if s.cfg.Cluster.Reserved(c.ID) {
 		c.Access = room.Members // so that the send creates no room
 	}

@@ -51,7 +51,7 @@ func (s *Service) deliver(job delivery) (r report) {
 	defer cancel()
 	for _, m := range job.messages {
 		<-m.ready
-		if m.empty {
+		if m.empty || s.suspended(job.inbox.ID) {
 			r.done = append(r.done, m)
 			continue
 		}
@@ -71,6 +71,11 @@ func (s *Service) deliver(job delivery) (r report) {
 		r.done, r.badge, r.allRead = append(r.done, m), &result.badge, result.allRead
 	}
 	return r
+}
+
+// suspended reports whether the owner of an inbox is suspended. The devices stay registered.
+func (s *Service) suspended(inbox room.ID) bool {
+	return s.cfg.Cluster.State().Suspended(inbox.App, ownerOf(inbox))
 }
 
 // outcome is the result of a request, with fields as in report.

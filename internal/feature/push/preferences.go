@@ -59,6 +59,9 @@ func (p preferences) suppresses(a *alert, now time.Time) bool {
 
 // QuietHours is a hook.QuietFunc.
 func (s *Service) QuietHours(group uint32, inbox room.ID) (func(time.Time) bool, error) {
+	if s.suspended(inbox) { // the backend would turn an offline event into a notification
+		return func(time.Time) bool { return true }, nil
+	}
 	var p preferences
 	decrypter := s.cfg.Keys.Decrypter(inbox)
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { p = localPreferences(r, decrypter.Decode, inbox) })

@@ -61,6 +61,10 @@ func (s *Service) test(ctx context.Context, p relay.Peer, a admin.TestPushArgs) 
 
 func (s *Service) testDevice(ctx context.Context, credentials provider.Credentials, d device, n provider.Notification) admin.PushOutcome {
 	outcome := admin.PushOutcome{Device: d.name, Provider: d.Provider, Outcome: admin.PushSkipped}
+	if s.suspended(inboxOf(n.App, n.User)) {
+		outcome.Reason = "the user is suspended"
+		return outcome
+	}
 	if d.Provider == provider.Other {
 		outcome.Reason = "the app's backend sends to this device"
 		return outcome

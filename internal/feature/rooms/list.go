@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -39,7 +40,7 @@ func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs)
 		group, _ := s.cfg.Cluster.State().Group(status.ID)
 		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) {
 			for _, info := range listPage(r, a) {
-				if info.ID != cluster.DirectoryRoom && !room.NodesOnly(info.ID.Room) {
+				if info.ID != cluster.DirectoryRoom && info.ID.Room != moderation.AuditRoom && !room.NodesOnly(info.ID.Room) {
 					infos = append(infos, admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: status.ID, Region: group.Region})
 				}
 			}
@@ -51,7 +52,7 @@ func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs)
 
 // listPage returns the next rooms of a replica without the companions, which sort next to each other.
 func listPage(r consensus.Reader, a peerop.RoomsArgs) []room.Info {
-	const limit = maxRooms + 2 // two others may be hidden
+	const limit = maxRooms + 3 // three others may be hidden
 	rooms := room.ListFor(r, a.App, a.Reader, a.After, limit)
 	first := slices.IndexFunc(rooms, func(info room.Info) bool { _, is := room.CompanionOf(info.ID.Room); return is })
 	if first < 0 {

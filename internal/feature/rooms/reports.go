@@ -90,6 +90,7 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 		return none, err
 	}
 	report.User, report.Type, report.Text, report.Said = e.User, e.Type, e.Content, e.TsMs
+	report.Thread = e.Detail.GetThread()
 	report.Attachments, report.ForwardedFrom = rawJSON(e.Detail.GetAttachments()), e.Detail.GetForward().GetUser()
 	if report.ForwardedFrom == "" { // erasing the forwarder would not find their metadata here
 		report.Metadata = rawJSON(e.Detail.GetMetadata())

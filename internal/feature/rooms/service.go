@@ -42,6 +42,8 @@ func New(cfg Config) *Service {
 	reg := cfg.Registry
 	query.Handle(reg, admin.Rooms, s.list)
 	query.Handle(reg, peerop.Rooms, s.listLocal)
+	query.Handle(reg, admin.FindRooms, s.find)
+	query.Handle(reg, peerop.FindRooms, s.findLocal)
 	query.Handle(reg, admin.MissingGroups, func(context.Context, relay.Peer, admin.NoArgs) ([]uint32, error) {
 		return cfg.Cluster.UnreachableGroups(), nil
 	})

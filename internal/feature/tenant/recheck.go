@@ -27,7 +27,7 @@ func (s *Service) directoryChanged(a dirsync.Applied) {
 	for _, was := range a.Old.Apps() {
 		now, exists := a.New.App(was.Name)
 		deleted := !exists || now.ID != was.ID
-		if deleted || replaced || lostSiteKey || mayRevoke(was, now) {
+		if deleted || replaced || lostSiteKey || a.Change.Suspend.App == was.Name || mayRevoke(was, now) {
 			s.recheck(was.Name)
 		}
 		if deleted {

@@ -3,8 +3,6 @@ package console
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -17,12 +15,6 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/wire"
 )
-
-// auditedFields are the fields of a request that say what it changes. None holds a secret or message text.
-var auditedFields = strings.Fields("app room rooms user users actAs node group region name seq uptoSeq role undo until keyId reportId outcome id")
-
-// maxAuditedBytes limits each value in the audit log, and the error response that is read for its code.
-const maxAuditedBytes = 300
 
 // identity returns the rights with which a session acts in an app, or in the cluster if app is empty.
 // Inside an app, operators and its administrators have the rights of its backend.
@@ -62,7 +54,7 @@ func (c *Console) callerOf(token string) (api.Caller, error) {
 	}), nil
 }
 
-// call passes a request to the API, and audits it unless it only reads.
+// call passes a request to the API if the role allows it, and audits it unless it only reads.
 func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 	s, err := c.authenticate(w, r)
 	if err != nil {
@@ -73,6 +65,11 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 		return readError(err)
 	}
 	method, app := r.PathValue("method"), r.Header.Get(appHeader)
+	fields := fieldsOf(body)
+	if err := authorize(s, r.PathValue("service"), method, fields); err != nil {
+		c.audit(s, app, method, fields, err)
+		return err
+	}
 	inner := r.Clone(r.Context())
 	inner.URL = &url.URL{Path: "/" + r.PathValue("service") + "/" + method}
 	inner.Body = io.NopCloser(bytes.NewReader(body))
@@ -84,66 +81,11 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 	}
 	result := &outcome{ResponseWriter: w}
 	c.api.ServeHTTP(result, inner)
-	by := userOf(s.Name)
-	if app, _ = url.PathUnescape(app); cmp.Or(s.App, app) != "" {
-		by = fmt.Sprintf("%.*s/%s", maxAuditedBytes, cmp.Or(s.App, app), by)
-	}
-	audit := c.cfg.Registry.AuditEach
-	if method == "MoveRoom" { // it is repeated until it is done
-		audit = c.cfg.Registry.Audit
-	}
-	audit(by, fmt.Sprintf("console %.64s", method), result.err(), subjectOf(body))
+	c.audit(s, app, method, fields, result.err())
 	return nil
 }
 
 // onlyReads reports whether a method changes nothing, by the API's naming rules.
 func onlyReads(method string) bool {
 	return strings.HasPrefix(method, "Get") || strings.HasPrefix(method, "List") || strings.HasPrefix(method, "Search")
-}
-
-// subjectOf returns the audited fields of a request, in either of their JSON spellings.
-func subjectOf(body []byte) string {
-	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(body, &fields) // the API has refused an invalid body
-	var subject []string
-	for _, audited := range auditedFields {
-		for name, value := range fields {
-			if strings.EqualFold(strings.ReplaceAll(name, "_", ""), audited) && value[0] != '{' {
-				subject = append(subject, fmt.Sprintf("%s=%.*s", audited, maxAuditedBytes, strings.Trim(string(value), `"`)))
-			}
-		}
-	}
-	return strings.Join(subject, " ")
-}
-
-// outcome records whether a response is an error.
-type outcome struct {
-	http.ResponseWriter
-	failed bool
-	body   []byte // the start of an error
-}
-
-func (o *outcome) WriteHeader(status int) {
-	o.failed = status != http.StatusOK
-	o.ResponseWriter.WriteHeader(status)
-}
-
-func (o *outcome) Write(b []byte) (int, error) {
-	if o.failed {
-		o.body = append(o.body, b[:min(len(b), maxAuditedBytes-len(o.body))]...)
-	}
-	return o.ResponseWriter.Write(b)
-}
-
-// Unwrap serves http.ResponseController.
-func (o *outcome) Unwrap() http.ResponseWriter { return o.ResponseWriter }
-
-// err returns nil after a success, and else an error with the response's code.
-func (o *outcome) err() error {
-	if !o.failed {
-		return nil
-	}
-	_, rest, _ := bytes.Cut(o.body, []byte(`"code":"`))
-	code, _, _ := bytes.Cut(rest, []byte(`"`))
-	return &wire.Error{Code: cmp.Or(string(code), wire.CodeInternal)}
 }

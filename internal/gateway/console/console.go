@@ -1,7 +1,8 @@
 // Package console is the server side of the admin console. It exchanges one-time links for
 // session cookies, and passes the page's calls to the API with the rights of their session.
 //
-// A cookie is signed, and every node accepts it. Calls that change something are audited.
+// A cookie is signed, and every node accepts it. It names a person and a role, which limits
+// the methods that the session may call. Calls that change something are audited.
 package console
 
 import (
@@ -50,6 +51,8 @@ type Config struct {
 	Caller func(id edge.Identity, check func() error) api.Caller
 	// Revoked returns when the sessions of a user of an app were last revoked, or the zero time.
 	Revoked func(app, user string) time.Time
+	// Record adds an action to an app's audit log.
+	Record func(app string, e admin.AuditEntry)
 }
 
 // Console serves the requests below Path.

@@ -168,7 +168,7 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) error {
 	if s.Renewed = c.cfg.Cluster.Clock.Latest().UnixMilli(); !c.valid(s) {
 		return errInvalidLink
 	}
-	c.cfg.Registry.Audit(userOf(s.Name), "console sign-in", nil, r.RemoteAddr, s.App)
+	c.cfg.Registry.Audit(userOf(s.Name), "console sign-in", nil, r.RemoteAddr, s.App, s.Role)
 	setCookie(w, c.encode(s), 0)
 	describe(w, s)
 	return nil
@@ -182,13 +182,14 @@ func (c *Console) showSession(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+// describe writes a session for the page. The key role holds its reach, and access its role.
 func describe(w http.ResponseWriter, s session) {
 	role := "app"
 	if s.App == "" {
 		role = "operator"
 	}
 	expires := time.UnixMilli(s.Created).Add(sessionLifetime).UTC().Format(time.RFC3339)
-	writeJSON(w, http.StatusOK, map[string]string{"name": s.Name, "role": role, "app": s.App, "expires": expires})
+	writeJSON(w, http.StatusOK, map[string]any{"name": s.Name, "role": role, "app": s.App, "expires": expires, "access": roleOf(s), "methods": roleMethods[s.Role]})
 }
 
 // signOut removes the cookie and revokes its session, so that a copy is useless too.

@@ -23,7 +23,7 @@ var messages = {
   CreateRoomRequest: { "room": ["string"], "access": ["Access"], "actAs": ["string"], "clientMsgId": ["string"], "time": ["Date", "optional"], "members": ["string", "list"], "settings": ["string", "map"] },
   GetRoomRequest: { "room": ["string"] },
   Room: { "room": ["string"], "access": ["Access"], "seq": ["number"], "messages": ["number"], "members": ["number"], "settings": ["string", "map"], "pinned": ["number", "list"], "hidesHistory": ["boolean"] },
-  ListRoomsRequest: { "pageToken": ["string"] },
+  ListRoomsRequest: { "pageToken": ["string"], "query": ["string"] },
   ListRoomsResponse: { "rooms": ["Room", "list"], "nextPageToken": ["string"], "incomplete": ["boolean"] },
   SetSettingRequest: { "room": ["string"], "name": ["string"], "value": ["string"], "actAs": ["string"], "clientMsgId": ["string"] },
   DeleteRoomRequest: { "room": ["string"], "actAs": ["string"], "clientMsgId": ["string"] },
@@ -313,6 +313,13 @@ var messages = {
   SetUserHomesRequest: { "users": ["string", "list"], "home": ["string"] },
   SetUserHomesResponse: { "homes": ["UserHome", "list"] },
   SetMemberMetadataRequest: { "room": ["string"], "user": ["string"], "metadata": ["JsonObject", "optional"], "actAs": ["string"], "clientMsgId": ["string"] },
+  SuspendUserRequest: { "user": ["string"], "undo": ["boolean"], "reason": ["string"] },
+  Suspension: { "user": ["string"], "since": ["Date", "optional"] },
+  GetSuspensionsRequest: { "users": ["string", "list"] },
+  GetSuspensionsResponse: { "suspensions": ["Suspension", "list"] },
+  ListAuditEntriesRequest: { "pageToken": ["string"] },
+  ListAuditEntriesResponse: { "entries": ["AuditEntry", "list"], "nextPageToken": ["string"] },
+  AuditEntry: { "entryId": ["number"], "time": ["Date", "optional"], "actor": ["string"], "action": ["string"], "fields": ["string", "map"], "reason": ["string"] },
   Profile: { "user": ["string"], "name": ["string"], "avatar": ["string"], "fields": ["string", "map"], "version": ["number"], "restricted": ["boolean"], "stale": ["boolean"] },
   GetProfileRequest: { "user": ["string"] },
   GetProfilesRequest: { "users": ["string", "list"], "fresh": ["boolean"] },
@@ -581,6 +588,12 @@ var services = {
   },
   members: {
     setMemberMetadata: { "path": "MemberService/SetMemberMetadata", "input": "SetMemberMetadataRequest", "output": "Ack", "retry": "keyed" }
+  },
+  moderations: {
+    suspendUser: { "path": "ModerationService/SuspendUser", "input": "SuspendUserRequest", "output": "Suspension", "retry": "once" },
+    getSuspensions: { "path": "ModerationService/GetSuspensions", "input": "GetSuspensionsRequest", "output": "GetSuspensionsResponse", "retry": "read" },
+    listAuditEntries: { "path": "ModerationService/ListAuditEntries", "input": "ListAuditEntriesRequest", "output": "ListAuditEntriesResponse", "retry": "read" },
+    iterAuditEntries: { "path": "ModerationService/ListAuditEntries", "input": "ListAuditEntriesRequest", "output": "ListAuditEntriesResponse", "retry": "read", "paging": { "items": "entries", "token": "pageToken", "next": "nextPageToken" } }
   },
   profiles: {
     getProfile: { "path": "ProfileService/GetProfile", "input": "GetProfileRequest", "output": "Profile", "retry": "read" },

@@ -16,12 +16,13 @@ import (
 func (a *app) usersCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "users", Short: "Manage users' profiles, block lists and data", GroupID: cli.GroupMesh,
-		Long:    "Set and find users' profiles, block users, export a user's data, or erase a user from an app.",
+		Long:    "Set and find users' profiles, block or suspend users, export a user's data, or erase a user from an app.",
 		Example: "  edge-node users set bob --name 'Bob Smith'\n  edge-node users export bob --app demo --json\n  edge-node users erase bob --app demo --yes",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.blockCommands()...)
+	cmd.AddCommand(a.suspensionCommands()...)
 	cmd.AddCommand(a.usersListCommand(), a.usersShowCommand(), a.usersSetCommand(), a.usersHomeCommand(), a.usersImportCommand(), a.exportUserCommand(), a.eraser(eraser{
 		use: "erase USER", arg: "USER", short: "Erase a user and the user's messages",
 		long: `Erase a user from all rooms of an app and purge the data from all disks. Another member
@@ -37,7 +38,8 @@ Caches keep them for up to an hour.
 Kept: a placeholder for each message, with the user ID, client_msg_id, mentions and a
 hash of the text (salted from feature level 3, so that it cannot confirm a guess); the
 names of rooms and settings; the outcomes of other users' reports that the user closed;
-bans by or of the user; text or files that other users or bots put into their own
+bans by or of the user; a suspension, and audit log entries without a reason;
+text or files that other users or bots put into their own
 messages; and the state of functions, their logs for an hour and the results of calls
 for a day. The guide "Deletion and erasure" has the full list.
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,14 +32,17 @@ func Commands(shared *cli.App) []*cobra.Command {
 func (a *app) linkCommand() *cobra.Command {
 	var args admin.ConsoleLinkArgs
 	var base string
+	roles := []string{admin.ConsoleRoleAdmin, admin.ConsoleRoleModerator, admin.ConsoleRoleReadOnly}
 	cmd := &cobra.Command{
 		Use: "console", GroupID: cli.GroupMesh, Short: "Print a link that signs in to the admin console",
 		Long: `Print a link that signs in to the admin console. It works once, within 10 minutes, at
 any node of the cluster. The session ends after 12 hours, or after an hour without use.
 
 Without --app, the session is an operator's: it can change everything. With --app, it
-can only administer that app.`,
-		Example: "  edge-node console --data ./node\n  edge-node console --app shop --name maria --url https://chat.example.com",
+can only administer that app. --role limits it further: a moderator reads the app's
+rooms and reports, deletes messages, and mutes, removes, bans and suspends users. A
+read-only session sees the same pages as an administrator, and changes nothing.`,
+		Example: "  edge-node console --data ./node\n  edge-node console --app shop --name maria --role moderator --url https://chat.example.com",
 		Args:    cli.NoSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if u, err := url.Parse(base); base != "" && (err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "") {
@@ -47,6 +51,12 @@ can only administer that app.`,
 			if cmd.Flags().Changed("app") && args.App == "" { // an unset shell variable must not yield an operator's link
 				return cli.Usagef("--app is empty: name an app, or leave the flag out for an operator's link")
 			}
+			if cmd.Flags().Changed("role") && !slices.Contains(roles, args.Role) {
+				return cli.Usagef("invalid --role %q: use one of %s", args.Role, strings.Join(roles, ", "))
+			}
+			if args.Role == admin.ConsoleRoleModerator && args.App == "" {
+				return cli.Usagef("--role moderator requires --app")
+			}
 			args.Name = cmp.Or(args.Name, os.Getenv("USER"), os.Getenv("USERNAME"), "operator")
 			return a.printLink(cmd.Context(), strings.TrimRight(base, "/"), args)
 		},
@@ -54,6 +64,8 @@ can only administer that app.`,
 	cmd.Flags().StringVar(&args.App, "app", "", "limit the session to this app")
 	cmd.Flags().StringVar(&args.Name, "name", "", "name of the person in the audit log (default: your login name)")
 	cmd.Flags().StringVar(&base, "url", "", "URL at which browsers reach the cluster (default: the address that a node advertises to clients)")
+	cmd.Flags().StringVar(&args.Role, "role", "", "admin, moderator or read-only (default: admin)")
+	cli.Must(cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("name", cobra.NoFileCompletions))
 	cli.Must(cmd.RegisterFlagCompletionFunc("url", cobra.NoFileCompletions))

@@ -80,6 +80,8 @@ export interface Room {
 export interface ListRoomsRequest {
     /** The next_page_token of the previous page. Empty for the first page. */
     pageToken: string;
+    /** Lists only rooms whose title contains each of these words, and no direct conversations. A page may then be empty without being the last. Requires act_as and feature level 4. */
+    query: string;
 }
 /** ListRoomsResponse is a page of rooms. */
 export interface ListRoomsResponse {
@@ -2614,6 +2616,54 @@ export interface SetMemberMetadataRequest {
     actAs: string;
     clientMsgId: string;
 }
+/** The request of SuspendUser. */
+export interface SuspendUserRequest {
+    user: string;
+    /** Lifts the suspension. */
+    undo: boolean;
+    /** For the audit log, at most 1,024 bytes. The user does not see it. */
+    reason: string;
+}
+/** Whether a user is suspended. */
+export interface Suspension {
+    user: string;
+    /** Not set if the user is not suspended. */
+    since?: Date;
+}
+/** The request of GetSuspensions. */
+export interface GetSuspensionsRequest {
+    users: string[];
+}
+/** The response of GetSuspensions. */
+export interface GetSuspensionsResponse {
+    suspensions: Suspension[];
+}
+/** The request of ListAuditEntries. */
+export interface ListAuditEntriesRequest {
+    /** The next_page_token of the previous page. Empty for the first page. */
+    pageToken: string;
+}
+/** A page of the audit log. */
+export interface ListAuditEntriesResponse {
+    entries: AuditEntry[];
+    /** Empty on the last page. */
+    nextPageToken: string;
+}
+/** A successful action. */
+export interface AuditEntry {
+    entryId: number;
+    time?: Date;
+    /** The user of the token, or console:NAME. */
+    actor: string;
+    /** The method, such as BanMember. */
+    action: string;
+    /** The fields of the request that say what it changed, such as room and user. */
+    fields: {
+        [key: string]: string;
+    };
+    /** The reason for a suspension. */
+    reason: string;
+}
 /** What the users of an app see of one user. */
 export interface Profile {
     user: string;
@@ -3616,6 +3666,17 @@ export interface MemberService {
     /** Replaces the metadata of a member. Members can set their own, and admins that of any member. It is deleted when the member leaves the room. */
     setMemberMetadata(request?: Input<SetMemberMetadataRequest>, options?: CallOptions): Promise<Ack>;
 }
+/** Locks users out of the whole app, and shows who did what. Requires act_as. */
+export interface ModerationService {
+    /** Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the error forbidden. Repeating a call changes nothing. The limit is 60 calls per minute per app and node, shared with changes to settings and hooks. Requires the scope manage and feature level 4. */
+    suspendUser(request?: Input<SuspendUserRequest>, options?: CallOptions): Promise<Suspension>;
+    /** Returns the suspended ones among up to 200 users. Requires the scope read. */
+    getSuspensions(request?: Input<GetSuspensionsRequest>, options?: CallOptions): Promise<GetSuspensionsResponse>;
+    /** Lists the app's suspensions and the changes that were made in the console, newest first. Requires the scope read. */
+    listAuditEntries(request?: Input<ListAuditEntriesRequest>, options?: CallOptions): Promise<ListAuditEntriesResponse>;
+    /** Yields the items of all pages of `listAuditEntries`. */
+    iterAuditEntries(request?: Input<ListAuditEntriesRequest>, options?: CallOptions): AsyncGenerator<AuditEntry>;
+}
 /** Reads and changes user profiles, and finds users. */
 export interface ProfileService {
     /** Returns one user's profile. Fails with not_found if the user has neither a profile nor an inbox. */
@@ -3754,6 +3815,8 @@ export declare class Services {
     readonly homes: HomeService;
     /** Manages the custom data of room members. ListMembers returns it. */
     readonly members: MemberService;
+    /** Locks users out of the whole app, and shows who did what. Requires act_as. */
+    readonly moderations: ModerationService;
     /** Reads and changes user profiles, and finds users. */
     readonly profiles: ProfileService;
     /** Sets up push notifications and manages devices. */

@@ -306,6 +306,13 @@ from .homes_pb import UserHome
 from .homes_pb import SetUserHomesRequest
 from .homes_pb import SetUserHomesResponse
 from .members_pb import SetMemberMetadataRequest
+from .moderation_pb import SuspendUserRequest
+from .moderation_pb import Suspension
+from .moderation_pb import GetSuspensionsRequest
+from .moderation_pb import GetSuspensionsResponse
+from .moderation_pb import ListAuditEntriesRequest
+from .moderation_pb import ListAuditEntriesResponse
+from .moderation_pb import AuditEntry
 from .profiles_pb import Profile
 from .profiles_pb import GetProfileRequest
 from .profiles_pb import GetProfilesRequest
@@ -681,6 +688,13 @@ __all__ = [
     "SetUserHomesRequest",
     "SetUserHomesResponse",
     "SetMemberMetadataRequest",
+    "SuspendUserRequest",
+    "Suspension",
+    "GetSuspensionsRequest",
+    "GetSuspensionsResponse",
+    "ListAuditEntriesRequest",
+    "ListAuditEntriesResponse",
+    "AuditEntry",
     "Profile",
     "GetProfileRequest",
     "GetProfilesRequest",

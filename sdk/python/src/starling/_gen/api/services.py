@@ -60,25 +60,31 @@ class RoomService:
         self,
         *,
         page_token: str = "",
+        query: str = "",
     ) -> pb.ListRoomsResponse:
         """Lists the app's rooms that the token may read, sorted by name.
 
         Args:
             page_token: The next_page_token of the previous page. Empty for the first page.
+            query: Lists only rooms whose title contains each of these words, and no direct conversations. A page
+                may then be empty without being the last. Requires act_as and feature level 4.
         """
-        return self._transport.call(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token))
+        return self._transport.call(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token, query=query))
 
     def iter_rooms(
         self,
         *,
         page_token: str = "",
+        query: str = "",
     ) -> Generator[pb.Room, None, None]:
         """Yields the items of all pages of `list_rooms`.
 
         Args:
             page_token: The next_page_token of the previous page. Empty for the first page.
+            query: Lists only rooms whose title contains each of these words, and no direct conversations. A page
+                may then be empty without being the last. Requires act_as and feature level 4.
         """
-        return self._transport.items(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token), Paging("rooms", "page_token", "next_page_token"))
+        return self._transport.items(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token, query=query), Paging("rooms", "page_token", "next_page_token"))
 
     def set_setting(
         self,
@@ -2314,6 +2320,64 @@ class MemberService:
         return self._transport.call(Method("starling.api.v1.MemberService/SetMemberMetadata", pb.Ack, "keyed"), _build(pb.SetMemberMetadataRequest, room=room, user=user, metadata=metadata, act_as=act_as, client_msg_id=client_msg_id))
 
 
+class ModerationService:
+    """Locks users out of the whole app, and shows who did what. Requires act_as."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def suspend_user(
+        self,
+        *,
+        user: str = "",
+        undo: bool = False,
+        reason: str = "",
+    ) -> pb.Suspension:
+        """Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the
+        error forbidden. Repeating a call changes nothing. The limit is 60 calls per minute per app and node,
+        shared with changes to settings and hooks. Requires the scope manage and feature level 4.
+
+        Args:
+            undo: Lifts the suspension.
+            reason: For the audit log, at most 1,024 bytes. The user does not see it.
+        """
+        return self._transport.call(Method("starling.api.v1.ModerationService/SuspendUser", pb.Suspension, "once"), _build(pb.SuspendUserRequest, user=user, undo=undo, reason=reason))
+
+    def get_suspensions(
+        self,
+        *,
+        users: Sequence[str] = (),
+    ) -> pb.GetSuspensionsResponse:
+        """Returns the suspended ones among up to 200 users. Requires the scope read.
+        """
+        return self._transport.call(Method("starling.api.v1.ModerationService/GetSuspensions", pb.GetSuspensionsResponse, "read"), _build(pb.GetSuspensionsRequest, users=users))
+
+    def list_audit_entries(
+        self,
+        *,
+        page_token: str = "",
+    ) -> pb.ListAuditEntriesResponse:
+        """Lists the app's suspensions and the changes that were made in the console, newest first. Requires the
+        scope read.
+
+        Args:
+            page_token: The next_page_token of the previous page. Empty for the first page.
+        """
+        return self._transport.call(Method("starling.api.v1.ModerationService/ListAuditEntries", pb.ListAuditEntriesResponse, "read"), _build(pb.ListAuditEntriesRequest, page_token=page_token))
+
+    def iter_audit_entries(
+        self,
+        *,
+        page_token: str = "",
+    ) -> Generator[pb.AuditEntry, None, None]:
+        """Yields the items of all pages of `list_audit_entries`.
+
+        Args:
+            page_token: The next_page_token of the previous page. Empty for the first page.
+        """
+        return self._transport.items(Method("starling.api.v1.ModerationService/ListAuditEntries", pb.ListAuditEntriesResponse, "read"), _build(pb.ListAuditEntriesRequest, page_token=page_token), Paging("entries", "page_token", "next_page_token"))
+
+
 class ProfileService:
     """Reads and changes user profiles, and finds users."""
 
@@ -2948,6 +3012,7 @@ class Services:
         self.health = HealthService(transport)
         self.homes = HomeService(transport)
         self.members = MemberService(transport)
+        self.moderations = ModerationService(transport)
         self.profiles = ProfileService(transport)
         self.push = PushService(transport)
         self.notifications = NotificationService(transport)
@@ -3003,25 +3068,31 @@ class AsyncRoomService:
         self,
         *,
         page_token: str = "",
+        query: str = "",
     ) -> pb.ListRoomsResponse:
         """Lists the app's rooms that the token may read, sorted by name.
 
         Args:
             page_token: The next_page_token of the previous page. Empty for the first page.
+            query: Lists only rooms whose title contains each of these words, and no direct conversations. A page
+                may then be empty without being the last. Requires act_as and feature level 4.
         """
-        return await self._transport.call(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token))
+        return await self._transport.call(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token, query=query))
 
     def iter_rooms(
         self,
         *,
         page_token: str = "",
+        query: str = "",
     ) -> AsyncGenerator[pb.Room, None]:
         """Yields the items of all pages of `list_rooms`.
 
         Args:
             page_token: The next_page_token of the previous page. Empty for the first page.
+            query: Lists only rooms whose title contains each of these words, and no direct conversations. A page
+                may then be empty without being the last. Requires act_as and feature level 4.
         """
-        return self._transport.items(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token), Paging("rooms", "page_token", "next_page_token"))
+        return self._transport.items(Method("starling.api.v1.RoomService/ListRooms", pb.ListRoomsResponse, "read"), _build(pb.ListRoomsRequest, page_token=page_token, query=query), Paging("rooms", "page_token", "next_page_token"))
 
     async def set_setting(
         self,
@@ -5257,6 +5328,64 @@ class AsyncMemberService:
         return await self._transport.call(Method("starling.api.v1.MemberService/SetMemberMetadata", pb.Ack, "keyed"), _build(pb.SetMemberMetadataRequest, room=room, user=user, metadata=metadata, act_as=act_as, client_msg_id=client_msg_id))
 
 
+class AsyncModerationService:
+    """Locks users out of the whole app, and shows who did what. Requires act_as."""
+
+    def __init__(self, transport: AsyncTransport) -> None:
+        self._transport = transport
+
+    async def suspend_user(
+        self,
+        *,
+        user: str = "",
+        undo: bool = False,
+        reason: str = "",
+    ) -> pb.Suspension:
+        """Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the
+        error forbidden. Repeating a call changes nothing. The limit is 60 calls per minute per app and node,
+        shared with changes to settings and hooks. Requires the scope manage and feature level 4.
+
+        Args:
+            undo: Lifts the suspension.
+            reason: For the audit log, at most 1,024 bytes. The user does not see it.
+        """
+        return await self._transport.call(Method("starling.api.v1.ModerationService/SuspendUser", pb.Suspension, "once"), _build(pb.SuspendUserRequest, user=user, undo=undo, reason=reason))
+
+    async def get_suspensions(
+        self,
+        *,
+        users: Sequence[str] = (),
+    ) -> pb.GetSuspensionsResponse:
+        """Returns the suspended ones among up to 200 users. Requires the scope read.
+        """
+        return await self._transport.call(Method("starling.api.v1.ModerationService/GetSuspensions", pb.GetSuspensionsResponse, "read"), _build(pb.GetSuspensionsRequest, users=users))
+
+    async def list_audit_entries(
+        self,
+        *,
+        page_token: str = "",
+    ) -> pb.ListAuditEntriesResponse:
+        """Lists the app's suspensions and the changes that were made in the console, newest first. Requires the
+        scope read.
+
+        Args:
+            page_token: The next_page_token of the previous page. Empty for the first page.
+        """
+        return await self._transport.call(Method("starling.api.v1.ModerationService/ListAuditEntries", pb.ListAuditEntriesResponse, "read"), _build(pb.ListAuditEntriesRequest, page_token=page_token))
+
+    def iter_audit_entries(
+        self,
+        *,
+        page_token: str = "",
+    ) -> AsyncGenerator[pb.AuditEntry, None]:
+        """Yields the items of all pages of `list_audit_entries`.
+
+        Args:
+            page_token: The next_page_token of the previous page. Empty for the first page.
+        """
+        return self._transport.items(Method("starling.api.v1.ModerationService/ListAuditEntries", pb.ListAuditEntriesResponse, "read"), _build(pb.ListAuditEntriesRequest, page_token=page_token), Paging("entries", "page_token", "next_page_token"))
+
+
 class AsyncProfileService:
     """Reads and changes user profiles, and finds users."""
 
@@ -5891,6 +6020,7 @@ class AsyncServices:
         self.health = AsyncHealthService(transport)
         self.homes = AsyncHomeService(transport)
         self.members = AsyncMemberService(transport)
+        self.moderations = AsyncModerationService(transport)
         self.profiles = AsyncProfileService(transport)
         self.push = AsyncPushService(transport)
         self.notifications = AsyncNotificationService(transport)

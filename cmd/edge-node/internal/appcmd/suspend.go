@@ -1,0 +1,59 @@
+package appcmd
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func (a *app) suspensionCommands() []*cobra.Command {
+	return []*cobra.Command{
+		a.suspensionCommand(false, &cobra.Command{
+			Use: "suspend USER", Short: "Lock a user out of an app",
+			Long: `Lock a user out of an app until "edge-node users unsuspend". The user's sessions end,
+and all of their tokens are refused, including new ones. They get no push notifications,
+and their scheduled messages are dropped when due. Their messages and memberships stay.`,
+			Example: "  edge-node users suspend bob --app demo --reason spam",
+		}),
+		a.suspensionCommand(true, &cobra.Command{
+			Use: "unsuspend USER", Short: "Lift a user's suspension",
+			Long:    "Lift a user's suspension. Their unexpired tokens and their push devices work again.",
+			Example: "  edge-node users unsuspend bob --app demo",
+		}),
+	}
+}
+
+func (a *app) suspensionCommand(undo bool, cmd *cobra.Command) *cobra.Command {
+	request := admin.SuspendUserArgs{Undo: undo}
+	cmd.Args = cli.RequireArgs("USER")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		mesh, err := a.LoadContext()
+		if err != nil {
+			return err
+		}
+		request.App, request.User = cmp.Or(request.App, mesh.App), args[0]
+		result, err := cli.CallOp(cmd.Context(), a.App, admin.SuspendUser, request)
+		if err != nil {
+			return err
+		}
+		if a.JSON {
+			return a.PrintJSON(result)
+		}
+		state := "not suspended"
+		if result.Since > 0 {
+			state = "suspended since " + time.UnixMilli(result.Since).UTC().Format(time.RFC3339)
+		}
+		_, err = fmt.Fprintf(a.Stdout, "%s in app %s: %s\n", cli.Printable(result.User), cli.Printable(request.App), state)
+		return err
+	}
+	cmd.Flags().StringVar(&request.App, "app", "", "app of the user (default: the context's app)")
+	cmd.Flags().StringVar(&request.Reason, "reason", "", "reason, for the app's audit log")
+	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
+	cli.Must(cmd.RegisterFlagCompletionFunc("reason", cobra.NoFileCompletions))
+	return cmd
+}
