@@ -75,7 +75,7 @@ func (c console) moderates() {
 	c.push("Delete message: " + report)
 	c.submit("Delete message")
 	c.push("Ban sender: " + report)
-	c.sees("Ban " + spammer + " from support?")
+	c.sees("Ban " + spammer + " from " + markup("Support") + "?")
 	c.submit("Ban")
 	c.push("Close report: " + report)
 	c.fill("Outcome", "Removed as spam")

@@ -155,7 +155,7 @@ func (c console) inspect(name string) {
 		c.audit("console-"+name, view.width, view.theme)
 		problems := evaluate[[]string](c.tab, `[
 			...problems.splice(0),
-			...[...document.querySelectorAll('[role=alert], u, img')].map((e) => e.outerHTML),
+			...[...document.querySelectorAll('[role=alert], u, img:not(.files img)')].map((e) => e.outerHTML),
 			...(document.body.innerText.match(/undefined|NaN|\[object|Invalid Date/g) ?? []),
 			...(document.documentElement.scrollWidth > innerWidth ? ['the page is wider than the window'] : []),
 		]`)

@@ -33,13 +33,13 @@ func (c console) addCustomer() {
 
 func (c console) supportsUser() {
 	c.addCustomer()
-	c.visit("apps/desk/rooms", "Billing")
+	c.visit("apps/desk/rooms", "Billing", "Mira")
 	names := evaluate[[]string](c.tab, `[...document.querySelectorAll('tbody a')].map((a) => a.textContent)`)
-	if want := []string{"Billing", customer + ", odo", "Orders", "Returns"}; !slices.Equal(names, want) {
+	if want := []string{"Billing", "Mira " + markup("M") + ", odo", "Orders", "Returns"}; !slices.Equal(names, want) {
 		c.t.Errorf("the rooms are %q, want %q", names, want)
 	}
 
-	c.visit("apps/desk/users", customer)
+	c.visit("apps/desk/users", "Mira")
 	c.do("searches by name", chromedp.SendKeys(".page-head input", "mir\r"))
 	c.sees("Open the user with the ID “mir”")
 	c.until("finds one user", `() => document.querySelectorAll('tbody a').length === 1`)
@@ -64,7 +64,7 @@ func (c console) supportsUser() {
 	}
 
 	c.push("Disconnect")
-	c.sees("Disconnect " + customer + "?")
+	c.sees("Disconnect Mira " + markup("M") + "?")
 	c.until("disconnects, and tries again if a slow node asks for that", `() => {
 		document.querySelector('dialog .primary')?.click()
 		return !document.querySelector('dialog')
@@ -72,7 +72,7 @@ func (c console) supportsUser() {
 	c.sees("No device is registered")
 
 	c.push("Erase")
-	c.fill("Type the name to confirm", customer)
+	c.fill("Type the name to confirm", "Mira "+markup("M"))
 	c.submit("Erase")
 	c.sees("This user has no profile and no inbox")
 	c.sees("No recent push results")

@@ -5,6 +5,9 @@ import { t } from './words'
 export interface Session {
   name: string
   role: 'operator' | 'app'
+  access: 'admin' | 'moderator' | 'read-only'
+  /** What a limited role may call. */
+  methods: string[] | null
   app?: string
   expires: string
 }
@@ -16,6 +19,12 @@ export const session = signal<Session | null | undefined>(undefined)
 export const signInProblem = signal('')
 
 export const isOperator = () => session.value?.role === 'operator'
+
+/** The method behind a control, or 'nothing' if it only changes the view. */
+export type Needs = keyof Methods | 'nothing'
+
+/** Reports whether to offer a control. One that does not say what it needs is for administrators. */
+export const may = (needs?: Needs) => needs === 'nothing' || !session.value?.methods || session.value.methods.includes(needs ?? '')
 
 /** A failed request. The status is 0 if the node did not answer. */
 export class ApiError extends Error {
@@ -92,7 +101,7 @@ export async function resume() {
   const before = session.peek()
   try {
     const now = await request<Session>('GET', 'session')
-    startSession(before?.name === now.name && before.expires === now.expires ? before : now)
+    startSession(before?.name === now.name && before.access === now.access && before.expires === now.expires ? before : now)
   } catch (error) {
     const { status, message } = error as ApiError
     if (status === 401) endSession(before ? t('Your session has ended. Sign in again.') : '')

@@ -1,4 +1,5 @@
 import type { ComponentType } from 'preact'
+import { Audit } from './apps/audit'
 import { Bots } from './apps/bots'
 import { Functions } from './apps/functions'
 import { Hooks } from './apps/hooks'
@@ -30,7 +31,8 @@ export interface Place {
   rest: string[]
 }
 
-type Entry = [path: string, title: Text, icon: IconName, page: ComponentType<Place>, who?: 'operators']
+/** Moderators see only the pages for everyone. */
+type Entry = [path: string, title: Text, icon: IconName, page: ComponentType<Place>, who?: 'operators' | 'everyone']
 
 /** The navigation, by heading. The first page is the default. */
 export type Menu = [heading: Text, entries: Entry[]][]
@@ -63,9 +65,10 @@ export const appMenu: Menu = [
     'Activity',
     [
       ['usage', 'Usage and cost', 'chart', Usage],
-      ['users', 'Users', 'user', Users],
-      ['rooms', 'Rooms', 'room', Rooms],
-      ['reports', 'Reports', 'flag', Reports],
+      ['users', 'Users', 'user', Users, 'everyone'],
+      ['rooms', 'Rooms', 'room', Rooms, 'everyone'],
+      ['reports', 'Reports', 'flag', Reports, 'everyone'],
+      ['audit', 'Audit log', 'book', Audit, 'everyone'],
     ],
   ],
   [

@@ -1,7 +1,8 @@
 import { signal } from '@preact/signals'
 import { useEffect, useRef, useState } from 'preact/hooks'
 
-const revision = signal(0)
+/** Counts the refreshes. */
+export const revision = signal(0)
 
 /** Reloads everything on the page, as is needed after a change. */
 export const refresh = () => void revision.value++

@@ -15,7 +15,8 @@ function resolve(session: Session, segments: string[]) {
   const operator = session.role === 'operator'
   const named = segments[0] === 'apps' ? segments[1] : undefined
   const app = (operator ? named : session.app) ?? ''
-  const menu: Menu = (app ? appMenu : clusterMenu).map(([heading, entries]) => [heading, entries.filter(([, , , , who]) => operator || !who)])
+  const sees = (who?: string) => who === 'everyone' || (session.access !== 'moderator' && (operator || !who))
+  const menu: Menu = (app ? appMenu : clusterMenu).map(([heading, entries]) => [heading, entries.filter(([, , , , who]) => sees(who))])
   const entries = menu.flatMap(([, entries]) => entries)
   const [path, ...rest] = named ? segments.slice(2) : segments
   const allowed = operator || !segments.length || named === app
@@ -58,17 +59,20 @@ export function Shell({ session }: { session: Session }) {
           </div>
         )}
         <nav aria-label={t(app ? 'App' : 'Cluster')} onClick={() => setMenuOpen(false)}>
-          {menu.map(([heading, entries]) => (
-            <div key={heading}>
-              <p>{t(heading)}</p>
-              {entries.map(([path, title, icon]) => (
-                <a key={path} href={app ? href('apps', app, path) : href(path)} aria-current={path === entry?.[0] ? 'page' : undefined}>
-                  <Icon of={icon} />
-                  {t(title)}
-                </a>
-              ))}
-            </div>
-          ))}
+          {menu.map(
+            ([heading, entries]) =>
+              entries.length > 0 && (
+                <div key={heading}>
+                  <p>{t(heading)}</p>
+                  {entries.map(([path, title, icon]) => (
+                    <a key={path} href={app ? href('apps', app, path) : href(path)} aria-current={path === entry?.[0] ? 'page' : undefined}>
+                      <Icon of={icon} />
+                      {t(title)}
+                    </a>
+                  ))}
+                </div>
+              ),
+          )}
         </nav>
         <Account session={session} />
       </header>
@@ -76,7 +80,7 @@ export function Shell({ session }: { session: Session }) {
         {signInProblem.value && (
           <Notice tone="bad">
             <span>{signInProblem.value}</span>
-            <Button label="Close" onClick={() => (signInProblem.value = '')} />
+            <Button label="Close" needs="nothing" onClick={() => (signInProblem.value = '')} />
           </Notice>
         )}
         <WatchContext.Provider value={watch}>
@@ -88,6 +92,12 @@ export function Shell({ session }: { session: Session }) {
   )
 }
 
+function roleName({ role, access }: Session) {
+  if (access === 'moderator') return 'Moderator'
+  if (access === 'read-only') return 'Read-only'
+  return role === 'operator' ? 'Operator' : 'App administrator'
+}
+
 function Account({ session }: { session: Session }) {
   return (
     <div class="account">
@@ -95,7 +105,7 @@ function Account({ session }: { session: Session }) {
       <div class="user">
         <div title={t('The session ends by {0}.', dateTime(session.expires))}>
           <b>{session.name}</b>
-          <small>{t(session.role === 'operator' ? 'Operator' : 'App administrator')}</small>
+          <small>{t(roleName(session))}</small>
         </div>
         <button class="button square" aria-label={t('Sign out')} title={t('Sign out')} onClick={signOut}>
           <Icon of="out" />

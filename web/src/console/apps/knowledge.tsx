@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { call } from '../api'
+import { call, may } from '../api'
 import { bytes, dateTime, number } from '../format'
 import type { Place } from '../pages'
 import { part, useList, useQuery } from '../query'
@@ -74,14 +74,14 @@ function Base({ app, knowledgeBase }: { app: string; knowledgeBase: string }) {
     )
   const actions = (
     <>
-      <Lookup label="Question" button="Search" onSubmit={setQuery} />
+      {may() && <Lookup label="Question" button="Search" onSubmit={setQuery} />}
       <Button label="Add documents" kind="primary" onClick={() => add(app, knowledgeBase)} />
     </>
   )
   return (
     <Page title="Knowledge" object={{ name: knowledgeBase, list: href('apps', app, 'knowledge') }} actions={actions}>
       {query && (
-        <Card title="Best passages" actions={<Button label="Close" onClick={() => setQuery('')} />}>
+        <Card title="Best passages" actions={<Button label="Close" needs="nothing" onClick={() => setQuery('')} />}>
           {found.data?.warning && <Notice>{found.data.warning}</Notice>}
           <Table
             list={part(found, ({ hits = [] }) => hits.map((hit, rank) => ({ ...hit, rank })))}

@@ -3,14 +3,16 @@ import { call } from '../api'
 import { dateTime } from '../format'
 import type { Place } from '../pages'
 import { useList } from '../query'
-import { href } from '../route'
 import type { Report } from '../schema'
 import { ask } from '../ui/dialog'
 import { text } from '../ui/fields'
 import { Badge, Card, Page, Switch } from '../ui/page'
-import { type Column, Table, TwoLines } from '../ui/table'
+import { type Action, type Column, Table, TwoLines } from '../ui/table'
 import { t } from '../words'
-import { Quote, ban, deleteMessage } from './moderation'
+import { RoomLink, UserLink } from './links'
+import { Quote, showContext } from './message'
+import { ban, deleteMessage, suspend } from './moderation'
+import { partiesOf, roomName, userName } from './names'
 
 export function Reports({ app }: Place) {
   const [view, setView] = useState<'open' | 'all'>('open')
@@ -32,27 +34,40 @@ export function Reports({ app }: Place) {
         <Table
           list={reports}
           name={(r) => `#${r.reportId}`}
-          keywords={(r) => [r.user, r.reason, r.note, r.message?.room, r.message?.user, r.message?.content]}
+          keywords={(r) => [userName(app, r.user), r.reason, r.note, roomName(app, r.message?.room), userName(app, r.message?.user), r.message?.content]}
           empty={view === 'open' ? 'No open reports.' : 'No user has reported a message.'}
           columns={[
             ['Message', (r) => <Reported app={app} report={r} />, 'prose'],
             ['Reason', (r) => <TwoLines below={r.note}>{r.reason}</TwoLines>, 'prose'],
-            ['Reported by', (r) => <TwoLines below={dateTime(r.time)}>{r.user}</TwoLines>],
+            [
+              'Reported by',
+              (r) => (
+                <TwoLines below={dateTime(r.time)}>
+                  <UserLink app={app} user={r.user} />
+                </TwoLines>
+              ),
+            ],
             ...(view === 'all' ? [outcome] : []),
           ]}
-          actions={(r) =>
-            r.closedBy
-              ? []
-              : [
-                  ['Close report', () => close(app, r)],
-                  r.message && ['Delete message', () => deleteMessage(app, r.message!), 'danger'],
-                  !!r.message?.user && ['Ban sender', () => ban(app, r.message!.room, r.message!.user), 'danger'],
-                ]
-          }
+          actions={(r) => reportActions(app, r)}
         />
       </Card>
     </Page>
   )
+}
+
+function reportActions(app: string, report: Report): (Action | false)[] {
+  const { message = {}, closedBy } = report
+  const { room, user, thread } = message
+  const context: Action = [thread ? 'Show thread' : 'Show context', () => showContext(app, message), undefined, 'MessageService/ListMessages']
+  if (closedBy) return [context]
+  return [
+    context,
+    ['Close report', () => close(app, report), undefined, 'MessageService/CloseReport'],
+    ['Delete message', () => deleteMessage(app, message), 'danger', 'MessageService/RecallMessage'],
+    !!user && !partiesOf(room).length && ['Ban sender', () => ban(app, room, user), 'danger', 'RoomService/BanMember'],
+    !!user && ['Suspend sender', () => suspend(app, user), 'danger', 'ModerationService/SuspendUser'],
+  ]
 }
 
 const outcome: Column<Report> = [
@@ -63,16 +78,18 @@ const outcome: Column<Report> = [
 
 const Reported = ({ app, report: { message = {} } }: { app: string; report: Report }) => (
   <>
-    <a href={href('apps', app, 'rooms', message.room ?? '')}>{message.room}</a>
-    <Quote of={message} />
+    <RoomLink app={app} room={message.room} />
+    <Quote app={app} of={message} />
   </>
 )
 
 const close = (app: string, { reportId, message }: Report) =>
   ask({
     title: t('Close report {0}', reportId),
-    detail: message && <Quote of={message} />,
-    fields: { outcome: text('Outcome', { required: true, suggestions: [t('No action needed'), t('Message deleted'), t('Sender banned')] }) },
+    detail: message && <Quote app={app} of={message} />,
+    fields: {
+      outcome: text('Outcome', { required: true, suggestions: [t('No action needed'), t('Message deleted'), t('Sender banned'), t('Sender suspended')] }),
+    },
     submit: 'Close report',
     run: ({ outcome }) => call('MessageService/CloseReport', { reportId, outcome }, app),
   })

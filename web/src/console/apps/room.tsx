@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { call, isOperator } from '../api'
-import { dateTime, duration, none, number } from '../format'
+import { dateTime, duration, number } from '../format'
 import { useList, useQuery } from '../query'
 import { go, href } from '../route'
 import type { Member, Room } from '../schema'
@@ -9,7 +9,11 @@ import { lines, select, text } from '../ui/fields'
 import { Button, Card, Facts, Loaded, type Names, Page, State, Switch } from '../ui/page'
 import { type Action, Table, TwoLines } from '../ui/table'
 import { t } from '../words'
-import { MessageText, UserLink, ban, deleteMessage } from './moderation'
+import { UserLink } from './links'
+import { MessageBody, isMessage, showContext } from './message'
+import { ban, deleteMessage } from './moderation'
+import { roomName, userName } from './names'
+import { userField } from './userfield'
 
 interface Props {
   app: string
@@ -40,8 +44,9 @@ const memberRoles = ['ROLE_MEMBER', 'ROLE_MODERATOR', 'ROLE_ADMIN', 'ROLE_OWNER'
 export function RoomPage({ app, room }: Props) {
   const details = useQuery(() => call('RoomService/GetRoom', { room }, app))
   const [view, setView] = useState<'members' | 'messages' | 'settings'>('members')
+  const name = roomName(app, room)
   const remove = () =>
-    confirmByName(room, t('Delete room {0}?', room), 'Its messages are deleted permanently, and its ID can never be used again.', 'Delete', async () => {
+    confirmByName(name, t('Delete room {0}?', name), 'Its messages are deleted permanently, and its ID can never be used again.', 'Delete', async () => {
       await call('RoomService/DeleteRoom', { room }, app)
       go('apps', app, 'rooms')
     })
@@ -52,14 +57,14 @@ export function RoomPage({ app, room }: Props) {
     </>
   )
   return (
-    <Page title="Rooms" object={{ name: room, list: href('apps', app, 'rooms') }} actions={actions}>
+    <Page title="Rooms" object={{ name, list: href('apps', app, 'rooms') }} actions={actions}>
       <Loaded query={details}>
         {(data) => (
           <>
             <Card>
               <Facts
                 of={[
-                  ['Title', data.settings?.title ?? none],
+                  ['Room ID', room],
                   ['Type', <State of={data.access} names={accessNames} />],
                   ['Members', number(data.members)],
                   ['Messages', number(data.messages)],
@@ -92,8 +97,8 @@ function Members({ app, room }: Props) {
   const members = useList((pageToken) => call('RoomService/ListMembers', { room, pageToken }, app).then((r) => [r.members, r.nextPageToken]))
   const add = () =>
     ask({
-      title: t('Add a member to {0}', room),
-      fields: { user: text('User ID', { required: true }) },
+      title: t('Add a member to {0}', roomName(app, room)),
+      fields: { user: userField(app, 'User') },
       submit: 'Add',
       run: ({ user }) => call('RoomService/AddMember', { room, user }, app),
     })
@@ -102,6 +107,8 @@ function Members({ app, room }: Props) {
       <Table
         list={members}
         name={(m) => m.user}
+        label={(m) => userName(app, m.user)}
+        keywords={(m) => [userName(app, m.user)]}
         empty="This room has no members."
         columns={[
           ['User', (m) => <UserLink app={app} user={m.user} />, 'prose'],
@@ -122,13 +129,14 @@ function Members({ app, room }: Props) {
 
 function memberActions(app: string, room: string, member: Member): (Action | false)[] {
   const { user, role } = member
+  const name = userName(app, user)
   const unban = () =>
-    ask({ title: t('Lift the ban of {0}?', user), submit: 'Lift ban', run: () => call('RoomService/BanMember', { room, user, undo: true }, app) })
-  const unmute = () => ask({ title: t('Unmute {0}?', user), submit: 'Unmute', run: () => call('RoomService/MuteMember', { room, user }, app) })
+    ask({ title: t('Lift the ban of {0}?', name), submit: 'Lift ban', run: () => call('RoomService/BanMember', { room, user, undo: true }, app) })
+  const unmute = () => ask({ title: t('Unmute {0}?', name), submit: 'Unmute', run: () => call('RoomService/MuteMember', { room, user }, app) })
   const durations = [600, 3600, 86_400, 7 * 86_400].map((s): [number, string] => [s, duration(s)])
   const mute = () =>
     ask({
-      title: t('Mute {0}?', user),
+      title: t('Mute {0}?', name),
       fields: { seconds: select('Duration', durations) },
       submit: 'Mute',
       run: ({ seconds }) => call('RoomService/MuteMember', { room, user, until: new Date(Date.now() + seconds * 1000).toISOString() }, app),
@@ -136,35 +144,35 @@ function memberActions(app: string, room: string, member: Member): (Action | fal
   const roles = memberRoles.map((r): [typeof r, string] => [r, t(roleNames[r][0])])
   const setRole = () =>
     ask({
-      title: t('Change the role of {0}', user),
+      title: t('Change the role of {0}', name),
       fields: { role: select('Role', roles, { value: role }) },
       submit: 'Save',
       run: (values) => call('RoomService/SetRole', { room, user, ...values }, app),
     })
   const remove = () =>
-    confirm(t('Remove {0} from {1}?', user, room), 'This is not a ban: the user may join again if the room allows it.', 'Remove', () =>
+    confirm(t('Remove {0} from {1}?', name, roomName(app, room)), 'This is not a ban: the user may join again if the room allows it.', 'Remove', () =>
       call('RoomService/RemoveMember', { room, user }, app),
     )
-  if (role === 'ROLE_BANNED') return [['Lift ban', unban]]
+  if (role === 'ROLE_BANNED') return [['Lift ban', unban, undefined, 'RoomService/BanMember']]
   return [
     memberRoles.some((r) => r === role) && ['Change role', setRole],
-    isMuted(member) ? ['Unmute', unmute] : ['Mute', mute],
-    role !== 'ROLE_OUTSIDER' && ['Remove', remove, 'danger'],
-    ['Ban', () => ban(app, room, user), 'danger'],
+    isMuted(member) ? ['Unmute', unmute, undefined, 'RoomService/MuteMember'] : ['Mute', mute, undefined, 'RoomService/MuteMember'],
+    role !== 'ROLE_OUTSIDER' && ['Remove', remove, 'danger', 'RoomService/RemoveMember'],
+    ['Ban', () => ban(app, room, user), 'danger', 'RoomService/BanMember'],
   ]
 }
 
 function Messages({ app, room }: Props) {
   const messages = useList(async (pageToken) => {
     const page = await call('MessageService/ListMessages', { room, pageToken }, app)
-    return [page.messages?.filter((m) => m.kind === 'KIND_MESSAGE' || m.kind === 'KIND_ACTION').reverse(), page.olderPageToken]
+    return [page.messages?.filter(isMessage).reverse(), page.olderPageToken]
   })
   return (
     <Card title="Messages" about="Newest first, without replies in threads.">
       <Table
         list={messages}
         name={(m) => `#${m.seq}`}
-        keywords={(m) => [m.user, m.content]}
+        keywords={(m) => [userName(app, m.user), m.content]}
         empty="This room has no messages."
         columns={[
           [
@@ -175,9 +183,12 @@ function Messages({ app, room }: Props) {
               </TwoLines>
             ),
           ],
-          ['Message', (m) => <MessageText of={m} />, 'prose'],
+          ['Message', (m) => <MessageBody app={app} of={m} />, 'prose'],
         ]}
-        actions={(m) => [!m.gone && ['Delete', () => deleteMessage(app, m), 'danger']]}
+        actions={(m) => [
+          !!m.replies && ['Show thread', () => showContext(app, m), undefined, 'MessageService/ListMessages'],
+          !m.gone && ['Delete', () => deleteMessage(app, m), 'danger', 'MessageService/RecallMessage'],
+        ]}
       />
     </Card>
   )

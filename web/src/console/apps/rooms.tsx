@@ -3,15 +3,17 @@ import { call, callEach } from '../api'
 import { number } from '../format'
 import type { Place } from '../pages'
 import { useList } from '../query'
-import { go } from '../route'
+import { href } from '../route'
 import type { Room } from '../schema'
 import { ask } from '../ui/dialog'
 import { select, text } from '../ui/fields'
 import { Button, Card, Lookup, Notice, Page } from '../ui/page'
 import { Table } from '../ui/table'
 import { t } from '../words'
+import { RoomLink } from './links'
+import { roomName } from './names'
 import { RoomPage, accessNames } from './room'
-import { RoomLink, type Titled, nameOf } from './roomname'
+import { userField } from './userfield'
 
 /** The API also lists the room in which nodes store the app's reports. It has its own page. */
 const reportsRoom = 'dm/16/starling/reports/starling/reports'
@@ -22,7 +24,7 @@ export const Rooms = ({ app, rest: [room] }: Place) => (room ? <RoomPage app={ap
 const roomsPerStep = 100
 const titleTimeout = 10_000
 
-type Row = Room & Titled
+type Row = Room & { title?: string }
 
 /** Reads the titles, which ListRooms lacks. A title is undefined if its room did not answer in time. */
 async function withTitles(app: string, rooms: Room[]): Promise<Row[]> {
@@ -36,20 +38,25 @@ async function withTitles(app: string, rooms: Room[]): Promise<Row[]> {
 }
 
 const { compare } = new Intl.Collator(undefined, { numeric: true })
-const byName = (rooms: Row[]) => [...rooms].sort((a, b) => compare(nameOf(a), nameOf(b)))
 
 function RoomList({ app }: { app: string }) {
+  const nameOf = (r: Row) => roomName(app, r.room, r.title ?? '')
+  const [query, setQuery] = useState('')
   const [incomplete, setIncomplete] = useState(false)
-  const rooms = useList(async (pageToken) => {
-    const page = await call('RoomService/ListRooms', { pageToken }, app)
-    setIncomplete((before) => !!page.incomplete || (before && !!pageToken))
-    const all = page.rooms?.filter((r) => r.room !== reportsRoom) ?? []
-    const next = all.length > roomsPerStep ? all[roomsPerStep - 1]!.room : page.nextPageToken // a token is the last room's ID
-    return [await withTitles(app, all.slice(0, roomsPerStep)), next]
-  })
+  const rooms = useList(
+    async (pageToken) => {
+      const page = await call('RoomService/ListRooms', { query, pageToken }, app)
+      setIncomplete((before) => !!page.incomplete || (before && !!pageToken))
+      const all = page.rooms?.filter((r) => r.room !== reportsRoom) ?? []
+      const next = all.length > roomsPerStep ? all[roomsPerStep - 1]!.room : page.nextPageToken // a token is the last room's ID
+      return [await withTitles(app, all.slice(0, roomsPerStep)), next]
+    },
+    [query],
+  )
   const actions = (
     <>
-      <Lookup label="Room ID" button="Open" onSubmit={(room) => go('apps', app, 'rooms', room)} />
+      <Lookup label="Title or room ID" button="Find" onSubmit={setQuery} />
+      {query && <Button label="All" needs="nothing" onClick={() => setQuery('')} />}
       <Button label="Create room" kind="primary" onClick={() => create(app)} />
     </>
   )
@@ -59,16 +66,18 @@ function RoomList({ app }: { app: string }) {
       {rooms.data?.some((r) => r.title === undefined) && <Notice>{t('Some titles could not be loaded. Those rooms are listed by ID.')}</Notice>}
       <Card>
         <Table
-          list={{ ...rooms, data: rooms.data && byName(rooms.data) }}
-          keywords={(r) => [r.title]}
+          key={query}
+          list={{ ...rooms, data: rooms.data && [...rooms.data].sort((a, b) => compare(nameOf(a), nameOf(b))) }}
+          keywords={(r) => [nameOf(r)]}
           name={(r) => r.room}
-          empty="No rooms yet. The app’s backend or its users create them."
+          empty={query ? 'No room has such a title.' : 'No rooms yet. The app’s backend or its users create them.'}
           columns={[
-            ['Room', (r) => <RoomLink app={app} of={r} />, 'prose'],
+            ['Room', (r) => <RoomLink app={app} room={r.room} title={r.title ?? ''} />, 'prose'],
             ['Events', (r) => number(r.seq), 'number'],
           ]}
         />
       </Card>
+      {query && <a href={href('apps', app, 'rooms', query)}>{t('Open the room with the ID “{0}”', query)}</a>}
     </Page>
   )
 }
@@ -86,7 +95,7 @@ function create(app: string) {
         'Type',
         creatable.map((access) => [access, t(accessNames[access][0])]),
       ),
-      actAs: text('Owner', { required: true, hint: 'The ID of a user of the app.' }),
+      actAs: userField(app, 'Owner'),
     },
     submit: 'Create',
     run: ({ title, ...values }) => call('RoomService/CreateRoom', { ...values, settings: title ? { title } : {}, clientMsgId }, app),

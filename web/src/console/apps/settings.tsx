@@ -1,4 +1,4 @@
-import { call, isOperator } from '../api'
+import { call, isOperator, may } from '../api'
 import type { Place } from '../pages'
 import { refresh, useQuery } from '../query'
 import type { AppSettings } from '../schema'
@@ -14,7 +14,7 @@ export function Settings({ app }: Place) {
     <Page title="Settings" about="The policies that apply to the app’s users.">
       <Card>
         <Loaded query={settings}>
-          {(now) => <Form key={JSON.stringify(now)} fields={fieldsOf(now)} submit="Save" run={(values) => save(app, now, values)} />}
+          {(now) => <Form key={JSON.stringify(now)} fields={fieldsOf(now)} submit={may() ? 'Save' : undefined} run={(values) => save(app, now, values)} />}
         </Loaded>
       </Card>
     </Page>

@@ -119,8 +119,8 @@ function Costs({ request }: { request: GetUsageRequest }) {
     })
   const actions = (
     <>
-      {text && <Button label="Forget prices" onClick={() => setPrices('')} />}
-      <Button label="Load a price file" onClick={load} />
+      {text && <Button label="Forget prices" needs="nothing" onClick={() => setPrices('')} />}
+      <Button label="Load a price file" needs="nothing" onClick={load} />
     </>
   )
   return (

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { call } from '../api'
+import { call, may } from '../api'
 import { dateTime, none, number } from '../format'
 import { useList, useQuery } from '../query'
 import { href } from '../route'
@@ -7,9 +7,10 @@ import type { Conversation } from '../schema'
 import { Button, Card, Facts, Loaded, Notice, Page, State } from '../ui/page'
 import { Table } from '../ui/table'
 import { t } from '../words'
-import { ban } from './moderation'
+import { RoomLink } from './links'
+import { ban, liftSuspension, suspend } from './moderation'
+import { roomName, userName } from './names'
 import { roleNames } from './room'
-import { RoomLink } from './roomname'
 import { type User, banFromAllRooms, canBan, disconnect, erase } from './useractions'
 import { Devices, PushResults, levelNames } from './userpush'
 
@@ -18,22 +19,29 @@ export function UserPage(props: User) {
   const { app, user } = props
   const profiles = useQuery(() => call('ProfileService/GetProfiles', { users: [user], fresh: true }, app))
   const presence = useQuery(() => call('UserService/GetPresence', { user }, app))
+  const suspension = useQuery(() => call('ModerationService/GetSuspensions', { users: [user] }, app)).data?.suspensions?.[0]
   const actions = (
     <>
       <Button label="Disconnect" onClick={() => disconnect(props)} />
-      <Button label="Ban" kind="danger" onClick={() => banFromAllRooms(props)} />
+      <Button label="Ban" needs="RoomService/BanMember" kind="danger" onClick={() => banFromAllRooms(props)} />
+      {suspension ? (
+        <Button label="Lift suspension" needs="ModerationService/SuspendUser" onClick={() => liftSuspension(app, user)} />
+      ) : (
+        <Button label="Suspend" kind="danger" needs="ModerationService/SuspendUser" onClick={() => suspend(app, user)} />
+      )}
       <Button label="Erase" kind="danger" onClick={() => erase(props)} />
     </>
   )
   return (
-    <Page title="Users" object={{ name: user, list: href('apps', app, 'users') }} actions={actions}>
+    <Page title="Users" object={{ name: userName(app, user), list: href('apps', app, 'users') }} actions={actions}>
+      {suspension && <Notice>{t('Suspended since {0}', dateTime(suspension.since))}</Notice>}
       <Loaded query={profiles}>{({ unknown }) => unknown && <Notice>{t('This user has no profile and no inbox.')}</Notice>}</Loaded>
       <Card>
         <Loaded query={presence}>
           {({ connections, lastSeen }) => (
             <Facts
               of={[
-                ['Name', <bdi>{profiles.data?.profiles?.[0]?.name ?? none}</bdi>],
+                ['User ID', <bdi>{user}</bdi>],
                 ['Open connections', number(connections)],
                 ['Last online', dateTime(lastSeen)],
               ]}
@@ -42,8 +50,8 @@ export function UserPage(props: User) {
         </Loaded>
       </Card>
       <UserRooms {...props} />
-      <Devices {...props} />
-      <PushResults {...props} />
+      {may('PushService/ListPushDevices') && <Devices {...props} />}
+      {may('NotificationService/ListPushResults') && <PushResults {...props} />}
     </Page>
   )
 }
@@ -66,15 +74,16 @@ function UserRooms({ app, user }: User) {
       <Table
         list={rooms}
         name={(c) => c.room}
-        keywords={(c) => [c.title]}
+        label={(c) => roomName(app, c.room, c.title ?? '')}
+        keywords={(c) => [roomName(app, c.room, c.title ?? '')]}
         empty="This user has no conversations."
         columns={[
-          ['Room', (c) => <RoomLink app={app} of={c} />, 'prose'],
+          ['Room', (c) => <RoomLink app={app} room={c.room} title={c.title ?? ''} />, 'prose'],
           ['Role', (c) => (c.role ? <State of={c.role} names={roleNames} /> : none)],
           ['Notifications', notifications],
           ['Unread', (c) => number(c.unread), 'number'],
         ]}
-        actions={(c) => [canBan(c) && ['Ban', () => ban(app, c.room, user), 'danger']]}
+        actions={(c) => [canBan(c) && ['Ban', () => ban(app, c.room, user, c.title), 'danger', 'RoomService/BanMember']]}
       />
     </Card>
   )

@@ -4,7 +4,7 @@ import type { Conversation } from '../schema'
 import { confirm, confirmByName } from '../ui/dialog'
 import { Notice } from '../ui/page'
 import { t } from '../words'
-import { nameOf } from './roomname'
+import { roomName, userName } from './names'
 
 export interface User {
   app: string
@@ -18,7 +18,7 @@ const unfinished = () => new Error(t('This is not finished yet. Some nodes may b
 
 export const disconnect = ({ app, user }: User) =>
   confirm(
-    t('Disconnect {0}?', user),
+    t('Disconnect {0}?', userName(app, user)),
     'The user’s sessions and tokens end, and their push devices are removed. They can return with a new token from the app’s backend.',
     'Disconnect',
     async () => {
@@ -30,8 +30,8 @@ export const canBan = (c: Conversation) => c.access !== 'ACCESS_DIRECT' && c.rol
 
 export const banFromAllRooms = (who: User) =>
   confirm(
-    t('Ban {0} from all their rooms?', who.user),
-    'Each ban is lifted on its room’s page. Direct conversations and other rooms stay open: to lock the user out, block their login in the app, then disconnect them.',
+    t('Ban {0} from all their rooms?', userName(who.app, who.user)),
+    'Each ban is lifted on its room’s page. Direct conversations and other rooms stay open: to lock the user out, suspend them.',
     'Ban',
     () => banAll(who),
   )
@@ -47,6 +47,7 @@ async function banAll({ app, user }: User) {
     stale ||= !!page.stale
     pageToken = page.nextPageToken
   } while (pageToken)
+  const nameOf = (c: Conversation) => roomName(app, c.room, c.title ?? '')
   const failures = await callEach(rooms, ({ room }) => call('RoomService/BanMember', { room, user }, app))
   return (
     <>
@@ -60,12 +61,18 @@ async function banAll({ app, user }: User) {
 }
 
 export const erase = ({ app, user }: User) =>
-  confirmByName(user, t('Erase {0}?', user), 'The user’s profile, messages, files and memberships are deleted permanently.', 'Erase', async () => {
-    for (let calls = 0; calls < maxEraseCalls; calls++) {
-      const { done, heldRooms = [], deletedRooms = [] } = await call('UserService/EraseUser', { user }, app)
-      if (!done) continue
-      const kept = [...heldRooms, ...deletedRooms]
-      return kept.length > 0 && <Notice>{t('Erased, except in these rooms, which are under hold or await deletion: {0}', joined(kept))}</Notice>
-    }
-    throw unfinished()
-  })
+  confirmByName(
+    userName(app, user),
+    t('Erase {0}?', userName(app, user)),
+    'The user’s profile, messages, files and memberships are deleted permanently.',
+    'Erase',
+    async () => {
+      for (let calls = 0; calls < maxEraseCalls; calls++) {
+        const { done, heldRooms = [], deletedRooms = [] } = await call('UserService/EraseUser', { user }, app)
+        if (!done) continue
+        const kept = [...heldRooms, ...deletedRooms]
+        return kept.length > 0 && <Notice>{t('Erased, except in these rooms, which are under hold or await deletion: {0}', joined(kept))}</Notice>
+      }
+      throw unfinished()
+    },
+  )

@@ -3,10 +3,9 @@ import { call } from '../api'
 import type { Place } from '../pages'
 import { useList } from '../query'
 import { href } from '../route'
-import { Button, Card, Lookup, Notice, Page } from '../ui/page'
-import { Table } from '../ui/table'
+import { Badge, Button, Card, Lookup, Notice, Page } from '../ui/page'
+import { Table, TwoLines } from '../ui/table'
 import { t } from '../words'
-import { UserLink } from './moderation'
 import { UserPage } from './user'
 
 export const Users = ({ app, rest: [user] }: Place) => (user ? <UserPage app={app} user={user} /> : <UserList app={app} />)
@@ -18,14 +17,15 @@ function UserList({ app }: { app: string }) {
     async (pageToken) => {
       const page = await call('ProfileService/ListUsers', { query, pageToken }, app)
       setIncomplete((before) => !!page.incomplete || (before && !!pageToken))
-      return [page.users, page.nextPageToken]
+      const { suspensions } = await call('ModerationService/GetSuspensions', { users: page.users?.map((u) => u.user!) }, app)
+      return [page.users?.map((u) => ({ ...u, suspended: suspensions?.some((s) => s.user === u.user) })), page.nextPageToken]
     },
     [query],
   )
   const actions = (
     <>
       <Lookup label="Name or user ID" button="Find" onSubmit={setQuery} />
-      {query && <Button label="All" onClick={() => setQuery('')} />}
+      {query && <Button label="All" needs="nothing" onClick={() => setQuery('')} />}
     </>
   )
   return (
@@ -39,8 +39,18 @@ function UserList({ app }: { app: string }) {
           keywords={(u) => [u.name]}
           empty="No users found. Only users with a profile or an inbox are listed."
           columns={[
-            ['User ID', (u) => <UserLink app={app} user={u.user} />, 'prose'],
-            ['Name', (u) => <bdi>{u.name}</bdi>, 'prose'],
+            [
+              'Name',
+              (u) => (
+                <TwoLines below={u.name && users.data!.some((other) => other !== u && other.name === u.name) && u.user}>
+                  <a href={href('apps', app, 'users', u.user!)} dir="auto">
+                    {u.name ?? u.user}
+                  </a>
+                </TwoLines>
+              ),
+              'prose',
+            ],
+            ['State', (u) => <Badge tone={u.suspended ? 'bad' : 'plain'}>{t(u.suspended ? 'Suspended' : 'Not suspended')}</Badge>],
           ]}
         />
       </Card>

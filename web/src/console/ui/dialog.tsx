@@ -123,7 +123,7 @@ function Modal({ title, result, locked, children }: { title: string; result?: VN
       {result ?? children}
       {result && (
         <div class="buttons">
-          <Button label="Close" kind="primary" onClick={closeDialog} />
+          <Button label="Close" needs="nothing" kind="primary" onClick={closeDialog} />
         </div>
       )}
     </dialog>

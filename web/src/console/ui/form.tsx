@@ -33,11 +33,11 @@ export function Form<F extends Fields>({ fields, submit, danger, run, children }
   }
   return (
     <form class="form" onSubmit={onSubmit} aria-busy={busy}>
-      <div class="fields">
+      <fieldset class="fields" disabled={!submit}>
         {Object.entries(fields).map(([name, field]) => (
           <Labelled key={name} name={name} field={field} />
         ))}
-      </div>
+      </fieldset>
       {error && <Notice tone="bad">{error}</Notice>}
       {submit && (
         <div class="buttons">

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { type Needs, may } from '../api'
 import { type Query, refresh } from '../query'
 import { type Text, t } from '../words'
 import { Icon } from './icon'
@@ -59,7 +60,8 @@ export function Card({ title, about, actions, children }: { title?: Text; about?
   )
 }
 
-export function Button({ label, kind, onClick }: { label: Text; kind?: 'primary' | 'danger'; onClick(): void }) {
+export function Button({ label, kind, needs, onClick }: { label: Text; needs?: Needs; kind?: 'primary' | 'danger'; onClick(): void }) {
+  if (!may(needs)) return null
   return (
     <button type="button" class={`button ${kind ?? ''}`} onClick={onClick}>
       {t(label)}
@@ -94,7 +96,7 @@ export function Loaded<T>({ query, children }: { query: Query<T>; children(data:
       {query.error && (
         <Notice tone="bad">
           <span>{query.error.message}</span>
-          <Button label="Try again" onClick={refresh} />
+          <Button label="Try again" needs="nothing" onClick={refresh} />
         </Notice>
       )}
       {query.data !== undefined
@@ -142,7 +144,7 @@ export function Copyable({ text }: { text: string }) {
   return (
     <div class="copyable">
       <code ref={code}>{text}</code>
-      <Button label={copied ? 'Copied' : 'Copy'} onClick={copy} />
+      <Button label={copied ? 'Copied' : 'Copy'} needs="nothing" onClick={copy} />
     </div>
   )
 }

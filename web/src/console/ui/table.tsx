@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import { type Needs, may } from '../api'
 import type { List } from '../query'
 import { type Text, t } from '../words'
 import { Button, Empty, Loaded } from './page'
@@ -7,12 +8,14 @@ import { Button, Empty, Loaded } from './page'
 /** The first column is the row's heading. Numbers align at the end, and prose wraps. */
 export type Column<T> = [title: Text, cell: (row: T) => ComponentChildren, kind?: 'number' | 'prose']
 
-export type Action = [label: Text, run: () => void, kind?: 'danger']
+export type Action = [label: Text, run: () => void, kind?: 'danger', needs?: Needs]
 
 interface Props<T> {
   list: List<T>
   /** Identifies a row, also in the labels of its buttons. */
   name(row: T): string | undefined
+  /** Replaces the name in those labels. */
+  label?(row: T): string | undefined
   columns: Column<T>[]
   actions?(row: T): (Action | false | undefined)[]
   /** Says what to do if there are no rows. */
@@ -27,15 +30,21 @@ const pageSize = 50
 /** A shorter table needs no filter. */
 const filterFrom = 12
 
+const fold = (text: string) =>
+  text
+    .normalize('NFD')
+    .replace(/[\u0300-\u036f]/g, '')
+    .toLowerCase()
+
 export function Table<T>(props: Props<T>) {
   return <Loaded query={props.list}>{(rows) => <Rows {...props} all={rows} />}</Loaded>
 }
 
-function Rows<T>({ all, list, name, columns, actions, empty = 'Nothing to show.', keywords }: Props<T> & { all: T[] }) {
+function Rows<T>({ all, list, name, label = name, columns, actions, empty = 'Nothing to show.', keywords }: Props<T> & { all: T[] }) {
   const [filter, setFilter] = useState('')
   const [limit, setLimit] = useState(pageSize)
-  const wanted = filter.trim().toLowerCase()
-  const rows = all.filter((row) => [name(row), ...(keywords?.(row) ?? [])].join(' ').toLowerCase().includes(wanted))
+  const wanted = fold(filter.trim())
+  const rows = all.filter((row) => !wanted || fold([name(row), ...(keywords?.(row) ?? [])].join(' ')).includes(wanted))
   const showMore = () => {
     if (rows.length <= limit) list.more?.()
     if (rows.length >= limit) setLimit(limit + pageSize)
@@ -80,7 +89,7 @@ function Rows<T>({ all, list, name, columns, actions, empty = 'Nothing to show.'
                     </td>
                   ),
                 )}
-                {actions && <Actions of={actions(row)} name={name(row)} />}
+                {actions && <Actions of={actions(row)} name={label(row)} />}
               </tr>
             ))}
           </tbody>
@@ -88,7 +97,7 @@ function Rows<T>({ all, list, name, columns, actions, empty = 'Nothing to show.'
       )}
       {(rows.length > limit || list.more) && (
         <footer>
-          <Button label="Show more" onClick={showMore} />
+          <Button label="Show more" needs="nothing" onClick={showMore} />
         </footer>
       )}
     </>
@@ -100,7 +109,8 @@ function Actions({ of, name }: { of: (Action | false | undefined)[]; name?: stri
     <td class="actions">
       {of.map(
         (action, i) =>
-          action && (
+          action &&
+          may(action[3]) && (
             <button key={i} class={action[2]} aria-label={`${t(action[0])}: ${name}`} onClick={action[1]}>
               {t(action[0])}
             </button>

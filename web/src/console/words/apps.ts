@@ -124,7 +124,6 @@ export const apps = {
   'Some rooms are missing, because their nodes are unreachable.': '部分房间所在的节点不可达，因此未列出。',
   'Some titles could not be loaded. Those rooms are listed by ID.': '部分标题未能加载，这些房间按 ID 列出。',
   'No rooms yet. The app’s backend or its users create them.': '还没有房间。房间由应用后端或用户创建。',
-  'The ID of a user of the app.': '该应用中某个用户的 ID。',
   'The policies that apply to the app’s users.': '适用于该应用用户的策略。',
   'Any number': '不限数量',
   'One of each kind': '每类设备一台',

@@ -3,9 +3,10 @@ import { apps } from './apps'
 import { automation } from './automation'
 import { cluster } from './cluster'
 import { common } from './common'
+import { moderation } from './moderation'
 import { users } from './users'
 
-const chinese = { ...common, ...cluster, ...apps, ...automation, ...users }
+const chinese = { ...common, ...cluster, ...apps, ...automation, ...users, ...moderation }
 
 /** An English text that has a translation. Any other text is a type error. */
 export type Text = keyof typeof chinese

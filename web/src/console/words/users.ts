@@ -40,8 +40,8 @@ export const users = {
   'The user’s sessions and tokens end, and their push devices are removed. They can return with a new token from the app’s backend.':
     '该用户的会话和令牌将失效，推送设备将被移除。从应用后端获得新令牌后，该用户可以重新连接。',
   'Ban {0} from all their rooms?': '在 {0} 所在的全部房间中封禁该用户？',
-  'Each ban is lifted on its room’s page. Direct conversations and other rooms stay open: to lock the user out, block their login in the app, then disconnect them.':
-    '封禁需在各房间的页面中解除。私聊和其他房间不受影响：如需完全禁止该用户，请先在应用中禁止其登录，再断开其连接。',
+  'Each ban is lifted on its room’s page. Direct conversations and other rooms stay open: to lock the user out, suspend them.':
+    '封禁需在各房间的页面中解除。私聊和其他房间不受影响：如需完全禁止该用户，请停用该用户。',
   'Banned from: {0}': '已在以下房间封禁：{0}',
   'The ban from {0} failed: {1}': '在 {0} 中封禁失败：{1}',
   'Erase {0}?': '抹除 {0}？',

@@ -1,0 +1,16 @@
+import { href } from '../route'
+import { roomName, userName } from './names'
+
+export const UserLink = ({ app, user }: { app: string; user?: string }) =>
+  user ? (
+    <a href={href('apps', app, 'users', user)} dir="auto">
+      {userName(app, user)}
+    </a>
+  ) : null
+
+export const RoomLink = ({ app, room, title }: { app: string; room?: string; title?: string }) =>
+  room ? (
+    <a href={href('apps', app, 'rooms', room)} dir="auto">
+      {roomName(app, room, title)}
+    </a>
+  ) : null

@@ -1,0 +1,28 @@
+/** Simplified Chinese for roles, suspensions and the audit log. */
+export const moderation = {
+  'Read-only': '只读',
+  'Audit log': '审计日志',
+  Action: '操作',
+  'Done by': '操作者',
+  File: '文件',
+  'Suspensions, and the changes that were made in the console. Newest first.': '停用记录以及在控制台中所做的更改，最新的在前。',
+  Suspend: '停用',
+  Suspended: '已停用',
+  'Not suspended': '未停用',
+  'Suspend {0}?': '停用 {0}？',
+  'Suspend sender': '停用发送者',
+  'Sender suspended': '已停用发送者',
+  'Suspended since {0}': '自 {0} 起停用',
+  'Lift suspension': '解除停用',
+  'Lift the suspension of {0}?': '解除对 {0} 的停用？',
+  'The user is locked out of the whole app until the suspension is lifted. Their messages and memberships stay.':
+    '解除停用前，该用户无法使用整个应用。其消息和成员身份将保留。',
+  'For the audit log. The user does not see it.': '记入审计日志，该用户不可见。',
+  'Show thread': '查看话题',
+  'Show context': '查看上下文',
+  'Choose a user from the list.': '请从列表中选择用户。',
+  'The user with the ID “{0}”': 'ID 为“{0}”的用户',
+  'Title or room ID': '标题或房间 ID',
+  'No room has such a title.': '没有标题匹配的房间。',
+  'Open the room with the ID “{0}”': '打开 ID 为“{0}”的房间',
+}
