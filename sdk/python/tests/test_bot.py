@@ -75,6 +75,17 @@ async def test_answers_only_mentions_in_a_named_room(start, connect, bot):
     assert [event.thread for event in events if event.user == bot and event.kind == Kind.MESSAGE] == [root.seq]
 
 
+async def test_reads_names_and_tells_namesakes_apart(start, connect, bot):
+    one, other = [await connect(unique("user")) for _ in range(2)]
+    for client in (one, other):
+        await client.profiles.update(name="Sam Lee")
+    room = one.room(unique("open"))
+    await room.create(Access.OPEN)
+    await start(lambda trigger: trigger.messages[-1]["content"], rooms=[room.id])
+    answer = await answer_to(room, await room.send(f"ask @{other.user}", mentions=[bot, other.user]))
+    assert answer.text == "Sam Lee: ask @Sam Lee (2)"
+
+
 async def test_reads_every_page_of_the_inbox(start, connect, bot, monkeypatch):
     client = await connect(bot)
     chats = [(await connect(unique("user"))).direct(bot) for _ in range(2)]

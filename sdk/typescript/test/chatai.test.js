@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { runBot } from '../dist/chatai.js'
+import { profilesOf } from '../dist/profiles.js'
 import { directRoom } from '../dist/starling.js'
 import { cancelStream } from '../dist/streams.js'
 import { fresh, join, servers } from './mesh.js'
@@ -52,6 +53,17 @@ test('in other rooms a bot answers only mentions, and in their thread', { timeou
     assert.deepEqual(all.map((event) => event.thread), [undefined, seq])
   }
   assert.deepEqual(errors, [])
+})
+
+test('a bot reads names, and can tell namesakes apart', { timeout }, async (t) => {
+  const { name, start } = await setup(t)
+  const [one, other] = [await join(t, fresh('user')), await join(t, fresh('user'))]
+  for (const client of [one, other]) await profilesOf(client).set({ name: 'Sam Lee' })
+  const room = one.room(fresh('open'))
+  await room.send('hello').committed
+  await start(echo, { rooms: [room.name] })
+  const { answer } = await replies(room)
+  assert.equal(await finalText(answer(room.send(`ask @${other.user}`, { mentions: [name, other.user] }))), 'you said Sam Lee: ask @Sam Lee (2)')
 })
 
 test('two instances give one answer to each trigger', { timeout }, async (t) => {

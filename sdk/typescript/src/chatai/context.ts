@@ -1,5 +1,6 @@
 import { dialogue, isDirect } from '../dialogue.js'
 import type { Room, RoomEvent } from '../starling.js'
+import { namesIn, withNames } from './names.js'
 import type { BotOptions, ChatMessage } from './options.js'
 
 /** @internal Returns the current state of a message, or undefined if it is gone or is no message. */
@@ -35,11 +36,15 @@ export async function contextOf(room: Room, trigger: RoomEvent, answerSeq: numbe
   ]
   const messages: ChatMessage[] = []
   let bytes = 0
-  for (const { user, content, stream } of dialogue(events, bot).reverse()) {
+  const turns = dialogue(events, bot)
+  const names = await namesIn(room, turns)
+  for (const turn of turns.reverse()) {
+    const { user, stream } = turn
+    const content = withNames(turn, names)
     if (!content || stream?.state === 'failed') continue
     bytes += new TextEncoder().encode(content).length
     if (messages.length >= limits.contextMessages || (messages.length > 0 && bytes > limits.contextBytes)) break
-    messages.unshift(user === bot ? { role: 'assistant', content } : { role: 'user', content: isDirect(room.name) ? content : `${user}: ${content}` })
+    messages.unshift(user === bot ? { role: 'assistant', content } : { role: 'user', content: isDirect(room.name) ? content : `${names.get(user)}: ${content}` })
   }
   return messages
 }

@@ -103,7 +103,7 @@ class _Bot:
         """Schedules a pass over a room. A room that has no worker starts after `read_seq`."""
         if room not in self._workers:
             client = self._client
-            self._workers[room] = Worker(client.room(room), client.user, read_seq, self._handler, self._options)
+            self._workers[room] = Worker(client, room, read_seq, self._handler, self._options)
         self._workers[room].wake()
         if room not in self._active:
             self._active.add(room)

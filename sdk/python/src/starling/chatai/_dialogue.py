@@ -4,7 +4,9 @@ from collections.abc import Sequence
 
 from .._gen.wire.im_pb import Kind, StreamState
 from .._realtime.room import Room
+from .._realtime.users import Profiles
 from ..models import Message
+from ._names import distinct_names, with_names
 from ._options import BotOptions
 
 
@@ -65,7 +67,7 @@ async def count_hops(room: Room, message: Message, limit: int) -> int:
 
 
 async def context_of(
-    room: Room, trigger: Message, answer_seq: int, bot: str, options: BotOptions
+    room: Room, trigger: Message, answer_seq: int, bot: str, options: BotOptions, profiles: Profiles
 ) -> list[dict[str, str]]:
     """Returns the context for an answer. It includes answers to earlier questions that came after the trigger."""
     thread = trigger.thread
@@ -78,13 +80,17 @@ async def context_of(
         history += [message for message in later.messages if message.user == bot and 0 < message.reply_to < trigger.seq]
     context: list[dict[str, str]] = []
     size = 0
-    for turn in reversed(dialogue([*history, trigger], bot)):
+    turns = dialogue([*history, trigger], bot)
+    users = [user for turn in turns for user in (turn.mentions if is_direct(room.id) else (turn.user, *turn.mentions))]
+    names = await distinct_names(profiles, [user for user in users if user != bot])
+    for turn in reversed(turns):
         if not turn.content or (turn.stream and turn.stream.state == StreamState.FAILED):
             continue
-        size += len(turn.content.encode())
+        text = with_names(turn, names)
+        size += len(text.encode())
         if len(context) >= options.context_messages or (context and size > options.context_bytes):
             break
         named = turn.user != bot and not is_direct(room.id)
-        content = f"{turn.user}: {turn.content}" if named else turn.content
+        content = f"{names.get(turn.user, turn.user)}: {text}" if named else text
         context.append({"role": "assistant" if turn.user == bot else "user", "content": content})
     return context[::-1]

@@ -6,7 +6,7 @@ from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 
 from .._gen.wire.im_pb import Kind
-from .._realtime.room import Room
+from .._realtime.client import Client
 from .._realtime.stream_writer import StreamExistsError, StreamWriter
 from .._realtime.tasks import first
 from ..errors import StarlingError
@@ -19,12 +19,13 @@ MAX_ATTEMPTS = 3
 
 
 class Worker:
-    def __init__(self, room: Room, bot: str, cursor: int, handler: Handler, options: BotOptions) -> None:
+    def __init__(self, client: Client, room: str, cursor: int, handler: Handler, options: BotOptions) -> None:
         self.cursor = cursor
         self.dirty = True
         """The room may have events that the current pass does not see."""
-        self._room = room
-        self._bot = bot
+        self._room = client.room(room)
+        self._bot = client.user
+        self._profiles = client.profiles
         self._handler = handler
         self._options = options
         self._woken = asyncio.Event()
@@ -116,7 +117,7 @@ class Worker:
         name = f"message {trigger.seq} in room {self._room.id!r}"
         if answer.attempt >= MAX_ATTEMPTS:
             raise RuntimeError(f"gave up on {name} after {MAX_ATTEMPTS} attempts")
-        messages = await context_of(self._room, trigger, answer.seq, self._bot, self._options)
+        messages = await context_of(self._room, trigger, answer.seq, self._bot, self._options, self._profiles)
         if not messages:
             raise RuntimeError(f"{name} has no question to answer")
         result = self._handler(Trigger(self._room, trigger, messages, answer))
