@@ -132,7 +132,7 @@ func pickPeople(c *chatApp, joseTab *tab, owl person) {
 	joseTab.click("New conversation")
 	joseTab.fill("Room name", "private")
 	joseTab.fill("Add people", "night")
-	joseTab.sees("Enter the exact user ID.")
+	joseTab.sees("You can find the people in your recent conversations.")
 	joseTab.click("Create") // must not create a public room
 	joseTab.sees("Choose “night” from the list")
 	joseTab.fill("Add people", owl.id)

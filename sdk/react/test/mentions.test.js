@@ -1,13 +1,44 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mentionsIn, namedMentions, unspacedInitials } from '../dist/core/mentions.js'
+import { mentionsIn, namedMentions, nameQueries, resolveTyped } from '../dist/core/mentions.js'
+import { matchesName } from '../dist/core/names.js'
+import { resolveFilters } from '../dist/core/search-query.js'
 
 test('mentions need no spaces in Chinese and Japanese', () => {
   const known = new Set(['小', '小明', '田中', 'ann'])
   assert.deepEqual(mentionsIn('请@小明和@ann看一下、＠田中さん', known, false), ['小明', 'ann', '田中'])
   assert.deepEqual(mentionsIn('@anna `@小明` @李雷', known, false), [])
   assert.deepEqual(mentionsIn('问@bot你好', known, true), ['bot'])
-  assert.equal(unspacedInitials('@ann @小明好 @小红 ＠田中'), '小田')
+  assert.deepEqual(nameQueries('@ann看 @小明好 @小红 ＠田中'), ['ann', '小', '小明', '小红', '田', '田中'])
   const nameOf = () => '安'
   assert.equal(namedMentions('请＠ann看', ['ann'], nameOf), '请@安看')
+})
+
+test('a name matches by any of its words, each once', () => {
+  for (const query of ['', 'asa', 'OVERG', 'ov å', 'lind', '小明']) assert.ok(matchesName('Åsa Øvergård-Lind 王小明', query), query)
+  for (const query of ['sa', 'Åsa a', 'Åsa ?']) assert.ok(!matchesName('Åsa Øvergård', query), query)
+})
+
+test('a typed name mentions the only member who has it', () => {
+  const names = new Map(
+    Object.entries({ u1: 'René Falk', u2: 'Sam Lee', u3: 'Sam Lee', u4: '王小明', u5: 'Sam', u6: 'u1', u7: 'Everyone' }),
+  )
+  const resolve = (text, allKnown = true) => resolveTyped({ text, mentions: [] }, names, allKnown)
+  assert.deepEqual(resolve('@rene falk, @René: 请@王小明看 @Sam! @u1'), {
+    text: '@u1, @u1: 请@u4看 @u5! @u1',
+    mentions: ['u1', 'u4', 'u5'],
+  })
+  for (const text of ['@Sam Lee', '`@René`', 'a@René', '@Renée', '@Sam-Ole', '@everyone', '@ René'])
+    assert.deepEqual(resolve(text), { text, mentions: [] })
+  assert.deepEqual(resolve('@René', false).mentions, [])
+})
+
+test('search filters take names and titles', () => {
+  const rooms = new Map(Object.entries({ r1: 'Café Crew', r2: 'Crew', r3: 'Café Two' }))
+  assert.equal(
+    resolveFilters('from:Ann -mentions:“Bo Li” in:#crew -in:cafe in:#"Café Two"', rooms),
+    'from:@Ann -mentions:@“Bo Li” in:"r2" -in:"r1" -in:"r3" in:"r3"',
+  )
+  for (const query of ['from:me from:@Ann', '"a in:crew b"', 'in:r1 in:lobby', 'login:crew', 'in:'])
+    assert.equal(resolveFilters(query, rooms), query)
 })

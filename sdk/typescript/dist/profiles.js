@@ -162,6 +162,11 @@ var Profiles = class {
     const users = await Promise.all((page.users ?? []).map((user) => this.#complete(user)));
     return { users, cursor: page.cursor ?? "", incomplete: page.incomplete ?? false };
   }
+  /** Returns up to 20 members of a room whose names match a query, best first. It also works if the app hides its users. */
+  async findMembers(room, query, signal) {
+    const { people = [] } = await this.#client.query("rooms.show", [room, "", `name=${query}`], signal);
+    return this.getAll(people.map(({ user }) => user));
+  }
   /** @internal Shows a name that the device has stored, until the profile is loaded. */
   restore(user, name) {
     const entry = this.#use(user);

@@ -1,4 +1,5 @@
 import { type CSSProperties, type ReactNode, useState } from 'react'
+import { handleOf, isOpaque, shortId } from '../core/names.js'
 import { hueOf, initialOf, printable } from '../core/text.js'
 import { useProfile } from '../hooks/profiles.js'
 import { replaceable } from '../ui/components.js'
@@ -15,13 +16,13 @@ export const Avatar = replaceable('Avatar', function Avatar({ user, online }: Av
   return <Picture id={user} name={name} image={avatar} online={online} />
 })
 
-/** A user's name, and the ID if it differs, because display names are not unique. */
-export function Identity({ user }: { user: string }): ReactNode {
+/** A user's name, and the ID if it differs, because display names are not unique. A UUID shows only as a tag, beside a namesake. */
+export function Identity({ user, ambiguous }: { user: string; ambiguous?: boolean }): ReactNode {
   const { name } = useProfile(user)
   return (
     <span className="starling-identity">
       <bdi>{name}</bdi>
-      {name !== user && <small dir="ltr">@{printable(user)}</small>}
+      {name !== shortId(user) && (ambiguous || !isOpaque(user)) && <small dir="ltr">{handleOf(user)}</small>}
     </span>
   )
 }
@@ -42,5 +43,5 @@ export function Picture({ id, name, image, online }: { id: string; name: string;
 /** Returns the name and picture of a room. A direct conversation has those of the other user. */
 export function useRoomLook(room: string, title = '', otherUser = ''): { id: string; name: string; image: string } {
   const other = useProfile(otherUser)
-  return { id: otherUser || room, name: printable(title) || other.name || printable(room), image: other.avatar }
+  return { id: otherUser || room, name: printable(title) || other.name || shortId(room), image: other.avatar }
 }

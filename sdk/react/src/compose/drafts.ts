@@ -3,6 +3,7 @@ import { profilesOf } from '@starling-im/client/profiles'
 import { FileUpload } from '@starling-im/client/uploads'
 import { namedMentions, replaceMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
+import { shortId } from '../core/names.js'
 import { Store } from '../core/store.js'
 import { printable } from '../core/text.js'
 import { tryStorage } from '../ui/storage.js'
@@ -93,10 +94,12 @@ export class Draft extends Store<DraftState> {
     this.#change({ text, ...(!text && { mentions: [] }) })
   }
 
-  /** Notes a mention, and returns what to write after the `@`: the name, or the ID if the draft uses that name for someone else. */
+  /** Notes a mention, and returns what to write after the `@`: the name, with a number if the draft uses it for someone else. */
   mention(user: string, name: string): string {
     const users = new Map(this.state.mentions)
-    const label = (users.get(name) ?? user) === user && !name.includes('`') ? name : user
+    const plain = name.replaceAll('`', "'")
+    let label = plain
+    for (let n = 2; (users.get(label) ?? user) !== user; n++) label = `${plain} (${n})`
     this.update({ mentions: [...users.set(label, user)] })
     return label
   }
@@ -123,7 +126,7 @@ export class Draft extends Store<DraftState> {
     const { text, mentions, replyTo, focusRequests } = this.state
     this.#suspended ??= { text, mentions, replyTo }
     this.update({ ...blank, editing: message.seq, focusRequests: focusRequests + 1 })
-    const labelOf = (user: string) => this.mention(user, printable(profilesOf(client).peek(user)?.name || user))
+    const labelOf = (user: string) => this.mention(user, printable(profilesOf(client).peek(user)?.name || shortId(user)))
     this.update({ text: namedMentions(message.text, [...(message.event.mentions ?? [])], labelOf) })
   }
 

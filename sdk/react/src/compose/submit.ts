@@ -1,11 +1,10 @@
 import { uploadQueueOf } from '@starling-im/client/uploads'
 import { useAction } from '../components/problem.js'
-import { maxMentions, mentionsIn } from '../core/mentions.js'
 import { unsentOf } from '../core/unsent.js'
 import { connected, useClient, useConnection } from '../hooks/provider.js'
-import { useRoom } from '../hooks/room.js'
 import { useStable } from '../ui/effects.js'
 import type { Draft, DraftState } from './drafts.js'
+import { useResolve } from './resolve.js'
 
 interface Submission {
   room: string
@@ -28,21 +27,19 @@ export function useSubmit(submission: Submission): { submit(): void; enabled: bo
   const { room, thread, alsoInRoom, draft, state, members, onEditFailed } = submission
   const client = useClient()
   const open = useConnection().state !== 'closed' && !!client
-  const { info, otherUser } = useRoom(room)
+  const resolve = useResolve(room, members)
   const [run, error] = useAction()
   const deliver = async () => {
     const { editing, replyTo, text: typed } = draft.state
-    const { text, mentions: chosen } = draft.resolve()
-    const allKnown = !!otherUser || (info?.access === 'group' && info.members <= members.length)
-    const mentions = [...new Set([...chosen, ...mentionsIn(text, new Set(members), !allKnown)])].slice(0, maxMentions)
+    const { text, ...mentioned } = resolve(draft)
     if (editing) {
-      const { committed } = connected(client).room(room).edit(editing, text, { mentions })
+      const { committed } = connected(client).room(room).edit(editing, text, mentioned)
       draft.cancel()
       committed.catch(() => onEditFailed(typed))
       return committed
     }
     const sender = connected(client)
-    const options = { thread, replyTo, mentions, ...(alsoInRoom && { alsoInRoom }) }
+    const options = { thread, replyTo, ...mentioned, ...(alsoInRoom && { alsoInRoom }) }
     draft.handOver((files) => unsentOf(sender).add(uploadQueueOf(sender).send(room, text, files, options)))
     sender.room(room).setTyping(false)
   }

@@ -1,51 +1,68 @@
+import { profilesOf } from '@starling-im/client/profiles'
 import { type ReactNode, useEffect, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
-import { unspacedInitials } from '../core/mentions.js'
+import { nameQueries } from '../core/mentions.js'
+import { fold, hasNamesake } from '../core/names.js'
 import { type UserProfile, useProfiles } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
-import { matchesUser } from '../hooks/users.js'
+import { matchesUser, typingPause } from '../hooks/users.js'
 import { replaceable } from '../ui/components.js'
 
 const maxSuggestions = 6
-/** The most members beyond the first page that a composer remembers. */
-const maxExtraMembers = 1000
+/** The most member queries whose results a composer remembers, and the most that one pause in typing starts. */
+const maxQueries = 50
+const maxNewQueries = 4
 
-/** Returns what follows an `@` at the end of a text. The `@` needs no space before it, except after Latin letters, as in an email address. */
-export const begunMention = (text: string): string | undefined => /(?:^|[^\p{sc=Latin}\w/.@-])[@＠]([^\s@＠]*)$/u.exec(text)?.[1]
+/** Returns up to four words after an `@` at the end of a text. The `@` needs no space before it, except after Latin letters, as in an email address. */
+export const begunMention = (text: string): string | undefined =>
+  /(?:^|[^\p{sc=Latin}\w/.@-])[@＠]((?:[^\s@＠]+ ){0,3}[^\s@＠]+|)$/u.exec(text)?.[1]
 
-/** Returns the IDs of a room's members. In a room with several pages of them, it adds the pages that the text's mentions begin. */
+/** Returns the IDs of a room's members. In a room with several pages of them, it asks for those whom the text may name. */
 export function useKnownMembers(room: string, text: string): string[] {
   const client = useClient()
   const { members, info } = useRoom(room)
-  const [extra, setExtra] = useState<string[]>([])
+  const [found, setFound] = useState<[query: string, users: string[]][]>([])
   const partial = !!info && (info.more || info.members > members.length)
-  const prefixes = JSON.stringify(partial ? [...unspacedInitials(text), begunMention(text)].filter(Boolean) : [])
+  const mentioning = /[@＠]/.test(text)
+  if (!mentioning && found.length > 0) setFound([]) // the members may change before the next mention
+  const wanted = partial ? nameQueries(text).slice(-maxQueries / 2) : []
+  const missing = wanted
+    .filter((query) => !found.some(([asked]) => asked === query))
+    .slice(-maxNewQueries)
+    .join('\n')
   useEffect(() => {
+    if (!client || !missing) return
     const abort = new AbortController()
-    for (const prefix of JSON.parse(prefixes) as string[]) {
-      const before = prefix.replace(/.$/u, (last) => String.fromCodePoint(Math.max(0, (last.codePointAt(0) ?? 0) - 1), 0x10ffff))
-      const page = client?.room(room).info(before, abort.signal)
-      // Without an answer, a mention ends at the next space.
-      page?.then(
-        ({ people = [] }) => setExtra((known) => [...new Set([...people.map((p) => p.user), ...known])].slice(0, maxExtraMembers)),
-        () => {},
+    const ask = async (query: string): Promise<[string, string[]]> => [
+      query,
+      (await profilesOf(client).findMembers(room, query, abort.signal)).map(({ user }) => user),
+    ]
+    const askAll = () =>
+      Promise.all(missing.split('\n').map(ask)).then(
+        (answers) => setFound((before) => [...before, ...answers].slice(-maxQueries)),
+        () => {}, // the first page is still offered, and the next letter asks again
       )
+    const timer = setTimeout(askAll, typingPause)
+    return () => {
+      clearTimeout(timer)
+      abort.abort()
     }
-    return () => abort.abort()
-  }, [client, room, prefixes])
-  return [...new Set([...members.map(({ user }) => user), ...extra])]
+  }, [client, room, missing])
+  const known = [...new Set([...found.flatMap(([, users]) => users), ...members.map(({ user }) => user)])]
+  useProfiles(mentioning ? known : []) // a typed name is resolved from the cache
+  return known
 }
 
-/** Returns the members whose name or ID contains `begun`. An exact ID comes first. */
+/** Returns the members who match `begun`. An exact ID comes first. */
 export function useSuggestions(members: string[], begun: string | undefined): UserProfile[] {
   const me = useClient()?.user
   const others = useProfiles(begun === undefined ? [] : members.filter((user) => user !== me))
-  const rank = ({ user, name }: UserProfile) => (user === begun ? 0 : name.toLowerCase().startsWith(begun?.toLowerCase() ?? '') ? 1 : 2)
+  const rank = ({ user, name }: UserProfile) => (user === begun ? 0 : fold(name).startsWith(fold(begun ?? '')) ? 1 : 2)
   return others
     .filter((user) => matchesUser(user, begun ?? ''))
-    .sort((a, b) => rank(a) - rank(b))
+    .sort((a, b) => rank(a) - rank(b) || (begun ? a.name.length - b.name.length : 0))
     .slice(0, maxSuggestions)
 }
 
@@ -76,7 +93,7 @@ export const MentionSuggestions = replaceable(
             onClick={() => onSelect(profile)}
           >
             <Avatar user={profile.user} />
-            <Identity user={profile.user} />
+            <Identity user={profile.user} ambiguous={hasNamesake(users, profile.name)} />
           </button>
         ))}
       </div>

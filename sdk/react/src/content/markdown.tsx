@@ -1,5 +1,6 @@
 import { createElement, Fragment, type ReactNode, useMemo } from 'react'
-import { mentionOf, mentionPattern } from '../core/mentions.js'
+import { everyoneWords, mentionOf } from '../core/mentions.js'
+import { handleOf, isOpaque } from '../core/names.js'
 import { printable } from '../core/text.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
@@ -8,8 +9,9 @@ import { CodeBlock } from './code.js'
 import { realTarget } from './links.js'
 import { completeMarkup, type Element, parse } from './parser.js'
 
-/** Finds one of the mentioned users, or any other `@word`. */
-const patternOf = (mentions: string[]) => new RegExp(`(?<![\\w/])(?:(${mentionOf(mentions)})|${mentionPattern.source})`, 'gu')
+/** Finds one of the mentioned users, or a mention of everyone. */
+const patternOf = (mentions: string[], everyone = false) =>
+  new RegExp(`(?<![\\w/])(?:(${mentionOf(mentions)})|${mentionOf(everyone ? everyoneWords : [])})`, 'gu')
 const plainPattern = patternOf([])
 
 /** The elements that Markdown can produce as they are. None takes an attribute from the text. */
@@ -19,19 +21,21 @@ export interface MarkdownProps {
   text: string
   /** The IDs to show as display names. */
   mentions?: readonly string[]
+  /** The message mentions all members. */
+  everyone?: boolean
   /** The text is still growing, so its unfinished markup is completed. */
   streaming?: boolean
 }
 
 /** Markdown, links and mentions, built as elements: no text is ever parsed as HTML. */
-export function Markdown({ text, mentions = [], streaming }: MarkdownProps): ReactNode {
+export function Markdown({ text, mentions = [], everyone, streaming }: MarkdownProps): ReactNode {
   const ids = mentions.join('\n')
   return useMemo(() => {
     const clean = printable(text)
     const tree = parse(streaming ? completeMarkup(clean) : clean)
-    const pattern = ids ? patternOf(ids.split('\n')) : plainPattern
+    const pattern = ids || everyone ? patternOf(ids.split('\n').filter(Boolean), everyone) : plainPattern
     return <div className="starling-markdown">{tree ? join(tree.map((element) => render(element, pattern))) : <p>{clean}</p>}</div>
-  }, [text, ids, streaming])
+  }, [text, ids, everyone, streaming])
 }
 
 const join = (nodes: ReactNode[]) => createElement(Fragment, null, ...nodes)
@@ -90,16 +94,20 @@ function withMentions(text: string, pattern: RegExp): ReactNode {
   const parts: ReactNode[] = []
   let at = 0
   for (const { 0: whole, 1: mentioned, index } of text.matchAll(pattern)) {
-    parts.push(text.slice(at, index), mentioned ? <Mention user={mentioned.slice(1)} /> : <b>{whole}</b>)
+    parts.push(text.slice(at, index), mentioned ? <Mention user={mentioned.slice(1)} /> : <b className="starling-mention">{whole}</b>)
     at = index + whole.length
   }
   return at === 0 ? text : join([...parts, text.slice(at)])
 }
 
 export const Mention = replaceable('Mention', function Mention({ user }): ReactNode {
+  const { name, profile } = useProfile(user)
+  const isMe = useClient()?.user === user
+  // Without a full member list, any `@word` is sent as a mention, though it may be nobody's ID.
+  if (!isMe && !profile?.known && !isOpaque(user)) return `@${name}`
   return (
-    <b className="starling-mention" data-me={useClient()?.user === user}>
-      <bdi title={`@${user}`}>@{useProfile(user).name}</bdi>
+    <b className="starling-mention" data-me={isMe}>
+      <bdi title={handleOf(user)}>@{name}</bdi>
     </b>
   )
 })

@@ -1,5 +1,7 @@
+import { fold, joins, unspaced } from './names.js'
+
 /** A mention in running text. */
-export const mentionPattern = /[@＠][\p{L}\p{N}._-]*[\p{L}\p{N}_-]/u
+const mentionPattern = /[@＠][\p{L}\p{N}._-]*[\p{L}\p{N}_-]/u
 
 /** A room rejects a message with more mentions, or with a name of more bytes. */
 export const maxMentions = 50
@@ -7,10 +9,10 @@ const maxNameBytes = 128
 
 const codeOrMention = new RegExp(`\`[^\`]+\`|${mentionPattern.source}`, 'gu')
 
-/** A letter of a script in which text follows a name without a space. */
-const unspaced = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}ー\p{sc=Hangul}\p{sc=Thai}]/u
+/** What follows the `@` to mention all members. */
+export const everyoneWords = ['everyone', '所有人']
 
-/** Returns the longest known name that begins a word and ends beside such a letter. Other names end before the first one. */
+/** Returns the longest known name that begins a word and ends beside an `unspaced` letter. Other names end before the first one. */
 function leadingName(word: string, known: Set<string>): string {
   const letters = [...word].slice(0, maxNameBytes + 1)
   for (let end = letters.length; end > 0; end--) {
@@ -21,10 +23,50 @@ function leadingName(word: string, known: Set<string>): string {
   return first > 0 ? word.slice(0, first) : word
 }
 
-/** Returns the distinct first letters of the mentions whose end only the member list can tell. */
-export function unspacedInitials(text: string): string {
-  const words = [...text.matchAll(codeOrMention)].filter(([match]) => match[0] !== '`' && unspaced.test(match))
-  return [...new Set(words.map(([match]) => [...match][1]))].slice(0, maxMentions).join('')
+/** Returns the queries for the members whom a text may name: one and two words after each `@`, or as many unspaced letters. */
+export function nameQueries(text: string): string[] {
+  const queries = [...text.matchAll(/`[^`]+`|(?<![\w/])[@＠]([\p{L}\p{M}\p{N}_-]{1,40})( [\p{L}\p{M}\p{N}]{1,20})?/gu)].flatMap(
+    ([, word, next = '']) => {
+      if (!word) return []
+      const first = word.search(unspaced)
+      return first < 0 ? [word, word + next] : first > 0 ? [word.slice(0, first)] : [1, 2].map((n) => [...word].slice(0, n).join(''))
+    },
+  )
+  return [...new Set(queries)]
+}
+
+interface Mentioning {
+  text: string
+  mentions: string[]
+}
+
+/**
+ * Turns each typed `@Name` that fits exactly one user into a mention. `names` has the name of each ID. If these are all
+ * members, the first word of a name is enough.
+ */
+export function resolveTyped({ text, mentions }: Mentioning, names: ReadonlyMap<string, string>, allKnown: boolean): Mentioning {
+  const owners = (keyOf: (name: string) => string) => {
+    const byKey = new Map<string, string>()
+    for (const [user, name] of names) byKey.set(keyOf(name), byKey.has(keyOf(name)) ? '' : user)
+    return byKey
+  }
+  const byName = new Map([...(allKnown ? owners((name) => fold(name).replace(/ .*/, '')) : []), ...owners(fold)])
+  const all = new Set(mentions)
+  const typed = new RegExp(
+    `\`[^\`]+\`|${mentionOf([...mentions, ...everyoneWords])}|(?<![\\w/])[@＠]([^@＠\`\\n]{1,${maxNameBytes}})`,
+    'gu',
+  )
+  const resolved = text.replace(typed, (whole, rest = '') => {
+    for (let end = rest.length; end > 0 && all.size < maxMentions; end--) {
+      if (joins(rest.slice(end - 1, end + 1)) || /^[\w-]/.test(rest.slice(end))) continue
+      const name = rest.slice(0, end)
+      const user = names.has(name) ? name : byName.get(fold(name))
+      if (user === '') break
+      if (user && all.add(user)) return `@${user}${rest.slice(end)}`
+    }
+    return whole
+  })
+  return { text: resolved, mentions: [...all] }
 }
 
 /**

@@ -53,6 +53,7 @@ const defaultRoles = {
   kick: 'moderator',
   ban: 'moderator',
   mute: 'moderator',
+  everyone: 'moderator',
   set: 'admin',
   appoint: 'admin',
 } satisfies Record<string, Role>
@@ -63,11 +64,14 @@ const rolesByAccess: Partial<Record<Access, Partial<Record<Action, Role>>>> = {
   open: { message: 'outsider', react: 'outsider' },
   live: { message: 'outsider', react: 'outsider' },
   direct: { message: 'outsider', react: 'outsider', pin: 'outsider' }, // only its two users can load it
-  group: { join: 'invited' },
+  group: { join: 'invited', everyone: 'member' },
   channel: { message: 'moderator' },
 }
 
 export const hasMembers = (info: RoomInfo | undefined): boolean => !!info && ['group', 'members', 'channel'].includes(info.access)
+
+export const roleAllows = (info: RoomInfo | undefined, role: Role | undefined, action: Action): boolean =>
+  atLeast(role, settingOf(info, `needs.${action}`) ?? (info && rolesByAccess[info.access]?.[action]) ?? defaultRoles[action])
 
 export function rightsOf(
   info: RoomInfo | undefined,
@@ -75,8 +79,7 @@ export function rightsOf(
   token: Pick<Permissions, 'send' | 'join' | 'manage'>,
   muted: boolean,
 ): RoomRights {
-  const may = (action: Action) =>
-    atLeast(role, settingOf(info, `needs.${action}`) ?? (info && rolesByAccess[info.access]?.[action]) ?? defaultRoles[action])
+  const may = (action: Action) => roleAllows(info, role, action)
   const manages = (action: Action) => token.manage && may(action)
   const outranks = (member: Member) => role === 'owner' || rank(member.role) < rank(role)
   const writes = (action: Action) => token.send && !muted && (!(info?.self || (info && role)) || may(action))

@@ -1,11 +1,12 @@
 import { type Profile, profilesOf } from '@starling-im/client/profiles'
 import { useMemo, useSyncExternalStore } from 'react'
+import { isOpaque, shortId } from '../core/names.js'
 import { printable } from '../core/text.js'
 import { useClient } from './provider.js'
 
 export interface UserProfile {
   user: string
-  /** The display name, or the ID if there is none or it has not loaded yet. */
+  /** The display name, or the ID if there is none or it has not loaded yet. A UUID is never shown. */
   name: string
   /** An image URL, or `''`. */
   avatar: string
@@ -14,7 +15,12 @@ export interface UserProfile {
 }
 
 export function userProfile(user: string, profile?: Profile): UserProfile {
-  return { user, name: printable(profile?.name || user), avatar: profile?.avatar ?? '', profile }
+  return {
+    user,
+    name: printable(profile?.name ?? '') || (!profile && isOpaque(user) ? '…' : shortId(user)),
+    avatar: profile?.avatar ?? '',
+    profile,
+  }
 }
 
 /** Returns the profiles of users in the same order, and keeps them current. The lookups of one commit share a request. */

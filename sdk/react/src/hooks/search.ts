@@ -20,6 +20,8 @@ interface SearchState {
   incomplete: boolean
   /** Why parts of the query cannot match. */
   warnings: readonly string[]
+  /** One of the warnings is about a room that was not found. */
+  unknownRoom?: boolean
   error?: Error
 }
 
@@ -58,6 +60,7 @@ class Search extends Store<SearchState> {
           hasMore: !!page.cursor,
           incomplete: this.state.incomplete || page.incomplete,
           warnings: page.warnings?.map(({ message }) => message) ?? this.state.warnings,
+          unknownRoom: page.warnings?.some(({ code }) => code === 'unknown_room'),
         })
         if (page.hits.length > 0 || !page.cursor) break
       }

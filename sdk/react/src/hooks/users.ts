@@ -1,6 +1,7 @@
 import type { Client, StarlingError } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
 import { useEffect, useState } from 'react'
+import { isOpaque, matchesName } from '../core/names.js'
 import { useConversations } from './conversations.js'
 import { type UserProfile, userProfile } from './profiles.js'
 import { useClient } from './provider.js'
@@ -11,6 +12,8 @@ export const typingPause = 200
 const maxMatches = 20
 /** The most pages of the app's users that one search reads. A page can be empty and still have a successor. */
 const maxPages = 5
+/** The most groups whose members a search covers, if the app hides its users. */
+const maxGroups = 5
 
 export interface UserMatches {
   /** The text that these are the matches of. */
@@ -25,16 +28,17 @@ export interface UserMatches {
 
 const none: UserMatches = { users: [], exactOnly: false }
 
-/** Whether a user's name or ID contains a text, in any case. */
+/** Whether a text matches a user's name or ID. Short words such as "Ada" occur in UUIDs by chance. */
 export const matchesUser = ({ name, user }: UserProfile, text: string): boolean =>
-  [name, user].some((s) => s.toLowerCase().includes(text.toLowerCase()))
+  matchesName(name, text) || ((!isOpaque(user) || text.length >= 8) && user.toLowerCase().includes(text.toLowerCase()))
 
-/** Finds other users: an exact ID, then matching `contacts`, then the app's users. */
+/** Finds other users: an exact ID, then matching `contacts`, then the app's users or else the members of `groups`. */
 export async function findUsers(
   client: Client,
   text: string,
   contacts: readonly string[] = [],
   signal?: AbortSignal,
+  groups: readonly string[] = [],
 ): Promise<UserMatches> {
   const profiles = profilesOf(client)
   const listed: UserProfile[] = []
@@ -54,6 +58,11 @@ export async function findUsers(
     }
   }
   const [exact] = await Promise.all([lookUp().catch(tolerate), list().catch(tolerate)])
+  if (exactOnly && text) {
+    // A group that does not answer only makes the list shorter.
+    const membersOf = (room: string) => profiles.findMembers(room, text, signal).catch(() => [])
+    for (const profile of (await Promise.all(groups.map(membersOf))).flat()) listed.push(userProfile(profile.user, profile))
+  }
   const known = contacts.map((id) => userProfile(id, profiles.peek(id))).filter((user) => matchesUser(user, text))
   const all = [...(exact?.known ? [userProfile(text, exact)] : []), ...known, ...listed].filter(({ user }) => user !== client.user)
   const users = [...new Map(all.map((match) => [match.user, match])).values()].slice(0, maxMatches)
@@ -63,9 +72,12 @@ export async function findUsers(
 /** Finds users while a text is typed, and nobody for undefined. Until the answer arrives, it returns the previous one. */
 export function useUserSearch(text: string | undefined): UserMatches {
   const client = useClient()
-  const contacts = JSON.stringify(
-    useConversations()
-      .conversations.flatMap((c) => c.otherUser ?? c.last?.user ?? [])
+  const { conversations } = useConversations()
+  const contacts = JSON.stringify(conversations.flatMap((c) => c.otherUser ?? c.last?.user ?? []).sort())
+  const groups = JSON.stringify(
+    conversations
+      .flatMap((c) => (c.otherUser ? [] : c.room))
+      .slice(0, maxGroups)
       .sort(),
   )
   const [found, setFound] = useState<{ client: Client; matches: UserMatches }>()
@@ -73,7 +85,11 @@ export function useUserSearch(text: string | undefined): UserMatches {
     if (!client || text === undefined) return setFound(undefined)
     const abort = new AbortController()
     const find = async () => {
-      const matches = await findUsers(client, text, JSON.parse(contacts), abort.signal).catch((error: Error) => ({ ...none, text, error }))
+      const matches = await findUsers(client, text, JSON.parse(contacts), abort.signal, JSON.parse(groups)).catch((error: Error) => ({
+        ...none,
+        text,
+        error,
+      }))
       if (!abort.signal.aborted) setFound({ client, matches })
     }
     const timer = setTimeout(find, text ? typingPause : 0)
@@ -81,6 +97,6 @@ export function useUserSearch(text: string | undefined): UserMatches {
       abort.abort()
       clearTimeout(timer)
     }
-  }, [client, text, contacts])
+  }, [client, text, contacts, groups])
   return found && found.client === client ? found.matches : none
 }

@@ -6,6 +6,7 @@ import { Quote } from '../components/quote.js'
 import { Time } from '../components/time.js'
 import { QueuedFiles } from '../compose/queued.js'
 import type { ChatMessage } from '../core/message.js'
+import { handleOf } from '../core/names.js'
 import { useSingleMessage } from '../hooks/messages.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
@@ -58,7 +59,7 @@ export const Message = replaceable('Message', function Message(props): ReactNode
   }
   const [own, continued] = [user === me, !!props.continued && !revealed]
   const headed = !continued && !own
-  const author = <bdi title={`@${user}`}>{own ? labels.you : name}</bdi>
+  const author = <bdi title={handleOf(user)}>{own ? labels.you : name}</bdi>
   return (
     <article
       className="starling-message"
@@ -118,7 +119,7 @@ function Forwarded({ user = '', time }: { user?: string; time?: Date }): ReactNo
   const labels = useLabels()
   const { name } = useProfile(user)
   return (
-    <small className="starling-forwarded" title={user && `@${user}`}>
+    <small className="starling-forwarded" title={user && handleOf(user)}>
       <Icon name="forward" /> <bdi>{user ? labels.forwardedFrom(name) : labels.forwarded}</bdi>
       {time && (
         <>

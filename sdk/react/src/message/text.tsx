@@ -17,7 +17,11 @@ export const MessageText = replaceable('MessageText', function MessageText({ mes
   const named = useNamedText(message, renderText ? text : '')
   return (
     <div className="starling-text" dir="auto" aria-busy={streaming} aria-live={streaming ? 'off' : undefined}>
-      {renderText ? renderText(named, message) : <Markdown text={text} mentions={mentionedIn(message)} streaming={streaming} />}
+      {renderText ? (
+        renderText(named, message)
+      ) : (
+        <Markdown text={text} mentions={mentionedIn(message)} everyone={!!message.event.everyone} streaming={streaming} />
+      )}
     </div>
   )
 })

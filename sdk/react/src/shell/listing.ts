@@ -67,9 +67,12 @@ export function useListedLook(room: string): ReturnType<typeof useRoomLook> {
   return useRoomLook(room, useConversation(room).conversation?.title, otherUser(me, room))
 }
 
-/** Returns an excerpt with display names in place of mentioned IDs. Excerpts have no list of mentions. */
-export function useNamedExcerpt(text: string): string {
+/** Returns an excerpt with display names in place of mentioned IDs. It may have been cut within a UUID. */
+export const useNamedExcerpt = (text: string): string => useNamer(text)(text.replace(/[@＠][\da-f]{8}-[\da-f-]{0,26}…?$/i, '@…'))
+
+/** Returns the function that puts display names into the parts of a text. Excerpts have no list of mentions. */
+export function useNamer(text: string): (part: string) => string {
   const ids = possibleMentions(text)
   const profiles = useProfiles(ids)
-  return printable(namedMentions(text, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
+  return (part) => printable(namedMentions(part, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
 }

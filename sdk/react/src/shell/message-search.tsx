@@ -3,14 +3,17 @@ import { type KeyboardEvent, type ReactNode, useRef, useState } from 'react'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Problem } from '../components/problem.js'
+import { shortId, uuidPattern } from '../core/names.js'
+import { resolveFilters } from '../core/search-query.js'
 import { isComposing } from '../core/text.js'
+import { useProfiles } from '../hooks/profiles.js'
 import { type SearchResults, useSearch } from '../hooks/search.js'
 import type { AllLabels } from '../labels/en.js'
 import { replaceable } from '../ui/components.js'
 import { moveFocus } from '../ui/dialog.js'
 import { useBeforePaint } from '../ui/effects.js'
 import { Excerpt } from './excerpt.js'
-import { type ChatLocation, useListedLook, useNamedExcerpt } from './listing.js'
+import { type ChatLocation, useListedLook, useListing, useNamer } from './listing.js'
 
 /** How many characters an excerpt has before its first match, and in total. */
 const excerptLead = 40
@@ -41,7 +44,7 @@ export const MessageSearch = replaceable(
       setScope(request.room)
       field.current?.focus()
     }, [request])
-    const results = useSearch(query, scope)
+    const results = useSearch(useResolvedQuery(query), scope)
     const offered = scope ?? room
     const { name } = useListedLook(offered ?? '')
     const onKeyDown = (event: KeyboardEvent) => {
@@ -99,9 +102,17 @@ export const MessageSearch = replaceable(
   },
 )
 
-function statusOf(labels: AllLabels, { loading, hits, hasMore, incomplete, warnings, error }: SearchResults): string {
+function useResolvedQuery(query: string): string {
+  const listing = useListing()
+  const rooms = /in:/i.test(query) ? listing : []
+  const others = useProfiles(rooms.map(({ otherUser = '' }) => otherUser))
+  return resolveFilters(query, new Map(rooms.map(({ room, title }, i) => [room, title || others[i]?.name || shortId(room)])))
+}
+
+function statusOf(labels: AllLabels, { loading, hits, hasMore, incomplete, warnings, unknownRoom, error }: SearchResults): string {
   if (loading) return labels.searching
   if (incomplete) return labels.searchIncomplete
+  if (unknownRoom) return labels.searchUnknownRoom
   return warnings.join('; ') || (hits.length > 0 || hasMore || error ? '' : labels.noResults)
 }
 
@@ -110,10 +121,19 @@ function Result({ hit, onSelect }: { hit: Hit } & Pick<MessageSearchProps, 'onSe
   const { room, seq, thread, user, time } = hit.event
   const { name } = useListedLook(room)
   const shown = [hit, ...hit.attachments].find((field) => field.highlights.length) ?? (hit.text ? hit : (hit.attachments[0] ?? hit))
+  const named = useNamer(shown.text)
+  // A match within a UUID would cut the mention into pieces that have no name.
+  const uuids = [...shown.text.matchAll(new RegExp(`[@＠]${uuidPattern.source}`, 'gi'))].map(({ 0: id, index }) => ({
+    start: index,
+    end: index + id.length,
+  }))
+  const around = (at: number) => uuids.find(({ start, end }) => start < at && at < end)
+  const highlights = shown.highlights.map(({ start, end }) => ({ start: around(start)?.start ?? start, end: around(end)?.end ?? end }))
+  const parts = splitHighlights({ ...shown, highlights }).map((part) => ({ ...part, text: named(part.text) }))
   return (
     <li>
       <Excerpt user={user} time={time} place={thread ? `${name} · ${labels.thread}` : name} onClick={() => onSelect({ room, seq, thread })}>
-        {shortened(splitHighlights(shown)).map((part, i) => (
+        {shortened(parts).map((part, i) => (
           <Part key={i} {...part} />
         ))}
       </Excerpt>
@@ -122,8 +142,7 @@ function Result({ hit, onSelect }: { hit: Hit } & Pick<MessageSearchProps, 'onSe
 }
 
 function Part({ text, match }: TextPart): ReactNode {
-  const named = useNamedExcerpt(text)
-  return match ? <mark>{named}</mark> : named
+  return match ? <mark>{text}</mark> : text
 }
 
 /** Shortens a text so that its first match is near the start. */

@@ -1,6 +1,7 @@
 import { type KeyboardEvent, type ReactNode, useRef, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
+import { hasNamesake } from '../core/names.js'
 import { isComposing } from '../core/text.js'
 import { type UserMatches, useUserSearch } from '../hooks/users.js'
 import type { AllLabels } from '../labels/en.js'
@@ -15,11 +16,11 @@ export function nobodyFound(labels: AllLabels, { text, exactOnly, incomplete, er
   return error?.message ?? (text ? `${labels.noUserMatches(text)} ${hint}` : hint)
 }
 
-export function UserOption({ user, onClick }: { user: string; onClick(): void }): ReactNode {
+export function UserOption({ user, ambiguous, onClick }: { user: string; ambiguous?: boolean; onClick(): void }): ReactNode {
   return (
     <button type="button" className="starling-option" onClick={onClick}>
       <Avatar user={user} />
-      <Identity user={user} />
+      <Identity user={user} ambiguous={ambiguous} />
     </button>
   )
 }
@@ -81,11 +82,13 @@ export const PeoplePicker = replaceable('PeoplePicker', function PeoplePicker({ 
         onKeyDown={onKeyDown}
       />
       <ul className="starling-options">
-        {offered.map((user) => (
-          <li key={user}>
-            <UserOption user={user} onClick={() => pick(user)} />
-          </li>
-        ))}
+        {matches.users
+          .filter(({ user }) => offered.includes(user))
+          .map(({ user, name }) => (
+            <li key={user}>
+              <UserOption user={user} ambiguous={hasNamesake(matches.users, name)} onClick={() => pick(user)} />
+            </li>
+          ))}
       </ul>
       <p className="starling-hint" role="status">
         {current && offered.length === 0 && (text && found.length > 0 ? labels.alreadyAdded : nobodyFound(labels, matches))}

@@ -31,4 +31,6 @@ export declare class Profiles {
     }): Promise<Profile>;
     /** Lists or searches the app's users. It rejects with `forbidden` if the app does not allow that. */
     list({ query, cursor, limit, signal }?: UserQuery): Promise<UserPage>;
+    /** Returns up to 20 members of a room whose names match a query, best first. It also works if the app hides its users. */
+    findMembers(room: string, query: string, signal?: AbortSignal): Promise<Profile[]>;
 }

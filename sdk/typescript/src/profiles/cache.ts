@@ -1,5 +1,5 @@
 import { Emitter } from '../emitter.js'
-import { type Client, StarlingError } from '../starling.js'
+import { type Client, type RoomInfo, StarlingError } from '../starling.js'
 import { encodeAvatar } from './avatar.js'
 import type { Profile, ProfileUpdate, UserPage, UserQuery } from './profile.js'
 
@@ -118,6 +118,12 @@ export class Profiles {
     const page = await this.#client.query<{ users: Answered[] | null; cursor?: string; incomplete?: boolean }>('users.list', [query, cursor, String(limit)], signal)
     const users = await Promise.all((page.users ?? []).map((user) => this.#complete(user)))
     return { users, cursor: page.cursor ?? '', incomplete: page.incomplete ?? false }
+  }
+
+  /** Returns up to 20 members of a room whose names match a query, best first. It also works if the app hides its users. */
+  async findMembers(room: string, query: string, signal?: AbortSignal): Promise<Profile[]> {
+    const { people = [] } = await this.#client.query<RoomInfo>('rooms.show', [room, '', `name=${query}`], signal)
+    return this.getAll(people.map(({ user }) => user))
   }
 
   /** @internal Shows a name that the device has stored, until the profile is loaded. */

@@ -1,0 +1,32 @@
+import type { Role } from '@starling-im/client'
+import { profilesOf } from '@starling-im/client/profiles'
+import { everyoneWords, maxMentions, mentionsIn, replaceMentions, resolveTyped } from '../core/mentions.js'
+import { roleAllows } from '../core/rights.js'
+import { useClient } from '../hooks/provider.js'
+import { useRoom } from '../hooks/room.js'
+import type { Draft } from './drafts.js'
+
+/** Returns the function that gives the text to send for a draft, and whom it mentions, whether chosen or only typed. */
+export function useResolve(room: string, members: string[]): (draft: Draft) => { text: string; mentions: string[]; everyone?: Role } {
+  const client = useClient()
+  const { info, otherUser, role } = useRoom(room)
+  const allKnown = !!otherUser || (info?.access === 'group' && info.members <= members.length)
+  return (draft) => {
+    const chosen = draft.resolve()
+    if (!client || !/[@＠]/.test(chosen.text)) return chosen
+    const names = new Map(members.map((user) => [user, profilesOf(client).peek(user)?.name ?? '']))
+    const { text, mentions } = resolveTyped(chosen, names, allKnown)
+    const byId = mentionsIn(text, new Set(members), !allKnown).filter((id) => names.has(id) || !everyoneWords.includes(id))
+    const callsAll =
+      replaceMentions(
+        text,
+        everyoneWords.filter((word) => !names.has(word)),
+        () => '',
+      ) !== text
+    return {
+      text,
+      mentions: [...new Set([...mentions, ...byId])].slice(0, maxMentions),
+      ...(callsAll && roleAllows(info, role, 'everyone') && { everyone: 'member' }),
+    }
+  }
+}
