@@ -135,6 +135,8 @@ func TestSignIn(t *testing.T) {
 	p.say("for my eyes")
 	p.shows("[data-status=sent]", "for my eyes")
 	p.stores(false, "for my eyes", true)
+	// Erasing Zoë also removes a title that she has set.
+	c.call("RoomService/SetSetting", object{"room": teamRoom, "name": "title", "value": teamTitle, "client_msg_id": newUUID()})
 	c.cli("users", "erase", zoe.id, "--app", "myapp", "--yes")
 	p.sees("expired or is not valid")
 	p.stores(false, "for my eyes", false)
