@@ -69,3 +69,16 @@ func TestPageOffersWhatIsAllowed(t *testing.T) {
 	p.sees("This device")
 	p.without(".starling-profile")
 }
+
+func TestPageOfASuspendedUser(t *testing.T) {
+	t.Parallel()
+	c := startChat(t)
+	p := c.openOnPhone(jose, teamRoom)
+	c.call("ModerationService/SuspendUser", object{"user": jose.id})
+	p.shows("h1", "Your account is suspended")
+	p.capture("suspended.png")
+	browse(t, jose.name, c.link(jose, "")).shows("h1", "Your account is suspended")
+	c.call("ModerationService/SuspendUser", object{"user": jose.id, "undo": true})
+	p.click("Retry")
+	p.shows("h1", teamTitle)
+}
