@@ -93,6 +93,7 @@ test('a long press opens the menu, in a right-to-left layout', async (t) => {
   await room.send('مرحبا! هل نلتقي غدا؟').committed
   const page = await open(t, { ...asAlice, phone: true, dir: 'rtl' })
   await write(page, 'Yes, at noon.')
+  await button(page, 'Send').tap()
   await page.getByTitle('Sent').waitFor()
   const texts = page.locator('.starling-text')
   assert.deepEqual(await texts.evaluateAll((all) => all.map((text) => getComputedStyle(text).direction)), ['rtl', 'ltr'])

@@ -71,8 +71,8 @@ export class UploadQueue {
   /** Sends a message with files, which may be uploading to its room. It is queued only if it has to wait. */
   send(room: string, text: string, files: readonly (FileUpload | FileInfo)[], options: Omit<SendOptions, 'attachments'> = {}): QueuedMessage | Outgoing {
     if (this.#closed) throw new StarlingError('closed', 'the client was closed')
-    const place = (this.#place = Math.max(this.#place + 1, Date.now()))
-    const entry = { room, text, place, options: { ...options, id: options.id ?? newId() }, files: files.map((file) => ('file' in file ? file.file : file)) }
+    this.#place = Math.max(this.#place + 1, Date.now())
+    const entry = { room, text, place: this.#place, options: { ...options, id: options.id ?? newId() }, files: files.map((file) => ('file' in file ? file.file : file)) }
     const attachments = attachmentsOf(files)
     const behind = [...this.#entries].some(([{ error }, other]) => !error && laneOf(other) === laneOf(entry))
     if (attachments && !behind) return this.#publish(entry, attachments)
