@@ -3,6 +3,7 @@ package mesh_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -148,6 +149,23 @@ func TestLinkPreviewNeedsLevel4(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "feature level 4") {
 			t.Errorf("got %v, want a refusal that names the level", err)
 		}
+		w.stopAll()
+	})
+}
+
+// The networks that an operator has opened for webhooks stay closed to users' links.
+func TestLinkPreviewIgnoresHookNetworks(t *testing.T) {
+	t.Parallel()
+	private := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the private server got a request") }))
+	defer private.Close()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra")
+		w.before = func(n *nodeSetup) { n.Config.HookNetworks = []string{"127.0.0.1/32"} }
+		w.startAll()
+		w.awaitProfiles()
+		w.setProfileSetting("link_previews=yes")
+		alice := w.dialForTest("alice", 0)
+		w.expectPreview(alice, w.sendLink(alice, private.URL, client.Detail{}), "")
 		w.stopAll()
 	})
 }

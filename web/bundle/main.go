@@ -32,6 +32,7 @@ var aliases = map[string]string{
 	"@starling-im/client/uploads":        "../sdk/typescript/dist/uploads.js",
 	"@starling-im/client/threads":        "../sdk/typescript/dist/threads.js",
 	"@starling-im/client/photos":         "../sdk/typescript/dist/photos.js",
+	"@starling-im/client/link-previews":  "../sdk/typescript/dist/link-previews.js",
 	"@starling-im/client/conversations":  "../sdk/typescript/dist/conversations.js",
 	"@starling-im/client/cache":          "../sdk/typescript/dist/cache.js",
 	"@starling-im/react":                 "../sdk/react/src/index.ts",

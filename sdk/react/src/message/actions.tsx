@@ -16,6 +16,7 @@ import { replaceable } from '../ui/components.js'
 import { anchorOf, Menu, type MenuItem, Popup } from '../ui/dialog.js'
 import { useOverlays } from '../ui/overlays.js'
 import { DeleteDialog, ForwardDialog, ReadersDialog, ReportDialog } from './dialogs.js'
+import { ReactionsDialog } from './reactions.js'
 
 const quickReactions = ['👍', '❤️', '😂', '🎉', '😮', '😢']
 
@@ -107,6 +108,7 @@ export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, '
       label: labels[`${pin}Message`],
       run: () => attempt(() => connected(client).room(room)[pin](seq).committed),
     },
+    message.reactions.length > 0 && { icon: 'react', label: labels.whoReacted, run: () => show(<ReactionsDialog message={message} />) },
     own && !list.direct && readers.length > 0 && { icon: 'seen', label: labels.readBy, run: () => show(<ReadersDialog users={readers} />) },
     !own && { icon: 'flag', label: labels.report, run: () => show(<ReportDialog message={message} />) },
     !own && block,

@@ -1,3 +1,4 @@
+import type { FileLinks } from '@starling-im/client'
 import { type ReactNode, type SyntheticEvent, useRef, useState } from 'react'
 import { Icon, IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
@@ -13,6 +14,8 @@ import { formatSize, useFile } from './files.js'
 const fullSide = 320
 const sharedSide = 200
 const minSide = 48
+/** A larger GIF moves only in the lightbox, because every reader would download it. */
+const maxAnimatedBytes = 5_000_000
 /** A player gets a new URL at most this often, in milliseconds. */
 const renewInterval = 30_000
 
@@ -51,6 +54,12 @@ function FileButton({ message, file }: AttachmentProps): ReactNode {
   )
 }
 
+/** Whether a GIF may move in the list. It takes the node's type and size, because a message can claim any. */
+function mayAnimate({ mime, size }: FileLinks): boolean {
+  const { connection } = navigator as { connection?: { saveData?: boolean } }
+  return mime === 'image/gif' && size <= maxAnimatedBytes && !connection?.saveData && !matchMedia('(prefers-reduced-motion)').matches
+}
+
 /** Its size is known before it loads, so that the list does not move. */
 function Thumbnail({ message, file }: AttachmentProps): ReactNode {
   const { show } = useOverlays()
@@ -70,7 +79,8 @@ function Thumbnail({ message, file }: AttachmentProps): ReactNode {
       aria-label={file.name}
       onClick={() => show(<Lightbox message={message} file={file} />)}
     >
-      {links && <img src={links.thumbnail} alt={file.name} onError={() => setBroken(true)} />}
+      {links && <img src={mayAnimate(links) ? links.url : links.thumbnail} alt={file.name} onError={() => setBroken(true)} />}
+      {links?.mime === 'image/gif' && <small aria-hidden="true">GIF</small>}
     </button>
   )
 }

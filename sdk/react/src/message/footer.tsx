@@ -1,14 +1,15 @@
 import type { ReactNode } from 'react'
+import { Avatar } from '../components/avatar.js'
 import { Icon, type IconName } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Time } from '../components/time.js'
 import type { ChatMessage } from '../core/message.js'
-import { printable } from '../core/text.js'
 import { useMessageActions } from '../hooks/messages.js'
 import { useClient } from '../hooks/provider.js'
 import { useList } from '../list/context.js'
 import { replaceable } from '../ui/components.js'
 import { useOverlays } from '../ui/overlays.js'
+import { Reactions } from './reactions.js'
 
 /** A message's time, whether it is pinned or edited, and for the user's own how far it has come. */
 export const MessageStatus = replaceable('MessageStatus', function MessageStatus({ message, read }): ReactNode {
@@ -34,28 +35,13 @@ function Mark({ icon, label }: { icon: IconName; label: string }): ReactNode {
   )
 }
 
-export const Reactions = replaceable('Reactions', function Reactions({ message }): ReactNode {
-  const { attempt } = useOverlays()
-  const { toggleReaction } = useMessageActions(message.room)
-  return message.reactions.map(({ key, count, mine }) => (
-    <button
-      key={key}
-      type="button"
-      className="starling-chip"
-      aria-pressed={mine}
-      onClick={() => attempt(() => toggleReaction(message, key))}
-    >
-      <bdi>{printable(key)}</bdi> {count}
-    </button>
-  ))
-})
-
 export function Footer({ message }: { message: ChatMessage }): ReactNode {
   const labels = useLabels()
-  const { onOpenThread } = useList()
+  const { onOpenThread, blocked } = useList()
   const { attempt } = useOverlays()
   const { retry, discard } = useMessageActions(message.room)
   const { seq, replies, status, event } = message
+  const repliers = event.fold?.repliers.filter((user) => !blocked?.has(user))
   const link = (label: string, action: () => void) => (
     <button type="button" className="starling-link" dir="auto" onClick={() => attempt(action)}>
       {label}
@@ -64,7 +50,14 @@ export function Footer({ message }: { message: ChatMessage }): ReactNode {
   return (
     <div className="starling-footer">
       {!message.deleted && <Reactions message={message} />}
-      {onOpenThread && replies > 0 && link(labels.replies(replies), () => onOpenThread(seq))}
+      {onOpenThread && replies > 0 && (
+        <span className="starling-repliers">
+          {repliers?.map((user) => (
+            <Avatar key={user} user={user} />
+          ))}
+          {link(labels.replies(replies), () => onOpenThread(seq))}
+        </span>
+      )}
       {onOpenThread && !!event.thread && seq > 0 && link(labels.thread, () => onOpenThread(event.thread ?? seq, seq))}
       {status === 'accepted' && <span className="starling-sending">{labels.accepted}</span>}
       {status === 'pending' && message.uploads && link(labels.cancel, () => discard(message))}

@@ -20,6 +20,7 @@ import { MessageToolbar, PreparedMenu } from './actions.js'
 import { Answer } from './answer.js'
 import { Attachments } from './attachments.js'
 import { Footer, MessageStatus } from './footer.js'
+import { FirstLinkPreview } from './link-preview.js'
 import { MessageText } from './text.js'
 
 export interface MessageProps {
@@ -109,6 +110,7 @@ function Bubble({ message, quoted, read, latestAnswer }: MessageProps): ReactNod
         {!!message.uploads?.length && <QueuedFiles files={message.uploads} failed={!!message.error} />}
         {!Custom && message.attachments.length > 0 && <Attachments message={message} />}
         {Custom ? <Custom message={message} /> : content}
+        {!Custom && <FirstLinkPreview message={message} />}
       </Boundary>
       <MessageStatus message={message} read={read} />
     </div>

@@ -9,6 +9,7 @@ import type { ChatMessage } from '../core/message.js'
 import type { MessageMenuProps } from '../message/actions.js'
 import type { ToolCallProps } from '../message/answer.js'
 import type { AttachmentProps } from '../message/attachments.js'
+import type { LinkPreviewProps } from '../message/link-preview.js'
 import type { MessageProps } from '../message/message.js'
 import type { MessageTextProps } from '../message/text.js'
 import type { ShellParts } from '../shell/parts.js'
@@ -27,6 +28,7 @@ export interface Parts extends ShellParts {
   MentionSuggestions: MentionSuggestionsProps
   Notice: { message: ChatMessage }
   Reactions: { message: ChatMessage }
+  ReactionsDialog: { message: ChatMessage }
   DeleteDialog: { message: ChatMessage }
   ForwardDialog: { message: ChatMessage }
   ReportDialog: { message: ChatMessage }
@@ -36,6 +38,7 @@ export interface Parts extends ShellParts {
   Lightbox: AttachmentProps
   Sources: { sources: readonly string[] }
   Link: { href: string; label: string; children?: ReactNode }
+  LinkPreview: LinkPreviewProps
   Mention: { user: string }
   CodeBlock: { language: string; code: string }
   DayDivider: { day: Date }
