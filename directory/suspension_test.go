@@ -32,7 +32,7 @@ func TestSuspensionOrder(t *testing.T) {
 		{"lifted by a node with a slow clock", suspension("pia", 50, true, true), 0},
 		{"an older backup", suspension("pia", 100, false, false), 0},
 		{"a newer backup", suspension("pia", 300, false, false), 300},
-		{"app deleted", directory.Change{EndApp: directory.Deletion{App: "works", Number: 1}}, 0},
+		{"app deleted", directory.Change{EndApp: directory.Deletion{App: "works", Number: s.LastDeletion() + 1}}, 0},
 	} {
 		snapshot, err := withChanges(t, s, step.change).Snapshot()
 		if err == nil {
