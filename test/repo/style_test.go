@@ -52,6 +52,7 @@ var skipping = map[string]bool{"Skip": true, "Skipf": true, "SkipNow": true}
 // goroutine, each with its reason. layerPure has none.
 var timed = map[string]string{
 	"internal/sendq/sendq.go": "a write needs a deadline and a goroutine; time is virtual in a bubble",
+	"internal/sendq/stall.go": "progress moves the deadline of a write",
 	"blob/blob.go":            "abandoned files are recognized by their age",
 	"blob/cache.go":           "cached copies expire",
 	"internal/backoff":        "waiting is its job",

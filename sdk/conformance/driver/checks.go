@@ -32,6 +32,8 @@ var driverActions = map[string]action{
 	"populate":    (*player).populate,
 	"storedLists": (*player).storedLists,
 
+	"throttle":     withUser(throttle),
+	"connections":  withUser(countConnections),
 	"silence":      withUser(silence),
 	"rejectResume": withUser(rejectResume),
 

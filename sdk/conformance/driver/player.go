@@ -193,7 +193,7 @@ var adapterNames = map[string]string{
 // request returns the adapter's request for a step.
 func (p *player) request(s step) object {
 	r := maps.Clone(s.fields)
-	for _, key := range []string{"gives", "error", "start", "eventually", "count", "upto"} {
+	for _, key := range []string{"gives", "error", "start", "eventually", "count", "bytes", "upto"} {
 		delete(r, key)
 	}
 	r["do"] = cmp.Or(adapterNames[s.Do], s.Do)
@@ -202,6 +202,8 @@ func (p *player) request(s step) object {
 		r["do"], r["kind"] = "publish", s.Do
 	case s.Do == "read":
 		r["seq"] = s.fields["upto"]
+	case s.Bytes > 0:
+		r["content"] = strings.Repeat("x", s.Bytes)
 	case s.Do == "sendAll":
 		r["contents"] = numberedTexts(s.Count)
 	}

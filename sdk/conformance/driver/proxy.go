@@ -36,6 +36,7 @@ type proxy struct {
 
 	rejectResume atomic.Bool // resume tokens are made invalid
 	storedLists  atomic.Bool // requests for derived lists become plain ones
+	throttled    atomic.Bool // new connections are slow, and their frames are not inspected
 
 	mu              sync.Mutex
 	sessions        []*session // all so far
@@ -100,7 +101,7 @@ func (p *proxy) close() {
 }
 
 func (p *proxy) serve(w http.ResponseWriter, r *http.Request, n *node) {
-	server, err := p.cluster.dial(r.Context(), n)
+	server, err := p.cluster.dial(r.Context(), n, r.URL.RequestURI())
 	if err != nil {
 		panic(http.ErrAbortHandler) // as if the node itself had closed the connection
 	}
@@ -120,6 +121,10 @@ func (p *proxy) serve(w http.ResponseWriter, r *http.Request, n *node) {
 	}
 	p.mu.Unlock()
 	p.logf("connected to %s", n.ID)
+	if p.throttled.Load() {
+		p.trickle(s)
+		return
+	}
 	var pumps sync.WaitGroup
 	pumps.Go(func() { p.pump(s, s.client, s.server, "client") })
 	p.pump(s, s.server, s.client, "node")

@@ -30,8 +30,8 @@ type socket struct {
 	unread []byte
 }
 
-func (c *cluster) dial(ctx context.Context, n *node) (*socket, error) {
-	conn, buffered, _, err := ws.Dialer{Protocols: []string{wire.WebSocketProtocol}, TLSConfig: c.tls}.Dial(ctx, "wss://"+n.Addr+"/ws")
+func (c *cluster) dial(ctx context.Context, n *node, path string) (*socket, error) {
+	conn, buffered, _, err := ws.Dialer{Protocols: []string{wire.WebSocketProtocol}, TLSConfig: c.tls}.Dial(ctx, "wss://"+n.Addr+path)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (c *cluster) ask(ctx context.Context, user string, request *wire.Frame) (re
 }
 
 func (c *cluster) askNode(ctx context.Context, n *node, user string, request *wire.Frame) (*wire.Frame, error) {
-	s, err := c.dial(ctx, n)
+	s, err := c.dial(ctx, n, "/ws")
 	if err != nil {
 		return nil, err
 	}

@@ -46,6 +46,7 @@ type step struct {
 	Request json.RawMessage
 	After   int
 	Count   int
+	Bytes   int
 	Nodes   []int
 	Storage bool
 	Tokens  string
@@ -85,7 +86,7 @@ func (t *transcript) damage() damage {
 
 // isSlow reports whether the transcript spends seconds on tokens that expire, or on a heartbeat.
 func (t *transcript) isSlow() bool {
-	return slices.ContainsFunc(t.steps, func(s step) bool { return s.As == briefUser || s.Do == "silence" })
+	return slices.ContainsFunc(t.steps, func(s step) bool { return s.As == briefUser || s.Do == "silence" || s.Do == "throttle" })
 }
 
 // loadTranscripts reads the wanted transcripts of a folder and its subfolders, in the order to run them.

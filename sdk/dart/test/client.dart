@@ -1,6 +1,7 @@
 import 'dart:typed_data';
 
 import 'package:starling/src/limits.dart';
+import 'package:starling/src/wire/frames.dart';
 import 'package:starling/src/wire/im.g.dart' as pb;
 import 'package:starling/starling.dart';
 
@@ -9,12 +10,25 @@ import 'runner.dart';
 
 void clientTests() {
   _connectionTests();
+  _livenessTests();
   _storageTests();
+}
+
+void _livenessTests() {
+  test('a guest renews its session, when the notice arrives byte by byte', () async {
+    final fake = FakePlatform();
+    final options = ClientOptions(servers: ['node.invalid'], guestOf: 'app', transport: fake, clock: fake);
+    cleanups.add((await StarlingClient.connect(options)).close);
+    for (final byte in encodeFrame(pb.Frame(body: pb.Expiring()))) {
+      fake.sockets.single.controller.add(Uint8List.fromList([byte]));
+    }
+    await settle();
+    expect((fake.sockets.single.received.last.body! as pb.Refresh).token, '');
+  });
 }
 
 void _connectionTests() {
   for (final bytes in [
-    [1, 0],
     [2, 0, 0, 0, 0, 0],
     [1, 0, 255, 0, 0, 0],
     [1, 0, 0, 0, 0, 1, 8],

@@ -6,18 +6,34 @@ import random
 import socket
 import ssl
 from datetime import UTC, datetime, timedelta
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from conftest import find, unique
 from starling import Access, Client, Ephemeral, Kind, ReadReceipt, SQLiteStorage, StarlingError, State, direct_room
-from starling._realtime import convert, files, follower, frames, outbox, session
+from starling._realtime import convert, dialer, files, follower, frames, outbox, session
 
 
 async def test_untrusted_certificate_fails_at_once(app):
     with pytest.raises(StarlingError, match="pass the cluster's CA") as error:
         await Client(app.servers[0], app.key.token("bob"), connect_timeout=None).connect()
     assert isinstance(error.value.__cause__, ssl.SSLCertVerificationError)
+
+
+async def test_socks_proxy_names_the_missing_extra(app, monkeypatch):
+    for name in ("no_proxy", "NO_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    with socket.create_server(("127.0.0.1", 0)) as proxy:
+        monkeypatch.setenv("https_proxy", f"socks5://127.0.0.1:{proxy.getsockname()[1]}")
+        with pytest.raises(StarlingError, match=r"^unsupported.*starling-im\[socks\]"):
+            await Client(app.servers, app.key.token("bob"), ca=app.ca).connect()
+
+
+async def test_guest_renews_its_session():
+    node = AsyncMock()
+    await dialer.Dialer(Mock(), None, "shop", "").refresh(node)
+    assert node.ask.await_args.args[0].token == ""
 
 
 async def test_server_name(app, context):

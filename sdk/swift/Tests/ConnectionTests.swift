@@ -25,6 +25,17 @@ final class ConnectionTests: XCTestCase {
         }
     }
 
+    func testGuestRenewsItsSession() async throws {
+        var options = ClientOptions(servers: ["node:1"], guestOf: "shop")
+        options.transport = cluster
+        options.time = cluster.time
+        let client = try await StarlingClient.connect(options)
+        defer { client.close() }
+        let node = try await cluster.nextNode()
+        node.push(Wire.Expiring())
+        expect(try await node.take(Wire.Refresh.self).body.token, "")
+    }
+
     func testSilentNodeDelaysTheNextByOneSecond() async throws {
         var options = cluster.options
         options.servers = ["silent:1", "node:1"]
@@ -81,7 +92,7 @@ final class ConnectionTests: XCTestCase {
             options.servers = servers
             expect(try await fails("bad_request") { try await StarlingClient.connect(options) }.reason.contains("secret"), false)
         }
-        expect(Origin("[::1]:7400")?.webSocket.absoluteString, "wss://[::1]:7400/ws")
+        expect(Origin("[::1]:7400")?.webSocket.absoluteString, "wss://[::1]:7400/ws?split=true")
         options = cluster.options
         options.token = { "<html>secret</html>" }
         let client = try await StarlingClient.open(options, app: "shop", user: "alice")

@@ -4201,14 +4201,15 @@ function encode(id, body) {
   return frame2;
 }
 var Decoder = class {
-  #rest = new Uint8Array(0);
+  /** The start of an incomplete frame. */
+  rest = new Uint8Array(0);
   /** Returns the frames that are whole now. */
   push(bytes) {
     let rest = bytes;
-    if (this.#rest.length > 0) {
-      rest = new Uint8Array(this.#rest.length + bytes.length);
-      rest.set(this.#rest);
-      rest.set(bytes, this.#rest.length);
+    if (this.rest.length > 0) {
+      rest = new Uint8Array(this.rest.length + bytes.length);
+      rest.set(this.rest);
+      rest.set(bytes, this.rest.length);
     }
     const frames = [];
     while (rest.length >= header) {
@@ -4220,7 +4221,7 @@ var Decoder = class {
       frames.push(fromBinary(FrameSchema, rest.subarray(header, header + length)));
       rest = rest.subarray(header + length);
     }
-    this.#rest = rest.slice();
+    this.rest = rest.slice();
     return frames;
   }
 };
@@ -4247,6 +4248,8 @@ var Session = class {
   /** When the node was heard last, and when something was said to it, by `Date.now`. */
   heard = Date.now();
   spoke = this.heard;
+  /** Whether the latest bytes ended within a frame. */
+  midFrame = false;
   /** The name of its transport. */
   transport = "";
   #connection;
@@ -4314,6 +4317,7 @@ var Session = class {
       this.heard = Date.now();
       try {
         for (const frame2 of decoder2.push(chunk)) this.#take(frame2);
+        this.midFrame = decoder2.rest.length > 0;
       } catch (e) {
         this.close(e instanceof StarlingError ? e : new StarlingError("protocol_error", `cannot decode frame: ${asError(e).message}`, { cause: e }));
       }
@@ -4544,10 +4548,9 @@ var Entrance = class {
   forget() {
     this.#resume = "";
   }
-  /** Has a session go on with a new token, and gets what the next one begins with instead. */
+  /** Has a session go on with a new token, and gets what the next one begins with instead. A guest sends none. */
   async renew(session) {
-    if (!this.options.getToken) return;
-    const answer = await session.ask({ case: "refresh", value: { token: await this.#token() } }, "refreshed");
+    const answer = await session.ask({ case: "refresh", value: { token: this.options.getToken && await this.#token() } }, "refreshed");
     this.#resume = answer.value.resumeToken;
   }
   /** Returns a link to the first node that connects and lets the client in. */
@@ -4774,6 +4777,7 @@ async function* eventsOf(body) {
     const events = (rest + text.decode(value, { stream: true })).split("\n\n");
     rest = events.pop();
     for (const event of events) yield { kind: /^event: (.*)$/m.exec(event)?.[1] ?? "", data: /^data: (.*)$/m.exec(event)?.[1] ?? "" };
+    if (rest.startsWith("data")) yield { kind: "", data: "" };
   }
 }
 var Posts = class {
@@ -4837,6 +4841,7 @@ var Posts = class {
 // src/keeper.ts
 var reconnect = [50, 1e4];
 var pongWithin = 3e3;
+var midFrameGrace = 3;
 var Keeper = class extends Emitter {
   constructor(origins2, entrance, heartbeat2) {
     super();
@@ -4967,16 +4972,25 @@ var Keeper = class extends Emitter {
     if (Date.now() - Math.min(session.heard, session.spoke) >= this.heartbeat) this.ping().catch(() => {
     });
   }
-  /** Returns how many milliseconds the node takes to answer. If that is too long its session ends, and the next one begins. */
+  /** Returns how many milliseconds the node takes to answer. If it is silent, its session ends, and the next one begins. */
   async ping() {
     const { session } = await this.reach();
     const began = performance.now();
+    let heard = session.heard;
+    let silent = 0;
+    const watch = setInterval(() => {
+      if (heard !== session.heard) silent = 0;
+      else if (!session.midFrame || silent++ === midFrameGrace) session.close(lost(`no response within ${pongWithin} ms`));
+      heard = session.heard;
+    }, pongWithin);
     try {
-      await until([], pongWithin, (signal) => session.ask({ case: "ping", value: {} }, "pong", signal));
+      await session.ask({ case: "ping", value: {} }, "pong");
       return performance.now() - began;
     } catch (e) {
       session.close(asError(e));
       throw e;
+    } finally {
+      clearInterval(watch);
     }
   }
   /** Gives the session a new token, and tries until it has one: without, it ends with the old one. */
@@ -6282,7 +6296,7 @@ function webSocket(Socket) {
     dial: (origin, listener, signal) => new Promise((resolve, reject) => {
       throwIfAborted(signal);
       if (!Socket) throw new StarlingError("unsupported", "this runtime has no WebSocket: pass an implementation to connect");
-      const socket = new Socket(`${origin.replace("http", "ws")}/ws`, subprotocol);
+      const socket = new Socket(`${origin.replace("http", "ws")}/ws?split=true`, subprotocol);
       socket.binaryType = "arraybuffer";
       const abort = () => {
         reject(reasonOf(signal));

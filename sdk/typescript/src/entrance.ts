@@ -38,10 +38,9 @@ export class Entrance {
     this.#resume = ''
   }
 
-  /** Has a session go on with a new token, and gets what the next one begins with instead. */
+  /** Has a session go on with a new token, and gets what the next one begins with instead. A guest sends none. */
   async renew(session: Session): Promise<void> {
-    if (!this.options.getToken) return
-    const answer = await session.ask({ case: 'refresh', value: { token: await this.#token() } }, 'refreshed')
+    const answer = await session.ask({ case: 'refresh', value: { token: this.options.getToken && await this.#token() } }, 'refreshed')
     this.#resume = answer.value.resumeToken
   }
 

@@ -41,6 +41,7 @@ async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<{ kin
     const events = (rest + text.decode(value, { stream: true })).split('\n\n')
     rest = events.pop()!
     for (const event of events) yield { kind: /^event: (.*)$/m.exec(event)?.[1] ?? '', data: /^data: (.*)$/m.exec(event)?.[1] ?? '' }
+    if (rest.startsWith('data')) yield { kind: '', data: '' } // a part of an event is a sign of life
   }
 }
 

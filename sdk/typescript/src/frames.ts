@@ -32,15 +32,16 @@ export function encode(id: bigint, body: Request): Uint8Array<ArrayBuffer> {
 
 /** Makes frames of what comes, however it is cut. */
 export class Decoder {
-  #rest = new Uint8Array(0)
+  /** The start of an incomplete frame. */
+  rest = new Uint8Array(0)
 
   /** Returns the frames that are whole now. */
   push(bytes: Uint8Array): Frame[] {
     let rest = bytes
-    if (this.#rest.length > 0) {
-      rest = new Uint8Array(this.#rest.length + bytes.length)
-      rest.set(this.#rest)
-      rest.set(bytes, this.#rest.length)
+    if (this.rest.length > 0) {
+      rest = new Uint8Array(this.rest.length + bytes.length)
+      rest.set(this.rest)
+      rest.set(bytes, this.rest.length)
     }
     const frames: Frame[] = []
     while (rest.length >= header) {
@@ -52,7 +53,7 @@ export class Decoder {
       frames.push(fromBinary(FrameSchema, rest.subarray(header, header + length)))
       rest = rest.subarray(header + length)
     }
-    this.#rest = rest.slice()
+    this.rest = rest.slice()
     return frames
   }
 }

@@ -2,7 +2,7 @@ import { abortController, reasonOf, throwIfAborted } from './abort.js'
 import { DialError } from './cause.js'
 import { Emitter } from './emitter.js'
 import type { Entrance, Link } from './entrance.js'
-import { StarlingError, asError } from './errors.js'
+import { StarlingError, asError, lost } from './errors.js'
 import type { Body, BodyOf, Case, Request } from './frames.js'
 import type { Goaway } from './gen/im_pb.js'
 import { type Session, final } from './session.js'
@@ -10,8 +10,10 @@ import { fullJitter, halfJitter, pause, retry, until } from './wait.js'
 
 /** How long to wait before the next round of connecting, in milliseconds: low and high. */
 const reconnect = [50, 10_000] as const
-/** A node that does not answer a ping within so many milliseconds is held to be gone. */
+/** A node that sends nothing for so many milliseconds during a ping is taken for dead. */
 const pongWithin = 3000
+/** The further periods of silence that are allowed within a frame, where a slow link may be repeating a lost packet. */
+const midFrameGrace = 3
 
 /** What a {@link Keeper} tells. */
 export interface KeeperEvents {
@@ -159,16 +161,26 @@ export class Keeper extends Emitter<KeeperEvents> {
     if (Date.now() - Math.min(session.heard, session.spoke) >= this.heartbeat) this.ping().catch(() => {})
   }
 
-  /** Returns how many milliseconds the node takes to answer. If that is too long its session ends, and the next one begins. */
+  /** Returns how many milliseconds the node takes to answer. If it is silent, its session ends, and the next one begins. */
   async ping(): Promise<number> {
     const { session } = await this.reach()
     const began = performance.now()
+    let heard = session.heard
+    let silent = 0
+    // On a slow link, the pong is behind other data.
+    const watch = setInterval(() => {
+      if (heard !== session.heard) silent = 0
+      else if (!session.midFrame || silent++ === midFrameGrace) session.close(lost(`no response within ${pongWithin} ms`))
+      heard = session.heard
+    }, pongWithin)
     try {
-      await until([], pongWithin, (signal) => session.ask({ case: 'ping', value: {} }, 'pong', signal))
+      await session.ask({ case: 'ping', value: {} }, 'pong')
       return performance.now() - began
     } catch (e) {
       session.close(asError(e))
       throw e
+    } finally {
+      clearInterval(watch)
     }
   }
 

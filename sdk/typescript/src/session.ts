@@ -24,6 +24,8 @@ export class Session implements Listener {
   /** When the node was heard last, and when something was said to it, by `Date.now`. */
   heard = Date.now()
   spoke = this.heard
+  /** Whether the latest bytes ended within a frame. */
+  midFrame = false
   /** The name of its transport. */
   transport = ''
 
@@ -105,6 +107,7 @@ export class Session implements Listener {
       this.heard = Date.now()
       try {
         for (const frame of decoder.push(chunk)) this.#take(frame)
+        this.midFrame = decoder.rest.length > 0
       } catch (e) {
         this.close(e instanceof StarlingError ? e : new StarlingError('protocol_error', `cannot decode frame: ${asError(e).message}`, { cause: e }))
       }

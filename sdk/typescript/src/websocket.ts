@@ -29,7 +29,7 @@ export function webSocket(Socket: WebSocketClass | undefined): Transport {
     dial: (origin, listener, signal) => new Promise((resolve, reject) => {
       throwIfAborted(signal)
       if (!Socket) throw new StarlingError('unsupported', 'this runtime has no WebSocket: pass an implementation to connect')
-      const socket = new Socket(`${origin.replace('http', 'ws')}/ws`, subprotocol)
+      const socket = new Socket(`${origin.replace('http', 'ws')}/ws?split=true`, subprotocol)
       socket.binaryType = 'arraybuffer'
       const abort = () => { reject(reasonOf(signal)); socket.close() }
       signal.addEventListener('abort', abort)

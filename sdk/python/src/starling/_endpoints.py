@@ -2,11 +2,14 @@
 
 import os
 import ssl
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from typing import TypeAlias
 from urllib.parse import urlsplit
 
 import httpx2
+
+from .errors import StarlingError
 
 CA: TypeAlias = str | os.PathLike[str] | ssl.SSLContext | None
 
@@ -63,3 +66,15 @@ def _tls_context(ca: CA) -> ssl.SSLContext:
     except OSError as error:
         name = "from PEM text" if is_pem else repr(text)
         raise ValueError(f"cannot load the CA certificate {name}: {error}") from error
+
+
+@contextmanager
+def socks_support() -> Iterator[None]:
+    """Explains the failure of a library that imports its SOCKS package only when it meets such a proxy."""
+    try:
+        yield
+    except ImportError as error:
+        if "socks" not in str(error).lower():
+            raise
+        message = "the environment names a SOCKS proxy: install starling-im[socks], or remove that setting"
+        raise StarlingError("unsupported", message) from error

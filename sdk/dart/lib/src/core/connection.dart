@@ -171,13 +171,14 @@ final class Connection {
 
   Future<void> _keepAlive(Scope scope, Session session) async {
     while (true) {
+      final earlier = session.messagesReceived;
       await scope.pause(ms: options.heartbeat.inMilliseconds, until: _wake);
       final before = session.messagesReceived;
       try {
         await scope.timeout(_pongTimeoutMs, 'response to a ping', (s) => session.request<Pong>(s, Ping()));
       } on StarlingError catch (e) {
-        if (session.messagesReceived == before)
-          session.close(e); // On a slow link, the pong can be behind other messages.
+        // On a slow link, the pong can be behind other messages, and a frame can pause for a lost packet.
+        if (session.messagesReceived == (session.isMidFrame ? earlier : before)) session.close(e);
       }
     }
   }

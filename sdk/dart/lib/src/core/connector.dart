@@ -56,10 +56,10 @@ final class Connector {
     }
   }
 
-  /// Gives a session a new token. A guest has none.
+  /// Gives a session a new token. A guest sends an empty one.
   Future<void> refresh(Scope scope, Session session) async {
     final token = await _token(scope);
-    if (token.isNotEmpty) resumeToken = (await session.request<Refreshed>(scope, Refresh(token: token))).resumeToken;
+    resumeToken = (await session.request<Refreshed>(scope, Refresh(token: token))).resumeToken;
   }
 
   Future<String> _token(Scope scope) async {
@@ -84,7 +84,7 @@ final class Connector {
     Future<void> attempt(Uri origin) async {
       try {
         await race.timeout(_dialTimeoutMs, 'connection', (scope) async {
-          final url = Uri.parse('$origin/ws'.replaceFirst('http', 'ws'));
+          final url = Uri.parse('$origin/ws?split=true'.replaceFirst('http', 'ws'));
           final session = Session(origin, await _options.transport.dial(url, scope.done));
           if (!scope.isActive || winner != null) return session.close(unavailable('another node was faster'));
           winner = session;

@@ -24,6 +24,7 @@ final class Session {
 
   final Uri origin;
   final NodeSocket _socket;
+  final _decoder = FrameDecoder();
   final _handlers = <int, _Handler>{};
   final ended = Completer<StarlingError>(), goaway = Completer<Goaway>();
 
@@ -34,6 +35,7 @@ final class Session {
   int messagesReceived = 0, _lastId = 0, _unansweredBytes = 0;
 
   bool get isOpen => !ended.isCompleted;
+  bool get isMidFrame => _decoder.isMidFrame;
   bool get isCongested => _unansweredBytes > maxUnansweredBytes;
 
   /// Sends a frame that has no response.
@@ -97,7 +99,7 @@ final class Session {
     messagesReceived++;
     _unansweredBytes = 0;
     try {
-      decodeFrames(message).takeWhile((_) => isOpen).forEach(_dispatch);
+      _decoder.add(message).takeWhile((_) => isOpen).forEach(_dispatch);
     } on FormatException catch (e) {
       close(StarlingError('protocol_error', 'cannot decode a frame from $origin: ${e.message}', e));
     }

@@ -23,18 +23,33 @@ StarlingError? oversized(int bytes) => bytes + _overheadBytes <= maxSentFrameByt
     ? null
     : tooLarge('a request', bytes + _overheadBytes, maxSentFrameBytes);
 
-/// Decodes a WebSocket message, or throws a [FormatException]. Nodes send only whole frames in each.
-List<Frame> decodeFrames(Uint8List message) {
-  final frames = <Frame>[], view = ByteData.sublistView(message);
-  for (var at = 0; at < message.length;) {
-    final start = at + _headerBytes;
-    if (start > message.length) throw const FormatException('truncated header');
-    final version = message[at], flags = message[at + 1], length = view.getUint32(at + 2);
-    at = start + length;
-    if (version != _version || flags != 0 || length > maxReceivedFrameBytes || at > message.length) {
-      throw FormatException('invalid header: version $version, flags $flags, length $length');
+/// Decodes whole frames, or throws a [FormatException].
+List<Frame> decodeFrames(Uint8List bytes) {
+  final decoder = FrameDecoder(), frames = decoder.add(bytes);
+  return decoder.isMidFrame ? throw const FormatException('truncated frame') : frames;
+}
+
+/// Decodes a stream of frames that can be split anywhere.
+final class FrameDecoder {
+  final _rest = BytesBuilder(copy: false);
+
+  bool get isMidFrame => _rest.isNotEmpty;
+
+  /// Returns the frames that are now complete, or throws a [FormatException].
+  List<Frame> add(Uint8List piece) {
+    final frames = <Frame>[];
+    var bytes = (_rest..add(piece)).takeBytes();
+    while (bytes.length >= _headerBytes) {
+      final version = bytes[0], flags = bytes[1], length = ByteData.sublistView(bytes).getUint32(2);
+      if (version != _version || flags != 0 || length > maxReceivedFrameBytes) {
+        throw FormatException('invalid header: version $version, flags $flags, length $length');
+      }
+      final end = _headerBytes + length;
+      if (end > bytes.length) break;
+      frames.add(decode(Frame(), Uint8List.sublistView(bytes, _headerBytes, end)));
+      bytes = Uint8List.sublistView(bytes, end);
     }
-    frames.add(decode(Frame(), Uint8List.sublistView(message, start, at)));
+    if (bytes.isNotEmpty) _rest.add(bytes);
+    return frames;
   }
-  return frames;
 }

@@ -9,7 +9,7 @@ from typing import Any
 import httpx2
 from protobuf import Message
 
-from .._endpoints import AGENT, Endpoints
+from .._endpoints import AGENT, Endpoints, socks_support
 from .._gen.api.api_pb import ReadStreamRequest, ReadStreamResponse
 from ..errors import StarlingError, unavailable
 from ..tokens import AsyncTokenSource, TokenSource, check_token, resolve_token
@@ -56,7 +56,8 @@ class Transport(_Base):
     def __init__(self, endpoints: Endpoints, token: TokenSource, timeout: float, max_retries: int) -> None:
         super().__init__(endpoints, callable(token), timeout, max_retries)
         self._token = token
-        self.http = httpx2.Client(verify=endpoints.tls)
+        with socks_support():
+            self.http = httpx2.Client(verify=endpoints.tls)
 
     def call(self, method: Method[R], request: Message[Any]) -> R:
         attempts = self._attempts(method, request)
@@ -109,7 +110,8 @@ class AsyncTransport(_Base):
     def __init__(self, endpoints: Endpoints, token: AsyncTokenSource, timeout: float, max_retries: int) -> None:
         super().__init__(endpoints, callable(token), timeout, max_retries)
         self._token = token
-        self.http = httpx2.AsyncClient(verify=endpoints.tls)
+        with socks_support():
+            self.http = httpx2.AsyncClient(verify=endpoints.tls)
 
     async def call(self, method: Method[R], request: Message[Any]) -> R:
         attempts = self._attempts(method, request)

@@ -218,5 +218,6 @@ async def _ping(session: Session) -> None:
         session.send(wire.Ping())
         sent = time.monotonic()
         await asyncio.sleep(PING_TIMEOUT)
-        if session.last_received < sent:
+        # On a slow link, the pong can be behind other messages, and a frame can pause for a lost packet.
+        if session.last_received < sent - (HEARTBEAT if session.unread else 0):
             session.close(unavailable(f"{session.origin} did not answer a ping within {PING_TIMEOUT:g} s"))

@@ -11,7 +11,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import WebSocketException
 from websockets.typing import Subprotocol
 
-from .._endpoints import AGENT, UNTRUSTED_HINT, Endpoints, is_untrusted
+from .._endpoints import AGENT, UNTRUSTED_HINT, Endpoints, is_untrusted, socks_support
 from .._gen.wire import im_pb as wire
 from ..errors import StarlingError, caused_by, unavailable
 from ..tokens import AsyncTokenSource, resolve_token
@@ -84,9 +84,10 @@ class Dialer:
                     raise
 
     async def refresh(self, session: Session) -> None:
-        """Gives a session a new token, if there is a callback for one."""
-        if callable(self._token):
-            response = await session.ask(wire.Refresh(token=await self._new_token(self._token)), wire.Refreshed)
+        """Gives a session a new token, if there is a callback for one. A guest sends an empty one."""
+        if self._token is None or callable(self._token):
+            token = "" if self._token is None else await self._new_token(self._token)
+            response = await session.ask(wire.Refresh(token=token), wire.Refreshed)
             self._resume_token = response.resume_token
 
     async def _hello(self) -> wire.Hello:
@@ -151,6 +152,8 @@ class Dialer:
                     try:
                         return origin, task.result()
                     except StarlingError as error:
+                        if not error.retryable:
+                            raise
                         failures.append(error)
         finally:
             for task in dials:
@@ -174,17 +177,18 @@ class Dialer:
         if secure and name:
             tls["server_hostname"] = name
         try:
-            return await connect(
-                f"ws{origin.removeprefix('http')}/ws",
-                subprotocols=[Subprotocol("im.1.pb")],
-                compression=None,
-                user_agent_header=AGENT,
-                open_timeout=DIAL_TIMEOUT,
-                ping_interval=None,
-                max_size=MAX_RESPONSE_BYTES,
-                logger=_socket_log,
-                **tls,
-            )
+            with socks_support():
+                return await connect(
+                    f"ws{origin.removeprefix('http')}/ws?split=true",
+                    subprotocols=[Subprotocol("im.1.pb")],
+                    compression=None,
+                    user_agent_header=AGENT,
+                    open_timeout=DIAL_TIMEOUT,
+                    ping_interval=None,
+                    max_size=MAX_RESPONSE_BYTES,
+                    logger=_socket_log,
+                    **tls,
+                )
         except (OSError, EOFError, WebSocketException) as error:
             raise unavailable(f"cannot connect to {origin}", error) from error
 

@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 import httpx2
 
 from .._backoff import Backoff
+from .._endpoints import socks_support
 from ..errors import StarlingError, unavailable
 from ..models import Attachment
 from .connection import Connection
@@ -95,8 +96,10 @@ async def _request(
     proxy = None if urllib.request.proxy_bypass(url.netloc) else urllib.request.getproxies().get(url.scheme)
     extensions = {**endpoints.http_extensions, "timeout": httpx2.Timeout(HTTP_TIMEOUT).as_dict()}
     request = httpx2.Request(method, origin + path, headers=headers, content=content, extensions=extensions)
+    with socks_support():
+        transport = httpx2.AsyncHTTPTransport(verify=endpoints.tls, proxy=proxy)
     try:
-        async with httpx2.AsyncHTTPTransport(verify=endpoints.tls, proxy=proxy) as transport:
+        async with transport:
             response = await transport.handle_async_request(request)
             try:
                 if not response.is_success:

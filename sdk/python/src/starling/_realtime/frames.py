@@ -29,15 +29,24 @@ def encode(frame_id: int, body: Message[Any], *, reserve: int = 0) -> bytes:
 
 
 def decode(data: bytes) -> Iterator[tuple[int, object]]:
-    """Yields the ID and body of each frame in a WebSocket message. The body of an unknown frame type is None."""
-    offset = 0
-    while offset < len(data):
+    """Is `take` for data that must end with a whole frame."""
+    buffer = bytearray(data)
+    yield from take(buffer)
+    if buffer:
+        raise StarlingError("protocol_error", "cannot decode a frame: it is truncated")
+
+
+def take(buffer: bytearray) -> Iterator[tuple[int, object]]:
+    """Removes each complete frame, and yields its ID and body. The body of an unknown frame type is None."""
+    while len(buffer) >= _HEADER.size:
         try:
-            version, flags, length = _HEADER.unpack_from(data, offset)
-            start, offset = offset + _HEADER.size, offset + _HEADER.size + length
-            if version != _VERSION or flags or offset > len(data):
+            version, flags, length = _HEADER.unpack_from(buffer)
+            if version != _VERSION or flags or length > MAX_RESPONSE_BYTES:
                 raise ValueError(f"invalid header: version {version}, flags {flags}, length {length}")
-            frame = wire.Frame.from_binary(data[start:offset])
+            if (end := _HEADER.size + length) > len(buffer):
+                return
+            frame = wire.Frame.from_binary(bytes(buffer[_HEADER.size : end]))
         except Exception as error:
             raise StarlingError("protocol_error", f"cannot decode a frame: {error}") from error
+        del buffer[:end]
         yield frame.id, None if frame.body is None else frame.body.value

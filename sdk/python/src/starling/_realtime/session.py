@@ -46,6 +46,8 @@ class Session:
         self.expiring = asyncio.Event()
         self.goaways: Feed[wire.Goaway] = Feed(1)
         self.last_received = self.last_sent = time.monotonic()
+        self.unread = bytearray()
+        """The start of an incomplete frame."""
         self._socket = socket
         self._on_presence = on_presence
         self._handlers: dict[int, Handler] = {}
@@ -155,7 +157,8 @@ class Session:
         while True:
             data = await self._socket.recv(decode=False)
             self.last_received = time.monotonic()
-            for frame_id, body in frames.decode(data):
+            self.unread += data
+            for frame_id, body in frames.take(self.unread):
                 self._dispatch(frame_id, body)
             if (burst := burst + len(data)) >= READ_BURST_BYTES:
                 burst = 0

@@ -195,11 +195,12 @@ final class Connection {
 
     private func keepAlive(_ session: Session) async throws {
         while session.isOpen {
+            let earlier = session.messagesReceived
             try await time.timeout(ms: Int(options.heartbeat / .milliseconds(1))) { try await self.wakeup.wait() }
             let before = session.messagesReceived
             _ = try? await time.timeout(ms: pongTimeoutMs) { try await session.request(Wire.Ping()) as Wire.Pong }
-            // On a slow link, the pong can be behind other messages.
-            if session.messagesReceived == before {
+            // On a slow link, the pong can be behind other messages, and a frame can pause for a lost packet.
+            if session.messagesReceived == (session.isMidFrame ? earlier : before) {
                 session.close(.unavailable("the node did not answer a ping within \(pongTimeoutMs) ms"))
             }
         }

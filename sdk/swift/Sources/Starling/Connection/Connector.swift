@@ -37,9 +37,9 @@ final class Connector {
         }
     }
 
-    /// Gives a session a new token. A guest has none.
+    /// Gives a session a new token. A guest sends an empty one.
     func refresh(_ session: Session) async throws {
-        guard let token = try await token() else { return }
+        let token = try await token() ?? ""
         let response: Wire.Refreshed = try await session.request(Wire.Refresh(token: token))
         resumeToken = response.resumeToken
     }

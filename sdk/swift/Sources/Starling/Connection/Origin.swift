@@ -17,6 +17,7 @@ struct Origin: Hashable, CustomStringConvertible {
         guard let http = parts.url else { return nil }
         parts.scheme = secure ? "wss" : "ws"
         parts.path = "/ws"
+        parts.query = "split=true"
         guard let webSocket = parts.url else { return nil }
         self.http = http
         self.webSocket = webSocket

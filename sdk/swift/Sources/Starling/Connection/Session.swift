@@ -23,10 +23,12 @@ final class Session {
     private let socket: any Socket
     private let time: any TimeSource
     private var handlers: [Int: Handler] = [:]
+    private var splitter = FrameSplitter()
     private var lastId = 0
     private var unsent: ArraySlice<UInt8> = []
 
     var isOpen: Bool { endedWith == nil }
+    var isMidFrame: Bool { splitter.isMidFrame }
     var unsentBytes: Int { unsent.count }
 
     init(origin: Origin, socket: any Socket, time: any TimeSource) {
@@ -112,7 +114,6 @@ final class Session {
     }
 
     private func read() async {
-        var splitter = FrameSplitter()
         do {
             while isOpen {
                 splitter.append(try await socket.receive())

@@ -42,10 +42,12 @@ struct Frame: WireMessage {
     }
 }
 
-/// Splits a byte stream into frames. URLSession on Linux delivers one WebSocket message in several pieces.
+/// Splits a byte stream into frames.
 struct FrameSplitter {
     private var buffer: [UInt8] = []
     private var position = 0
+
+    var isMidFrame: Bool { position < buffer.count }
 
     mutating func append(_ data: Data) {
         buffer.removeFirst(position)

@@ -44,13 +44,20 @@ class EncodingTest {
     fun `a message can hold several frames`() {
         val frame = Frame(id = 1, ping = Ping())
         assertEquals("0100000000050801aa0100", encodeFrame(frame).hex())
-        assertEquals(listOf(frame, frame), decodeFrames(Buffer().write(encodeFrame(frame)).write(encodeFrame(frame)).readByteString()))
+        assertEquals(listOf(frame, frame), decodeFrames(Buffer().write(encodeFrame(frame)).write(encodeFrame(frame))))
+    }
+
+    @Test
+    fun `a frame can be split anywhere`() {
+        val frame = Frame(id = 1, ping = Ping())
+        val buffer = Buffer()
+        assertEquals(listOf(frame), encodeFrame(frame).toByteArray().flatMap { decodeFrames(buffer.writeByte(it.toInt())) })
     }
 
     @Test
     fun `invalid frames are protocol errors`() {
-        for (hex in listOf("020000000000", "010100000000", "01007fffffff", "0100ffffffff", "0100", "01000000000208", "010000000001ff")) {
-            assertEquals("protocol_error", assertFailsWith<StarlingError>(hex) { decodeFrames(hex.decodeHex()) }.code)
+        for (hex in listOf("020000000000", "010100000000", "01007fffffff", "0100ffffffff", "010000000001ff")) {
+            assertEquals("protocol_error", assertFailsWith<StarlingError>(hex) { decodeFrames(Buffer().write(hex.decodeHex())) }.code)
         }
     }
 

@@ -12,6 +12,7 @@ import kotlinx.coroutines.test.StandardTestDispatcher
 import kotlinx.coroutines.test.TestScope
 import kotlinx.coroutines.test.runTest
 import okhttp3.HttpUrl
+import okio.Buffer
 import okio.ByteString
 import starling.v1.Ack
 import starling.v1.Error
@@ -33,7 +34,7 @@ internal class FakeSocket(val host: String, private val cluster: FakeCluster) : 
     var silent = false
 
     override fun send(message: ByteString) {
-        val frame = decodeFrames(message).single()
+        val frame = decodeFrames(Buffer().write(message)).single()
         hello = frame.hello ?: hello
         when {
             silent -> Unit

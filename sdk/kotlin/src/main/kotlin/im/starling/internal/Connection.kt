@@ -165,11 +165,13 @@ internal class Connection(private val options: ClientOptions, val loop: EventLoo
 
     private suspend fun keepAlive(session: Session) {
         while (true) {
+            val earlier = session.messagesReceived
             withTimeoutOrNull(options.heartbeat) { wake.receive() }
             val before = session.messagesReceived
             catching { withTimeoutOrNull(PONG_TIMEOUT_MS) { session.request(Frame(ping = Ping())) { it.pong } } }
-            // On a slow link, the pong can be behind other messages.
-            if (session.messagesReceived == before) session.close(unavailable("the node did not answer a ping within $PONG_TIMEOUT_MS ms"))
+            // On a slow link, the pong can be behind other messages, and a frame can pause for a lost packet.
+            val silent = session.messagesReceived == (if (session.isMidFrame) earlier else before)
+            if (silent) session.close(unavailable("the node did not answer a ping within $PONG_TIMEOUT_MS ms"))
         }
     }
 

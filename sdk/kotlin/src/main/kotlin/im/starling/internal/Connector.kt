@@ -61,9 +61,9 @@ internal class Connector(private val options: ClientOptions, private val loop: E
         }
     }
 
-    /** Gives a session a new token. A guest has none. */
+    /** Gives a session a new token. A guest sends an empty one. */
     suspend fun refresh(session: Session) {
-        val token = token() ?: return
+        val token = token().orEmpty()
         resumeToken = session.request(Frame(refresh = Refresh(token))) { it.refreshed }.resume_token
     }
 

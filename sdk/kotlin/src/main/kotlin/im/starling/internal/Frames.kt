@@ -24,19 +24,20 @@ internal fun oversized(frame: Frame): StarlingError? {
     return limitError("too_large", "a request of $bytes bytes exceeds the limit of $MAX_SENT_FRAME_BYTES bytes", MAX_SENT_FRAME_BYTES)
 }
 
-/** Decodes a WebSocket message. Nodes send only whole frames in each. */
-internal fun decodeFrames(message: ByteString): List<Frame> {
-    val buffer = Buffer().write(message)
+/** Takes the complete frames from a buffer, and leaves the rest. */
+internal fun decodeFrames(buffer: Buffer): List<Frame> {
     val frames = ArrayList<Frame>()
     try {
-        while (!buffer.exhausted()) {
-            buffer.require(HEADER_BYTES.toLong())
-            val version = buffer.readByte().toInt()
-            val flags = buffer.readByte().toInt()
-            val length = buffer.readInt()
+        while (buffer.size >= HEADER_BYTES) {
+            val header = buffer.peek()
+            val version = header.readByte().toInt()
+            val flags = header.readByte().toInt()
+            val length = header.readInt()
             if (version != VERSION || flags != 0 || length !in 0..MAX_RECEIVED_FRAME_BYTES) {
                 throw errorOf("protocol_error", "invalid frame header: version $version, flags $flags, length $length")
             }
+            if (buffer.size < HEADER_BYTES + length) break
+            buffer.skip(HEADER_BYTES.toLong())
             frames += Frame.ADAPTER.decode(buffer.readByteString(length.toLong()))
         }
     } catch (e: IOException) {

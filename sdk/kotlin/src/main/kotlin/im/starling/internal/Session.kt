@@ -7,6 +7,7 @@ import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.yield
 import okhttp3.HttpUrl
+import okio.Buffer
 import starling.v1.AckLevel
 import starling.v1.Frame
 import starling.v1.Goaway
@@ -19,6 +20,7 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
     private class Handler(val onFrame: (Frame) -> Unit, val onError: (StarlingError) -> Unit)
 
     private val handlers = LinkedHashMap<Long, Handler>()
+    private val unread = Buffer()
     private var lastId = 0L
 
     /** Set once the node has accepted the client. */
@@ -32,6 +34,7 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
     var messagesReceived = 0L
         private set
     val isOpen: Boolean get() = !ended.isCompleted
+    val isMidFrame: Boolean get() = !unread.exhausted()
     val unsentBytes: Long get() = socket.unsentBytes
 
     init {
@@ -39,7 +42,7 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
             try {
                 for (message in socket.incoming) {
                     messagesReceived++
-                    for (frame in decodeFrames(message)) if (isOpen) dispatch(frame)
+                    for (frame in decodeFrames(unread.write(message))) if (isOpen) dispatch(frame)
                     yield() // A busy connection must not starve the loop's other tasks.
                 }
             } catch (e: StarlingError) {

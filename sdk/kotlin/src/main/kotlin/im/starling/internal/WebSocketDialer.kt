@@ -42,7 +42,7 @@ internal fun OkHttpClient.withOwnDispatcher(): OkHttpClient = newBuilder().dispa
 
 internal class WebSocketDialer(private val http: OkHttpClient) : Dialer {
     override suspend fun dial(origin: HttpUrl): Socket {
-        val url = origin.newBuilder().encodedPath("/ws").build()
+        val url = origin.newBuilder().encodedPath("/ws").query("split=true").build()
         val socket = OkHttpSocket()
         socket.webSocket = http.newWebSocket(Request.Builder().url(url).header("Sec-WebSocket-Protocol", SUBPROTOCOL).build(), socket)
         try {
