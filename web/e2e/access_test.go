@@ -98,7 +98,6 @@ func TestKeyboard(t *testing.T) {
 	zoeTab.keys(kb.Tab + kb.Enter)
 	zoeTab.focuses("👍")
 	zoeTab.keys(kb.Enter)
-	joseTab.sees("👍 1")
 	zoeTab.sees("👍 1")
 
 	zoeTab.focuses("React")
@@ -110,6 +109,8 @@ func TestKeyboard(t *testing.T) {
 	zoeTab.keys(kb.ArrowDown + kb.ArrowRight + kb.ArrowDown + kb.ArrowLeft)
 	zoeTab.focuses("slightly smiling face")
 	zoeTab.keys(kb.Enter)
-	joseTab.sees("🙂 1")
+	zoeTab.sees("🙂 1")
 	zoeTab.until("is back at the message", `() => document.activeElement.closest('article')?.innerText.includes('second')`)
+	joseTab.sees("👍 1") // last, because in Firefox this takes the focus
+	joseTab.sees("🙂 1")
 }
