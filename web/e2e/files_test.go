@@ -45,7 +45,7 @@ func (p *tab) bring(how, on, name, text string) {
 		all.items.add(new File([`+quote(text)+`], `+quote(name)+`))
 		const how = `+quote(how)+`
 		const event = how === 'drop' ? new DragEvent(how, {dataTransfer: all, bubbles: true, cancelable: true})
-			: new ClipboardEvent(how, {clipboardData: all, bubbles: true, cancelable: true})
+			: Object.assign(new Event(how, {bubbles: true, cancelable: true}), {clipboardData: all}) // Firefox's ClipboardEvent takes no files
 		document.querySelector(`+quote(on)+`).dispatchEvent(event)
 	}`)
 }

@@ -23,7 +23,6 @@ func (p *tab) read(text string) {
 func TestGroup(t *testing.T) {
 	t.Parallel()
 	c := startChat(t)
-	c.cli("apps", "set", "myapp", "--user-search", "users")
 	zoeTab, joseTab := c.open(zoe, teamRoom), c.open(jose, teamRoom)
 	zoeTab.click("New conversation")
 	zoeTab.typeIn("dialog input", "picnic")

@@ -31,7 +31,6 @@ func (p *tab) besidePanel() {
 func TestMessageActions(t *testing.T) {
 	t.Parallel()
 	c := startChat(t)
-	c.cli("apps", "set", "myapp", "--user-search", "users")
 	zoeTab, joseTab := c.open(zoe, direct(zoe, jose)), c.open(jose, direct(zoe, jose))
 	zoeTab.resize(1360, 850, 1)
 	const text = "the zeppelin " + htmlText + " lands"

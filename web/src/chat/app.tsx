@@ -100,13 +100,16 @@ interface EffectsProps extends Pick<Props, 'onRefused'> {
   onVisited(room: string): void
 }
 
+/** Matches the IDs of direct conversations, and UUIDs. */
+const unreadableId = /^dm\/|[\da-f]{8}(-[\da-f]{4}){3}/i
+
 /** Keeps the page's title, the visited rooms and the notifications current. */
 function Effects({ room, onRoomChange, onVisited, onRefused }: EffectsProps): ReactNode {
   const { conversations, unread, loading } = useConversations()
   const { state, error } = useConnection()
   const conversation = conversations.find((c) => c.room === room)
   const other = useProfile(conversation?.otherUser ?? '')
-  const title = conversation?.title || other.name || (room.startsWith('dm/') ? '' : room) || 'Starling'
+  const title = conversation?.title || other.name || (unreadableId.test(room) ? '' : room) || 'Starling'
   useEffect(() => {
     document.title = unread ? `(${unread}) ${title}` : title
     return () => void (document.title = 'Starling')

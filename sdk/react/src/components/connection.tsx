@@ -1,4 +1,5 @@
 import { type ReactNode, useEffect, useState } from 'react'
+import { errorText } from '../core/errors.js'
 import { useConnection } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { useLabels } from './labels.js'
@@ -17,7 +18,7 @@ export const ConnectionBanner = replaceable('ConnectionBanner', function Connect
     return () => clearTimeout(timer)
   }, [state])
   if (state !== 'closed' && !offline) return null
-  const why = reason ? labels[reason] : labels.disconnected + (error ? `: ${error.message}` : '')
+  const why = reason ? labels[reason] : labels.disconnected + (error ? `: ${errorText(error)}` : '')
   return (
     <p className={`starling starling-banner ${className}`} role={state === 'closed' ? 'alert' : 'status'}>
       {state === 'closed' ? why : labels.offline}

@@ -3,6 +3,7 @@ import { type ConversationItem, useConversations } from '../hooks/conversations.
 import { usePresence } from '../hooks/presence.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useConnection } from '../hooks/provider.js'
+import { useUnlistedTitle } from '../hooks/room-title.js'
 import { Preview, UnreadCount } from '../shell/excerpt.js'
 import { ListingContext, useListing } from '../shell/listing.js'
 import { replaceable } from '../ui/components.js'
@@ -65,7 +66,8 @@ export interface ConversationSummaryProps {
 export const ConversationSummary = replaceable('ConversationSummary', function ConversationSummary({ conversation, online }): ReactNode {
   const labels = useLabels()
   const { room, title, otherUser, last, role, unread, markedUnread, mentions, muted, pinned } = conversation
-  const look = useRoomLook(room, title, otherUser)
+  const unlistedTitle = useUnlistedTitle(role || title || otherUser ? '' : room)
+  const look = useRoomLook(room, title || unlistedTitle, otherUser)
   const author = useProfile(last?.user ?? '')
   // A last message without a seq waits on the node, and is more useful than the notice.
   const waiting = useContext(ListingContext).uplink.waiting.includes(room) && last?.seq !== 0 && labels.waitingForSite

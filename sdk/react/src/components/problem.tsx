@@ -1,4 +1,6 @@
 import { type ReactNode, useCallback, useState } from 'react'
+import { errorText } from '../core/errors.js'
+import { useClient } from '../hooks/provider.js'
 
 /** Returns a function that runs an action, the error of the last one, and whether it is still running. */
 export function useAction(): [run: (action: () => unknown) => Promise<void>, error: Error | undefined, busy: boolean] {
@@ -18,10 +20,11 @@ export function useAction(): [run: (action: () => unknown) => Promise<void>, err
 }
 
 export function Problem({ error }: { error: Error | undefined }): ReactNode {
+  const me = useClient()?.user
   return (
     error && (
       <p className="starling-problem" role="alert">
-        {error.message}
+        {errorText(error, me)}
       </p>
     )
   )

@@ -1,4 +1,5 @@
 import type { ReactNode } from 'react'
+import { errorText } from '../core/errors.js'
 import { otherUser } from '../core/inbox.js'
 import { useConversation } from '../hooks/conversations.js'
 import { usePresence } from '../hooks/presence.js'
@@ -47,7 +48,7 @@ export const RoomHeader = replaceable('RoomHeader', function RoomHeader(props): 
       {other ? <Avatar user={other} online={presence === 'online'} /> : client && <Picture {...look} />}
       <div>
         {client && <Heading dir="auto">{look.name}</Heading>}
-        <p role="status">{notices && state !== 'connected' && error ? `${status} (${error.message})` : status}</p>
+        <p role="status">{notices && state !== 'connected' && error ? `${status} (${errorText(error)})` : status}</p>
       </div>
       {notices && conversation?.role === 'invited' && !conversation.deleted && <AcceptButton key={identity + room} room={room} />}
       {children}

@@ -2,6 +2,7 @@ import { StarlingError } from '@starling-im/client'
 import { type DOMAttributes, type DragEvent, type ReactNode, useRef, useState } from 'react'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
+import { errorText } from '../core/errors.js'
 import { useClient } from '../hooks/provider.js'
 import type { AllLabels } from '../labels/en.js'
 import { formatSize } from '../message/files.js'
@@ -14,7 +15,7 @@ function problemOf({ error, size }: Upload, labels: AllLabels): string {
   if (!(error instanceof StarlingError)) return labels.fileUnreadable
   if (error.code === 'too_large') return labels.fileTooLarge(formatSize(size, labels.locale), formatSize(error.limit, labels.locale))
   if (error.code === 'too_many') return labels.fileQuota
-  return error.code === 'forbidden' || error.code === 'not_found' ? labels.fileForbidden : error.message
+  return error.code === 'forbidden' || error.code === 'not_found' ? labels.fileForbidden : errorText(error)
 }
 
 /** The files of a draft, with their progress or their error. */

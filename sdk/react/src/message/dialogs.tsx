@@ -5,6 +5,7 @@ import { Avatar, Identity, Picture } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
 import { Problem, useAction } from '../components/problem.js'
 import { Quote } from '../components/quote.js'
+import { shortId } from '../core/names.js'
 import { printable } from '../core/text.js'
 import { useConversations } from '../hooks/conversations.js'
 import { useMessageActions } from '../hooks/messages.js'
@@ -89,7 +90,7 @@ function useDestinations(text: string): { found: { room: string; name: string; u
   const profiles = useProfiles(conversations.map(({ otherUser }) => otherUser ?? ''))
   const matches = useUserSearch(text || undefined)
   const rooms = conversations
-    .map(({ room, title, otherUser }, i) => ({ room, user: otherUser, name: printable(title || profiles[i]?.name || room) }))
+    .map(({ room, title, otherUser }, i) => ({ room, user: otherUser, name: printable(title || profiles[i]?.name || shortId(room)) }))
     .filter(({ name }) => name.toLowerCase().includes(text.toLowerCase()))
     .slice(0, maxDestinations)
   const people = matches.users.filter(({ user }) => !rooms.some((room) => room.user === user))

@@ -3,6 +3,7 @@ import { Avatar } from '../components/avatar.js'
 import { Icon, type IconName } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Time } from '../components/time.js'
+import { errorText } from '../core/errors.js'
 import type { ChatMessage } from '../core/message.js'
 import { useMessageActions } from '../hooks/messages.js'
 import { useClient } from '../hooks/provider.js'
@@ -64,7 +65,7 @@ export function Footer({ message }: { message: ChatMessage }): ReactNode {
       {status === 'failed' && (
         <>
           <span className="starling-problem" role="alert">
-            {labels.notSent}: {message.error?.message}
+            {labels.notSent}: {errorText(message.error, message.user)}
           </span>
           {link(labels.retry, () => retry(message))}
           {link(labels.discard, () => discard(message))}

@@ -5,6 +5,7 @@ import { useBlockItem } from '../components/block.js'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Problem, useAction } from '../components/problem.js'
+import { hasNamesake } from '../core/names.js'
 import { hasMembers, type Member } from '../core/rights.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { usePresence } from '../hooks/presence.js'
@@ -143,7 +144,7 @@ function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
       )}
       <ul>
         {sorted.map((member) => (
-          <MemberRow key={member.user} {...member} onOpenRoom={onOpenRoom} room={room} />
+          <MemberRow key={member.user} {...member} ambiguous={hasNamesake(sorted, member.name)} onOpenRoom={onOpenRoom} room={room} />
         ))}
       </ul>
       <Problem error={error} />
@@ -164,6 +165,7 @@ function MemberList({ room, onOpenRoom, onLeft }: MembersProps): ReactNode {
 interface RowProps extends Member, Pick<MembersProps, 'room' | 'onOpenRoom'> {
   name: string
   online: boolean
+  ambiguous: boolean
 }
 
 function MemberMenu({ anchor, room, onOpenRoom, ...member }: RowProps & { anchor: DOMRect }): ReactNode {
@@ -184,7 +186,7 @@ function MemberRow(props: RowProps): ReactNode {
     <li className="starling-inline">
       <button type="button" className="starling-option" onClick={() => show(<ProfileCard user={user} onOpenRoom={onOpenRoom} />)}>
         <Avatar user={user} online={online} />
-        <Identity user={user} />
+        <Identity user={user} ambiguous={props.ambiguous} />
       </button>
       <span className="starling-hint">{states.filter(Boolean).join(' · ')}</span>
       {user !== me && (

@@ -4,6 +4,7 @@ import { type ReactNode, useRef, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
 import { Problem, useAction } from '../components/problem.js'
+import { isOpaque, shortId } from '../core/names.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { usePermissions } from '../hooks/permissions.js'
 import { useProfile, useProfiles } from '../hooks/profiles.js'
@@ -79,7 +80,7 @@ function ProfileForm({ client, className }: { client: Client; className: string 
             className="starling-input"
             dir="auto"
             maxLength={64}
-            placeholder={client.user}
+            placeholder={shortId(client.user)}
             value={typed ?? profile?.name ?? ''}
             onChange={(event) => setTyped(event.target.value)}
           />
@@ -89,7 +90,7 @@ function ProfileForm({ client, className }: { client: Client; className: string 
         </button>
       </div>
       <p className="starling-hint">
-        {labels.yourId(client.user)} <b role="status">{saved && labels.saved}</b>
+        {!isOpaque(client.user) && labels.yourId(client.user)} <b role="status">{saved && labels.saved}</b>
       </p>
       <Problem error={error} />
     </form>

@@ -1,4 +1,5 @@
 import { createContext, Fragment, type ReactNode, useContext, useEffect, useMemo, useState } from 'react'
+import { errorText } from '../core/errors.js'
 import { useSession } from '../hooks/provider.js'
 import { useView } from './back.js'
 import { useSignOutCleanup } from './sign-out.js'
@@ -23,7 +24,8 @@ export function Overlays({ own, children }: { own?: boolean; children?: ReactNod
 }
 
 function Host({ children }: { children?: ReactNode }): ReactNode {
-  const { identity } = useSession()
+  const { identity, client } = useSession()
+  const me = client?.user
   useSignOutCleanup()
   const [dialog, setDialog] = useState<{ identity?: string; key: number; node?: ReactNode }>({ key: 0 })
   const [status, setStatus] = useState<{ identity: string; text: string }>()
@@ -41,11 +43,11 @@ function Host({ children }: { children?: ReactNode }): ReactNode {
           await action()
           if (done) toast(done)
         } catch (error) {
-          toast((error as Error).message)
+          toast(errorText(error as Error, me))
         }
       },
     }
-  }, [identity])
+  }, [identity, me])
   useView(dialog.identity === identity && !!dialog.node, controls.show)
   return (
     <OverlayContext.Provider value={controls}>
