@@ -102,10 +102,13 @@ func (x *index) remove(user string) {
 // find returns up to limit matching users whose IDs sort after the given one, and do not begin with
 // the query except. It walks the shortest posting list of the words.
 func (x *index) find(m matcher, except, after string, limit int) (users []string) {
+	if m.whole && len(m.words) == 0 {
+		return nil
+	}
 	list := x.postings[keyAll]
 	for _, word := range m.words {
 		keys := appendKeys(nil, word)
-		if other := x.postings[keys[len(keys)-1]]; len(other) < len(list) && (m.whole || !partOfUUID(word)) {
+		if other := x.postings[keys[len(keys)-1]]; len(other) < len(list) && (!m.byID || !partOfUUID(word)) {
 			list = other
 		}
 	}

@@ -153,3 +153,17 @@ func BenchmarkNameSearch(b *testing.B) {
 		})
 	}
 }
+
+// Looking inside UUIDs walks the whole index, and one message search has many names.
+func TestNamesDoNotMatchUUIDs(t *testing.T) {
+	x := newIndex()
+	x.put("ffefc69e-1111-4222-8333-444455556666", "Odo")
+	for name, want := range map[string]int{"od*": 1, "ffefc69e*": 0, "*": 0} {
+		if got := x.find(newNameMatcher(name), "", "", MaxNamesakes); len(got) != want {
+			t.Errorf("the name %q finds %q, want %d users", name, got, want)
+		}
+	}
+	if got := x.find(newMatcher("ffefc69e"), "", "", 1); len(got) != 1 {
+		t.Error("a user search does not find a part of a UUID")
+	}
+}

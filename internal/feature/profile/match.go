@@ -17,10 +17,11 @@ const minUUIDPart = 8
 type matcher struct {
 	words []string
 	whole bool // a word of the query must also end where a word may end
+	byID  bool // a word may also be a part of a UUID
 }
 
 func newMatcher(query string) matcher {
-	return matcher{words: strings.Fields(textindex.Normalize(query))}
+	return matcher{words: strings.Fields(textindex.Normalize(query)), byID: true}
 }
 
 // newNameMatcher returns a matcher for whole words, or for prefixes if the name ends with "*".
@@ -28,7 +29,7 @@ func newMatcher(query string) matcher {
 func newNameMatcher(name string) matcher {
 	name, prefix := strings.CutSuffix(name, "*")
 	m := newMatcher(name)
-	m.whole = !prefix || len(m.words) == 0
+	m.whole, m.byID = !prefix || len(m.words) == 0, false
 	return m
 }
 
@@ -60,7 +61,7 @@ func (m matcher) matches(user, name string) bool { return m.matchesText(user, se
 // matchesText is matches for a result of searchText.
 func (m matcher) matchesText(user, text string) bool {
 	for _, word := range m.words {
-		if !m.hasWord(text, word) && (m.whole || !partOfUUID(word) || !m.hasWord(strings.ToLower(user), word)) {
+		if !m.hasWord(text, word) && (!m.byID || !partOfUUID(word) || !m.hasWord(strings.ToLower(user), word)) {
 			return false
 		}
 	}
