@@ -10,6 +10,8 @@ const (
 	// maxSuspensions limits the suspensions of one app, and maxAllSuspensions those of all apps. The
 	// oldest lifted ones are dropped to make room.
 	maxSuspensions, maxAllSuspensions = 5000, 50_000
+	// reservedSuspensions is what an app may have even if others have used up maxAllSuspensions.
+	reservedSuspensions = 100
 	// MaxSuspensionsPerChange limits the users in one Suspensions.
 	MaxSuspensionsPerChange = 100
 )
@@ -99,6 +101,7 @@ func (s *State) suspend(c Suspensions) *Refusal {
 			space -= len(others)
 		}
 	}
+	space = max(space, reservedSuspensions, len(s.suspensions[c.App]))
 	if !users.shrinkTo(min(space, maxSuspensions)) {
 		return refuse(CodeTooMany, "too many users are suspended: the limit is %d in an app, and %d in all apps", maxSuspensions, maxAllSuspensions)
 	}

@@ -47,20 +47,40 @@ func TestSuspensionOrder(t *testing.T) {
 	}
 }
 
-func TestSuspensionLimitReleasesNobody(t *testing.T) {
-	s := readyForSuspensions(t)
+func fillSuspensions(t *testing.T, s *directory.State, app string) *directory.State {
 	for batch := range 50 {
-		c := directory.Suspensions{App: "works"}
+		c := directory.Suspensions{App: app}
 		for i := range 100 {
 			c.Users = append(c.Users, directory.NewSuspension(fmt.Sprint(batch, "-", i), 1, false))
 		}
 		s = withChanges(t, s, directory.Change{Suspend: c})
 	}
+	return s
+}
+
+func TestSuspensionLimitReleasesNobody(t *testing.T) {
+	s := fillSuspensions(t, readyForSuspensions(t), "works")
 	if _, err := s.Apply(suspension("pia", 2, false, true)); !errors.Is(err, &directory.Refusal{Code: directory.CodeTooMany}) {
 		t.Errorf("a suspension above the limit returned %v", err)
 	}
 	s = withChanges(t, s, suspension("7-7", 3, true, true), suspension("pia", 4, false, true))
 	if n := len(s.Suspensions("works")); n != 5000 || !s.Suspended("works", "pia") || !s.Suspended("works", "0-0") {
 		t.Errorf("a lifted suspension made no room: there are %d", n)
+	}
+}
+
+func TestOtherAppsCannotPreventSuspensions(t *testing.T) {
+	s := readyForSuspensions(t)
+	works, _ := s.App("works")
+	for n := range 10 {
+		app := fmt.Sprint("full-", n)
+		s = withChanges(t, s, directory.Change{PutApp: directory.App{Name: app, Homes: works.Homes}})
+		s = fillSuspensions(t, s, app)
+	}
+	lift := suspension("7-7", 3, true, true)
+	lift.Suspend.App = "full-0"
+	s = withChanges(t, s, suspension("pia", 2, false, true), lift)
+	if !s.Suspended("works", "pia") || s.Suspended("full-0", "7-7") {
+		t.Error("at the shared limit, a first suspension or a lifting had no effect")
 	}
 }

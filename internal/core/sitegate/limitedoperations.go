@@ -113,7 +113,8 @@ func limitUsers() {
 			app, _ := l.state.App(a.App)
 			return app.UsersMaySearch() && l.isRegion(a.Region)
 		},
-		toSite: anyArgs[peerop.ScanUsersArgs],
+		// Names are the words of a message search, which may be that of any user.
+		toSite: func(_ *limit, a peerop.ScanUsersArgs) bool { return len(a.Scan.Names) == 0 },
 	})
 	limitOp(peerop.DeriveEntries, func(l *limit, a peerop.DeriveEntriesArgs) bool {
 		return every(a.Entries, func(e *peerop.StoredEntry) bool { return e != nil && l.actsAs(a.App, e.User) })

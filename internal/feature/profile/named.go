@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 )
 
@@ -27,7 +28,7 @@ func (s *Service) Named(ctx context.Context, app string, names []string, overUpl
 		}
 		calls.Go(func() {
 			args := peerop.ScanUsersArgs{App: app, Group: group, Region: s.cfg.Cluster.Region, Scan: peerop.UserScan{Names: names}}
-			found, err := askGroup(ctx, s, inboxOf(app, ""), group, false, peerop.ScanUsers, args)
+			found, err := s.askNamed(ctx, args)
 			if err != nil || len(found.Named) != len(names) {
 				return
 			}
@@ -42,6 +43,21 @@ func (s *Service) Named(ctx context.Context, app string, names []string, overUpl
 	}
 	calls.Wait()
 	return users, answered == len(groups)
+}
+
+// askNamed prefers the cloud's copy of a site's group. That spares the uplink, and a limited site may
+// not learn what others search for.
+func (s *Service) askNamed(ctx context.Context, a peerop.ScanUsersArgs) (peerop.ScannedUsers, error) {
+	state := s.cfg.Cluster.State()
+	g, _ := state.Group(a.Group)
+	copies := g.Replicas().Learners
+	i := slices.IndexFunc(copies, s.cfg.Cluster.Reachable)
+	if i < 0 || !state.IsSite(g.Region) || s.cfg.Replicas.Has(a.Group) {
+		return askGroup(ctx, s, inboxOf(a.App, ""), a.Group, false, peerop.ScanUsers, a)
+	}
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
+	defer cancel()
+	return query.Call(ctx, s.cfg.Registry, copies[i], peerop.ScanUsers, a)
 }
 
 // NamedAmong returns those of the users whom Named would find for a name.

@@ -19,6 +19,9 @@ import (
 
 // eraseUser erases a user from the next rooms of a group that this node leads.
 func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUserArgs) (admin.ErasedInfo, error) {
+	if err := checkErasable(a.User); err != nil {
+		return admin.ErasedInfo{}, err
+	}
 	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
 		return admin.ErasedInfo{}, err
 	}
@@ -34,6 +37,14 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 	}
 	e.result.After = next
 	return e.result, err
+}
+
+// checkErasable refuses system users, whose messages are records such as the erasure and audit logs.
+func checkErasable(user string) error {
+	if room.OfMesh(user) {
+		return wire.Errorf(wire.CodeForbidden, "%q is a system user and cannot be erased", user)
+	}
+	return nil
 }
 
 // removeInbox also deletes the group's redirect to an inbox, which would mislead a new one.

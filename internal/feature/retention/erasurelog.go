@@ -20,8 +20,8 @@ func (s *Service) recordErasure(ctx context.Context, p relay.Peer, a admin.Recor
 	if _, ok := s.cfg.Cluster.State().App(a.App); !ok {
 		return admin.ErasedUser{}, cluster.NoApp(a.App)
 	}
-	if room.OfMesh(a.User) { // erasing it would erase these records
-		return admin.ErasedUser{}, wire.Errorf(wire.CodeForbidden, "%q is a system user and cannot be erased", a.User)
+	if err := checkErasable(a.User); err != nil {
+		return admin.ErasedUser{}, err
 	}
 	if err := s.cfg.RevokeUser(ctx, a.App, a.User, p.User); err != nil { // first, so that the user adds nothing
 		return admin.ErasedUser{}, err
