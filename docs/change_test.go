@@ -3,6 +3,9 @@
 package docs_test
 
 import (
+	"archive/zip"
+	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,9 +21,18 @@ func changeOver(t *testing.T, page *document) {
 			t.Fatal(err)
 		}
 	}
+	var export bytes.Buffer
+	z := zip.NewWriter(&export)
+	if err := errors.Join(z.AddFS(os.DirFS("cmd/edge-node/internal/importer/testdata/slack")), z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "export.zip"), export.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	mesh := run("mesh")
 	mesh.wait(t, "chat lobby")
 	for _, x := range []struct{ name, says string }{
+		{"plan", "only ann@example.org, bob@example.org"}, {"export", "in 5 rooms"},
 		{"import", "bob: I do"}, {"again", "already present: 4 events"}, {"mirror", `"seq":"6"`}, {"readers", `"seq":"7"`},
 	} {
 		step := run(x.name)

@@ -164,6 +164,7 @@ var importers = map[string][]string{
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
 	"github.com/go-viper/mapstructure/v2":    {"cmd/edge-node"},
 	"github.com/knadh/koanf":                 {"cmd/edge-node"},
+	"github.com/kyokomi/emoji/v2":            {"cmd/edge-node"},
 	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,11 @@ import (
 const importLong = `Import message history from another chat system, with the original authors and
 timestamps. Imported messages do not trigger webhooks or count as unread.
 
-FILE has one JSON event per line, or a JSON array of events. It can be compressed with
+FILE can be a Slack or Mattermost export: the ZIP archive, its unpacked folder, or
+Mattermost's JSONL file. Private channels and conversations stay private. Choose the user
+IDs with --user-id or --users, and check with --dry-run who will be able to read what.
+
+Any other FILE has one JSON event per line, or a JSON array. It can be compressed with
 gzip, and "-" means standard input. The events of each room must be in time order. You
 can import the output of "edge-node export --json", or a file like this:
 
@@ -30,8 +35,8 @@ can import the output of "edge-node export --json", or a file like this:
 
 "ts" is a Unix time in seconds, milliseconds, microseconds or nanoseconds, or an RFC 3339
 date. "kind" defaults to "message". An event needs "seq" only if a later event refers to
-it; any string or number that is unique in the room works. Convert the exports of Slack,
-Telegram, Discord, Mattermost and WhatsApp first: see docs/guide/migration.md.
+it; any string or number that is unique in the room works. Convert the exports of
+Telegram, Discord and WhatsApp first: see docs/guide/migration.md.
 
 The command validates all lines before it sends any, and warns of unknown keys. Use
 --dry-run to see the warnings first, because an import cannot be corrected afterwards.
@@ -49,18 +54,20 @@ type importOptions struct {
 	window int
 	zone   string
 	dryRun bool
+	export exportFlags
 }
 
 func (a *app) importCommand() *cobra.Command {
 	var o importOptions
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Import message history from another chat system", GroupID: cli.GroupChat, Long: importLong,
-		Example:           "  edge-node import history.jsonl.gz --app demo\n  edge-node import team.jsonl --dry-run\n  ./convert.sh | edge-node import - --json",
+		Example:           "  edge-node import slack.zip --user-id email --dry-run\n  edge-node import history.jsonl.gz --app demo\n  edge-node import team.jsonl --dry-run\n  ./convert.sh | edge-node import - --json",
 		Args:              cli.RequireArgs("FILE"),
-		ValidArgsFunction: cli.CompleteFile("jsonl", "json", "gz"),
+		ValidArgsFunction: cli.CompleteFile("jsonl", "json", "gz", "zip"),
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.importFile(cmd.Context(), &o, args[0]) },
 	}
 	o.AddFlags(a.App, cmd)
+	o.export.add(cmd)
 	cmd.Flags().IntVar(&o.window, "window", 1024, "maximum unacknowledged events")
 	cmd.Flags().StringVar(&o.zone, "time-zone", "", "time zone of dates that have no UTC offset, such as UTC or Europe/Berlin")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "validate the file and send nothing")
@@ -71,6 +78,9 @@ func (a *app) importCommand() *cobra.Command {
 func (a *app) importFile(ctx context.Context, o *importOptions, path string) (err error) {
 	if o.window < 1 || o.window > cli.MaxWindow {
 		return cli.Usagef("invalid --window %d: must be between 1 and %d", o.window, cli.MaxWindow)
+	}
+	if by := o.export.userID; by != "" && !slices.Contains(userIDSources, by) {
+		return cli.Usagef("invalid --user-id %q: must be username, email or id", by)
 	}
 	var opts importer.Options
 	if o.zone != "" {
@@ -84,30 +94,42 @@ func (a *app) importFile(ctx context.Context, o *importOptions, path string) (er
 	}
 	with.InFlight = o.window
 	var c *client.Client
-	connect := func() (err error) { // as late as possible, so that an invalid file needs no running cluster
+	connect := func() (_ *client.Client, err error) { // as late as possible, so that an invalid file needs no running cluster
 		if c == nil {
 			c, err = a.Dial(ctx, mesh, with)
 		}
-		return err
+		return c, err
 	}
 	defer func() {
 		if c != nil {
 			c.Close()
 		}
 	}()
-	src, err := importer.Open(ctx, path, a.Stdin)
+	src, export, err := a.openImport(ctx, path)
 	if err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
 	}
-	defer src.Close()
+	if src != nil {
+		defer src.Close()
+	}
 	opts.App, opts.Now = o.AppOf(mesh), time.Now()
 	opts.RoomExists = func(room string) (bool, error) {
-		if err := connect(); err != nil {
+		if _, err := connect(); err != nil {
 			return false, err
 		}
 		_, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: room})
 		return wire.Code(err) != wire.CodeNotFound, nil // after another error, the room itself decides
 	}
+	if export != nil {
+		return a.importExport(ctx, o, export, opts, connect)
+	}
+	if o.export != (exportFlags{}) {
+		return cli.Usagef("--users, --user-id, --room-prefix and --private need a complete Slack or Mattermost export, but %s is not one", path)
+	}
+	return a.importEvents(ctx, o, src, opts, connect)
+}
+
+func (a *app) importEvents(ctx context.Context, o *importOptions, src *importer.Source, opts importer.Options, connect func() (*client.Client, error)) error {
 	summary, err := a.validateImport(ctx, src, opts)
 	switch {
 	case err != nil:
@@ -115,13 +137,18 @@ func (a *app) importFile(ctx context.Context, o *importOptions, path string) (er
 	case o.dryRun && a.JSON:
 		return a.PrintJSON(summary)
 	case o.dryRun:
-		_, err = fmt.Fprintf(a.Stdout, "valid: %s in %s\n", cli.Plural(summary.Events, "event"), cli.Plural(summary.Rooms, "room"))
-		return err
+		return a.printValid(summary)
 	}
-	if err := connect(); err != nil {
+	c, err := connect()
+	if err != nil {
 		return err
 	}
 	return a.sendImport(ctx, c, src, opts)
+}
+
+func (a *app) printValid(summary importer.Summary) error {
+	_, err := fmt.Fprintf(a.Stdout, "valid: %s in %s\n", cli.Plural(summary.Events, "event"), cli.Plural(summary.Rooms, "room"))
+	return err
 }
 
 // validateImport validates a file, and prints its warnings or its invalid lines.
@@ -158,7 +185,11 @@ func (a *app) sendImport(ctx context.Context, c *client.Client, src *importer.So
 	})
 	err := sender.Run(ctx, src, opts)
 	stop()
-	result := sender.Result()
+	return a.reportImport(sender.Result(), err)
+}
+
+// reportImport prints the result of an import that ended with err.
+func (a *app) reportImport(result importer.Result, err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("import interrupted after %s; run the same command again to resume", cli.Plural(result.Events+result.Present, "event"))
@@ -173,7 +204,10 @@ func (a *app) sendImport(ctx context.Context, c *client.Client, src *importer.So
 			fmt.Fprintf(a.Stdout, "already present: %s\n", cli.Plural(result.Present, "event"))
 		}
 		for _, f := range result.Failed {
-			fmt.Fprintf(a.Stdout, "line %d, room %s: %s\n", f.Line, cli.Printable(f.Room), f.Why)
+			if f.Line > 0 {
+				fmt.Fprintf(a.Stdout, "line %d, ", f.Line)
+			}
+			fmt.Fprintf(a.Stdout, "room %s: %s\n", cli.Printable(f.Room), f.Why)
 		}
 	}
 	if err == nil && result.Failures > 0 {

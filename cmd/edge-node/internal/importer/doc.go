@@ -4,6 +4,9 @@
 // [Sender.Run] then sends the events. Both passes use the same planner, which applies the events
 // to a model of each room and numbers them. The sender maps these numbers to the sequence numbers
 // that the cluster assigns.
+//
+// An [Export] of Slack or Mattermost is read into a workspace first. Its two passes convert each
+// channel to events, and use the same model and sender.
 package importer
 
 import "github.com/starling-im/starling/room"
@@ -23,4 +26,8 @@ const (
 	maxWarnings = 50
 	// maxFailures limits Result.Failed.
 	maxFailures = 100
+	// exportWorkers is the number of an export's rooms or names that are sent at a time. A session may have 16 requests.
+	exportWorkers = 8
+	// maxFileNameBytes is the length at which an attachment's name is cut.
+	maxFileNameBytes = 255
 )

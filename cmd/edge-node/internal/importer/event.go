@@ -34,6 +34,7 @@ type event struct {
 
 	number    uint64 // in the model of its room; 0 if the event does not change the model
 	redundant bool   // the earlier lines already have its effect, like a join by the room's creator
+	exclusive bool   // a create that fails if another event has created the room
 }
 
 // parseEvent converts a line. If the line is invalid, the event has the fields that were readable.

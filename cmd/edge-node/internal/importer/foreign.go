@@ -19,7 +19,7 @@ type foreignFormat struct {
 	name    string
 	text    *regexp.Regexp // matches the start of the file
 	entries *regexp.Regexp // matches a name in a ZIP archive; may be nil
-	advice  string
+	advice  string         // empty if OpenExport reads the complete export
 }
 
 // foreignFormats are tried in order.
@@ -28,7 +28,7 @@ var foreignFormats = []foreignFormat{
 		"a Mattermost bulk export",
 		regexp.MustCompile(`^\s*\{[^\n]*"type"\s*:\s*"(version|team|channel|post|direct_post)"[^\n]*"(version|team|channel|post|direct_post)"\s*:`),
 		regexp.MustCompile(`(?m)(^|/)import\.jsonl$`),
-		`for each line of the type "post", take "room" from channel, "user" from user, "text" from message and "ts" from create_at`,
+		"",
 	},
 	{
 		"a Discord export",
@@ -46,7 +46,7 @@ var foreignFormats = []foreignFormat{
 		"a Slack export",
 		regexp.MustCompile(`(?s)^\s*[\[{].*("ts"\s*:\s*"\d{10}\.\d{6}"|"id"\s*:\s*"[CGDUW][0-9A-Z]+".*"(name|members)"\s*:)`),
 		regexp.MustCompile(`(?m)(^|/)(channels|users)\.json$`),
-		`each folder of the archive is a channel with one file per day; for each message, keep "user", "text" and "ts", drop "type", and add the folder's name as "room"`,
+		"",
 	},
 	{
 		"a WhatsApp chat export",
@@ -76,6 +76,9 @@ func recognizeExport(src *Source) error {
 	}
 	for _, f := range foreignFormats {
 		if f.text.Match(head) || f.entries != nil && f.entries.MatchString(entries) {
+			if f.advice == "" {
+				return fmt.Errorf("%s looks like a part of %s. Import the whole ZIP archive or folder, which says who can read each channel", src.name, f.name)
+			}
 			if entries != "" {
 				f.advice = "unpack the ZIP archive; " + f.advice
 			}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
 )
 
 // Result is the outcome of an import.
@@ -18,11 +19,14 @@ type Result struct {
 	// Failed has the first rejected line of each room, up to maxFailures. Failures counts all such rooms.
 	Failed   []Failure `json:"failed"`
 	Failures int       `json:"failures"`
+	// LeftOut and Changed are those of an export's Plan.
+	LeftOut map[string]int `json:"left_out,omitempty"`
+	Changed map[string]int `json:"changed,omitempty"`
 }
 
 // Failure is a line that the cluster rejected.
 type Failure struct {
-	Line int    `json:"line"`
+	Line int    `json:"line"` // 0 for an export
 	Room string `json:"room"`
 	Why  string `json:"why"`
 }
@@ -85,19 +89,53 @@ func (s *Sender) Result() Result {
 	return s.result
 }
 
-func (s *Sender) send(ctx context.Context, e *event) {
+// send starts to send an event. It returns false if the room has failed.
+func (s *Sender) send(ctx context.Context, e *event) bool {
 	r, ok := s.prepare(e)
-	if !ok {
-		return
+	if ok {
+		s.client.Send(ctx, e.Message, func(ack client.Ack, err error) { s.answer(r, e, ack, err) })
 	}
-	s.client.Send(ctx, e.Message, func(ack client.Ack, err error) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.inFlight--
-		r.inFlight--
-		s.record(r, e, ack, err)
-		s.answered.Broadcast()
-	})
+	return ok
+}
+
+// complete records the outcome of an event without sending it.
+func (s *Sender) complete(e *event, ack client.Ack, err error) {
+	if r, ok := s.prepare(e); ok {
+		s.answer(r, e, ack, err)
+	}
+}
+
+func (s *Sender) answer(r *sentRoom, e *event, ack client.Ack, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inFlight--
+	r.inFlight--
+	s.record(r, e, ack, err)
+	s.answered.Broadcast()
+}
+
+// flush waits for a room's outcomes. It returns the seq of the last event, and false if the room has failed.
+func (s *Sender) flush(room string) (last uint64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rooms[room]
+	if r == nil {
+		return 0, true
+	}
+	for r.inFlight > 0 {
+		s.answered.Wait()
+	}
+	return r.seqs[len(r.seqs)-1], !r.failed
+}
+
+// finish waits for the outcomes of a room that gets no more events, and frees its memory.
+func (s *Sender) finish(room string) {
+	s.flush(room)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.rooms[room]; r != nil {
+		r.seqs = nil
+	}
 }
 
 // prepare translates the references of an event, and reports whether to send it.
@@ -150,6 +188,8 @@ func (s *Sender) await(r *sentRoom, number uint64) uint64 {
 func (s *Sender) record(r *sentRoom, e *event, ack client.Ack, err error) {
 	rejected, isRejected := errors.AsType[*client.Rejected](err)
 	switch {
+	case isRejected && e.exclusive && rejected.Err.Code == wire.CodeExists:
+		s.fail(r, e, "the room exists and may have other readers, so nothing was added to it: choose other room IDs with --room-prefix")
 	case isRejected && e.changesNothing(rejected.Err.Code), err == nil && ack.Duplicate:
 		s.result.Present++
 	case isRejected:

@@ -35,17 +35,25 @@ func Open(ctx context.Context, path string, stdin io.Reader) (*Source, error) {
 	return spool(ctx, path, f)
 }
 
-func spool(ctx context.Context, name string, r io.Reader) (*Source, error) {
+// temporary returns an empty temporary file.
+func temporary(name string) (*Source, error) {
 	f, err := os.CreateTemp("", "starling-import-")
 	if err != nil {
 		return nil, fmt.Errorf("cannot buffer %s: %w", name, err)
 	}
 	// Where the system can remove an open file, no messages stay on disk after a crash.
-	s := &Source{name: name, file: f, remove: os.Remove(f.Name()) != nil}
+	return &Source{name: name, file: f, remove: os.Remove(f.Name()) != nil}, nil
+}
+
+func spool(ctx context.Context, name string, r io.Reader) (*Source, error) {
+	s, err := temporary(name)
+	if err != nil {
+		return nil, err
+	}
 	copied := make(chan error, 1)
 	go func() { // a read from a terminal cannot be canceled
 		var err error
-		s.size, err = io.Copy(f, io.LimitReader(r, maxSpoolBytes+1))
+		s.size, err = io.Copy(s.file, io.LimitReader(r, maxSpoolBytes+1))
 		copied <- err
 	}()
 	select {

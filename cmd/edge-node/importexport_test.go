@@ -1,0 +1,73 @@
+//go:build e2e
+
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer"
+)
+
+// After an import, each user reads exactly the private rooms that they could read before.
+func TestImportExports(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	startMesh(t, home, t.TempDir(), "--regions", "fra", "--limits", "production")
+	const domain, samples = "@example.org", "internal/importer/testdata/"
+	do := func(args ...string) string { return output(t, home, "", args...) }
+	try := func(args ...string) (string, bool) {
+		var out strings.Builder
+		status := run(t.Context(), append([]string{"--home", home}, args...), strings.NewReader(""), &out, testLog{t, args[0]})
+		return out.String(), status == exitOK
+	}
+	for _, c := range []struct {
+		path, board string
+		readers     []string // of each room, in the plan's order
+	}{
+		// Bob created the board and wrote in it, but has left. Dee is deactivated.
+		{"slack", "board", []string{"ann bob", "ann", "ann bob cy dee", "ann bob cy", ""}},
+		{"mattermost/import.jsonl", "all/board", []string{"ann", "bob cy", "ann", "bob", "ann bob cy dee", "cy"}},
+	} {
+		args := []string{"import", samples + c.path, "--user-id", "email", "--json"}
+		plan := lines[importer.Plan](t, do(append(args, "--dry-run")...))[0]
+		if first := lines[importer.Result](t, do(args...))[0]; first.Events != plan.Events || first.Rooms != len(c.readers) {
+			t.Fatalf("%s: planned %d events, got %+v", c.path, plan.Events, first)
+		}
+		for i, r := range plan.Access {
+			for _, user := range []string{"ann", "bob", "cy", "dee"} {
+				out, _ := try("messages", "list", r.ID, "--as", user+domain, "--json")
+				if reads := strings.Contains(out, `"kind":"message"`); reads != strings.Contains(c.readers[i], user) {
+					t.Errorf("%s: %s reads %s: %v", c.path, user, r.ID, reads)
+				}
+			}
+		}
+		download := func(user string) string {
+			to := filepath.Join(t.TempDir(), "file")
+			try("files", "get", c.board, fmt.Sprintf("%x", sha256.Sum256([]byte("the plan\n"))), "--to", to, "--as", user+domain)
+			content, _ := os.ReadFile(to)
+			return string(content)
+		}
+		if member, other := download("ann"), download("cy"); member != "the plan\n" || other != "" {
+			t.Errorf("%s: a member downloads %q, and an outsider %q", c.path, member, other)
+		}
+		do("messages", "recall", c.board, "3")
+		if second := lines[importer.Result](t, do(args...))[0]; second.Events != 0 || second.Present != plan.Events || download("ann") != "" {
+			t.Errorf("%s: the second run added events or a deleted file: %+v", c.path, second)
+		}
+	}
+	if out := do("users", "show", "ann"+domain); !strings.Contains(out, "Ann A") {
+		t.Errorf("the first import's name is missing: %s", out)
+	}
+
+	// This public room is old enough to accept the private channel's history.
+	output(t, home, `{"room":"x-board","kind":"create","access":"members","user":"eve","ts":1500000000}`, "import", "-")
+	out, ok := try("import", samples+"slack", "--room-prefix", "x-")
+	if events := do("export", "x-board", "--json"); ok || !strings.Contains(out, "room x-board: the room exists") || strings.Count(events, "\n") != 1 {
+		t.Errorf("an import into an existing room printed %q, and left %s", out, events)
+	}
+}

@@ -1,0 +1,115 @@
+package slack
+
+import (
+	"cmp"
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+)
+
+type message struct {
+	Subtype, User, Username, Text, TS string
+
+	Thread      string   `json:"thread_ts"`
+	Bot         string   `json:"bot_id"`
+	PinnedTo    []string `json:"pinned_to"`
+	Profile     profile  `json:"user_profile"`
+	Comment     struct{ User string }
+	File        *file // before 2018
+	Files       []file
+	Blocks      json.RawMessage
+	Attachments []json.RawMessage
+	Reactions   []struct {
+		Name  string
+		Users []string
+		Count int
+	}
+}
+
+type file struct{ ID, Name, Title string }
+
+// micros converts a timestamp such as 1700000000.000100. It returns 0 for an invalid one.
+func micros(ts string) int64 {
+	seconds, fraction, _ := strings.Cut(ts, ".")
+	n, err := strconv.ParseInt(seconds+(fraction + "000000")[:6], 10, 64)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+func (r *reader) addMessage(c *workspace.Channel, in *message) {
+	switch s := in.Subtype; {
+	case s == "message_changed", s == "message_deleted":
+		r.LeftOut["records of edits and deletions"]++
+		return
+	case strings.HasPrefix(s, "channel_"), strings.HasPrefix(s, "group_"), strings.HasSuffix(s, "pinned_item"):
+		r.LeftOut["system notices, such as joins"]++
+		return
+	}
+	m := workspace.Message{
+		Time: micros(in.TS), Key: micros(in.TS), User: cmp.Or(in.User, in.Comment.User, in.Bot), Text: r.textOf(in),
+		Action: in.Subtype == "me_message", AlsoInRoom: in.Subtype == "thread_broadcast",
+		Pinned: len(in.PinnedTo) > 0 || r.pins[pin{c, in.TS}],
+	}
+	if m.User != "" { // users.json lacks integrations and the people of other organizations
+		u := r.User(m.User)
+		u.Name, u.Bot = cmp.Or(u.Name, in.Profile.RealName, in.Username), u.Bot || m.User == in.Bot
+	}
+	if in.Thread != in.TS {
+		m.Parent = micros(in.Thread)
+	}
+	for _, reaction := range in.Reactions {
+		for _, user := range reaction.Users {
+			m.Reactions = append(m.Reactions, workspace.Reaction{User: user, Name: reaction.Name})
+		}
+		if n := reaction.Count - len(reaction.Users); n > 0 {
+			r.LeftOut["reactions whose users the export does not list"] += n
+		}
+	}
+	if in.File != nil && len(in.Files) == 0 && in.Subtype == "file_share" {
+		in.Files = []file{*in.File}
+	}
+	for _, f := range in.Files {
+		m.Files = append(m.Files, workspace.File{Name: cmp.Or(f.Name, f.Title, f.ID), Path: r.uploads[f.ID]})
+	}
+	r.Add(c, m)
+}
+
+// textOf returns a message's text, with that of its blocks and cards.
+func (r *reader) textOf(in *message) string {
+	text := in.Text
+	var blocks any
+	if text == "" && json.Unmarshal(in.Blocks, &blocks) == nil {
+		text = workspace.JoinLines(blockTexts(nil, blocks)...)
+	}
+	for _, raw := range in.Attachments {
+		var card struct {
+			workspace.Card
+			From   string `json:"from_url"`
+			Shared bool   `json:"is_share"`
+		}
+		if json.Unmarshal(raw, &card) != nil || card.From != "" && !card.Shared {
+			r.LeftOut["link previews and unreadable cards"]++
+		} else {
+			text = card.AppendTo(text)
+		}
+	}
+	return text
+}
+
+func blockTexts(texts []string, block any) []string {
+	switch b := block.(type) {
+	case string:
+		return append(texts, b)
+	case []any:
+		for _, child := range b {
+			texts = blockTexts(texts, child)
+		}
+	case map[string]any:
+		return blockTexts(texts, []any{b["text"], b["fields"], b["elements"]})
+	}
+	return texts
+}

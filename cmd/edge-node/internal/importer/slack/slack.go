@@ -1,0 +1,190 @@
+// Package slack reads a Slack export in JSON format.
+package slack
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/archive"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/internal/textfile"
+)
+
+// lists has the files that list channels.
+var lists = map[string]workspace.Kind{
+	"channels.json": workspace.Public, "groups.json": workspace.Private,
+	"dms.json": workspace.Conversation, "mpims.json": workspace.Conversation,
+}
+
+var (
+	dayFile = regexp.MustCompile(`^(teams/[^/]+/)?[^/]+/\d{4}-\d\d-\d\d\.json$`)
+	// An Enterprise Grid export has a folder for each workspace.
+	listFile = regexp.MustCompile(`^(teams/[^/]+/)?[^/]+$`)
+	// Slack exports only links to files. Tools that download them use one of these paths.
+	uploadFile = regexp.MustCompile(`^__uploads/(\w+)/|/attachments/(F[0-9A-Z]+)-`)
+)
+
+// Detect reports whether an archive is a Slack export.
+func Detect(a *archive.Archive) bool { return a.Has("org_users.json") || a.Has("users.json") }
+
+type reader struct {
+	*workspace.Workspace
+	archive *archive.Archive
+	uploads map[string]string // paths by file ID
+	names   map[string]string // of public channels, by ID
+	pins    map[pin]bool
+}
+
+type pin struct {
+	channel *workspace.Channel
+	ts      string
+}
+
+// Read adds the content of an export to w.
+func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progress func(share float64)) error {
+	r := &reader{w, a, map[string]string{}, map[string]string{}, map[pin]bool{}}
+	w.Markdown = func(text string, mention func(string) string) string { return markdown(text, r.names, mention) }
+	var days []string
+	for _, name := range a.Names() {
+		var err error
+		folder, base := path.Split(name)
+		kind, isList := lists[base]
+		switch upload := uploadFile.FindStringSubmatch(name); {
+		case upload != nil:
+			r.uploads[upload[1]+upload[2]] = name
+		case dayFile.MatchString(name):
+			days = append(days, name)
+		case isList && listFile.MatchString(name):
+			err = each(ctx, r, name, func(c channel) error { return r.addChannel(folder, kind, c) })
+		case (base == "users.json" || base == "org_users.json") && listFile.MatchString(name):
+			err = each(ctx, r, name, r.addUser)
+		case base[0] != '.':
+			w.LeftOut["other files of the export, such as canvases and logs"]++
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for i, name := range days {
+		c := w.Channel(path.Dir(name))
+		if err := each(ctx, r, name, func(m message) error { r.addMessage(c, &m); return nil }); err != nil {
+			return err
+		}
+		progress(float64(i+1) / float64(len(days)))
+	}
+	return nil
+}
+
+// each decodes the elements of a JSON array one at a time.
+func each[T any](ctx context.Context, r *reader, name string, add func(T) error) error {
+	f, err := r.archive.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	limited := &io.LimitedReader{R: textfile.Transcode(f), N: workspace.MaxRecordBytes}
+	decoder := json.NewDecoder(limited)
+	if start, err := decoder.Token(); err == nil && start == nil {
+		return nil // an empty list, written as null
+	} else if start != json.Delim('[') {
+		return fmt.Errorf("%s is not a JSON array", name)
+	}
+	for n := 1; decoder.More(); n++ {
+		var element T
+		limited.N = workspace.MaxRecordBytes
+		if err = decoder.Decode(&element); err == nil {
+			err = cmp.Or(add(element), r.CheckLimits(), context.Cause(ctx))
+		} else if limited.N == 0 {
+			err = fmt.Errorf("the entry is larger than the limit of %d MiB", workspace.MaxRecordBytes>>20)
+		}
+		if err != nil {
+			return fmt.Errorf("%s, entry %d: %w", name, n, err)
+		}
+	}
+	if _, err := decoder.Token(); err != nil {
+		return fmt.Errorf("%s is truncated or damaged: %w", name, err)
+	}
+	return nil
+}
+
+type profile struct {
+	Email       string
+	RealName    string `json:"real_name"`
+	DisplayName string `json:"display_name"`
+}
+
+type user struct {
+	ID, Name      string
+	RealName      string `json:"real_name"`
+	Deleted       bool
+	Bot           bool `json:"is_bot"`
+	Guest         bool `json:"is_restricted"`
+	SingleChannel bool `json:"is_ultra_restricted"`
+	Profile       profile
+}
+
+func (r *reader) addUser(u user) error {
+	if u.ID == "" {
+		return errors.New("the user has no id")
+	}
+	*r.User(u.ID) = workspace.User{
+		Key: u.ID, Username: u.Name, Email: u.Profile.Email, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Profile.DisplayName),
+		Deactivated: u.Deleted, Bot: u.Bot, Guest: u.Guest || u.SingleChannel,
+	}
+	return nil
+}
+
+type channel struct {
+	ID, Name, Creator string
+	Created           json.Number
+	Members           []string
+	Topic, Purpose    struct{ Value string }
+	Pins              []struct{ ID string }
+	Archived          bool `json:"is_archived"`
+	// Other exporters list all kinds in channels.json.
+	Private bool `json:"is_private"`
+	Group   bool `json:"is_group"`
+	IM      bool `json:"is_im"`
+	MPIM    bool `json:"is_mpim"`
+}
+
+func (r *reader) addChannel(folder string, kind workspace.Kind, in channel) error {
+	if in.Name == "" && in.ID == "" {
+		return errors.New("the channel has no name and no id")
+	}
+	key, err := archive.Clean(folder + cmp.Or(in.Name, in.ID))
+	if err != nil {
+		return err
+	}
+	if r.Channels[key] != nil {
+		return fmt.Errorf("two channels have the folder %.200q, so its readers are unknown: remove one of them from the list", key)
+	}
+	c := r.Channel(key)
+	c.Name, c.Created = strings.TrimPrefix(key, "teams/"), micros(string(in.Created))
+	r.Join(c, in.Members...)
+	for _, p := range in.Pins {
+		r.pins[pin{c, p.ID}] = true
+	}
+	switch {
+	case kind == workspace.Conversation || in.IM || in.MPIM:
+		c.Kind = workspace.Conversation
+		return nil
+	case kind == workspace.Private || in.Private || in.Group:
+	case r.archive.Has("org_users.json"):
+		r.Changed["public channels become private, because an organization has several workspaces"]++
+	default:
+		c.Kind, r.names[in.ID] = workspace.Public, in.Name
+	}
+	c.Title, c.Topic, c.Purpose, c.Admins = in.Name, in.Topic.Value, in.Purpose.Value, []string{in.Creator}
+	if in.Archived {
+		r.Changed["archived channels become ordinary rooms"]++
+	}
+	return nil
+}
