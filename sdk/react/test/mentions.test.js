@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mentionsIn, namedMentions, nameQueries, resolveTyped } from '../dist/core/mentions.js'
+import { hasTyped, mentionsIn, namedMentions, nameQueries, resolveTyped } from '../dist/core/mentions.js'
 import { matchesName } from '../dist/core/names.js'
 import { resolveFilters } from '../dist/core/search-query.js'
 
@@ -31,6 +31,18 @@ test('a typed name mentions the only member who has it', () => {
   for (const text of ['@Sam Lee', '`@René`', 'a@René', '@Renée', '@Sam-Ole', '@everyone', '@ René'])
     assert.deepEqual(resolve(text), { text, mentions: [] })
   assert.deepEqual(resolve('@René', false).mentions, [])
+})
+
+test('an address or a package name is not a typed mention', () => {
+  const resolve = (text) => resolveTyped({ text, mentions: [] }, new Map([['u1', 'Sam Lee']]), true).text
+  for (const text of ['https://example.com/?q=@sam', 'www.example.com/#@sam', 'josé@sam.example', 'npm i @sam/tools', '`@sam`']) {
+    assert.equal(resolve(text), text)
+    assert.ok(!hasTyped(text, ['sam']), text)
+  }
+  for (const text of ['https://example.com @sam', 'https://example.com请@sam看', '@sam/@other']) {
+    assert.equal(resolve(text), text.replace('sam', 'u1'))
+    assert.ok(hasTyped(text, ['sam']), text)
+  }
 })
 
 test('search filters take names and titles', () => {

@@ -1,6 +1,6 @@
 import type { Role } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
-import { everyoneWords, maxMentions, mentionsIn, replaceMentions, resolveTyped } from '../core/mentions.js'
+import { everyoneWords, hasTyped, maxMentions, mentionsIn, resolveTyped } from '../core/mentions.js'
 import { roleAllows } from '../core/rights.js'
 import { useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
@@ -17,16 +17,11 @@ export function useResolve(room: string, members: string[]): (draft: Draft) => {
     const names = new Map(members.map((user) => [user, profilesOf(client).peek(user)?.name ?? '']))
     const { text, mentions } = resolveTyped(chosen, names, allKnown)
     const byId = mentionsIn(text, new Set(members), !allKnown).filter((id) => names.has(id) || !everyoneWords.includes(id))
-    const callsAll =
-      replaceMentions(
-        text,
-        everyoneWords.filter((word) => !names.has(word)),
-        () => '',
-      ) !== text
+    const wordsForAll = everyoneWords.filter((word) => !names.has(word))
     return {
       text,
       mentions: [...new Set([...mentions, ...byId])].slice(0, maxMentions),
-      ...(callsAll && roleAllows(info, role, 'everyone') && { everyone: 'member' }),
+      ...(hasTyped(text, wordsForAll) && roleAllows(info, role, 'everyone') && { everyone: 'member' }),
     }
   }
 }

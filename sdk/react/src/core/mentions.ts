@@ -35,6 +35,13 @@ export function nameQueries(text: string): string[] {
   return [...new Set(queries)]
 }
 
+/** An `@` that is not part of a link, an email address or a package name such as `@scope/name`. */
+const typedAt = /[@＠](?<![\p{sc=Latin}\w/].|(?:https?:\/\/|www\.)[!-~]{0,2000}@)(?![\w-]+\/\w)/u.source
+
+/** Whether a text has an `@` and one of the words, outside code and addresses. */
+export const hasTyped = (text: string, words: string[]): boolean =>
+  [...text.matchAll(new RegExp(`\`[^\`]+\`|(?=${mentionOf(words)})${typedAt}`, 'gu'))].some(([match]) => match[0] !== '`')
+
 interface Mentioning {
   text: string
   mentions: string[]
@@ -52,10 +59,7 @@ export function resolveTyped({ text, mentions }: Mentioning, names: ReadonlyMap<
   }
   const byName = new Map([...(allKnown ? owners((name) => fold(name).replace(/ .*/, '')) : []), ...owners(fold)])
   const all = new Set(mentions)
-  const typed = new RegExp(
-    `\`[^\`]+\`|${mentionOf([...mentions, ...everyoneWords])}|(?<![\\w/])[@＠]([^@＠\`\\n]{1,${maxNameBytes}})`,
-    'gu',
-  )
+  const typed = new RegExp(`\`[^\`]+\`|${mentionOf([...mentions, ...everyoneWords])}|${typedAt}([^@＠\`\\n]{1,${maxNameBytes}})`, 'gu')
   const resolved = text.replace(typed, (whole, rest = '') => {
     for (let end = rest.length; end > 0 && all.size < maxMentions; end--) {
       if (joins(rest.slice(end - 1, end + 1)) || /^[\w-]/.test(rest.slice(end))) continue
