@@ -10,9 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/archive"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/usermap"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/wire"
 )
 
 // packed returns a folder of testdata as a ZIP archive, with further empty entries.
@@ -112,6 +114,15 @@ func TestGuestsAndPublicRooms(t *testing.T) {
 		if public == private || strings.Contains(fmt.Sprint(p.Warnings), "1 guest") != public {
 			t.Errorf("private %v: public rooms %v, warnings %q", private, public, p.Warnings)
 		}
+	}
+}
+
+func TestExistingRoomWithNewerEvents(t *testing.T) {
+	s := NewSender(nil)
+	create := &event{Message: client.Message{Room: "c", Kind: client.KindCreate, Detail: &client.Detail{}}, exclusive: true}
+	s.complete(create, client.Ack{}, &client.Rejected{Err: &wire.Error{Code: wire.CodeTooOld}})
+	if failed := s.Result().Failed; len(failed) != 1 || !strings.Contains(failed[0].Why, "may have other readers") {
+		t.Errorf("got %+v", failed)
 	}
 }
 

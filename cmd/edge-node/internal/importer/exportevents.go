@@ -100,6 +100,9 @@ func (c *converter) create() {
 		return c.workspace.Markdown(text, func(key string) string { return "@" + c.users.ID(key) })
 	}
 	for _, setting := range [][2]string{{"title", r.title}, {"topic", plain(channel.Topic)}, {"description", plain(channel.Purpose)}} {
+		if len(setting[1]) > room.SettingBytes {
+			c.changed["long titles, topics and descriptions are shortened"]++
+		}
 		if key, value := setting[0], truncate(setting[1], room.SettingBytes); value != "" {
 			c.require(channel.Created, client.Message{Kind: client.KindSet, ActAs: r.Owner, ID: c.system + "-" + key, Content: value}, client.Detail{Key: key})
 		}

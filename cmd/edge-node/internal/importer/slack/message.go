@@ -19,7 +19,7 @@ type message struct {
 	Comment     struct{ User string }
 	File        *file // before 2018
 	Files       []file
-	Blocks      json.RawMessage
+	Blocks      any
 	Attachments []json.RawMessage
 	Reactions   []struct {
 		Name  string
@@ -49,8 +49,9 @@ func (r *reader) addMessage(c *workspace.Channel, in *message) {
 		r.LeftOut["system notices, such as joins"]++
 		return
 	}
+	text, files := r.contentOf(in)
 	m := workspace.Message{
-		Time: micros(in.TS), Key: micros(in.TS), User: cmp.Or(in.User, in.Comment.User, in.Bot), Text: r.textOf(in),
+		Time: micros(in.TS), Key: micros(in.TS), User: cmp.Or(in.User, in.Comment.User, in.Bot), Text: text,
 		Action: in.Subtype == "me_message", AlsoInRoom: in.Subtype == "thread_broadcast",
 		Pinned: len(in.PinnedTo) > 0 || r.pins[pin{c, in.TS}],
 	}
@@ -69,47 +70,41 @@ func (r *reader) addMessage(c *workspace.Channel, in *message) {
 			r.LeftOut["reactions whose users the export does not list"] += n
 		}
 	}
-	if in.File != nil && len(in.Files) == 0 && in.Subtype == "file_share" {
-		in.Files = []file{*in.File}
-	}
-	for _, f := range in.Files {
+	for _, f := range files {
+		delete(r.unused, r.uploads[f.ID])
 		m.Files = append(m.Files, workspace.File{Name: cmp.Or(f.Name, f.Title, f.ID), Path: r.uploads[f.ID]})
 	}
 	r.Add(c, m)
 }
 
-// textOf returns a message's text, with that of its blocks and cards.
-func (r *reader) textOf(in *message) string {
-	text := in.Text
-	var blocks any
-	if text == "" && json.Unmarshal(in.Blocks, &blocks) == nil {
-		text = workspace.JoinLines(blockTexts(nil, blocks)...)
+// contentOf returns a message's text and files, with those of its blocks and cards.
+func (r *reader) contentOf(in *message) (string, []file) {
+	text, files := withBlocks(in.Text, in.Blocks), in.Files
+	if in.File != nil && len(files) == 0 && in.Subtype == "file_share" {
+		files = []file{*in.File}
 	}
 	for _, raw := range in.Attachments {
 		var card struct {
 			workspace.Card
-			From   string `json:"from_url"`
-			Shared bool   `json:"is_share"`
+			From    string `json:"from_url"`
+			Shared  bool   `json:"is_share"`
+			Private bool   `json:"private_channel_prompt"`
+			Blocks  any
+			Files   []file
 		}
 		if json.Unmarshal(raw, &card) != nil || card.From != "" && !card.Shared {
 			r.LeftOut["link previews and unreadable cards"]++
-		} else {
-			text = card.AppendTo(text)
+			continue
+		}
+		if card.Private { // the export does not say who could see it
+			r.LeftOut["copies of messages forwarded from private conversations"]++
+			continue
+		}
+		card.Text = withBlocks(card.Text, card.Blocks)
+		text = card.AppendTo(text)
+		for _, f := range card.Files { // only the name: the export does not say who could open a forwarded file
+			files = append(files, file{Name: cmp.Or(f.Name, f.Title, f.ID)})
 		}
 	}
-	return text
-}
-
-func blockTexts(texts []string, block any) []string {
-	switch b := block.(type) {
-	case string:
-		return append(texts, b)
-	case []any:
-		for _, child := range b {
-			texts = blockTexts(texts, child)
-		}
-	case map[string]any:
-		return blockTexts(texts, []any{b["text"], b["fields"], b["elements"]})
-	}
-	return texts
+	return text, files
 }

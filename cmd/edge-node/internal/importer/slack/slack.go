@@ -40,6 +40,8 @@ type reader struct {
 	uploads map[string]string // paths by file ID
 	names   map[string]string // of public channels, by ID
 	pins    map[pin]bool
+	unused  map[string]bool // the paths of uploads that no message refers to
+	inOrg   map[string]bool // the users of org_users.json
 }
 
 type pin struct {
@@ -49,7 +51,7 @@ type pin struct {
 
 // Read adds the content of an export to w.
 func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progress func(share float64)) error {
-	r := &reader{w, a, map[string]string{}, map[string]string{}, map[pin]bool{}}
+	r := &reader{w, a, map[string]string{}, map[string]string{}, map[pin]bool{}, map[string]bool{}, map[string]bool{}}
 	w.Markdown = func(text string, mention func(string) string) string { return markdown(text, r.names, mention) }
 	var days []string
 	for _, name := range a.Names() {
@@ -58,13 +60,13 @@ func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progr
 		kind, isList := lists[base]
 		switch upload := uploadFile.FindStringSubmatch(name); {
 		case upload != nil:
-			r.uploads[upload[1]+upload[2]] = name
+			r.uploads[upload[1]+upload[2]], r.unused[name] = name, true
 		case dayFile.MatchString(name):
 			days = append(days, name)
 		case isList && listFile.MatchString(name):
 			err = each(ctx, r, name, func(c channel) error { return r.addChannel(folder, kind, c) })
 		case (base == "users.json" || base == "org_users.json") && listFile.MatchString(name):
-			err = each(ctx, r, name, r.addUser)
+			err = each(ctx, r, name, func(u user) error { return r.addUser(u, base == "org_users.json") })
 		case base[0] != '.':
 			w.LeftOut["other files of the export, such as canvases and logs"]++
 		}
@@ -78,6 +80,9 @@ func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progr
 			return err
 		}
 		progress(float64(i+1) / float64(len(days)))
+	}
+	if n := len(r.unused); n > 0 {
+		w.LeftOut["files that belong to no message"] += n
 	}
 	return nil
 }
@@ -130,9 +135,14 @@ type user struct {
 	Profile       profile
 }
 
-func (r *reader) addUser(u user) error {
+func (r *reader) addUser(u user, ofOrg bool) error {
 	if u.ID == "" {
 		return errors.New("the user has no id")
+	}
+	if ofOrg {
+		r.inOrg[u.ID] = true
+	} else if r.inOrg[u.ID] { // one workspace does not decide whether an account is active
+		return nil
 	}
 	*r.User(u.ID) = workspace.User{
 		Key: u.ID, Username: u.Name, Email: u.Profile.Email, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Profile.DisplayName),
@@ -177,7 +187,7 @@ func (r *reader) addChannel(folder string, kind workspace.Kind, in channel) erro
 		c.Kind = workspace.Conversation
 		return nil
 	case kind == workspace.Private || in.Private || in.Group:
-	case r.archive.Has("org_users.json"):
+	case folder != "" || r.archive.Has("org_users.json"):
 		r.Changed["public channels become private, because an organization has several workspaces"]++
 	default:
 		c.Kind, r.names[in.ID] = workspace.Public, in.Name

@@ -54,9 +54,11 @@ func ReplaceEmoji(text string) string {
 
 // Card is the formatted part of an integration's message. Both systems call it an attachment.
 type Card struct {
-	Pretext, Title, Text, Fallback string
-	TitleLink                      string `json:"title_link"`
-	Fields                         []struct{ Title, Value any }
+	Pretext, Title, Text, Footer, Fallback string
+	Author                                 string `json:"author_name"`
+	Image                                  string `json:"image_url"`
+	TitleLink                              string `json:"title_link"`
+	Fields                                 []struct{ Title, Value any }
 }
 
 // AppendTo adds the card's texts to a message's text.
@@ -67,7 +69,7 @@ func (c Card) AppendTo(text string) string {
 			lines = append(lines, strings.TrimPrefix(fmt.Sprintf("%v: %v", cmp.Or(f.Title, ""), f.Value), ": "))
 		}
 	}
-	return JoinLines(text, cmp.Or(JoinLines(lines...), c.Fallback))
+	return JoinLines(text, c.Author, cmp.Or(JoinLines(lines...), c.Fallback), c.Image, c.Footer)
 }
 
 // JoinLines joins the lines that are not empty.

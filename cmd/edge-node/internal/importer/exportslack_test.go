@@ -1,0 +1,78 @@
+package importer
+
+import (
+	"archive/zip"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+	"testing"
+)
+
+// slackPlan plans an export with the user ann, the channel c and the given files.
+func slackPlan(t *testing.T, files map[string]string) (*Export, *Plan) {
+	t.Helper()
+	all := map[string]string{"users.json": `[{"id":"U1","name":"ann"}]`, "channels.json": `[{"name":"c","members":["U1"]}]`}
+	maps.Copy(all, files)
+	var b strings.Builder
+	z := zip.NewWriter(&b)
+	for name, content := range all {
+		w, _ := z.Create(name)
+		_, _ = io.WriteString(w, content)
+	}
+	_ = z.Close()
+	x, p, err := planOf(t, b.String(), ExportOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return x, p
+}
+
+func TestSlackBlocksAndCards(t *testing.T) {
+	const section = `{"type":"section","text":{"type":"mrkdwn","text":"disk full"}}`
+	const rich = `{"type":"rich_text","elements":[{"type":"rich_text_section","elements":[
+		{"type":"user","user_id":"U1"},{"type":"text","text":" <@U1> "},{"type":"link","url":"https://example.org"},{"type":"emoji","name":"tada"}]}]}`
+	for _, c := range [][2]string{
+		{`"text":"Alert","blocks":[` + section + `]`, "Alert\ndisk full"},
+		{`"text":"disk full","blocks":[` + section + `]`, "disk full"},
+		{`"text":"typed","blocks":[` + rich + `]`, "typed"},
+		{`"blocks":[` + rich + `]`, "@ann <@U1> https://example.org🎉"},
+		{`"attachments":[{"fallback":"none","blocks":[` + section + `]}]`, "disk full"},
+		{`"text":"t","blocks":[{"type":"table","rows":[[{"text":"a"},{"text":"b"}]]}]`, "t\na\nb"},
+		{`"attachments":[{"text":"load","image_url":"https://example.org/a.png","footer":"db1"}]`, "load\nhttps://example.org/a.png\ndb1"},
+		{`"attachments":[{"is_share":true,"author_name":"Bob","text":"hi","files":[{"name":"a.pdf"}]}]`, "Bob\nhi\n(file not imported: a.pdf)"},
+		{`"text":"see","attachments":[{"is_share":true,"private_channel_prompt":true,"text":"secret"}]`, "see"},
+	} {
+		x, _ := slackPlan(t, map[string]string{"c/2023-11-14.json": `[{"user":"U1","ts":"1700000000.1",` + c[0] + `}]`})
+		events := eventsOf(t, x, "c")
+		if got := events[len(events)-1].Content; got != c[1] {
+			t.Errorf("got %q, want %q", got, c[1])
+		}
+	}
+}
+
+func TestSlackGridReaders(t *testing.T) {
+	files := map[string]string{
+		"teams/hr/users.json":    `[{"id":"U2","name":"bob"},{"id":"U3","name":"cy"}]`,
+		"teams/hr/channels.json": `[{"name":"pay","members":["U2","U3"]}]`,
+	}
+	if _, p := slackPlan(t, files); p.Access[1].Public {
+		t.Error("other workspaces can read a workspace's channel")
+	}
+	files["org_users.json"] = `[{"id":"U2","name":"bob"},{"id":"U3","name":"cy","deleted":true}]`
+	files["teams/sales/users.json"] = `[{"id":"U2","name":"bob","deleted":true}]`
+	if _, p := slackPlan(t, files); p.Access[1].Public || fmt.Sprint(p.Access[1].Members) != "[bob]" {
+		t.Errorf("got %+v, want only the organization's active user", p.Access[1])
+	}
+}
+
+func TestSlackLossesAreCounted(t *testing.T) {
+	_, p := slackPlan(t, map[string]string{
+		"channels.json":     `[{"name":"c","members":["U1"],"topic":{"value":"` + strings.Repeat("語", 10_000) + `"}}]`,
+		"c/2023-11-14.json": `[{"user":"U1","ts":"1700000000.1","files":[{"id":"F1","name":"a"}]}]`,
+		"__uploads/F1/a":    "used", "__uploads/F2/b": "unused", "c/attachments/F3-c": "unused",
+	})
+	if p.LeftOut["files that belong to no message"] != 2 || p.Changed["long titles, topics and descriptions are shortened"] != 1 {
+		t.Errorf("left out %v, changed %v", p.LeftOut, p.Changed)
+	}
+}
