@@ -69,6 +69,6 @@ test('a paste loses no text, and adds no picture of it', () => {
 
 test('only a name after a colon begins an emoji', () => {
   assert.deepEqual([':ta', 'ok :+1', '好:tada:', '❤️:ta', ':笑'].map(begunEmoji), [':ta', ':+1', ':tada:', ':ta', ':笑'])
-  for (const text of ['12:30', 'ha :D', ':p', ':-)', 'std::map', 'note:this', '`a :key', '答案:好', ':ta '])
+  for (const text of ['12:30', 'ha :D', ':p', ':-)', 'std::map', 'note:this', '`a :key', '答案:好', '状态:ok', ':ta '])
     assert.equal(begunEmoji(text), '', text)
 })

@@ -83,6 +83,7 @@ export function searchEmoji(all: Emoji[], query: string): Emoji[] {
 
 /** Returns the `:name` at the end of a text, or ''. Times, addresses, code and emoticons such as `:D` and `:-)` have none. */
 export function begunEmoji(text: string): string {
+  if (/\p{sc=Han}:[\w+-]+$/u.test(text)) return '' // an ordinary colon, which has no space after it in Chinese
   const begun = /(?:^|[\s(\p{sc=Han}\p{So}\p{Sk}，。！？]|\ufe0f)(:(?:[a-z][\w-]+|[+-]1):?)$|(?:^|\s)(:\p{sc=Han}+)$/u.exec(text)
   return begun && text.split('`').length % 2 === 1 ? (begun[1] ?? begun[2] ?? '') : ''
 }
