@@ -19,8 +19,10 @@ func TestChat(t *testing.T) {
 	joseTab.mention(zoe, "hello")
 	zoeTab.shows(".starling-log", "@Zoë Müller hello")
 
+	zoeTab.script("leaves the field", `document.activeElement.blur()`)
 	zoeTab.press("ArrowUp") // edits the last one
 	zoeTab.shows(".starling-about", "Edit\ngood morning")
+	zoeTab.until("has the caret, which an edit places after the next paint", `() => document.activeElement.matches('textarea')`)
 	zoeTab.say("good morning, Washington")
 	joseTab.sees("good morning, Washington")
 	joseTab.deed("good morning, Washington", "React")
