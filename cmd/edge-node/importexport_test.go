@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer"
+	"github.com/starling-im/starling/room"
 )
 
 // After an import, each user reads exactly the private rooms that they could read before.
@@ -66,8 +67,27 @@ func TestImportExports(t *testing.T) {
 
 	// This public room is old enough to accept the private channel's history.
 	output(t, home, `{"room":"x-board","kind":"create","access":"members","user":"eve","ts":1500000000}`, "import", "-")
-	out, ok := try("import", samples+"slack", "--room-prefix", "x-")
-	if events := do("export", "x-board", "--json"); ok || !strings.Contains(out, "room x-board: the room exists") || strings.Count(events, "\n") != 1 {
-		t.Errorf("an import into an existing room printed %q, and left %s", out, events)
+	for _, c := range []struct{ flags, want, absent string }{
+		{"--user-id email --room-prefix x-", `room "x-board" exists`, "x-general"},
+		{"--user-id username", "may have other readers", room.DirectID("ann", "bob")},
+		{"--user-id id --room-prefix y-", "other user IDs", room.DirectID("U1", "U2")},
+	} {
+		var out, problem strings.Builder
+		args := append([]string{"--home", home, "import", samples + "slack"}, strings.Fields(c.flags)...)
+		if run(t.Context(), args, strings.NewReader(""), &out, &problem) == exitOK || !strings.Contains(problem.String(), c.want) {
+			t.Errorf("%s: got %q, want %q", c.flags, problem.String(), c.want)
+		}
+		if events, _ := try("export", c.absent, "--json"); strings.Contains(events, `"kind"`) {
+			t.Errorf("%s: the import wrote to %s", c.flags, c.absent)
+		}
 	}
+	for _, user := range []string{"ann", "U1"} {
+		if out, _ := try("users", "show", user); strings.Contains(out, "Ann A") {
+			t.Errorf("a refused import named %s", user)
+		}
+	}
+	if events := do("export", "x-board", "--json"); strings.Count(events, "\n") != 1 {
+		t.Errorf("an import into an existing room left %s", events)
+	}
+	do("import", samples+"slack", "--user-id", "email", "--room-prefix", "z-")
 }

@@ -71,6 +71,9 @@ func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Ex
 	stop := a.ShowProgress("import", x.Progress)
 	result, err := x.Send(ctx, c)
 	stop()
+	if errors.Is(err, importer.ErrConflict) {
+		return err
+	}
 	if result.LeftOut, result.Changed = plan.LeftOut, plan.Changed; !a.JSON {
 		a.printLosses(plan)
 	}

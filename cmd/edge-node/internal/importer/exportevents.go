@@ -87,15 +87,20 @@ func (c *converter) require(micros int64, m client.Message, d client.Detail, fil
 	return number
 }
 
-func (c *converter) create() {
-	r, channel := c.room, c.room.channel
+// creation returns the event that creates a room.
+func (x *Export) creation(r *Room) client.Message {
 	access := client.AccessGroup
 	if r.Public {
 		access = client.AccessMembers
 	}
 	// The ID covers the readers. So an existing room accepts it, as a duplicate, only if it was imported with the same ones.
-	id := fmt.Sprintf("%s-%x", c.system, digestOf(append([]string{channel.Key, fmt.Sprint(r.Public)}, r.Members...)...))
-	c.require(channel.Created, client.Message{Kind: client.KindCreate, Access: access, ActAs: r.Owner, ID: id}, client.Detail{})
+	id := fmt.Sprintf("%s-%x", x.system, digestOf(append([]string{r.channel.Key, fmt.Sprint(r.Public)}, r.Members...)...))
+	return client.Message{Room: r.ID, Kind: client.KindCreate, Access: access, ActAs: r.Owner, ID: id}
+}
+
+func (c *converter) create() {
+	r, channel := c.room, c.room.channel
+	c.require(channel.Created, c.creation(r), client.Detail{})
 	plain := func(text string) string {
 		return c.workspace.Markdown(text, func(key string) string { return "@" + c.users.ID(key) })
 	}

@@ -76,3 +76,19 @@ func TestSlackLossesAreCounted(t *testing.T) {
 		t.Errorf("left out %v, changed %v", p.LeftOut, p.Changed)
 	}
 }
+
+func TestSlackExternalUsers(t *testing.T) {
+	for _, c := range [][4]string{
+		{`"is_stranger":true`, `"is_external":true`, `"team_id":"T1"`, "slack:U1 slack:U2 cy"},
+		{`"team_id":"T2"`, `"team_id":"T1"`, `"team_id":"T1"`, "slack:U1 bob cy"},
+		{`"team_id":"T2"`, `"team_id":"T2"`, `"team_id":"T1","is_primary_owner":true`, "slack:U1 slack:U2 cy"},
+		{`"team_id":"T1"`, `"team_id":"T2"`, `"team_id":"T3"`, "slack:U1 slack:U2 slack:U3"},
+		{`"team_id":"T1","enterprise_user":{"enterprise_id":"E1"}`, `"team_id":"T2","enterprise_user":{"enterprise_id":"E1"}`, `"team_id":"T3"`, "ann bob slack:U3"},
+	} {
+		users := fmt.Sprintf(`[{"id":"U1","name":"ann",%s},{"id":"U2","name":"bob",%s},{"id":"U3","name":"cy",%s}]`, c[0], c[1], c[2])
+		_, p := slackPlan(t, map[string]string{"users.json": users})
+		if got := p.Users[0].New + " " + p.Users[1].New + " " + p.Users[2].New; got != c[3] {
+			t.Errorf("got %s, want %s", got, c[3])
+		}
+	}
+}

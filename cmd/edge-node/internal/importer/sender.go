@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/wire"
 )
 
 // Result is the outcome of an import.
@@ -188,7 +187,7 @@ func (s *Sender) await(r *sentRoom, number uint64) uint64 {
 func (s *Sender) record(r *sentRoom, e *event, ack client.Ack, err error) {
 	rejected, isRejected := errors.AsType[*client.Rejected](err)
 	switch {
-	case isRejected && e.exclusive && (rejected.Err.Code == wire.CodeExists || rejected.Err.Code == wire.CodeTooOld):
+	case e.exclusive && isTaken(err):
 		s.fail(r, e, "the room exists and may have other readers, so nothing was added to it: resume with the same export and flags, or choose other room IDs with --room-prefix")
 	case isRejected && e.changesNothing(rejected.Err.Code), err == nil && ack.Duplicate:
 		s.result.Present++

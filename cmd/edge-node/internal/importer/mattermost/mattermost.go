@@ -27,12 +27,8 @@ var firstLine = regexp.MustCompile(`^\s*\{\s*("version"\s*:\s*\d+\s*,\s*)?"type"
 func Detect(head []byte) bool { return firstLine.Match(head) }
 
 type line struct {
-	Type    string
-	Version int
-	Team    struct {
-		Name string
-		Open bool `json:"allow_open_invite"`
-	}
+	Type      string
+	Version   int
 	Channel   channel
 	User, Bot user
 	Post      post
@@ -67,8 +63,8 @@ type user struct {
 
 type reader struct {
 	*workspace.Workspace
-	files     *archive.Archive
-	openTeams map[string]bool
+	files *archive.Archive
+	used  map[string]bool // the paths of the files that posts refer to
 	// The active users who are neither bots nor guests, in all and by team.
 	people    int
 	teamSizes map[string]int
@@ -77,7 +73,7 @@ type reader struct {
 
 // Read adds the lines of an export to w. files is the content of DataFolder.
 func Read(ctx context.Context, text io.Reader, files *archive.Archive, w *workspace.Workspace) error {
-	r := &reader{Workspace: w, files: files, openTeams: map[string]bool{}, teamSizes: map[string]int{}}
+	r := &reader{Workspace: w, files: files, used: map[string]bool{}, teamSizes: map[string]int{}}
 	w.Markdown = r.markdown
 	lines := bufio.NewScanner(text)
 	lines.Buffer(make([]byte, 64<<10), workspace.MaxRecordBytes)
@@ -97,13 +93,21 @@ func Read(ctx context.Context, text io.Reader, files *archive.Archive, w *worksp
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return fmt.Errorf("line %d is larger than the limit of %d MiB", n, workspace.MaxRecordBytes>>20)
 	}
-	for _, c := range w.Channels { // a channel is public only within its team
-		if team, _, _ := strings.Cut(c.Key, "/"); c.Kind == workspace.Public && !r.openTeams[team] && r.teamSizes[team] < r.people {
+	r.leaveOut("files that belong to no message", len(files.Names())-len(r.used))
+	// A channel is public only within its team. Even an open team can be restricted to email domains, which exports omit.
+	for _, c := range w.Channels {
+		if team, _, _ := strings.Cut(c.Key, "/"); c.Kind == workspace.Public && r.teamSizes[team] < r.people {
 			c.Kind = workspace.Private
-			w.Changed["public channels become private, because their team excludes some users"]++
+			w.Changed["public channels become private, because their team lacks some users"]++
 		}
 	}
 	return lines.Err()
+}
+
+func (r *reader) leaveOut(what string, n int) {
+	if n > 0 {
+		r.LeftOut[what] += n
+	}
 }
 
 func (r *reader) add(l *line) error {
@@ -112,8 +116,7 @@ func (r *reader) add(l *line) error {
 		if l.Version != 1 {
 			return fmt.Errorf("the export has the format version %d, but only 1 is supported", l.Version)
 		}
-	case "team":
-		r.openTeams[l.Team.Name] = l.Team.Open
+	case "team": // the users list their teams
 	case "channel":
 		return r.addChannel(l.Channel)
 	case "user":
@@ -132,7 +135,7 @@ func (r *reader) add(l *line) error {
 	default:
 		r.LeftOut["other records, such as custom emoji and permission schemes"]++
 	}
-	if len(r.openTeams) > workspace.MaxChannels {
+	if len(r.teamSizes) > workspace.MaxChannels {
 		return fmt.Errorf("the export has more than the limit of %d teams", workspace.MaxChannels)
 	}
 	return nil

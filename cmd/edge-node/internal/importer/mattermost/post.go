@@ -13,9 +13,11 @@ import (
 type post struct {
 	Team, Channel, User, Type, Message string
 
-	Members     []string `json:"channel_members"`
-	Created     int64    `json:"create_at"`
-	Pinned      bool     `json:"is_pinned"`
+	Members     []string   `json:"channel_members"`
+	Created     int64      `json:"create_at"`
+	Pinned      bool       `json:"is_pinned"`
+	Followers   []struct{} `json:"thread_followers"`
+	SavedBy     []string   `json:"flagged_by"`
 	Props       struct{ Attachments json.RawMessage }
 	Attachments []struct{ Path string }
 	Replies     []post
@@ -34,6 +36,8 @@ func (r *reader) addPost(c *workspace.Channel, in *post, root *workspace.Message
 	} else if m.Parent = root.Key; r.ValidTime(root.Time) {
 		m.Time = max(m.Time, root.Time) // the clocks of servers can differ
 	}
+	r.leaveOut("thread followers", len(in.Followers))
+	r.leaveOut("marks on saved posts", len(in.SavedBy))
 	var cards []workspace.Card
 	if raw := in.Props.Attachments; raw != nil && json.Unmarshal(raw, &cards) != nil {
 		r.LeftOut["unreadable cards"]++
@@ -54,6 +58,9 @@ func (r *reader) addPost(c *workspace.Channel, in *post, root *workspace.Message
 			if r.files.Has(candidate) {
 				f.Path = candidate
 			}
+		}
+		if f.Path != "" {
+			r.used[f.Path] = true
 		}
 		m.Files = append(m.Files, f)
 	}

@@ -66,7 +66,7 @@ func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progr
 		case isList && listFile.MatchString(name):
 			err = each(ctx, r, name, func(c channel) error { return r.addChannel(folder, kind, c) })
 		case (base == "users.json" || base == "org_users.json") && listFile.MatchString(name):
-			err = each(ctx, r, name, func(u user) error { return r.addUser(u, base == "org_users.json") })
+			err = r.readUsers(ctx, name, base == "org_users.json")
 		case base[0] != '.':
 			w.LeftOut["other files of the export, such as canvases and logs"]++
 		}
@@ -115,38 +115,6 @@ func each[T any](ctx context.Context, r *reader, name string, add func(T) error)
 	}
 	if _, err := decoder.Token(); err != nil {
 		return fmt.Errorf("%s is truncated or damaged: %w", name, err)
-	}
-	return nil
-}
-
-type profile struct {
-	Email       string
-	RealName    string `json:"real_name"`
-	DisplayName string `json:"display_name"`
-}
-
-type user struct {
-	ID, Name      string
-	RealName      string `json:"real_name"`
-	Deleted       bool
-	Bot           bool `json:"is_bot"`
-	Guest         bool `json:"is_restricted"`
-	SingleChannel bool `json:"is_ultra_restricted"`
-	Profile       profile
-}
-
-func (r *reader) addUser(u user, ofOrg bool) error {
-	if u.ID == "" {
-		return errors.New("the user has no id")
-	}
-	if ofOrg {
-		r.inOrg[u.ID] = true
-	} else if r.inOrg[u.ID] { // one workspace does not decide whether an account is active
-		return nil
-	}
-	*r.User(u.ID) = workspace.User{
-		Key: u.ID, Username: u.Name, Email: u.Profile.Email, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Profile.DisplayName),
-		Deactivated: u.Deleted, Bot: u.Bot, Guest: u.Guest || u.SingleChannel,
 	}
 	return nil
 }
