@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { findLinks } from '../dist/content/autolink.js'
 import { realTarget } from '../dist/content/links.js'
 
 test('a link shows its target unless its label is that address', () => {
@@ -17,4 +18,9 @@ test('a link shows its target unless its label is that address', () => {
   ]) {
     assert.equal(realTarget(label, href), want, label)
   }
+})
+
+test('a host may have underscores, or no dot', () => {
+  for (const href of ['http://wiki', 'http://wiki:8080/a', 'https://my_app.example.com/a_b', 'http://build_1:80/', 'https://_a.b_.example'])
+    assert.deepEqual(findLinks(`see ${href}.`), [{ start: 4, end: 4 + href.length, href }])
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { hasTyped, mentionsIn, namedMentions, nameQueries, resolveTyped } from '../dist/core/mentions.js'
+import { hasTyped, mentionsIn, namedMentions, nameQueries, replaceMentions, resolveTyped } from '../dist/core/mentions.js'
 import { matchesName } from '../dist/core/names.js'
 import { resolveFilters } from '../dist/core/search-query.js'
 
@@ -53,4 +53,33 @@ test('search filters take names and titles', () => {
   )
   for (const query of ['from:me from:@Ann', '"a in:crew b"', 'in:r1 in:lobby', 'login:crew', 'in:'])
     assert.equal(resolveFilters(query, rooms), query)
+})
+
+const resolveSam = (text) => resolveTyped({ text, mentions: [] }, new Map([['u1', 'Sam Lee']]), true).text
+
+test('a typed name that may continue stays plain', () => {
+  for (const text of ['@Sam Jones', '@Sam  Øvergård, hi', '@Sam L.', '@Sam Lee Jones']) assert.equal(resolveSam(text), text)
+  for (const text of ['@Sam, Jones left', '@Sam I agree', '@Sam look', '@Sam\nHi'])
+    assert.equal(resolveSam(text), text.replace('Sam', 'u1'))
+})
+
+test('fences and link labels have no mentions', () => {
+  for (const text of [
+    '~~~\n@Sam\n~~~',
+    '~~~~js\n~~~\n@Sam',
+    '```\n@Sam',
+    '```\n`a` @Sam `b`\n```',
+    '> ~~~\n> @Sam\n> ~~~',
+    '[ask [1] @Sam](https://a.example)',
+  ]) {
+    assert.equal(resolveSam(text), text)
+    assert.ok(!hasTyped(text, ['Sam']), text)
+    assert.deepEqual(mentionsIn(text, new Set(['Sam']), true), [])
+    assert.equal(
+      replaceMentions(text, ['Sam'], () => 'u1'),
+      text,
+    )
+  }
+  assert.equal(resolveSam('@Sam see [@Sam](https://a.example) [@Sam]'), '@u1 see [@Sam](https://a.example) [@u1]')
+  assert.equal(resolveSam('~~~\n@Sam\n~~~\n```a``` ~~~ @Sam'), '~~~\n@Sam\n~~~\n```a``` ~~~ @u1')
 })

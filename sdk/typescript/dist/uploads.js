@@ -154,6 +154,7 @@ var FileUpload = class {
 
 // src/uploads/queue.ts
 var maxQueued = 100;
+var reusePeriod = 30 * 6e4;
 var laneOf = ({ room, options }) => `${options.thread ?? 0} ${room}`;
 var uploadsOf = ({ files }) => files.filter((file) => file instanceof FileUpload);
 function attachmentsOf(files) {
@@ -194,11 +195,12 @@ var UploadQueue = class {
     if (this.#entries.size >= maxQueued) throw new StarlingError("too_many", `too many messages wait for uploads: the limit is ${maxQueued}`, { limit: maxQueued });
     return this.#add(entry, files, this.#records.save(entry));
   }
-  /** Repeats the uploads of a failed message. */
+  /** Repeats the unfinished uploads of a failed message. */
   retry(key) {
     const [message, entry] = this.#find(key) ?? [];
     if (!message?.error || !entry || this.#closed) return;
-    message.files = entry.files;
+    const finished = Date.now() - entry.place < reusePeriod ? uploadsOf(message).filter(({ info }) => info) : [];
+    message.files = entry.files.map((file) => finished.find((upload) => upload.file === file) ?? file);
     this.#upload(message);
     this.#setError(message, entry, void 0);
   }

@@ -28,3 +28,20 @@ test('the queue is limited, holds up no other thread, and passes to the next cli
   assert.deepEqual(next.queue.messages.map(({ event, state }) => [event.content, state]), texts.map((text) => [text, 'pending']))
   assert.deepEqual(next.client.outgoing().map(({ event }) => event.content), ['reply'])
 })
+
+test('a retry keeps finished uploads, unless they may have been deleted', async (t) => {
+  const { client, queue } = await offline(t, 'cy')
+  const room = client.room('team')
+  const { mock } = t.mock.method(room, 'upload', async ({ size }) => (size === 1 ? { file_id: 'small' } : Promise.reject(new Error('full'))))
+  const ended = ({ files }) => Promise.all(files.map((upload) => upload.info ?? new Promise((resolve) => upload.subscribe(resolve))))
+  const message = queue.send('team', '', ['x', 'xx'].map((text) => new FileUpload(room, new Blob([text]))))
+  await ended(message)
+  queue.retry(message.event)
+  await ended(message)
+  assert.equal(mock.callCount(), 3)
+  const later = Date.now() + 3_600_000
+  t.mock.method(Date, 'now', () => later)
+  queue.retry(message.event)
+  await ended(message)
+  assert.equal(mock.callCount(), 5)
+})

@@ -9,12 +9,16 @@ import type { Draft } from './drafts.js'
 /** Returns the function that gives the text to send for a draft, and whom it mentions, whether chosen or only typed. */
 export function useResolve(room: string, members: string[]): (draft: Draft) => { text: string; mentions: string[]; everyone?: Role } {
   const client = useClient()
-  const { info, otherUser, role } = useRoom(room)
+  const { info, otherUser, role, members: listed } = useRoom(room)
   const allKnown = !!otherUser || (info?.access === 'group' && info.members <= members.length)
+  const allListed = !!otherUser || (!!info && !info.more && info.members <= listed.length)
   return (draft) => {
     const chosen = draft.resolve()
     if (!client || !/[@＠]/.test(chosen.text)) return chosen
-    const names = new Map(members.map((user) => [user, profilesOf(client).peek(user)?.name ?? '']))
+    const profiles = members.map((user) => profilesOf(client).peek(user))
+    // A member or a profile that is not loaded may have the same name. Then only IDs count.
+    const complete = allListed && profiles.every(Boolean)
+    const names = new Map(members.map((user, i) => [user, (complete && profiles[i]?.name) || '']))
     const { text, mentions } = resolveTyped(chosen, names, allKnown)
     const byId = mentionsIn(text, new Set(members), !allKnown).filter((id) => names.has(id) || !everyoneWords.includes(id))
     const wordsForAll = everyoneWords.filter((word) => !names.has(word))

@@ -4,6 +4,12 @@ import { LinkifyIt, REBuilder } from 'linkify-it'
 const maxLinks = 500
 
 class Patterns extends REBuilder {
+  /** Browsers accept underscores in host names. One at the very end closes an emphasis. */
+  override get_domain(): RegExp {
+    const letter = this.get_pseudo_letter().source
+    return new RegExp(`(?:(?!-)(?:[_-]|${letter}){0,62}(?:${letter}|_(?=\\.\\w)))`)
+  }
+
   /** Wikis have dashes, dots and apostrophes inside their titles. */
   override get_path_extra(): RegExp {
     return /[–·・’](?=[\w\u00c0-\u1fff\u3040-\u9fff])|/

@@ -7,7 +7,14 @@ const mentionPattern = /[@＠][\p{L}\p{N}._-]*[\p{L}\p{N}_-]/u
 export const maxMentions = 50
 const maxNameBytes = 128
 
-const codeOrMention = new RegExp(`\`[^\`]+\`|${mentionPattern.source}`, 'gu')
+const fence =
+  /(?<fence>`{3,20}(?![^\n`]*`)|~{3,20})(?<=(?:^|\n)[ \t>*+\d.-]{0,20}\k<fence>)[\s\S]*?(?:\n[ \t>]*\k<fence>[`~]*[ \t]*(?=\n|$)|$)/.source
+const link = /\[(?:[^[\]]|\[[^[\]]*\])*\]\(<?(?:https?:\/\/|mailto:)[^)\n]{1,2000}\)/.source
+/** Code and Markdown links, where a mention would be shown as its ID. It has one group. */
+const literal = `(?<![\`~])${fence}|\`[^\`]+\`|${link}`
+const isMention = (match: string) => /^[@＠]/.test(match)
+
+const codeOrMention = new RegExp(`${literal}|${mentionPattern.source}`, 'gu')
 
 /** What follows the `@` to mention all members. */
 export const everyoneWords = ['everyone', '所有人']
@@ -40,7 +47,10 @@ const typedAt = /[@＠](?<![\p{sc=Latin}\w/].|(?:https?:\/\/|www\.)[!-~]{0,2000}
 
 /** Whether a text has an `@` and one of the words, outside code and addresses. */
 export const hasTyped = (text: string, words: string[]): boolean =>
-  [...text.matchAll(new RegExp(`\`[^\`]+\`|(?=${mentionOf(words)})${typedAt}`, 'gu'))].some(([match]) => match[0] !== '`')
+  [...text.matchAll(new RegExp(`${literal}|(?=${mentionOf(words)})${typedAt}`, 'gu'))].some(([match]) => isMention(match))
+
+/** A capitalized word other than "I", which may be the rest of somebody else's name. */
+const furtherName = /^\s+(?!I[\s'’])\p{Lu}/u
 
 interface Mentioning {
   text: string
@@ -59,13 +69,16 @@ export function resolveTyped({ text, mentions }: Mentioning, names: ReadonlyMap<
   }
   const byName = new Map([...(allKnown ? owners((name) => fold(name).replace(/ .*/, '')) : []), ...owners(fold)])
   const all = new Set(mentions)
-  const typed = new RegExp(`\`[^\`]+\`|${mentionOf([...mentions, ...everyoneWords])}|${typedAt}([^@＠\`\\n]{1,${maxNameBytes}})`, 'gu')
-  const resolved = text.replace(typed, (whole, rest = '') => {
+  const typed = new RegExp(
+    `${literal}|${mentionOf([...mentions, ...everyoneWords])}|${typedAt}((?:(?!${link})[^@＠\`\\n]){1,${maxNameBytes}})`,
+    'gu',
+  )
+  const resolved = text.replace(typed, (whole, _fence, rest = '') => {
     for (let end = rest.length; end > 0 && all.size < maxMentions; end--) {
       if (joins(rest.slice(end - 1, end + 1)) || /^[\w-]/.test(rest.slice(end))) continue
       const name = rest.slice(0, end)
       const user = names.has(name) ? name : byName.get(fold(name))
-      if (user === '') break
+      if (user === '' || (user && user !== name && furtherName.test(rest.slice(end)))) break
       if (user && all.add(user)) return `@${user}${rest.slice(end)}`
     }
     return whole
@@ -80,7 +93,7 @@ export function resolveTyped({ text, mentions }: Mentioning, names: ReadonlyMap<
 export function mentionsIn(text: string, known: Set<string>, isOpen: boolean): string[] {
   const names = new Set<string>()
   for (const { 0: match, index } of text.matchAll(codeOrMention)) {
-    if (match.startsWith('`')) continue
+    if (!isMention(match)) continue
     const name = leadingName(match.slice(1).normalize(), known)
     const startsWord = !/[\w/]/.test(text[index - 1] ?? '')
     if (known.has(name) || (isOpen && startsWord && new TextEncoder().encode(name).length <= maxNameBytes)) names.add(name)
@@ -98,8 +111,8 @@ export function mentionOf(names: Iterable<string>): string {
 
 /** Replaces each `@NAME` outside code whose name is in `names`. */
 export function replaceMentions(text: string, names: Iterable<string>, replace: (name: string) => string): string {
-  return text.replace(new RegExp(`\`[^\`]+\`|(?<![\\w/])${mentionOf(names)}`, 'gu'), (match) =>
-    match[0] !== '`' ? `@${replace(match.slice(1))}` : match,
+  return text.replace(new RegExp(`${literal}|(?<![\\w/])${mentionOf(names)}`, 'gu'), (match) =>
+    isMention(match) ? `@${replace(match.slice(1))}` : match,
   )
 }
 

@@ -35,7 +35,7 @@ export declare class UploadQueue {
     on<Name extends keyof UploadQueueEvents>(name: Name, listener: (value: UploadQueueEvents[Name]) => void): () => void;
     /** Sends a message with files, which may be uploading to its room. It is queued only if it has to wait. */
     send(room: string, text: string, files: readonly (FileUpload | FileInfo)[], options?: Omit<SendOptions, 'attachments'>): QueuedMessage | Outgoing;
-    /** Repeats the uploads of a failed message. */
+    /** Repeats the unfinished uploads of a failed message. */
     retry(key: Key): void;
     /** Removes a pending or failed message, and cancels its uploads. */
     discard(key: Key): void;

@@ -6,6 +6,8 @@ import { FileUpload } from './upload.js'
 
 /** The most queued messages, including failed ones. */
 const maxQueued = 100
+/** For how many milliseconds after the send a retry keeps finished uploads. Unused files can be pruned after an hour. */
+const reusePeriod = 30 * 60_000
 
 /** A message that waits for its uploads, or behind such a message. */
 export interface QueuedMessage {
@@ -80,11 +82,12 @@ export class UploadQueue {
     return this.#add(entry, files, this.#records.save(entry))
   }
 
-  /** Repeats the uploads of a failed message. */
+  /** Repeats the unfinished uploads of a failed message. */
   retry(key: Key): void {
     const [message, entry] = this.#find(key) ?? []
     if (!message?.error || !entry || this.#closed) return
-    message.files = entry.files
+    const finished = Date.now() - entry.place < reusePeriod ? uploadsOf(message).filter(({ info }) => info) : []
+    message.files = entry.files.map((file) => finished.find((upload) => upload.file === file) ?? file)
     this.#upload(message)
     this.#setError(message, entry, undefined)
   }
