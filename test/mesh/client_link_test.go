@@ -72,6 +72,7 @@ func TestClientsReturnFromFailoverRegion(t *testing.T) {
 			w.start(p.ID)
 		}
 		defer w.stopAll()
+		time.Sleep(10 * time.Second) // a client would skip a node that is not ready yet
 		displaced, local := w.dial("alice", 0, 1), w.dial("bob", 1, 0)
 		defer displaced.Close()
 		defer local.Close()
@@ -82,6 +83,7 @@ func TestClientsReturnFromFailoverRegion(t *testing.T) {
 			}
 		}
 		time.Sleep(70 * time.Second)
+		expect(displaced, "fra-1", 0)
 		w.kill("fra-1", 100)
 		time.Sleep(2 * time.Minute)
 		displaced.Suspend() // the refreshed resume token must still name fra-1

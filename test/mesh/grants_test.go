@@ -141,7 +141,7 @@ func (a *asker) ask(f *wire.Frame) *wire.Frame {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(uplink|permissions|rooms|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
+	ofApp   = regexp.MustCompile(`^Query:(audit|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret)|bots\.test)$`)
 )
 

@@ -149,6 +149,11 @@ func (l *listModel) send(r *listedRoom, author string, root *listedMessage, d *c
 // burst sends more messages than an inbox lists as its user's own.
 func (l *listModel) burst(r *listedRoom, authors ...string) {
 	const n = 700
+	for _, author := range authors {
+		if !r.members[author].in {
+			l.rejoin(r, author)
+		}
+	}
 	first := l.send(r, authors[0], nil, nil).seq
 	sayMany(l.t, l.server, n, func(i int) client.Message {
 		m := &listedMessage{seq: first + uint64(i) + 1, author: authors[i%len(authors)], text: "burst"}
@@ -157,13 +162,17 @@ func (l *listModel) burst(r *listedRoom, authors ...string) {
 	})
 }
 
+func (l *listModel) rejoin(r *listedRoom, user string) {
+	r.members[user].in, r.members[user].joined = true, l.as(user, client.Message{Room: r.name, Kind: client.KindJoin})
+}
+
 func (l *listModel) step() {
 	r := l.rooms[l.random.IntN(len(l.rooms))]
 	users := slices.Sorted(maps.Keys(r.members))
 	user, other := users[l.random.IntN(len(users))], users[l.random.IntN(len(users))]
 	switch op := l.random.IntN(10); {
 	case !r.members[user].in:
-		r.members[user].in, r.members[user].joined = true, l.as(user, client.Message{Room: r.name, Kind: client.KindJoin})
+		l.rejoin(r, user)
 	case op < 3 || len(r.messages) == 0:
 		l.send(r, user, nil, nil)
 	case op == 3:

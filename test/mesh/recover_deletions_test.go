@@ -40,7 +40,7 @@ func TestDirectoryRecoveryMergesDeletions(t *testing.T) {
 						w.write("iad-1/directory.json", stale)
 					}
 					w.start(id)
-					time.Sleep(15 * time.Second)
+					time.Sleep(30 * time.Second) // long enough for a second attempt to resubmit
 					if id != c.first {
 						break
 					}
