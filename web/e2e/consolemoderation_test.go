@@ -35,6 +35,7 @@ func TestConsoleModerator(t *testing.T) {
 	c.inspectNames("thread")
 	c.submit("Close")
 	c.push("Suspend sender: #2")
+	c.sees("Suspend " + tagged(jose) + "?")
 	c.fill("Reason", markup("insults"))
 	c.submit("Suspend")
 	chat.until("is locked out", `() => !document.querySelector('.badge.connected')`)
@@ -59,6 +60,8 @@ func TestConsoleModerator(t *testing.T) {
 	c.findsByName(app)
 }
 
+func tagged(who person) string { return who.name + " (#" + who.id[32:] + ")" }
+
 // inspectNames is inspect for a page that must show no UUID.
 func (c console) inspectNames(name string) {
 	c.t.Helper()
@@ -72,6 +75,10 @@ func (c console) findsByName(app *chatApp) {
 	c.typeIn(".page-head input", "cafe\r")
 	c.misses("Book Club")
 	c.clickOn("tbody a")
+	c.sees(tagged(otherSam))
+	c.push("Ban: " + tagged(sam))
+	c.sees("Ban " + tagged(sam) + " from")
+	c.submit("Cancel")
 	c.push("Mute: " + ming.name)
 	c.submit("Mute")
 	c.visit("apps/myapp/audit", "console:Mo", markup("insults"), "Lift suspension", "Mute", teamTitle)
@@ -85,6 +92,11 @@ func (c console) findsByName(app *chatApp) {
 	c.shows("dialog option:checked", jose.name)
 	c.submit("Add")
 	c.sees(jose.name)
+	c.push("Delete")
+	c.fill("Type the name to confirm", "Book Club")
+	c.push("Delete")
+	c.sees("Type “Book Club (#" + other[32:] + ")”")
+	c.submit("Cancel")
 
 	c.follow(c.link("--name", "Vi", "--role", "read-only"))
 	c.sees("Vi\nRead-only")

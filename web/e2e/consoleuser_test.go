@@ -64,7 +64,7 @@ func (c console) supportsUser() {
 	}
 
 	c.push("Disconnect")
-	c.sees("Disconnect Mira " + markup("M") + "?")
+	c.sees("Disconnect Mira " + markup("M") + " (" + customer + ")?")
 	c.until("disconnects, and tries again if a slow node asks for that", `() => {
 		document.querySelector('dialog .primary')?.click()
 		return !document.querySelector('dialog')
@@ -73,6 +73,9 @@ func (c console) supportsUser() {
 
 	c.push("Erase")
 	c.fill("Type the name to confirm", "Mira "+markup("M"))
+	c.push("Erase")
+	c.sees("is not the name")
+	c.fill("Type the name to confirm", "Mira "+markup("M")+" ("+customer+")")
 	c.submit("Erase")
 	c.sees("This user has no profile and no inbox")
 	c.sees("No recent push results")

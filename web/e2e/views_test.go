@@ -159,6 +159,7 @@ func visitSidebarViews(p *tab) {
 	p.click("Chats")
 	p.fill(finder, "Sam")
 	p.view("finder", ".starling-finder", sam.name)
+	p.shows(".starling-finder", "#"+otherSam.id[32:])
 	p.fill(finder, "")
 	p.click("New conversation")
 	p.addPerson(sam.name)

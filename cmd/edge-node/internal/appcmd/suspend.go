@@ -2,6 +2,7 @@ package appcmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/edge"
 )
 
 func (a *app) suspensionCommands() []*cobra.Command {
@@ -41,6 +43,9 @@ func (a *app) suspensionCommand(undo bool, cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if !undo && a.isUnknownUser(cmd.Context(), request.App, request.User) {
+			a.Warn(fmt.Sprintf("app %q knows no user with the ID %q; the ID is suspended anyway. USER is an ID, not a display name", request.App, request.User))
+		}
 		if a.JSON {
 			return a.PrintJSON(result)
 		}
@@ -56,4 +61,18 @@ func (a *app) suspensionCommand(undo bool, cmd *cobra.Command) *cobra.Command {
 	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("reason", cobra.NoFileCompletions))
 	return cmd
+}
+
+// isUnknownUser reports whether the app has no such user. It is false if the lookup fails, as it
+// does without a key for the app.
+func (a *app) isUnknownUser(ctx context.Context, appName, user string) bool {
+	ctx, cancel := context.WithTimeout(ctx, cli.QueryTimeout)
+	defer cancel()
+	c, err := a.DialUser(ctx, &cli.UserFlags{App: appName}, edge.Claims{User: cli.ServerUser, ActAs: "*"})
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	list, err := admin.Profiles.Call(ctx, c, admin.ProfilesArgs{Users: []string{user}, Fresh: true})
+	return err == nil && len(list.Unknown) > 0
 }

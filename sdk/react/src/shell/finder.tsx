@@ -3,6 +3,7 @@ import { type ReactNode, useEffect, useState } from 'react'
 import { ConversationSummary } from '../components/conversation-list.js'
 import { Icon, type IconName } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
+import { hasNamesake } from '../core/names.js'
 import type { ConversationItem } from '../hooks/conversations.js'
 import { loadPermissions } from '../hooks/permissions.js'
 import { useProfiles } from '../hooks/profiles.js'
@@ -39,6 +40,7 @@ export function Finder({ typed, entered, onEntered, onOpen, onSearch }: FinderPr
     .sort((a, b) => Number(isExact(b)) - Number(isExact(a)))
   const people = matches.users.map(({ user }) => user).filter((user) => !known.some((c) => c.otherUser === user))
   if (!wantsRooms && name && settled && matches.incomplete && people.length + known.length === 0) people.push(name) // an unchecked ID
+  const isAmbiguous = (user: string) => matches.users.some((u) => u.user === user && hasNamesake(matches.users, u.name))
   useBeforePaint(() => {
     const [first] = known
     if (!entered || !(settled || (first && isExact(first)))) return
@@ -73,7 +75,7 @@ export function Finder({ typed, entered, onEntered, onOpen, onSearch }: FinderPr
       <ul>
         {people.map((user) => (
           <li key={user}>
-            <UserOption user={user} onClick={() => onOpen(directRoom(me, user))} />
+            <UserOption user={user} ambiguous={isAmbiguous(user)} onClick={() => onOpen(directRoom(me, user))} />
           </li>
         ))}
         {wantsPeople && settled && people.length + known.length === 0 && <li className="starling-empty">{nobodyFound(labels, matches)}</li>}

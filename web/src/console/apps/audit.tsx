@@ -40,7 +40,7 @@ export function Audit({ app }: Place) {
         <Table
           list={entries}
           name={(e) => `#${e.entryId}`}
-          keywords={(e) => [e.actor, actionOf(e), e.reason, userName(app, e.fields?.user), roomName(app, e.fields?.room)]}
+          keywords={(e) => [e.actor, actionOf(e), e.reason, e.fields?.user, e.fields?.room, userName(app, e.fields?.user), roomName(app, e.fields?.room)]}
           columns={[
             ['Action', (e) => <TwoLines below={detailsOf(app, e)}>{actionOf(e)}</TwoLines>, 'prose'],
             ['User', (e) => (e.fields?.user ? <UserLink app={app} user={e.fields.user} /> : none), 'prose'],

@@ -1,10 +1,10 @@
 import { href } from '../route'
 import { roomName, userName } from './names'
 
-export const UserLink = ({ app, user }: { app: string; user?: string }) =>
+export const UserLink = ({ app, user, label }: { app: string; user?: string; label?: string }) =>
   user ? (
     <a href={href('apps', app, 'users', user)} dir="auto">
-      {userName(app, user)}
+      {label ?? userName(app, user)}
     </a>
   ) : null
 

@@ -4,7 +4,7 @@ import { ask, confirm } from '../ui/dialog'
 import { text } from '../ui/fields'
 import { t } from '../words'
 import { Quote } from './message'
-import { roomName, userName } from './names'
+import { roomName, taggedUser } from './names'
 
 export const deleteMessage = (app: string, message: Message) =>
   ask({
@@ -18,7 +18,7 @@ export const deleteMessage = (app: string, message: Message) =>
 
 export const ban = (app: string, room?: string, user?: string, title?: string) =>
   confirm(
-    t('Ban {0} from {1}?', userName(app, user), roomName(app, room, title)),
+    t('Ban {0} from {1}?', taggedUser(app, user), roomName(app, room, title)),
     'The user is removed from the room, and cannot return until the ban is lifted.',
     'Ban',
     () => call('RoomService/BanMember', { room, user }, app),
@@ -26,7 +26,7 @@ export const ban = (app: string, room?: string, user?: string, title?: string) =
 
 export const suspend = (app: string, user?: string) =>
   ask({
-    title: t('Suspend {0}?', userName(app, user)),
+    title: t('Suspend {0}?', taggedUser(app, user)),
     about: 'The user is locked out of the whole app until the suspension is lifted. Their messages and memberships stay.',
     fields: { reason: text('Reason', { hint: 'For the audit log. The user does not see it.' }) },
     submit: 'Suspend',
@@ -36,7 +36,7 @@ export const suspend = (app: string, user?: string) =>
 
 export const liftSuspension = (app: string, user: string) =>
   ask({
-    title: t('Lift the suspension of {0}?', userName(app, user)),
+    title: t('Lift the suspension of {0}?', taggedUser(app, user)),
     submit: 'Lift suspension',
     run: () => call('ModerationService/SuspendUser', { user, undo: true }, app),
   })

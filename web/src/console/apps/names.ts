@@ -63,3 +63,15 @@ export const roomName = (app: string, room = '', title = roomTitle(app, room)) =
     .map((user) => userName(app, user))
     .join(', ') ||
   room
+
+const uuidAtEnd = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i
+
+/** Adds the ID to a name, because names are not unique. A UUID is shortened to the tag that the chat shows. */
+export function tagged(name: string, id: string) {
+  if (name === id) return id
+  const parties = partiesOf(id)
+  const tags = (parties.length ? parties : [id]).map((part) => part.replace(uuidAtEnd, (uuid) => `#${uuid.slice(-4)}`))
+  return `${name} (${tags.join(', ')})`
+}
+
+export const taggedUser = (app: string, user = '') => tagged(userName(app, user), user)

@@ -34,7 +34,17 @@ export function Reports({ app }: Place) {
         <Table
           list={reports}
           name={(r) => `#${r.reportId}`}
-          keywords={(r) => [userName(app, r.user), r.reason, r.note, roomName(app, r.message?.room), userName(app, r.message?.user), r.message?.content]}
+          keywords={(r) => [
+            r.user,
+            r.message?.user,
+            r.message?.room,
+            userName(app, r.user),
+            r.reason,
+            r.note,
+            roomName(app, r.message?.room),
+            userName(app, r.message?.user),
+            r.message?.content,
+          ]}
           empty={view === 'open' ? 'No open reports.' : 'No user has reported a message.'}
           columns={[
             ['Message', (r) => <Reported app={app} report={r} />, 'prose'],

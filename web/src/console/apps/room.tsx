@@ -12,7 +12,7 @@ import { t } from '../words'
 import { UserLink } from './links'
 import { MessageBody, isMessage, showContext } from './message'
 import { ban, deleteMessage } from './moderation'
-import { roomName, userName } from './names'
+import { roomName, tagged, taggedUser, userName } from './names'
 import { userField } from './userfield'
 
 interface Props {
@@ -45,8 +45,9 @@ export function RoomPage({ app, room }: Props) {
   const details = useQuery(() => call('RoomService/GetRoom', { room }, app))
   const [view, setView] = useState<'members' | 'messages' | 'settings'>('members')
   const name = roomName(app, room)
+  const target = tagged(name, room)
   const remove = () =>
-    confirmByName(name, t('Delete room {0}?', name), 'Its messages are deleted permanently, and its ID can never be used again.', 'Delete', async () => {
+    confirmByName(target, t('Delete room {0}?', target), 'Its messages are deleted permanently, and its ID can never be used again.', 'Delete', async () => {
       await call('RoomService/DeleteRoom', { room }, app)
       go('apps', app, 'rooms')
     })
@@ -95,6 +96,10 @@ const isMuted = (m: Member) => Date.parse(m.mutedUntil ?? '') > Date.now()
 
 function Members({ app, room }: Props) {
   const members = useList((pageToken) => call('RoomService/ListMembers', { room, pageToken }, app).then((r) => [r.members, r.nextPageToken]))
+  const counts = new Map<string, number>()
+  for (const name of members.data?.map((m) => userName(app, m.user)) ?? []) counts.set(name, (counts.get(name) ?? 0) + 1)
+  // A namesake may be on a page that is not loaded yet.
+  const label = ({ user }: Member) => (members.more || counts.get(userName(app, user)) !== 1 ? taggedUser(app, user) : userName(app, user))
   const add = () =>
     ask({
       title: t('Add a member to {0}', roomName(app, room)),
@@ -107,11 +112,11 @@ function Members({ app, room }: Props) {
       <Table
         list={members}
         name={(m) => m.user}
-        label={(m) => userName(app, m.user)}
-        keywords={(m) => [userName(app, m.user)]}
+        label={label}
+        keywords={(m) => [label(m)]}
         empty="This room has no members."
         columns={[
-          ['User', (m) => <UserLink app={app} user={m.user} />, 'prose'],
+          ['User', (m) => <UserLink app={app} user={m.user} label={label(m)} />, 'prose'],
           [
             'Role',
             (m) => (
@@ -129,7 +134,7 @@ function Members({ app, room }: Props) {
 
 function memberActions(app: string, room: string, member: Member): (Action | false)[] {
   const { user, role } = member
-  const name = userName(app, user)
+  const name = taggedUser(app, user)
   const unban = () =>
     ask({ title: t('Lift the ban of {0}?', name), submit: 'Lift ban', run: () => call('RoomService/BanMember', { room, user, undo: true }, app) })
   const unmute = () => ask({ title: t('Unmute {0}?', name), submit: 'Unmute', run: () => call('RoomService/MuteMember', { room, user }, app) })
@@ -172,7 +177,7 @@ function Messages({ app, room }: Props) {
       <Table
         list={messages}
         name={(m) => `#${m.seq}`}
-        keywords={(m) => [userName(app, m.user), m.content]}
+        keywords={(m) => [m.user, userName(app, m.user), m.content]}
         empty="This room has no messages."
         columns={[
           [

@@ -4,7 +4,7 @@ import type { Conversation } from '../schema'
 import { confirm, confirmByName } from '../ui/dialog'
 import { Notice } from '../ui/page'
 import { t } from '../words'
-import { roomName, userName } from './names'
+import { roomName, taggedUser } from './names'
 
 export interface User {
   app: string
@@ -18,7 +18,7 @@ const unfinished = () => new Error(t('This is not finished yet. Some nodes may b
 
 export const disconnect = ({ app, user }: User) =>
   confirm(
-    t('Disconnect {0}?', userName(app, user)),
+    t('Disconnect {0}?', taggedUser(app, user)),
     'The user’s sessions and tokens end, and their push devices are removed. They can return with a new token from the app’s backend.',
     'Disconnect',
     async () => {
@@ -30,7 +30,7 @@ export const canBan = (c: Conversation) => c.access !== 'ACCESS_DIRECT' && c.rol
 
 export const banFromAllRooms = (who: User) =>
   confirm(
-    t('Ban {0} from all their rooms?', userName(who.app, who.user)),
+    t('Ban {0} from all their rooms?', taggedUser(who.app, who.user)),
     'Each ban is lifted on its room’s page. Direct conversations and other rooms stay open: to lock the user out, suspend them.',
     'Ban',
     () => banAll(who),
@@ -62,8 +62,8 @@ async function banAll({ app, user }: User) {
 
 export const erase = ({ app, user }: User) =>
   confirmByName(
-    userName(app, user),
-    t('Erase {0}?', userName(app, user)),
+    taggedUser(app, user),
+    t('Erase {0}?', taggedUser(app, user)),
     'The user’s profile, messages, files and memberships are deleted permanently.',
     'Erase',
     async () => {

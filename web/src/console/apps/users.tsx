@@ -17,7 +17,10 @@ function UserList({ app }: { app: string }) {
     async (pageToken) => {
       const page = await call('ProfileService/ListUsers', { query, pageToken }, app)
       setIncomplete((before) => !!page.incomplete || (before && !!pageToken))
-      const { suspensions } = await call('ModerationService/GetSuspensions', { users: page.users?.map((u) => u.user!) }, app)
+      const suspensions = await call('ModerationService/GetSuspensions', { users: page.users?.map((u) => u.user!) }, app).then(
+        (r) => r.suspensions ?? [],
+        () => undefined,
+      )
       return [page.users?.map((u) => ({ ...u, suspended: suspensions?.some((s) => s.user === u.user) })), page.nextPageToken]
     },
     [query],
@@ -50,7 +53,12 @@ function UserList({ app }: { app: string }) {
               ),
               'prose',
             ],
-            ['State', (u) => <Badge tone={u.suspended ? 'bad' : 'plain'}>{t(u.suspended ? 'Suspended' : 'Not suspended')}</Badge>],
+            [
+              'State',
+              (u) => (
+                <Badge tone={u.suspended ? 'bad' : 'plain'}>{t(u.suspended === undefined ? 'Unknown' : u.suspended ? 'Suspended' : 'Not suspended')}</Badge>
+              ),
+            ],
           ]}
         />
       </Card>
