@@ -33,11 +33,12 @@ func TestSplitMessagesHaveTheirOwnRecords(t *testing.T) {
 			t.Fatalf("a record of %d bytes: %v", n, err)
 		}
 		records.Write(record[:n])
-		if f, err := ws.ReadFrame(bytes.NewReader(records.Bytes())); err == nil { // TLS starts with smaller records
+		payload := bytes.NewBuffer(records.Bytes())
+		if header, err := ws.ReadHeader(payload); err == nil && int64(payload.Len()) >= header.Length { // TLS starts with smaller records
 			if records.Len() > maxPieceBytes {
 				t.Fatalf("a message of %d bytes", records.Len())
 			}
-			got = append(got, f.Payload...)
+			got = append(got, payload.Next(int(header.Length))...)
 			records.Reset()
 		}
 	}
