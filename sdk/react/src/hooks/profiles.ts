@@ -1,12 +1,12 @@
 import { type Profile, profilesOf } from '@starling-im/client/profiles'
 import { useMemo, useSyncExternalStore } from 'react'
-import { isOpaque, shortId } from '../core/names.js'
+import { shortId } from '../core/names.js'
 import { printable } from '../core/text.js'
 import { useClient } from './provider.js'
 
 export interface UserProfile {
   user: string
-  /** The display name, or the ID if there is none or it has not loaded yet. A UUID is never shown. */
+  /** The display name, or the ID if there is none or it has not loaded yet. A UUID is shortened to a tag. */
   name: string
   /** An image URL, or `''`. */
   avatar: string
@@ -17,7 +17,7 @@ export interface UserProfile {
 export function userProfile(user: string, profile?: Profile): UserProfile {
   return {
     user,
-    name: printable(profile?.name ?? '') || (!profile && isOpaque(user) ? '…' : shortId(user)),
+    name: printable(profile?.name ?? '') || shortId(user),
     avatar: profile?.avatar ?? '',
     profile,
   }
