@@ -1,14 +1,34 @@
 import { isDirect } from '../dialogue.js'
-import { profilesOf } from '../profiles/cache.js'
-import type { Room, RoomEvent } from '../starling.js'
+import type { Client, Room, RoomEvent } from '../starling.js'
+
+/** How many profiles one request names. */
+const batchUsers = 100
+
+interface Answer {
+  profiles?: { user: string; name?: string }[]
+  /** The users whose profiles did not fit. */
+  more?: string[]
+}
+
+/** Returns the names that are available. The profile cache would make this entry point half as large again. */
+async function loadNames(client: Client, users: string[]): Promise<Map<string, string | undefined>> {
+  const names = new Map<string, string | undefined>()
+  while (users.length > 0) {
+    const { profiles, more = [] } = await client.query<Answer>('users.profiles', [JSON.stringify(users.splice(0, batchUsers))]).catch((): Answer => ({}))
+    for (const { user, name } of profiles ?? []) names.set(user, name)
+    users.push(...more)
+  }
+  return names
+}
 
 /** @internal Returns a distinct name for each user who appears in a dialogue. Without a profile, that is the ID. */
 export async function namesIn({ client, name: room }: Room, turns: readonly RoomEvent[]): Promise<Map<string, string>> {
   const users = new Set(turns.flatMap(({ user, mentions = [] }) => (isDirect(room) ? mentions : [user, ...mentions])))
   users.delete(client.user)
-  const profiles = await Promise.all([...users].map((user) => profilesOf(client).get(user).catch(() => ({ user, name: '' }))))
+  const names = await loadNames(client, [...users])
   const taken = new Set(users)
-  return new Map(profiles.map(({ user, name }) => {
+  return new Map([...users].map((user) => {
+    const name = names.get(user)
     let distinct = name || user
     for (let n = 2; distinct !== user && taken.has(distinct); n++) distinct = `${name} (${n})`
     taken.add(distinct)
