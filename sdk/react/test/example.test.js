@@ -92,11 +92,20 @@ test('a group has invitations, failed and pending sends, plain text, files and t
   const page = await app.open(t, me)
   await page.getByRole('textbox').fill('a draft for helper')
   await page.getByRole('button', { name: 'Design team' }).click()
-  assert.equal(await page.getByRole('textbox').inputValue(), '')
-  await write(page, 'Hello, everyone')
-  await messageOf(page, 'Hello, everyone').getByText('Not sent').waitFor()
+  await page.getByRole('textbox').waitFor({ state: 'detached' }) // only members can write
   await page.getByRole('button', { name: 'Accept invitation' }).click()
   await page.getByText(/joined/).waitFor()
+  assert.equal(await page.getByRole('textbox').inputValue(), '')
+
+  // The page cannot know of a mute that begins while it is offline.
+  proxy.cut()
+  t.after(proxy.restore)
+  await page.getByText('Connecting…').waitFor()
+  await write(page, 'Hello, everyone')
+  await room.mute(me, new Date(Date.now() + 3_600_000)).committed
+  proxy.restore()
+  await messageOf(page, 'Hello, everyone').getByText('Not sent').waitFor()
+  await room.mute(me, new Date(0)).committed
 
   const markup = '<img src=x onerror=alert(1)> stays as text'
   await room.send(markup).committed
@@ -126,7 +135,6 @@ test('a group has invitations, failed and pending sends, plain text, files and t
   await checkAccessibility(page, 'thread')
 
   proxy.cut()
-  t.after(proxy.restore)
   await page.getByText('Connecting…').waitFor()
   await write(page, 'Sent while offline')
   await messageOf(page, 'Sent while offline').getByText('Sending…').waitFor()
