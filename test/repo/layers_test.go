@@ -74,7 +74,7 @@ var layers = map[int][]string{
 	},
 	layerFeature: {"chatai", "internal/testkit/testhook"}, // chatai is an SDK on top of client
 	layerRoot:    {"."},
-	layerProgram: {"cmd/edge-node", "deploy/canary", "docs", "internal/testkit/mutants", "sdk/wiregen"},
+	layerProgram: {"cmd/edge-node", "deploy/canary", "internal/testkit/mutants", "sdk/wiregen"},
 }
 
 // listedLayer looks a folder up in layers.
