@@ -33,13 +33,13 @@ const (
 	maxNameBytes   = 64
 	maxURLBytes    = 1024
 	maxModelBytes  = 256
-	maxSecretBytes = 4096
+	maxSecretBytes = 4096 // a key, header or tool secret
 	maxSystemBytes = 32 << 10
 	maxKnowledge   = 8
 	maxPresets     = 16
 	maxTools       = 16
 	maxRegions     = 32
-	maxTokens      = 2_000_000
+	maxTokens      = 2_000_000 // context_tokens and max_output_tokens
 	maxHops        = 10
 	maxTemperature = 2
 	minTimeout     = admin.Duration(100 * time.Millisecond)

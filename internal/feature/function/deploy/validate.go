@@ -35,7 +35,7 @@ const (
 	maxHostBytes     = 260
 	maxRooms         = 32
 	maxSchedules     = 16
-	maxToolBytes     = 16 << 10
+	maxToolBytes     = 16 << 10 // the exported tool as JSON
 	// maxVersionBytes limits a version as JSON, so that a function fits in one answer.
 	maxVersionBytes = 40 << 10
 	maxSecrets      = 32

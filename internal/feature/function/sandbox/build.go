@@ -15,8 +15,8 @@ import (
 
 // The limits of builds.
 const (
-	maxBuilds        = 2 // at once; each app has one
-	maxWaitingBuilds = 32
+	maxBuilds        = 2  // at once; each app has one
+	maxWaitingBuilds = 32 // per app
 	buildTimeout     = time.Minute
 	buildHeapBytes   = 512 << 20
 	maxFilenameBytes = 1024

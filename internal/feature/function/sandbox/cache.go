@@ -10,9 +10,9 @@ import (
 
 // The limits of what a worker keeps in memory.
 const (
-	maxCacheBytes = 512 << 20 // all programs and instances
-	maxAppBytes   = 192 << 20 // those that one app's running calls use
-	instanceIdle  = time.Minute
+	maxCacheBytes = 512 << 20     // all programs and instances
+	maxAppBytes   = 192 << 20     // those that one app's running calls use
+	instanceIdle  = time.Minute   // until an unused instance is dropped
 	programIdle   = 6 * time.Hour // compiling takes seconds
 )
 

@@ -15,9 +15,9 @@ import (
 const (
 	maxCalls        = 1024 // in the worker at once
 	maxAppCalls     = 32
-	maxWaitingCalls = 1024 // per app, beyond maxAppCalls
-	workerHeapBytes = 1280 << 20
-	maxNameBytes    = 4096 // of the names in a call, together
+	maxWaitingCalls = 1024       // per app, beyond maxAppCalls
+	workerHeapBytes = 1280 << 20 // the worker is restarted beyond it
+	maxNameBytes    = 4096       // of the names in a call, together
 )
 
 // Restarts of the worker.

@@ -26,4 +26,6 @@ const maxEphemeralBytes = 512;
 const maxAvatarBytes = 45 << 10;
 const maxStreamTextBytes = 32 << 10;
 const maxStreamReasoningBytes = 8 << 10;
+
+/// The response to a part of an upload. The rest is ignored.
 const maxHttpBodyBytes = 16 << 10;

@@ -1,14 +1,17 @@
 import Foundation
 
-/// docs/reference/limits.md says what happens at each limit.
+/// docs/reference/limits.md lists the limits of the outbox and the cache.
 enum Limits {
     static let maxSentFrameBytes = 64 << 10
     static let maxReceivedFrameBytes = 1 << 20
+    /// On Apple systems, a larger WebSocket message makes the client reconnect.
     static let maxSocketMessageBytes = 4 << 20
+    /// With more queued on the socket, requests wait. Signals are dropped at their lower limit.
     static let maxUnsentBytes = 1 << 20
     static let maxUnsentBytesForSignals = 16 << 10
     static let maxOutboxSends = 4096
     static let maxOutboxBytes = 16 << 20
+    /// What a subscription holds for its reader. It reads the rest from history later.
     static let maxBufferedEvents = 1000
     static let maxBufferedBytes = 1 << 20
     static let maxBufferedEphemeral = 256
@@ -22,6 +25,7 @@ enum Limits {
     static let maxAvatarBytes = 45 << 10
     static let maxStreamTextBytes = 32 << 10
     static let maxStreamReasoningBytes = 8 << 10
+    /// Deeper metadata is nil, and a deeper answer to a query fails with `protocol_error`.
     static let maxJSONDepth = 64
     static let maxCachedRooms = 1000
     static let maxCachedRoomBytes = 256 << 10

@@ -4,6 +4,8 @@ import java.text.Normalizer
 
 /** A node ends the session of a client that sends a larger frame. */
 internal const val MAX_SENT_FRAME_BYTES = 64 shl 10
+
+/** Checked only after OkHttp has read the message. The client closes with `protocol_error`. */
 internal const val MAX_RECEIVED_FRAME_BYTES = 1 shl 20
 
 /** Requests wait while more than this is queued on the socket. OkHttp closes a socket at 16 MiB. */
@@ -19,6 +21,8 @@ internal const val MAX_OUTBOX_BYTES = 16 shl 20
 /** What a subscription holds for its collector. It reads the rest from history later. */
 internal const val MAX_BUFFERED_EVENTS = 1000
 internal const val MAX_BUFFERED_BYTES = 1 shl 20
+
+/** Beyond this, the oldest ephemeral message is dropped. */
 internal const val MAX_BUFFERED_EPHEMERAL = 256
 
 internal const val MAX_CACHED_ROOMS = 1000
