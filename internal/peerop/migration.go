@@ -23,6 +23,8 @@ type DisplacedRoomsArgs struct {
 	AfterRoom string
 	// SkipUnplaced ignores the rooms to which the placement assigns no group. Release 0.3.0 refuses it.
 	SkipUnplaced bool `arg:"flag=skip-unplaced"`
+	// Copy lets any replica answer, for a site that is offline. Release 0.3.0 refuses it.
+	Copy bool `arg:"flag=copy"`
 }
 
 // DisplacedPage is the result of [DisplacedRooms].

@@ -1,6 +1,7 @@
 package mesh_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -77,4 +78,44 @@ func TestSiteHoldsDataOfLostApp(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A lost rule has put a room at a site, which is offline during the recovery.
+func TestLostRuleKeepsRoomOfOfflineSite(t *testing.T) {
+	withCopies(t, "fra iad sin", func(t *testing.T, w *world) {
+		w.survive = geo.SurviveNode
+		w.startAll()
+		box := w.addSite("plant", 1, "demo")[0]
+		time.Sleep(5 * time.Second)
+		outdated, other := "sin-1", "iad-1"
+		if w.first().Directory().SiteGroups("plant")[0].Replicas().Learners[0] == outdated { // the copy must keep running
+			outdated, other = other, outdated
+		}
+		w.stop(outdated)
+		time.Sleep(10 * time.Second)
+		var displaced string
+		for i, group := 0, uint32(0); group != 1; i++ { // without the rule, it belongs in fra
+			displaced = fmt.Sprint("line-", i)
+			group, _ = w.first().Directory().Locate("demo", displaced)
+		}
+		w.mustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "line-*", Homes: []string{"plant"}}}})
+		time.Sleep(5 * time.Second)
+		ann := w.dial("ann", 0)
+		w.expectNextSeq(ann, displaced, 1)
+		closeAll(ann)
+		time.Sleep(time.Minute) // the cloud's copy catches up
+		w.stopAll()
+		w.start(outdated)
+		w.recovers(outdated, "0")
+		w.start("fra-1")
+		w.start(other)
+		time.Sleep(10 * time.Second)
+
+		ann = w.dial("ann", 0)
+		defer ann.Close()
+		w.expectNextSeq(ann, "~fra/new", 1)
+		say(t, ann, client.Message{Room: displaced, Content: "waits", Level: client.LevelAccepted})
+		w.start(box)
+		w.expectNextSeq(ann, displaced, 3)
+	})
 }

@@ -3,6 +3,7 @@ package migration
 import (
 	"context"
 	"crypto/rand"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -38,10 +39,11 @@ type realigner struct {
 	// changed means that the directory was recovered, or has regained an app or group.
 	changed atomic.Bool
 
-	asked      map[uint32]time.Time // when each group last reported its placement
-	target     uint64               // the highest of them
-	unsearched map[uint32]room.ID   // the last room searched in each unfinished group
-	began      time.Time            // of the search
+	asked            map[uint32]time.Time // when each group last reported its placement
+	target           uint64               // the highest of them
+	unsearched       map[uint32]room.ID   // the last room searched in each unfinished group
+	unsearchedCopies map[uint32]room.ID   // the same for the copies of sites' groups
+	began            time.Time            // of the search
 }
 
 func (r *realigner) observe(a dirsync.Applied) {
@@ -75,6 +77,7 @@ func (r *realigner) beginSearch() {
 	for _, g := range r.cfg.Cluster.State().Groups() {
 		r.unsearched[g.ID] = room.ID{}
 	}
+	r.unsearchedCopies = maps.Clone(r.unsearched)
 }
 
 // askGroups begins a search if a group is ahead of the directory.
@@ -106,34 +109,60 @@ func (r *realigner) askGroups(ctx context.Context) {
 }
 
 // search continues in all unfinished groups, and reports whether only those of offline sites remain.
+// It searches their copies meanwhile, which lack only the newest rooms.
 func (r *realigner) search(ctx context.Context) (done bool) {
 	done = true
 	for group := range r.unsearched {
-		if _, offline := r.cfg.Cluster.CutOffSite(group); offline {
-			continue
+		if _, offline := r.cfg.Cluster.CutOffSite(group); !offline {
+			done = !r.cfg.Router.GroupCutOff(group) && r.searchGroup(ctx, group, "", r.unsearched) && done
+		} else if node := r.copyHolder(group); node != "" {
+			done = r.searchGroup(ctx, group, node, r.unsearchedCopies) && done
 		}
-		for more := !r.cfg.Router.GroupCutOff(group); more; _, more = r.unsearched[group] {
-			if err := r.searchPage(ctx, group); err != nil {
-				r.cfg.Log.Debug("failed to search a group for the rooms of lost placements; retrying", "group", group, "err", err)
-				break
-			}
-		}
-		_, unfinished := r.unsearched[group]
-		done = done && !unfinished
 	}
 	return done
 }
 
+// copyHolder returns a reachable node with the copy of a site's group, or "". The copy of a limited
+// site does not count, because only the site gate can check which rooms that site may claim.
+func (r *realigner) copyHolder(group uint32) string {
+	c := r.cfg.Cluster
+	site, _ := c.State().SiteOfGroup(group)
+	for _, node := range c.Replicas(group).Learners {
+		if !site.Limited && c.Reachable(node) {
+			return node
+		}
+	}
+	return ""
+}
+
+// searchGroup continues at copyHolder, or at the leader if that is "", and reports whether it finished.
+func (r *realigner) searchGroup(ctx context.Context, group uint32, copyHolder string, unsearched map[uint32]room.ID) bool {
+	for _, more := unsearched[group]; more; _, more = unsearched[group] {
+		if err := r.searchPage(ctx, group, copyHolder, unsearched); err != nil {
+			r.cfg.Log.Debug("failed to search a group for the rooms of lost placements; retrying", "group", group, "err", err)
+			return false
+		}
+	}
+	return true
+}
+
+func (r *realigner) displaced(ctx context.Context, copyHolder string, args peerop.DisplacedRoomsArgs) (peerop.DisplacedPage, error) {
+	if args.Copy = copyHolder != ""; args.Copy {
+		return query.Call(ctx, r.cfg.Registry, copyHolder, peerop.DisplacedRooms, args)
+	}
+	return query.CallLeader(ctx, r.cfg.Registry, args.Group, peerop.DisplacedRooms, args)
+}
+
 // searchPage leaves redirects for those of a group's next rooms that a lookup would miss.
-func (r *realigner) searchPage(ctx context.Context, group uint32) error {
+func (r *realigner) searchPage(ctx context.Context, group uint32, copyHolder string, unsearched map[uint32]room.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*settleDuration)
 	defer cancel()
-	state, after := r.cfg.Cluster.State(), r.unsearched[group]
+	state, after := r.cfg.Cluster.State(), unsearched[group]
 	args := peerop.DisplacedRoomsArgs{Group: group, Placement: state.Placement(), AfterApp: after.App, AfterRoom: after.Room}
-	page, err := query.CallLeader(ctx, r.cfg.Registry, group, peerop.DisplacedRooms, args)
+	page, err := r.displaced(ctx, copyHolder, args)
 	if wire.Code(err) == wire.CodeConflict {
 		args.SkipUnplaced = true
-		page, err = query.CallLeader(ctx, r.cfg.Registry, group, peerop.DisplacedRooms, args)
+		page, err = r.displaced(ctx, copyHolder, args)
 	}
 	if err != nil {
 		return err
@@ -151,8 +180,8 @@ func (r *realigner) searchPage(ctx context.Context, group uint32) error {
 	if err != nil {
 		return err
 	}
-	if r.unsearched[group] = (room.ID{App: page.LastApp, Room: page.LastRoom}); page.LastApp == "" {
-		delete(r.unsearched, group)
+	if unsearched[group] = (room.ID{App: page.LastApp, Room: page.LastRoom}); page.LastApp == "" {
+		delete(unsearched, group)
 	}
 	return nil
 }

@@ -140,14 +140,16 @@ func (s *settler) bind(ctx context.Context, group uint32, placement uint64) erro
 	return err
 }
 
-// displacedRooms scans one page of a group that this node leads and that is bound to the placement.
+// displacedRooms scans one page of a group that this node leads, or of its copy.
 func (s *settler) displacedRooms(ctx context.Context, _ relay.Peer, a peerop.DisplacedRoomsArgs) (page peerop.DisplacedPage, err error) {
 	dir := s.cfg.Cluster.State()
 	if dir.Placement() != a.Placement {
 		return page, wire.Errorf(wire.CodeStale, "cannot settle placement %d: this node has placement %d", a.Placement, dir.Placement()).After(cluster.RetryDelay)
 	}
-	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
-		return page, err
+	if !a.Copy {
+		if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
+			return page, err
+		}
 	}
 	var rooms []room.Info
 	var departing bool
