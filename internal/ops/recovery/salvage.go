@@ -19,7 +19,7 @@ import (
 
 // A group that was recovered with loss continues without the events that only its lost replicas
 // had. If such a replica returns, those events are written to a file before the replica is
-// replaced. The file is for the operator; nothing adds the events to a history automatically.
+// replaced or purged. The file is for the operator; nothing adds the events to a history.
 
 const (
 	// salvageInterval is how often a node checks for lost replicas.
@@ -45,10 +45,27 @@ func (s *Service) Run(ctx context.Context) error {
 			continue
 		}
 		for _, group := range groups {
-			if group != 0 {
-				s.Salvage(ctx, group)
+			if group != 0 && s.cfg.Replicas.Host().Outlived(group) && s.Salvage(ctx, group) {
+				s.discard(ctx, group)
 			}
 		}
+	}
+}
+
+// discard purges a salvaged replica once its group has a full set of voters without this node.
+// Retention, deletions and erasures would never reach it.
+func (s *Service) discard(ctx context.Context, group uint32) {
+	c, host := s.cfg.Cluster, s.cfg.Replicas.Host()
+	g, known := c.State().Group(group)
+	if !known || c.Listed(group) || len(g.Replicas().Voters) < len(g.Voters) || host.Has(group) {
+		return
+	}
+	err := host.Drop(group)
+	if err == nil {
+		err = host.Scrub(ctx, group)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.cfg.Log.Warn("failed to purge a lost replica", "group", group, "err", err)
 	}
 }
 
