@@ -37,6 +37,8 @@ type kind[T any] struct {
 	remove func(context.Context, *mesh, *T) error
 	// replan, if set, adjusts the planned attributes of an existing resource.
 	replan func(plan, was attributes) error
+	// warn, if set, reports what a change or removal leaves behind in the cluster.
+	warn func(plan, was attributes, diags *diag.Diagnostics)
 	// check, if set, validates a planned change before Terraform applies anything. was is nil for a new resource.
 	check func(ctx context.Context, m *mesh, is, was *T) error
 	// irreplaceable, if set, says why a resource cannot be destroyed and created again under its ID.

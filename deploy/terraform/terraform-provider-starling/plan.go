@@ -69,6 +69,9 @@ func (r *kind[T]) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 	} else {
 		r.see(plan, toCreate, diags)
 	}
+	if exists && r.warn != nil {
+		r.warn(plan, was, diags)
+	}
 	if len(plan) == 0 || diags.HasError() {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -47,7 +48,7 @@ func newSite() resource.Resource {
 					MarkdownDescription: "A value for `edge-node sites join --token` for each node that the site lacked. Changing `nodes` or `life_s` creates new ones."},
 			},
 		},
-		create: addSite, read: readSite, remove: removeSite, check: checkSite,
+		create: addSite, read: readSite, remove: removeSite, check: checkSite, warn: warnOfChatPage,
 		update: func(ctx context.Context, m *mesh, is, _ *site) error {
 			planned := is.Tokens
 			err := addSite(ctx, m, is)
@@ -62,6 +63,14 @@ func newSite() resource.Resource {
 			}
 			return nil
 		},
+	}
+}
+
+func warnOfChatPage(plan, was attributes, diags *diag.Diagnostics) {
+	on := tftypes.NewValue(tftypes.Bool, true)
+	if was["chat_page"].Equal(on) && (len(plan) == 0 || plan["chat_page"].IsKnown() && !plan["chat_page"].Equal(on)) {
+		diags.AddWarning("The chat page of the site's apps stays on",
+			"It is a setting of each app, and other sites may need it. To turn it off, set chat_page = false in the starling_app.")
 	}
 }
 

@@ -60,3 +60,17 @@ resource "starling_site" "plant" {
 		},
 	})
 }
+
+func TestSiteWarnsThatChatPageStaysOn(t *testing.T) {
+	data := t.TempDir()
+	w := newWorkspace(startMesh(t, "--data", data, "--regions", "fra"))
+	signer := fmt.Sprintf("signer = %q", w.run("sites", "signer", "plant", "--offline", data))
+	config := func(ofApp, ofSite string) string {
+		return block("app", "works", `name = "works"`, ofApp) + block("site", "plant", `name = "plant"`, "apps = [starling_app.works.name]", signer, ofSite)
+	}
+	w.has(w.apply(config("", "chat_page = true")), "!stays on")
+	w.has(w.terraform("", "plan", "-destroy"), "stays on")
+	w.has(w.apply(config("", "")), "stays on")
+	w.has(w.apply(config("chat_page = false", "")), "!stays on")
+	w.shows("apps show works", `!"chat_page":true`)
+}
