@@ -94,7 +94,12 @@ func checkFolder(dir string) error {
 // configWarnings returns warnings about a valid but suspicious configuration.
 func configWarnings(cfg starling.Config) (all []string) {
 	var unknown []string
+	peerAt := map[string]string{}
 	for _, p := range cfg.Peers {
+		if other := peerAt[p.Addr]; other != "" {
+			all = append(all, fmt.Sprintf("the peers %s and %s have the same address, %s", other, p.ID, p.Addr))
+		}
+		peerAt[p.Addr] = p.ID
 		if _, ok := geo.Pops().Place(p.Region); !ok && !slices.Contains(unknown, p.Region) {
 			unknown = append(unknown, p.Region)
 		}

@@ -20,6 +20,13 @@ func TestDoubts(t *testing.T) {
 	}
 }
 
+func TestPeersAtOneAddress(t *testing.T) {
+	peers := []starling.Peer{{ID: "a", Addr: "one:443"}, {ID: "b", Addr: "one:444"}, {ID: "c", Addr: "one:443"}}
+	if got := configWarnings(starling.Config{Peers: peers}); len(got) != 1 || !strings.Contains(got[0], "a and c have the same address") {
+		t.Errorf("the warnings are %q", got)
+	}
+}
+
 func TestFragile(t *testing.T) {
 	peers := func(regions ...string) (all []starling.Peer) {
 		for _, r := range regions {
