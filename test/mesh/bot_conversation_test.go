@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"image"
 	"image/jpeg"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -143,6 +144,28 @@ func TestBotReadsAttachments(t *testing.T) {
 		if w.askBot(alice, dm, "and its color?"); len(images()) != 1 {
 			t.Error("a follow-up lacks an image that the model has accepted")
 		}
+	})
+}
+
+func TestBotKeepsNewestImage(t *testing.T) {
+	withBot(t, admin.Bot{}, func(t *testing.T, w *botWorld, alice *client.Client, dm string) {
+		w.model.Script = func(r llmtest.Request) llmtest.Reply {
+			images := r.Messages[len(r.Messages)-1].Images
+			if len(images) != 1 {
+				return llmtest.Reply{Status: 400, Body: "At most 1 image(s) may be provided in one request."}
+			}
+			size, _ := jpeg.DecodeConfig(bytes.NewReader(images[0].Data))
+			return llmtest.Reply{Text: strconv.Itoa(size.Width)}
+		}
+		for _, width := range []int{16, 24, 32} {
+			var photo bytes.Buffer
+			ok(t, jpeg.Encode(&photo, image.NewGray(image.Rect(0, 0, width, 8)), nil))
+			file, err := alice.Upload(t.Context(), dm, "photo.jpg", "", bytes.NewReader(photo.Bytes()), nil)
+			ok(t, err)
+			seq := w.post(alice, client.Message{Room: dm, Content: "width?", Detail: &client.Detail{Attachments: []client.File{file}}})
+			w.expectAnswer(w.awaitReply(alice, dm, seq, hasEnded), client.StreamDone, strconv.Itoa(width))
+		}
+		w.expectAnswer(w.askBot(alice, dm, "sure?"), client.StreamDone, "32")
 	})
 }
 

@@ -162,6 +162,9 @@ func (a *answer) readImage(ctx context.Context, f attached, file attachment.File
 	context.AfterFunc(a.w.Context(), release)
 	p := &a.prompt
 	p.thumbnails = append(p.thumbnails, imageOf(small))
+	if f.earlier {
+		p.inherited++
+	}
 	if len(tiles) == 0 {
 		p.images = append(p.images, imageOf(small))
 	}

@@ -30,6 +30,7 @@ type prompt struct {
 
 	thumbnails []llm.Image // one small image for each attached one
 	enlarged   bool        // images has larger versions than thumbnails
+	inherited  int         // how many of the last thumbnails are from earlier turns
 }
 
 // overhead returns the tokens that count against the model's window, but not against the budget.
@@ -44,6 +45,18 @@ func (p *prompt) useThumbnails() bool {
 	}
 	p.images, p.enlarged = p.thumbnails, false
 	p.documents = slices.DeleteFunc(p.documents, func(d string) bool { return strings.HasSuffix(d, tilesNote) })
+	return true
+}
+
+// dropOldestImage removes an image of an earlier turn, because servers limit their number. It
+// reports false if there is none, or no other image would remain.
+func (p *prompt) dropOldestImage() bool {
+	if p.useThumbnails(); p.inherited == 0 || len(p.images) < 2 {
+		return false
+	}
+	const note = "\n\n(Older images of this conversation can no longer be shown to you.)"
+	p.images, p.inherited = p.images[:len(p.images)-1], p.inherited-1
+	p.asked = strings.TrimSuffix(p.asked, note) + note
 	return true
 }
 

@@ -133,6 +133,7 @@ func (m *session) ask(ctx context.Context, onDelta func(text, reasoning string) 
 			return result, &failure{e.Error(), e}
 		case e.Kind != llm.NoImages && mayBlameImages(e) && m.prompt.useThumbnails():
 		case e.Kind == llm.ContextOverflow && m.shrink(request, e.Window):
+		case e.RefusesContent() && m.prompt.dropOldestImage():
 		case len(m.providers) > 1:
 			m.warn("a bot's model failed; using its fallback", llm.Describe(e))
 			m.providers, retry.deadline = m.providers[1:], time.Now().Add(m.patience)

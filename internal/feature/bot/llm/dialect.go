@@ -22,6 +22,7 @@ const (
 	renameMaxTokens      change = "max_completion_tokens replaces max_tokens"
 	lowerMaxTokens       change = "the output is limited"
 	noReasoningWithTools change = `reasoning_effort is "none" with tools`
+	basicSchemas         change = "tool schemas have only basic keywords"
 	fillSignature        change = "tool calls without a thought signature get a placeholder"
 	fillReasoning        change = "messages without reasoning_content get a placeholder"
 )

@@ -189,3 +189,26 @@ func TestPortableSchema(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedSchemaIsReduced(t *testing.T) {
+	for schema, want := range map[string]string{
+		`{"$schema":"s","properties":{"title":{"description":"Size.","exclusiveMinimum":0}}}`:          `{"properties":{"title":{"description":"Size. (exclusiveMinimum: 0)"}}}`,
+		`{"items":{"oneOf":[{"const":"a"},true]}}`:                                                     `{"items":{"anyOf":[{"description":"(const: \"a\")"},{}]}}`,
+		`{"$defs":{"a":{"type":"string"}},"items":{"allOf":[{"$ref":"#/$defs/a"}]}}`:                   `{"items":{"type":"string"}}`,
+		`{"$defs":{"a":{"type":"object","properties":{"b":{"$ref":"#/$defs/a"}}}},"$ref":"#/$defs/a"}`: `{"properties":{"b":{"type":"object"}},"type":"object"}`,
+	} {
+		var sent []string
+		c := clientOf(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			if sent = append(sent, string(body)); len(sent) == 1 {
+				http.Error(w, `Unknown name "const" at 'tools[0].function_declarations[0].parameters': Cannot find field.`, http.StatusBadRequest)
+				return
+			}
+			_, _ = io.WriteString(w, hi+done)
+		})
+		_, err := c.Chat(t.Context(), llm.Request{Tools: []llm.Tool{{Name: "f", Parameters: []byte(schema)}}}, nil)
+		if err != nil || !strings.Contains(sent[0], schema) || !strings.Contains(sent[1], `"parameters":`+want) {
+			t.Errorf("sent %s, %v; want %s", sent, err, want)
+		}
+	}
+}

@@ -28,7 +28,7 @@ func (c *Client) chatBody(r Request, d dialect) object {
 		body[name] = min(r.MaxTokens, cmp.Or(d.maxOutput, r.MaxTokens))
 	}
 	if len(r.Tools) > 0 {
-		if body["tools"] = chatTools(r.Tools); d.has(noReasoningWithTools) {
+		if body["tools"] = chatTools(r.Tools, d); d.has(noReasoningWithTools) {
 			body["reasoning_effort"] = "none"
 		}
 	}
@@ -41,9 +41,13 @@ func (c *Client) chatBody(r Request, d dialect) object {
 	return body
 }
 
-func chatTools(tools []Tool) (out []object) {
+func chatTools(tools []Tool, d dialect) (out []object) {
 	for _, t := range tools {
-		function := object{"name": t.Name, "parameters": PortableSchema(t.Parameters)}
+		schema := PortableSchema(t.Parameters)
+		if d.has(basicSchemas) {
+			schema = basicSchema(schema)
+		}
+		function := object{"name": t.Name, "parameters": schema}
 		if t.Description != "" {
 			function["description"] = t.Description
 		}

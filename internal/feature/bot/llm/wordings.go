@@ -77,6 +77,8 @@ var wordings = []wording{
 	{pattern: `max_completion_tokens`, kind: BadRequest, change: renameMaxTokens},
 	// OpenAI. https://github.com/pipecat-ai/pipecat/issues/4043
 	{pattern: `reasoning_effort`, kind: BadRequest, change: noReasoningWithTools},
+	// Gemini, for a keyword of JSON Schema. https://github.com/pizza-bot-app/pizza-bot/issues/62
+	{pattern: `unknown name .* at .*function_declarations`, kind: BadRequest, change: basicSchemas},
 	// Gemini, for a call that it has not made itself. https://github.com/earendil-works/pi/issues/1829
 	{pattern: `thought_signature`, kind: BadRequest, change: fillSignature},
 	// DeepSeek, likewise. https://github.com/charmbracelet/crush/issues/2754, https://github.com/decolua/9router/issues/355
