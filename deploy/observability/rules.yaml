@@ -219,7 +219,7 @@ groups:
           description: 'The clock differs from the Prometheus clock by {{ $value | printf "%.1f" }} s.'
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingClockOff.md
       - alert: StarlingCertificateEnds
-        expr: starling_certificate_left_seconds < 7 * 24 * 3600
+        expr: starling_certificate_left_seconds < 7 * 24 * 3600 unless starling_certificate_left_seconds > starling_certificate_lifetime_seconds / 4
         for: 15m
         labels: {severity: ticket}
         annotations:

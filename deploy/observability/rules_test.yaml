@@ -86,6 +86,10 @@ tests:
       - {series: 'starling_clock_seconds{job="well", instance="a"}', values: '0+60x90'}
       - {series: 'starling_certificate_left_seconds{job="ill", instance="a", setting="tls.cert"}', values: '500000-60x90'}
       - {series: 'starling_certificate_left_seconds{job="well", instance="a", setting="tls.cert"}', values: '900000-60x90'}
+      - {series: 'starling_certificate_left_seconds{job="ill", instance="a", setting="web.cert"}', values: '100000-60x90'}
+      - {series: 'starling_certificate_lifetime_seconds{job="ill", instance="a", setting="web.cert"}', values: '518400x90'}
+      - {series: 'starling_certificate_left_seconds{job="well", instance="a", setting="web.cert"}', values: '200000-60x90'}
+      - {series: 'starling_certificate_lifetime_seconds{job="well", instance="a", setting="web.cert"}', values: '518400x90'}
       - {series: 'starling_signs{job="ill", instance="a", authority="fra"}', values: '1x90'}
       - {series: 'starling_signs{job="ill", instance="b", authority="fra"}', values: '0x90'}
       - {series: 'starling_signs{job="well", instance="a", authority="fra"}', values: '1x90'}
@@ -115,7 +119,7 @@ tests:
           - {labels: '{alertname="StarlingDiskFull", severity="page", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingLeaderless", severity="page", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingBackupOld", severity="ticket", job="ill"}', value: 1}
-          - {labels: '{alertname="StarlingCertificateEnds", severity="ticket", job="ill"}', value: 1}
+          - {labels: '{alertname="StarlingCertificateEnds", severity="ticket", job="ill"}', value: 2}
           - {labels: '{alertname="StarlingClockOff", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingDiskSlow", severity="ticket", job="ill"}', value: 2} # one is slow, one stalls
           - {labels: '{alertname="StarlingFilesLost", severity="page", job="ill"}', value: 1}

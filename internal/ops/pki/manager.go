@@ -164,15 +164,19 @@ func (m *Manager) WebCertificate(serverName string) *tls.Certificate {
 }
 
 var (
-	metricCertificateLeft = metric.New("certificate_left_seconds", "Time until a certificate expires; negative after it has expired.", "setting")
-	metricSigns           = metric.New("signs", "1 for each region whose certificates this node signs; 0 for its own region if it is not a signer.", "authority")
+	metricCertificateLeft     = metric.New("certificate_left_seconds", "Time until a certificate expires; negative after it has expired.", "setting")
+	metricCertificateLifetime = metric.New("certificate_lifetime_seconds", "Length of a certificate's validity period.", "setting")
+	metricSigns               = metric.New("signs", "1 for each region whose certificates this node signs; 0 for its own region if it is not a signer.", "authority")
 )
 
 // Collect reports the certificate metrics.
 func (m *Manager) Collect(out metric.Sink) {
 	out.Gauge(metricCertificateLeft, m.CertificateExpiry().Sub(m.cluster.Clock.Latest()).Seconds(), "tls.cert")
+	leaf := m.Credentials().Cert.Leaf
+	out.Gauge(metricCertificateLifetime, leaf.NotAfter.Sub(leaf.NotBefore).Seconds(), "tls.cert")
 	if web := m.WebCertificate(""); web != nil {
 		out.Gauge(metricCertificateLeft, time.Until(web.Leaf.NotAfter).Seconds(), "web.cert")
+		out.Gauge(metricCertificateLifetime, web.Leaf.NotAfter.Sub(web.Leaf.NotBefore).Seconds(), "web.cert")
 	}
 	held := m.authorities.all()
 	for region := range held {
