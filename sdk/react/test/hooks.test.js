@@ -3,6 +3,7 @@ import { after, test } from 'node:test'
 import { connect, directRoom } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
 import { openStream } from '@starling-im/client/streams'
+import { FileUpload, uploadQueueOf } from '@starling-im/client/uploads'
 import * as hooks from '@starling-im/react/hooks'
 import { useEffect, version } from 'react'
 import WebSocket from 'ws'
@@ -53,6 +54,29 @@ test('nothing is lost or doubled across a lost connection', async (t) => {
     )
     seen = [...keys]
   }
+})
+
+test('send waits behind a message that is uploading', async (t) => {
+  const room = await createRoom(await cluster.connect(t, 'bob'))
+  const view = renderHooks(t, cluster, { user: 'alice', room: room.name }, useRoom)
+  const { send, client } = await view.until((v) => v.client)
+  const queue = uploadQueueOf(client)
+  const sendFile = () => queue.send(room.name, 'photo', [new FileUpload(client.room(room.name), new File(['content'], 'a.txt'))])
+  sendFile()
+  const [comment, discarded] = [send('comment'), send('discarded')]
+  queue.discard(discarded)
+  await assert.rejects(discarded.committed, /discarded/)
+  const { seq } = await comment.committed
+  assert.deepEqual([comment.state, comment.event.seq, discarded.state], ['committed', seq, 'failed'])
+  assert.deepEqual(texts(await view.until((v) => allSent(v) && texts(v).length === 2)), ['photo', 'comment'])
+
+  sendFile()
+  await assert.rejects(send('invalid', { replyTo: 1.5 }).committed, { code: 'bad_request' })
+
+  sendFile()
+  const last = send('last')
+  client.close()
+  await assert.rejects(last.committed, { code: 'closed' })
 })
 
 test('a change of room or user never shows the previous messages', async (t) => {

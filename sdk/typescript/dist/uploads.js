@@ -255,13 +255,20 @@ var UploadQueue = class {
       const attachments = attachmentsOf(message.files);
       if (cause) this.#setError(message, entry, cause instanceof StarlingError ? cause : new StarlingError("bad_request", `cannot upload a file: ${cause.message}`, { cause }));
       else if (!attachments || waiting.has(laneOf(entry))) waiting.add(laneOf(entry));
-      else {
-        const outgoing = this.#publish(entry, attachments);
-        this.#entries.delete(message);
-        this.#records.remove(entry, Promise.all([message.stored, outgoing.stored]));
-        this.#events.emit("ready", { queued: message, outgoing });
-      }
+      else this.#release(message, entry, attachments);
     }
+  }
+  #release(message, entry, attachments) {
+    let outgoing;
+    try {
+      outgoing = this.#publish(entry, attachments);
+    } catch (cause) {
+      this.#setError(message, entry, cause instanceof StarlingError ? cause : new StarlingError("bad_request", `cannot send the message: ${cause}`, { cause }));
+      return;
+    }
+    this.#entries.delete(message);
+    this.#records.remove(entry, Promise.all([message.stored, outgoing.stored]));
+    this.#events.emit("ready", { queued: message, outgoing });
   }
   #publish({ room, text, options }, attachments) {
     const target = this.#client.room(room);

@@ -1,6 +1,7 @@
 import type { Outgoing, SendOptions } from '@starling-im/client'
 import { useMemo } from 'react'
 import { type ChatMessage, hasReacted } from '../core/message.js'
+import { sendInOrder } from '../core/ordered.js'
 import type { TimelineState } from '../core/timeline.js'
 import { unsentOf } from '../core/unsent.js'
 import { connected, useClient } from './provider.js'
@@ -9,7 +10,7 @@ import { singleMessages, timelines } from './timelines.js'
 
 /** What a user can do in a room. The promises reject with a `StarlingError`. */
 export interface MessageActions {
-  /** Sends a message, which appears at once as `pending`. It throws while `useClient` returns undefined. */
+  /** Sends a message, which appears at once as `pending` and waits behind earlier uploads. It throws while `useClient` returns undefined. */
   send(text: string, options?: SendOptions): Outgoing
   /** Sends a failed message again. It cannot be stored twice. */
   retry(message: ChatMessage): void
@@ -45,9 +46,8 @@ export function useMessageActions(room: string, thread?: number): MessageActions
     const roomOf = (message: ChatMessage) => connected(client).room(message.room)
     return {
       send(text, options) {
-        const target = connected(client).room(room)
-        const message = unsentOf(connected(client)).add(target.send(text, { thread, ...options }))
-        target.setTyping(false)
+        const message = sendInOrder(connected(client), room, text, { thread, ...options })
+        connected(client).room(room).setTyping(false)
         return message
       },
       retry: (message) => unsentOf(connected(client)).retry(message),

@@ -150,13 +150,21 @@ export class UploadQueue {
       const attachments = attachmentsOf(message.files)
       if (cause) this.#setError(message, entry, cause instanceof StarlingError ? cause : new StarlingError('bad_request', `cannot upload a file: ${cause.message}`, { cause }))
       else if (!attachments || waiting.has(laneOf(entry))) waiting.add(laneOf(entry))
-      else {
-        const outgoing = this.#publish(entry, attachments)
-        this.#entries.delete(message)
-        this.#records.remove(entry, Promise.all([message.stored, outgoing.stored])) // after a crash in between, the ID prevents a duplicate
-        this.#events.emit('ready', { queued: message, outgoing })
-      }
+      else this.#release(message, entry, attachments)
     }
+  }
+
+  #release(message: QueuedMessage, entry: Entry, attachments: FileInfo[]): void {
+    let outgoing: Outgoing
+    try {
+      outgoing = this.#publish(entry, attachments)
+    } catch (cause) {
+      this.#setError(message, entry, cause instanceof StarlingError ? cause : new StarlingError('bad_request', `cannot send the message: ${cause}`, { cause }))
+      return
+    }
+    this.#entries.delete(message)
+    this.#records.remove(entry, Promise.all([message.stored, outgoing.stored])) // after a crash in between, the ID prevents a duplicate
+    this.#events.emit('ready', { queued: message, outgoing })
   }
 
   #publish({ room, text, options }: Entry, attachments: FileInfo[]): Outgoing {
