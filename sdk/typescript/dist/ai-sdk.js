@@ -263,7 +263,7 @@ var StarlingChatTransport = class {
 function questionText(messages) {
   const last = messages.at(-1);
   if (last?.role !== "user") throw new StarlingError2("bad_request", `cannot send a message with the role ${last?.role}: the last message must be the user's`);
-  if (last.parts.some((part) => part.type === "file")) throw new StarlingError2("unsupported", "cannot send a file part: bots read only text");
+  if (last.parts.some((part) => part.type === "file")) throw new StarlingError2("unsupported", "cannot send a file part: only text is sent");
   const text = last.parts.flatMap((part) => part.type === "text" ? [part.text] : []).join("\n");
   if (!text.trim()) throw new StarlingError2("bad_request", "cannot send a message without text");
   return text;

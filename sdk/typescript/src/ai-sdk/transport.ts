@@ -131,7 +131,7 @@ export class StarlingChatTransport implements ChatTransport<UIMessage> {
 function questionText(messages: readonly UIMessage[]): string {
   const last = messages.at(-1)
   if (last?.role !== 'user') throw new StarlingError('bad_request', `cannot send a message with the role ${last?.role}: the last message must be the user's`)
-  if (last.parts.some((part) => part.type === 'file')) throw new StarlingError('unsupported', 'cannot send a file part: bots read only text')
+  if (last.parts.some((part) => part.type === 'file')) throw new StarlingError('unsupported', 'cannot send a file part: only text is sent')
   const text = last.parts.flatMap((part) => (part.type === 'text' ? [part.text] : [])).join('\n')
   if (!text.trim()) throw new StarlingError('bad_request', 'cannot send a message without text')
   return text
