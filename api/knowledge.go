@@ -70,7 +70,7 @@ func (service) GetEmbeddingModel(ctx context.Context, r *apiv1.GetEmbeddingModel
 }
 
 func (service) SetEmbeddingModel(ctx context.Context, r *apiv1.SetEmbeddingModelRequest) (*apiv1.EmbeddingModel, error) {
-	model := admin.EmbeddingModel{URL: r.Url, Model: r.Model, Key: r.Key}
+	model := admin.EmbeddingModel{URL: r.Url, Model: r.Model, Key: r.Key, QueryPrefix: r.QueryPrefix, PassagePrefix: r.PassagePrefix}
 	return embeddingModel(query(ctx, admin.SetEmbeddingModel, admin.SetEmbeddingModelArgs{App: r.App, Model: model}))
 }
 
@@ -78,5 +78,6 @@ func embeddingModel(s admin.EmbeddingStatus, err error) (*apiv1.EmbeddingModel, 
 	return &apiv1.EmbeddingModel{
 		Url: s.URL, Model: s.Model, HasKey: s.HasKey, Dimensions: uint32(s.Dimensions),
 		EmbeddedPassages: uint32(s.Embedded), PendingPassages: uint32(s.Pending), Failure: s.Failure,
+		QueryPrefix: s.QueryPrefix, PassagePrefix: s.PassagePrefix,
 	}, err
 }

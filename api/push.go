@@ -15,10 +15,13 @@ func (service) GetPushConfig(ctx context.Context, r *apiv1.GetPushConfigRequest)
 func (service) ConfigurePush(ctx context.Context, r *apiv1.ConfigurePushRequest) (*apiv1.PushConfig, error) {
 	change := admin.PushChange{Privacy: r.Privacy, Remove: r.Remove}
 	if m := r.Webpush; m != nil {
-		change.WebPush = &admin.WebPushSetup{Subject: m.Subject}
+		change.WebPush = &admin.WebPushSetup{Subject: m.Subject, PrivateKey: m.PrivateKey}
 	}
 	if m := r.Apns; m != nil {
 		change.APNs = &admin.APNsSetup{Key: m.Key, KeyID: m.KeyId, TeamID: m.TeamId, Topic: m.Topic, URL: m.Url}
+		if len(m.OtherTopics) > 0 {
+			change.APNs.OtherTopics = &m.OtherTopics
+		}
 	}
 	if m := r.Fcm; m != nil {
 		change.FCM = &admin.FCMSetup{ServiceAccount: m.ServiceAccount, URL: m.Url}
@@ -33,7 +36,7 @@ func pushConfigMessage(info admin.PushConfigInfo) *apiv1.PushConfig {
 		m.Webpush = &apiv1.WebPushConfig{Subject: p.Subject, PublicKey: p.PublicKey}
 	}
 	if p := info.APNs; p != nil {
-		m.Apns = &apiv1.ApnsConfig{TeamId: p.TeamID, KeyId: p.KeyID, Topic: p.Topic, Url: p.URL}
+		m.Apns = &apiv1.ApnsConfig{TeamId: p.TeamID, KeyId: p.KeyID, Topic: p.Topic, OtherTopics: p.Topics()[1:], Url: p.URL}
 	}
 	if p := info.FCM; p != nil {
 		m.Fcm = &apiv1.FcmConfig{ProjectId: p.ProjectID, ClientEmail: p.ClientEmail, Url: p.URL}
@@ -49,7 +52,7 @@ func (service) GetPushKey(ctx context.Context, _ *apiv1.GetPushKeyRequest) (*api
 func (service) RegisterPushDevice(ctx context.Context, r *apiv1.RegisterPushDeviceRequest) (*apiv1.PushDevice, error) {
 	d, err := query(ctx, admin.RegisterPush, admin.RegisterPushArgs{User: r.User, Device: r.Device, Registration: admin.PushRegistration{
 		Provider: r.Provider, Address: r.Address, P256dh: r.P256Dh, Auth: r.Auth, Environment: r.Environment, FID: r.Fid, Exclusive: r.Exclusive,
-		ThreadBadge: r.ThreadBadge,
+		ThreadBadge: r.ThreadBadge, Topic: r.Topic,
 	}})
 	return pushDeviceMessage(d), err
 }
@@ -69,7 +72,10 @@ func (service) ListPushDevices(ctx context.Context, r *apiv1.ListPushDevicesRequ
 }
 
 func pushDeviceMessage(d admin.PushDevice) *apiv1.PushDevice {
-	return &apiv1.PushDevice{Device: d.Device, Provider: d.Provider, Host: d.Host, Environment: d.Environment, Address: d.Address, Registered: timeOf(d.RegisteredMs), Incomplete: d.Incomplete, ThreadBadge: d.ThreadBadge}
+	return &apiv1.PushDevice{
+		Device: d.Device, Provider: d.Provider, Host: d.Host, Environment: d.Environment, Address: d.Address,
+		Registered: timeOf(d.RegisteredMs), Incomplete: d.Incomplete, ThreadBadge: d.ThreadBadge, Topic: d.Topic,
+	}
 }
 
 func (service) TestPush(ctx context.Context, r *apiv1.TestPushRequest) (*apiv1.TestPushResponse, error) {

@@ -141,6 +141,9 @@ type EmbeddingModel struct {
 	URL   string `json:"url,omitempty"`
 	Model string `json:"model,omitempty"`
 	Key   string `json:"key,omitempty"`
+	// The prefixes precede each text, for models that are trained with them.
+	QueryPrefix   string `json:"query_prefix,omitempty"`
+	PassagePrefix string `json:"passage_prefix,omitempty"`
 }
 
 // SetEmbeddingModelArgs are the arguments of SetEmbeddingModel.
@@ -159,6 +162,9 @@ type EmbeddingStatus struct {
 	Pending    int    `json:"pending"`
 	// Failure is why the answering node's last attempt to embed them failed.
 	Failure string `json:"failure,omitempty"`
+
+	QueryPrefix   string `json:"query_prefix,omitempty"`
+	PassagePrefix string `json:"passage_prefix,omitempty"`
 }
 
 // The operations on knowledge bases.

@@ -55,6 +55,16 @@ type APNsInfo struct {
 	KeyID  string `json:"key_id"`
 	Topic  string `json:"topic"`
 	URL    string `json:"url,omitempty"`
+	// OtherTopics is as in APNsSetup.
+	OtherTopics *[]string `json:"other_topics,omitempty"`
+}
+
+// Topics returns the default topic, followed by the others.
+func (i APNsInfo) Topics() []string {
+	if i.OtherTopics == nil {
+		return []string{i.Topic}
+	}
+	return append([]string{i.Topic}, *i.OtherTopics...)
 }
 
 // FCMInfo describes the settings for Firebase Cloud Messaging.
@@ -86,6 +96,8 @@ type PushChange struct {
 type WebPushSetup struct {
 	// Subject tells push services whom to contact: a mailto: address or an https: URL.
 	Subject string `json:"subject"`
+	// PrivateKey, in base64url or PEM, replaces the app's VAPID key. Subscriptions of another key stop working.
+	PrivateKey string `json:"private_key,omitempty"`
 }
 
 // APNsSetup turns on APNs.
@@ -95,6 +107,8 @@ type APNsSetup struct {
 	TeamID string `json:"team_id"`
 	Topic  string `json:"topic"`         // the app's bundle ID
 	URL    string `json:"url,omitempty"` // replaces Apple's servers, in both environments
+	// OtherTopics are further bundle IDs of the team that a device may name. The pointer keeps the type comparable.
+	OtherTopics *[]string `json:"other_topics,omitempty"`
 }
 
 // FCMSetup turns on FCM.
@@ -129,6 +143,8 @@ type PushRegistration struct {
 	Exclusive bool `json:"exclusive,omitzero"`
 	// ThreadBadge counts unread thread replies in the badge. Set it if the app can mark threads as read.
 	ThreadBadge bool `json:"thread_badge,omitzero"`
+	// Topic is the bundle ID of an apns device. It defaults to APNsSetup.Topic.
+	Topic string `json:"topic,omitempty"`
 }
 
 // RegisterPushArgs are the arguments of RegisterPush.
@@ -170,6 +186,8 @@ type PushDevice struct {
 	Incomplete bool `json:"incomplete,omitzero"`
 	// ThreadBadge means that the badge counts unread thread replies.
 	ThreadBadge bool `json:"thread_badge,omitzero"`
+	// Topic is the bundle ID that an apns device has named.
+	Topic string `json:"topic,omitempty"`
 }
 
 // PushDeviceList is the result of PushDevices.

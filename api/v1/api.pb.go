@@ -9060,6 +9060,8 @@ type EmbeddingModel struct {
 	PendingPassages  uint32 `protobuf:"varint,6,opt,name=pending_passages,json=pendingPassages,proto3" json:"pending_passages,omitempty"`
 	// Why the last attempt of the responding node to embed them failed.
 	Failure       string `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`
+	QueryPrefix   string `protobuf:"bytes,8,opt,name=query_prefix,json=queryPrefix,proto3" json:"query_prefix,omitempty"`
+	PassagePrefix string `protobuf:"bytes,9,opt,name=passage_prefix,json=passagePrefix,proto3" json:"passage_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9143,6 +9145,20 @@ func (x *EmbeddingModel) GetFailure() string {
 	return ""
 }
 
+func (x *EmbeddingModel) GetQueryPrefix() string {
+	if x != nil {
+		return x.QueryPrefix
+	}
+	return ""
+}
+
+func (x *EmbeddingModel) GetPassagePrefix() string {
+	if x != nil {
+		return x.PassagePrefix
+	}
+	return ""
+}
+
 // GetEmbeddingModelRequest asks for an app's embedding model.
 type GetEmbeddingModelRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9197,7 +9213,11 @@ type SetEmbeddingModelRequest struct {
 	Url   string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	Model string `protobuf:"bytes,3,opt,name=model,proto3" json:"model,omitempty"`
 	// The provider's API key.
-	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	Key string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	// Precedes each query, for models such as e5. Prefixes need feature level 4.
+	QueryPrefix string `protobuf:"bytes,5,opt,name=query_prefix,json=queryPrefix,proto3" json:"query_prefix,omitempty"`
+	// Precedes each passage. Changing it embeds all documents again.
+	PassagePrefix string `protobuf:"bytes,6,opt,name=passage_prefix,json=passagePrefix,proto3" json:"passage_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9256,6 +9276,20 @@ func (x *SetEmbeddingModelRequest) GetModel() string {
 func (x *SetEmbeddingModelRequest) GetKey() string {
 	if x != nil {
 		return x.Key
+	}
+	return ""
+}
+
+func (x *SetEmbeddingModelRequest) GetQueryPrefix() string {
+	if x != nil {
+		return x.QueryPrefix
+	}
+	return ""
+}
+
+func (x *SetEmbeddingModelRequest) GetPassagePrefix() string {
+	if x != nil {
+		return x.PassagePrefix
 	}
 	return ""
 }
@@ -13642,7 +13676,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04text\x18\x03 \x01(\tR\x04text\"f\n" +
 	"\x17SearchKnowledgeResponse\x121\n" +
 	"\x04hits\x18\x01 \x03(\v2\x1d.starling.api.v1.KnowledgeHitR\x04hits\x12\x18\n" +
-	"\awarning\x18\x02 \x01(\tR\awarning\"\xe3\x01\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning\"\xad\x02\n" +
 	"\x0eEmbeddingModel\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x17\n" +
@@ -13652,14 +13686,18 @@ const file_api_proto_rawDesc = "" +
 	"dimensions\x12+\n" +
 	"\x11embedded_passages\x18\x05 \x01(\rR\x10embeddedPassages\x12)\n" +
 	"\x10pending_passages\x18\x06 \x01(\rR\x0fpendingPassages\x12\x18\n" +
-	"\afailure\x18\a \x01(\tR\afailure\",\n" +
+	"\afailure\x18\a \x01(\tR\afailure\x12!\n" +
+	"\fquery_prefix\x18\b \x01(\tR\vqueryPrefix\x12%\n" +
+	"\x0epassage_prefix\x18\t \x01(\tR\rpassagePrefix\",\n" +
 	"\x18GetEmbeddingModelRequest\x12\x10\n" +
-	"\x03app\x18\x01 \x01(\tR\x03app\"f\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\"\xb0\x01\n" +
 	"\x18SetEmbeddingModelRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x14\n" +
 	"\x05model\x18\x03 \x01(\tR\x05model\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\tR\x03key\"$\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12!\n" +
+	"\fquery_prefix\x18\x05 \x01(\tR\vqueryPrefix\x12%\n" +
+	"\x0epassage_prefix\x18\x06 \x01(\tR\rpassagePrefix\"$\n" +
 	"\x10ListHooksRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\"@\n" +
 	"\x11ListHooksResponse\x12+\n" +

@@ -218,6 +218,7 @@ type ApnsConfig struct {
 	KeyId         string                 `protobuf:"bytes,2,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
 	Topic         string                 `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`
 	Url           string                 `protobuf:"bytes,4,opt,name=url,proto3" json:"url,omitempty"`
+	OtherTopics   []string               `protobuf:"bytes,5,rep,name=other_topics,json=otherTopics,proto3" json:"other_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -278,6 +279,13 @@ func (x *ApnsConfig) GetUrl() string {
 		return x.Url
 	}
 	return ""
+}
+
+func (x *ApnsConfig) GetOtherTopics() []string {
+	if x != nil {
+		return x.OtherTopics
+	}
+	return nil
 }
 
 // FcmConfig describes the settings for Firebase Cloud Messaging.
@@ -431,11 +439,14 @@ func (x *ConfigurePushRequest) GetRemove() []string {
 	return nil
 }
 
-// WebPushSetup turns on Web Push and UnifiedPush. The VAPID key is generated once.
+// WebPushSetup turns on Web Push and UnifiedPush.
 type WebPushSetup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whom push services can contact: a mailto: address or an https: URL, at a public domain.
-	Subject       string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	// Replaces the app's VAPID key, which is otherwise generated once. In base64url or PEM.
+	// Subscriptions of another key stop working.
+	PrivateKey    string `protobuf:"bytes,2,opt,name=private_key,json=privateKey,proto3" json:"private_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -477,6 +488,13 @@ func (x *WebPushSetup) GetSubject() string {
 	return ""
 }
 
+func (x *WebPushSetup) GetPrivateKey() string {
+	if x != nil {
+		return x.PrivateKey
+	}
+	return ""
+}
+
 // ApnsSetup turns on APNs.
 type ApnsSetup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -487,7 +505,9 @@ type ApnsSetup struct {
 	// The app's bundle ID.
 	Topic string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Replaces Apple's servers, in both environments.
-	Url           string `protobuf:"bytes,5,opt,name=url,proto3" json:"url,omitempty"`
+	Url string `protobuf:"bytes,5,opt,name=url,proto3" json:"url,omitempty"`
+	// Further bundle IDs of the team that a device may name. Needs feature level 4.
+	OtherTopics   []string `protobuf:"bytes,6,rep,name=other_topics,json=otherTopics,proto3" json:"other_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -555,6 +575,13 @@ func (x *ApnsSetup) GetUrl() string {
 		return x.Url
 	}
 	return ""
+}
+
+func (x *ApnsSetup) GetOtherTopics() []string {
+	if x != nil {
+		return x.OtherTopics
+	}
+	return nil
 }
 
 // FcmSetup turns on FCM.
@@ -726,7 +753,9 @@ type RegisterPushDeviceRequest struct {
 	// Removes the devices with this address from the app's other users.
 	Exclusive bool `protobuf:"varint,9,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
 	// Counts unread thread replies in the badge. Set it if the app can mark threads as read.
-	ThreadBadge   bool `protobuf:"varint,10,opt,name=thread_badge,json=threadBadge,proto3" json:"thread_badge,omitempty"`
+	ThreadBadge bool `protobuf:"varint,10,opt,name=thread_badge,json=threadBadge,proto3" json:"thread_badge,omitempty"`
+	// For apns: the bundle ID. Defaults to the topic of the app's settings.
+	Topic         string `protobuf:"bytes,11,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -831,6 +860,13 @@ func (x *RegisterPushDeviceRequest) GetThreadBadge() bool {
 	return false
 }
 
+func (x *RegisterPushDeviceRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
 // PushDevice describes a registered device.
 type PushDevice struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -846,7 +882,9 @@ type PushDevice struct {
 	// trying for an hour.
 	Incomplete bool `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
 	// The badge counts unread thread replies.
-	ThreadBadge   bool `protobuf:"varint,8,opt,name=thread_badge,json=threadBadge,proto3" json:"thread_badge,omitempty"`
+	ThreadBadge bool `protobuf:"varint,8,opt,name=thread_badge,json=threadBadge,proto3" json:"thread_badge,omitempty"`
+	// The bundle ID that an apns device has named.
+	Topic         string `protobuf:"bytes,9,opt,name=topic,proto3" json:"topic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -935,6 +973,13 @@ func (x *PushDevice) GetThreadBadge() bool {
 		return x.ThreadBadge
 	}
 	return false
+}
+
+func (x *PushDevice) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
 }
 
 // UnregisterPushDeviceRequest names a device.
@@ -1737,13 +1782,14 @@ const file_push_proto_rawDesc = "" +
 	"\rWebPushConfig\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1d\n" +
 	"\n" +
-	"public_key\x18\x02 \x01(\tR\tpublicKey\"d\n" +
+	"public_key\x18\x02 \x01(\tR\tpublicKey\"\x87\x01\n" +
 	"\n" +
 	"ApnsConfig\x12\x17\n" +
 	"\ateam_id\x18\x01 \x01(\tR\x06teamId\x12\x15\n" +
 	"\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x14\n" +
 	"\x05topic\x18\x03 \x01(\tR\x05topic\x12\x10\n" +
-	"\x03url\x18\x04 \x01(\tR\x03url\"_\n" +
+	"\x03url\x18\x04 \x01(\tR\x03url\x12!\n" +
+	"\fother_topics\x18\x05 \x03(\tR\votherTopics\"_\n" +
 	"\tFcmConfig\x12\x1d\n" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12!\n" +
@@ -1755,22 +1801,25 @@ const file_push_proto_rawDesc = "" +
 	"\awebpush\x18\x03 \x01(\v2\x1d.starling.api.v1.WebPushSetupR\awebpush\x12.\n" +
 	"\x04apns\x18\x04 \x01(\v2\x1a.starling.api.v1.ApnsSetupR\x04apns\x12+\n" +
 	"\x03fcm\x18\x05 \x01(\v2\x19.starling.api.v1.FcmSetupR\x03fcm\x12\x16\n" +
-	"\x06remove\x18\x06 \x03(\tR\x06remove\"(\n" +
+	"\x06remove\x18\x06 \x03(\tR\x06remove\"I\n" +
 	"\fWebPushSetup\x12\x18\n" +
-	"\asubject\x18\x01 \x01(\tR\asubject\"u\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1f\n" +
+	"\vprivate_key\x18\x02 \x01(\tR\n" +
+	"privateKey\"\x98\x01\n" +
 	"\tApnsSetup\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n" +
 	"\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x17\n" +
 	"\ateam_id\x18\x03 \x01(\tR\x06teamId\x12\x14\n" +
 	"\x05topic\x18\x04 \x01(\tR\x05topic\x12\x10\n" +
-	"\x03url\x18\x05 \x01(\tR\x03url\"E\n" +
+	"\x03url\x18\x05 \x01(\tR\x03url\x12!\n" +
+	"\fother_topics\x18\x06 \x03(\tR\votherTopics\"E\n" +
 	"\bFcmSetup\x12'\n" +
 	"\x0fservice_account\x18\x01 \x01(\tR\x0eserviceAccount\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\"\x13\n" +
 	"\x11GetPushKeyRequest\"9\n" +
 	"\aPushKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
-	"\tproviders\x18\x02 \x03(\tR\tproviders\"\x9e\x02\n" +
+	"\tproviders\x18\x02 \x03(\tR\tproviders\"\xb4\x02\n" +
 	"\x19RegisterPushDeviceRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n" +
@@ -1782,7 +1831,8 @@ const file_push_proto_rawDesc = "" +
 	"\x03fid\x18\b \x01(\bR\x03fid\x12\x1c\n" +
 	"\texclusive\x18\t \x01(\bR\texclusive\x12!\n" +
 	"\fthread_badge\x18\n" +
-	" \x01(\bR\vthreadBadge\"\x8f\x02\n" +
+	" \x01(\bR\vthreadBadge\x12\x14\n" +
+	"\x05topic\x18\v \x01(\tR\x05topic\"\xa5\x02\n" +
 	"\n" +
 	"PushDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n" +
@@ -1796,7 +1846,8 @@ const file_push_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\a \x01(\bR\n" +
 	"incomplete\x12!\n" +
-	"\fthread_badge\x18\b \x01(\bR\vthreadBadge\"I\n" +
+	"\fthread_badge\x18\b \x01(\bR\vthreadBadge\x12\x14\n" +
+	"\x05topic\x18\t \x01(\tR\x05topic\"I\n" +
 	"\x1bUnregisterPushDeviceRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\"8\n" +

@@ -26,15 +26,17 @@ type push struct {
 }
 
 type webPush struct {
-	Subject string `tfsdk:"subject" json:"subject"`
+	Subject    string  `tfsdk:"subject" json:"subject"`
+	PrivateKey *string `tfsdk:"private_key" json:"privateKey,omitempty"`
 }
 
 type apns struct {
-	Key    *string `tfsdk:"key" json:"key"`
-	KeyID  string  `tfsdk:"key_id" json:"keyId"`
-	TeamID string  `tfsdk:"team_id" json:"teamId"`
-	Topic  string  `tfsdk:"topic" json:"topic"`
-	URL    *string `tfsdk:"url" json:"url"`
+	Key         *string  `tfsdk:"key" json:"key"`
+	KeyID       string   `tfsdk:"key_id" json:"keyId"`
+	TeamID      string   `tfsdk:"team_id" json:"teamId"`
+	Topic       string   `tfsdk:"topic" json:"topic"`
+	OtherTopics []string `tfsdk:"other_topics" json:"otherTopics,omitempty"`
+	URL         *string  `tfsdk:"url" json:"url"`
 }
 
 type fcm struct {
@@ -64,13 +66,18 @@ func newPush() resource.Resource {
 				"privacy": text("What notifications reveal: `text`, `sender`, `none`, or `default`, which means `none` for encrypted apps and rooms bound to regions, and otherwise `text`."),
 				"webpush": service("Web Push and UnifiedPush.", nested{
 					"subject": required("Whom push services can contact: a `mailto:` address or an `https:` URL, at a public domain."),
+					"private_key": schema.StringAttribute{
+						Optional: true, Sensitive: true,
+						MarkdownDescription: "A VAPID key to import, in base64url or PEM. Subscriptions of another key stop working. Without it, the app keeps its key.",
+					},
 				}),
 				"apns": service("The Apple Push Notification service.", nested{
-					"key":     keyFile("The text of the `.p8` file."),
-					"key_id":  required("The ID of the key."),
-					"team_id": required("The ID of the developer team."),
-					"topic":   required("The app's bundle ID."),
-					"url":     optional("Replaces Apple's servers."),
+					"key":          keyFile("The text of the `.p8` file."),
+					"key_id":       required("The ID of the key."),
+					"team_id":      required("The ID of the developer team."),
+					"topic":        required("The app's bundle ID."),
+					"other_topics": schema.ListAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Further bundle IDs that a device may name."},
+					"url":          optional("Replaces Apple's servers."),
 				}),
 				"fcm": service("Firebase Cloud Messaging.", nested{
 					"service_account": keyFile("The text of the service account's JSON key file. Terraform notices a change to another account, but not to another key."),
@@ -89,12 +96,21 @@ func newPush() resource.Resource {
 			return setPush(ctx, m, rest, is)
 		},
 		replan: func(plan, was attributes) error {
-			if !plan["webpush"].IsKnown() || plan["webpush"].IsNull() != was["webpush"].IsNull() {
+			if !plan["webpush"].IsKnown() || plan["webpush"].IsNull() != was["webpush"].IsNull() || !vapidKey(plan).Equal(vapidKey(was)) {
 				plan["webpush_public_key"] = tftypes.NewValue(tftypes.String, tftypes.UnknownValue)
 			}
 			return nil
 		},
 	}
+}
+
+// vapidKey returns the value of webpush.private_key.
+func vapidKey(resource attributes) tftypes.Value {
+	var webPush map[string]tftypes.Value
+	if resource["webpush"].IsNull() || resource["webpush"].As(&webPush) != nil {
+		return tftypes.NewValue(tftypes.String, nil)
+	}
+	return webPush["private_key"]
 }
 
 func checkPush(_ context.Context, _ *mesh, is, _ *push) error {
@@ -159,10 +175,14 @@ func readPush(ctx context.Context, m *mesh, is *push) error {
 	old := *is
 	*is = push{App: is.App, Privacy: shown.Privacy}
 	if s := shown.WebPush; s != nil && old.WebPush != nil {
-		is.WebPush, is.PublicKey = &webPush{s.Subject}, types.StringValue(s.PublicKey)
+		same := old.PublicKey.ValueString() == "" || old.PublicKey.ValueString() == s.PublicKey
+		is.WebPush, is.PublicKey = &webPush{s.Subject, storedSecret(old.WebPush.PrivateKey, same)}, types.StringValue(s.PublicKey)
 	}
 	if s := shown.APNs; s != nil && old.APNs != nil {
 		s.Key, s.URL = old.APNs.Key, serverURL(old.APNs.URL, s.URL)
+		if len(s.OtherTopics)+len(old.APNs.OtherTopics) == 0 {
+			s.OtherTopics = old.APNs.OtherTopics // null and [] differ for Terraform
+		}
 		is.APNs = s
 	}
 	if s := shown.FCM; s != nil && old.FCM != nil {

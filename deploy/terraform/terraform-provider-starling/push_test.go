@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"strings"
 	"testing"
 )
 
@@ -43,6 +44,14 @@ func TestPush(t *testing.T) {
 	configure(fields{"remove": []string{"fcm"}, "privacy": "text"})
 	w.apply(full)
 	w.shows("push show --app demo", `"privacy":"sender"`, "ops@example.org", "org.example.shop", "shop-app")
+
+	// The sender's key pair of RFC 8291.
+	const private, public = "yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw", "BP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27ml"
+	imported := config(strings.Replace(web, " }", `, private_key = "`+private+`" }`, 1), strings.Replace(apple, " }", `, other_topics = ["org.example.beta"] }`, 1), google, `privacy = "sender"`)
+	w.has(w.apply(imported), "!"+private)
+	configure(fields{"webpush": fields{"subject": "mailto:ops@example.org", "privateKey": w.privateKey(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))}})
+	w.apply(imported)
+	w.shows("push show --app demo", public, "org.example.beta")
 	w.apply(config(apple))
 	w.shows("push show --app demo", `"privacy":"default"`, "!ops@example.org", "org.example.shop", "!shop-app")
 

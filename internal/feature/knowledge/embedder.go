@@ -164,7 +164,7 @@ func (s *Service) embedBatch(ctx context.Context, c *appCopy, batch []*passage) 
 // embedPatiently is embed, but waits when the provider limits the rate, and briefly when it fails.
 func (s *Service) embedPatiently(ctx context.Context, app string, m model, texts []string) ([]textindex.Vector, error) {
 	for waits := 0; ; waits++ {
-		vectors, err := s.embed(ctx, app, m, texts)
+		vectors, err := s.embed(ctx, app, m, m.PassagePrefix, texts)
 		switch e, ok := errors.AsType[*llm.Error](err); {
 		case !ok || ctx.Err() != nil:
 			return vectors, err

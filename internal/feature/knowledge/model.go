@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/relay"
@@ -18,7 +19,7 @@ import (
 const (
 	// MaxDimensions limits the length of an embedding.
 	MaxDimensions = 8192
-	// maxSettingBytes limits each of a model's URL, name and key.
+	// maxSettingBytes limits each of a model's URL, name, key and prefixes.
 	maxSettingBytes = 2048
 	// probeTimeout limits the test of a new model.
 	probeTimeout = 10 * time.Second
@@ -32,18 +33,23 @@ func (s *Service) setModel(ctx context.Context, _ relay.Peer, a admin.SetEmbeddi
 	if err := checkModel(m.EmbeddingModel); err != nil {
 		return status, err
 	}
+	if m.QueryPrefix+m.PassagePrefix != "" {
+		if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "a prefix for embeddings"); err != nil {
+			return status, err
+		}
+	}
 	c, err := s.writable(ctx, a.App)
 	if err != nil {
 		return status, err
 	}
 	if m.URL != "" {
 		probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
-		vectors, err := s.embed(probeCtx, a.App, m, []string{"test"})
+		vectors, err := s.embed(probeCtx, a.App, m, m.PassagePrefix, []string{"test"})
 		if cancel(); err != nil {
 			return status, wire.Errorf(wire.CodeBadRequest, "cannot use the embedding model %q at %s: %s", m.Model, m.URL, describe(err))
 		}
 		m.dimensions = len(vectors[0])
-		m.id = shortHash(fmt.Sprint(m.URL, "\n", m.Model, "\n", m.dimensions)) | 1 // a new key keeps the vectors
+		m.id = shortHash(fmt.Sprint(m.URL, "\n", m.Model, "\n", m.dimensions, m.PassagePrefix)) | 1 // a new key keeps the vectors
 	}
 	if err := s.write(ctx, c, record{Kind: kindModel, Model: &m.EmbeddingModel, ModelID: m.id, Dimensions: m.dimensions}); err != nil {
 		return status, err
@@ -58,8 +64,8 @@ func checkModel(m admin.EmbeddingModel) error {
 	switch {
 	case m == admin.EmbeddingModel{}:
 		return nil
-	case max(len(m.URL), len(m.Model), len(m.Key)) > maxSettingBytes:
-		return wire.Errorf(wire.CodeBadRequest, "the URL, name and key of an embedding model may each have at most %d bytes", maxSettingBytes)
+	case max(len(m.URL), len(m.Model), len(m.Key), len(m.QueryPrefix), len(m.PassagePrefix)) > maxSettingBytes:
+		return wire.Errorf(wire.CodeBadRequest, "the URL, name, key and prefixes of an embedding model may each have at most %d bytes", maxSettingBytes)
 	case llm.CheckQuery(m.URL) != nil:
 		return wire.Errorf(wire.CodeBadRequest, "invalid URL of an embedding model: %v", llm.CheckQuery(m.URL))
 	case strings.Contains(m.URL, "@"): // the value is not shown, since it may hold a secret
@@ -88,6 +94,7 @@ func (c *appCopy) status() admin.EmbeddingStatus {
 	m := c.state.model
 	pending, total := c.state.pending()
 	status := admin.EmbeddingStatus{URL: m.URL, Model: m.Model, HasKey: m.Key != "", Dimensions: m.dimensions, Embedded: total - len(pending), Pending: len(pending)}
+	status.QueryPrefix, status.PassagePrefix = m.QueryPrefix, m.PassagePrefix
 	if len(pending) > 0 {
 		status.Failure = c.embedder.failure
 	}
@@ -97,8 +104,8 @@ func (c *appCopy) status() admin.EmbeddingStatus {
 // embed returns the vector of each text. Models differ in how much input they take and in how
 // servers report that, so after a rejection it sends the texts singly, and shortens those that are
 // rejected again. A server's own failure never shortens a text.
-func (s *Service) embed(ctx context.Context, app string, m model, texts []string) ([]textindex.Vector, error) {
-	vectors, err := s.callModel(ctx, app, m, texts)
+func (s *Service) embed(ctx context.Context, app string, m model, prefix string, texts []string) ([]textindex.Vector, error) {
+	vectors, err := s.callModel(ctx, app, m, prefix, texts)
 	e, ok := errors.AsType[*llm.Error](err)
 	rejected := ok && (e.Kind == llm.ContextOverflow || e.RefusesContent())
 	if !rejected && (!ok || e.Kind != llm.Server) { // some servers fail only on batches
@@ -108,10 +115,10 @@ func (s *Service) embed(ctx context.Context, app string, m model, texts []string
 		if !rejected || len(texts[0]) <= minInputBytes {
 			return nil, err
 		}
-		return s.embed(ctx, app, m, []string{cut(texts[0], len(texts[0])*2/3)})
+		return s.embed(ctx, app, m, prefix, []string{cut(texts[0], len(texts[0])*2/3)})
 	}
 	for _, text := range texts {
-		one, err := s.embed(ctx, app, m, []string{text})
+		one, err := s.embed(ctx, app, m, prefix, []string{text})
 		if err != nil {
 			return nil, err
 		}
@@ -120,12 +127,16 @@ func (s *Service) embed(ctx context.Context, app string, m model, texts []string
 	return vectors, nil
 }
 
-func (s *Service) callModel(ctx context.Context, app string, m model, texts []string) (vectors []textindex.Vector, err error) {
+func (s *Service) callModel(ctx context.Context, app string, m model, prefix string, texts []string) (vectors []textindex.Vector, err error) {
 	if err := s.cfg.Usage.AdmitTokens(app); err != nil {
 		return nil, err
 	}
 	client := llm.Client{BaseURL: m.URL, Key: m.Key, HTTP: s.cfg.HTTP}
-	embeddings, tokens, err := client.Embed(ctx, m.Model, texts)
+	inputs := make([]string, len(texts))
+	for i, text := range texts {
+		inputs[i] = prefix + text
+	}
+	embeddings, tokens, err := client.Embed(ctx, m.Model, inputs)
 	if s.cfg.Usage.CountTokens(app, tokens, 0); err != nil {
 		return nil, err
 	}

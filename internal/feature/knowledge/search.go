@@ -80,7 +80,7 @@ func (s *Service) search(ctx context.Context, a admin.SearchKnowledgeArgs, earli
 	}
 	if m.id != 0 {
 		embedCtx, cancel := context.WithTimeout(ctx, queryTimeout)
-		vectors, err := s.embed(embedCtx, a.App, m, append([]string{q.Text}, earlier[:min(len(earlier), MaxEmbeddedTurns)]...))
+		vectors, err := s.embed(embedCtx, a.App, m, m.QueryPrefix, append([]string{q.Text}, earlier[:min(len(earlier), MaxEmbeddedTurns)]...))
 		if cancel(); err != nil {
 			result.Warning = cmp.Or(result.Warning, "searched by words only: "+describe(err))
 		} else {

@@ -86,6 +86,11 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 	if !settings.Credentials.Has(d.Provider) {
 		return none, wire.Errorf(wire.CodeConflict, "app %q has not set up the push provider %s", p.App, d.Provider)
 	}
+	if d.Provider == provider.APNs {
+		if err := settings.Credentials.APNs.CheckTopic(d.Device); err != nil {
+			return none, wire.Errorf(wire.CodeConflict, "cannot register device %q: %v", a.Device, err)
+		}
+	}
 	devices, err := s.devices(ctx, p.App, user, settings.DeviceKey)
 	if err != nil {
 		return none, err

@@ -30,7 +30,7 @@ embeds them again; another key does not. The key is stored encrypted and is neve
 			if err := cli.RequireArgs("APP")(cmd, args); err != nil {
 				return err
 			}
-			if off && model.URL+model.Model+keyFile != "" || !off && (model.URL == "" || model.Model == "") {
+			if off && model.URL+model.Model+model.QueryPrefix+model.PassagePrefix+keyFile != "" || !off && (model.URL == "" || model.Model == "") {
 				return cli.Usagef("give either --embed-url and --embed-model, or --no-embeddings")
 			}
 			return nil
@@ -59,9 +59,11 @@ embeds them again; another key does not. The key is stored encrypted and is neve
 	f := cmd.Flags()
 	f.StringVar(&model.URL, "embed-url", "", "base URL of an OpenAI-compatible server")
 	f.StringVar(&model.Model, "embed-model", "", "name of the embedding model")
+	f.StringVar(&model.QueryPrefix, "query-prefix", "", `text before each query, such as "query: " for e5 models`)
+	f.StringVar(&model.PassagePrefix, "passage-prefix", "", `text before each passage, such as "passage: "; another one embeds them again`)
 	f.StringVar(&keyFile, "key-file", "", "file with the server's API key")
 	f.BoolVar(&off, "no-embeddings", false, "delete the model, its key and the vectors")
-	for _, flag := range []string{"embed-url", "embed-model"} {
+	for _, flag := range []string{"embed-url", "embed-model", "query-prefix", "passage-prefix"} {
 		cli.Must(cmd.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions))
 	}
 	return cmd

@@ -77,6 +77,7 @@ themselves, through an SDK.`,
 	flags.StringVar(&r.Auth, "auth", "", "webpush, unifiedpush: the subscription's authentication secret")
 	flags.StringVar(&subscription, "subscription", "", "webpush, unifiedpush: file with the JSON of a PushSubscription, which has the address and keys")
 	flags.StringVar(&r.Environment, "environment", "", "apns: production or sandbox (default: production)")
+	flags.StringVar(&r.Topic, "topic", "", "apns: the bundle ID (default: the app's first topic)")
 	flags.BoolVar(&r.FID, "fid", false, "fcm: the address is a Firebase installation ID")
 	flags.BoolVar(&r.Exclusive, "exclusive", false, "remove the devices with this address from the app's other users")
 	flags.BoolVar(&r.ThreadBadge, "thread-badge", false, "count unread thread replies in the badge")

@@ -22,14 +22,15 @@ func TestSetupRefusesMistakesBeforeConnecting(t *testing.T) {
 	for line, want := range map[string]string{
 		"setup huawei":  `unknown provider "huawei"`,
 		"setup webpush": "webpush requires --subject",
-		"setup unifiedpush --subject s --topic t":          "--topic does not apply to webpush",
-		apns + "--key-file key.p8":                         "requires --key-id",
-		apns + "--key-file cert.p12":                       "PKCS #12",
-		apns + "--key-file none.p8":                        "none.p8",
-		apns + "--key-file account.json --key-id ABC":      "with account.json: the APNs key is not complete PEM",
-		"setup fcm --service-account key.p8":               "with key.p8: the service account file is not a JSON key file",
-		"privacy all":                                      `unknown privacy level "all"`,
-		"register alice phone":                             "give --subscription, or",
+		"setup unifiedpush --subject s --topic t":       "--topic does not apply to webpush",
+		apns + "--key-file key.p8":                      "requires --key-id",
+		apns + "--key-file cert.p12":                    "PKCS #12",
+		apns + "--key-file none.p8":                     "none.p8",
+		apns + "--key-file account.json --key-id ABC":   "with account.json: the APNs key is not complete PEM",
+		"setup fcm --service-account key.p8":            "with key.p8: the service account file is not a JSON key file",
+		"setup webpush --subject s --key-file cert.p12": "PKCS #12",
+		"privacy all":          `unknown privacy level "all"`,
+		"register alice phone": "give --subscription, or",
 		"register alice phone --subscription account.json": "account.json is not a push subscription",
 		"test ": "must not be empty",
 	} {
@@ -48,6 +49,18 @@ func TestKeyFileFromWindows(t *testing.T) {
 	change, err := setupFlags{keyFile: file, teamID: pushtest.TeamID, topic: pushtest.Topic}.change(admin.PushAPNs)
 	if err != nil || change.APNs.KeyID != "ABC123DEFG" {
 		t.Errorf("got %v, want the key ID from the file's name", err)
+	}
+}
+
+func TestNodeThatIgnoresNewSettings(t *testing.T) {
+	mocks, file := pushtest.New(), filepath.Join(t.TempDir(), "AuthKey_ABC123DEFG.p8")
+	cli.Must(os.WriteFile(file, []byte(mocks.Setup().APNs.Key), 0o600))
+	flags := setupFlags{keyFile: file, subject: pushtest.Subject, teamID: pushtest.TeamID, topic: pushtest.Topic + ",com.example.beta"}
+	old := admin.PushConfigInfo{WebPush: &mocks.Credentials().WebPush.WebPushInfo, APNs: &mocks.Credentials().APNs.APNsInfo}
+	for _, provider := range []string{admin.PushWebPush, admin.PushAPNs} {
+		if change, err := flags.change(provider); err != nil || !ignored(change, old) {
+			t.Errorf("%s: the ignored setting was not noticed: %v", provider, err)
+		}
 	}
 }
 

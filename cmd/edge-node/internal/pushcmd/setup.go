@@ -2,11 +2,13 @@ package pushcmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -25,7 +27,7 @@ type setupFlags struct {
 
 // providerFlags lists the flags of each provider, and whether they are required.
 var providerFlags = map[string]map[string]bool{
-	push.WebPush: {"subject": true},
+	push.WebPush: {"subject": true, "key-file": false},
 	push.APNs:    {"key-file": true, "key-id": false, "team-id": true, "topic": true, "url": false},
 	push.FCM:     {"service-account": true, "url": false},
 	push.Other:   {},
@@ -41,7 +43,7 @@ func (a *app) setupCommand() *cobra.Command {
 		Long: `Set up a push provider for an app, or replace its settings. Keys are stored encrypted
 and are never shown again. PROVIDER is one of:
 
-  webpush  browsers and UnifiedPush; the app's VAPID key is generated once
+  webpush  browsers and UnifiedPush; the app's VAPID key is generated once, or imported
   apns     Apple devices
   fcm      Firebase Cloud Messaging
   other    no key; lets devices register for the "offline" webhook`,
@@ -65,13 +67,13 @@ and are never shown again. PROVIDER is one of:
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.subject, "subject", "", "webpush: your contact for push services, a mailto: address or an https: URL")
-	flags.StringVar(&f.keyFile, "key-file", "", "apns: the .p8 file with the signing key")
+	flags.StringVar(&f.keyFile, "key-file", "", "apns: the .p8 file with the signing key; webpush: a private VAPID key in base64url or PEM, which replaces the app's")
 	flags.StringVar(&f.keyID, "key-id", "", "apns: the key's ID (default: from a file name such as AuthKey_ID.p8)")
 	flags.StringVar(&f.teamID, "team-id", "", "apns: the ID of the developer team")
-	flags.StringVar(&f.topic, "topic", "", "apns: the app's bundle ID")
+	flags.StringVar(&f.topic, "topic", "", "apns: the app's bundle ID, or several with commas; the first is the default for devices")
 	flags.StringVar(&f.serviceAccount, "service-account", "", "fcm: the JSON key file of a service account")
 	flags.StringVar(&f.url, "url", "", "apns, fcm: a server to use in place of the provider's")
-	cli.Must(cmd.MarkFlagFilename("key-file", "p8"))
+	cli.Must(cmd.MarkFlagFilename("key-file"))
 	cli.Must(cmd.MarkFlagFilename("service-account", "json"))
 	return cmd
 }
@@ -102,6 +104,17 @@ func (f setupFlags) change(provider string) (c admin.PushChange, err error) {
 	switch provider {
 	case push.WebPush:
 		c.WebPush = &admin.WebPushSetup{Subject: f.subject}
+		if f.keyFile == "" {
+			break
+		}
+		key, err := textfile.ReadPEM(f.keyFile)
+		if err != nil {
+			return c, err
+		}
+		c.WebPush.PrivateKey = string(key)
+		if _, err := push.ParseVAPIDKey(c.WebPush.PrivateKey); err != nil {
+			return c, fmt.Errorf("cannot set up webpush with %s: %w", f.keyFile, err)
+		}
 	case push.APNs:
 		key, err := textfile.ReadPEM(f.keyFile)
 		if err != nil {
@@ -113,7 +126,11 @@ func (f setupFlags) change(provider string) (c admin.PushChange, err error) {
 		if f.keyID == "" {
 			return c, cli.Usagef("apns requires --key-id, because the name of %s does not contain it", f.keyFile)
 		}
-		c.APNs = &admin.APNsSetup{Key: string(key), KeyID: f.keyID, TeamID: f.teamID, Topic: f.topic, URL: f.url}
+		topics := strings.Split(f.topic, ",")
+		c.APNs = &admin.APNsSetup{Key: string(key), KeyID: f.keyID, TeamID: f.teamID, Topic: topics[0], URL: f.url}
+		if len(topics) > 1 {
+			c.APNs.OtherTopics = new(topics[1:])
+		}
 		if _, err := push.NewAPNsKey(*c.APNs); err != nil {
 			return c, fmt.Errorf("cannot set up apns with %s: %w", f.keyFile, err)
 		}
@@ -188,7 +205,20 @@ func (a *app) configure(cmd *cobra.Command, change admin.PushChange) error {
 	if err != nil {
 		return err
 	}
+	if ignored(change, info) {
+		return errors.New("the node ignored the VAPID key or the further topics: upgrade it, and repeat the command")
+	}
 	return a.printConfig(info)
+}
+
+// ignored reports whether a node has dropped the fields of a change that release 0.3.0 lacks.
+func ignored(change admin.PushChange, result admin.PushConfigInfo) bool {
+	if c := change.WebPush; c != nil && c.PrivateKey != "" {
+		raw, _ := push.ParseVAPIDKey(c.PrivateKey) // checked when it was read
+		key, err := push.NewVAPID(c.Subject, raw)
+		return err != nil || key.PublicKey != result.WebPush.PublicKey
+	}
+	return change.APNs != nil && change.APNs.OtherTopics != nil && result.APNs.OtherTopics == nil
 }
 
 func (a *app) printConfig(info admin.PushConfigInfo) error {
@@ -210,7 +240,7 @@ func (a *app) printConfig(info admin.PushConfigInfo) error {
 		webPush = fmt.Sprintf("subject %s, public key %s", p.Subject, p.PublicKey)
 	}
 	if p := info.APNs; p != nil {
-		apns = fmt.Sprintf("topic %s, team %s, key %s%s", p.Topic, p.TeamID, p.KeyID, at(p.URL))
+		apns = fmt.Sprintf("topic %s, team %s, key %s%s", strings.Join(p.Topics(), ","), p.TeamID, p.KeyID, at(p.URL))
 	}
 	if p := info.FCM; p != nil {
 		fcm = fmt.Sprintf("project %s, account %s%s", p.ProjectID, p.ClientEmail, at(p.URL))

@@ -89,6 +89,9 @@ func apnsPayload(n Notification) []byte {
 }
 
 func (s *Sender) sendAPNs(ctx context.Context, key *APNsKey, d Device, n Notification) Result {
+	if err := key.CheckTopic(d); err != nil {
+		return rejected("%v", err)
+	}
 	payload, err := fit(n, maxPayloadBytes, apnsPayload)
 	if err != nil {
 		return rejected("%v", err)
@@ -106,7 +109,7 @@ func (s *Sender) sendAPNs(ctx context.Context, key *APNsKey, d Device, n Notific
 		header := http.Header{}
 		header.Set("Authorization", "bearer "+bearer)
 		header.Set("Content-Type", "application/json")
-		header.Set("Apns-Topic", key.Topic)
+		header.Set("Apns-Topic", cmp.Or(d.Topic, key.Topic))
 		for name, value := range apnsHeaders(n, s.cfg.Now()) {
 			header.Set(name, value)
 		}

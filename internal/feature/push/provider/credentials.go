@@ -4,17 +4,13 @@ import (
 	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"net/mail"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,6 +23,8 @@ const (
 	MaxKeyFileBytes = 16 << 10
 	// maxSettingBytes limits a subject, a topic and a server's URL.
 	maxSettingBytes = 255
+	// maxTopics limits the APNs topics of an app.
+	maxTopics = 32
 	// minRSABits and maxRSABits limit the key of a service account; larger keys sign too slowly.
 	minRSABits, maxRSABits = 2048, 4096
 
@@ -72,58 +70,6 @@ type keyID [sha256.Size]byte
 
 func newKeyID(parts ...any) keyID { return sha256.Sum256(encodeJSON(parts)) }
 
-// VAPID identifies an app to Web Push services (RFC 8292).
-type VAPID struct {
-	admin.WebPushInfo
-	id  keyID
-	key *ecdsa.PrivateKey
-}
-
-// GenerateVAPIDKey returns a private key for NewVAPID.
-func GenerateVAPIDKey() ([]byte, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	return key.Bytes()
-}
-
-// NewVAPID checks a subject and combines it with a private key.
-func NewVAPID(subject string, privateKey []byte) (*VAPID, error) {
-	if err := checkSubject(subject); err != nil {
-		return nil, err
-	}
-	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), privateKey)
-	if err != nil {
-		return nil, errors.New("invalid VAPID key")
-	}
-	public, err := key.PublicKey.Bytes()
-	info := admin.WebPushInfo{Subject: subject, PublicKey: base64.RawURLEncoding.EncodeToString(public)}
-	return &VAPID{info, newKeyID(subject, privateKey), key}, err
-}
-
-// privateDomains are top-level domains that nobody can contact from the internet.
-var privateDomains = []string{"localhost", "local", "localdomain", "internal", "invalid", "test", "example", "lan", "arpa"}
-
-func checkSubject(subject string) error {
-	var host string
-	if address, ok := strings.CutPrefix(subject, "mailto:"); ok {
-		if parsed, err := mail.ParseAddress(address); err == nil && parsed.Address == address {
-			host = address[strings.LastIndex(address, "@")+1:]
-		}
-	} else if u, err := parseURL(subject); err == nil && u.Scheme == "https" {
-		host = u.Hostname()
-	}
-	if host == "" || len(subject) > maxSettingBytes || strings.Contains(subject, " ") {
-		return fmt.Errorf("invalid subject %.80q: give a contact for push services, as mailto:NAME@DOMAIN or https://DOMAIN, of at most %d bytes", subject, maxSettingBytes)
-	}
-	labels := strings.Split(strings.ToLower(strings.TrimSuffix(host, ".")), ".")
-	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil || len(labels) < 2 || slices.Contains(privateDomains, labels[len(labels)-1]) {
-		return fmt.Errorf("invalid subject %q: use a public domain, because Apple's push service refuses contacts such as localhost", subject)
-	}
-	return nil
-}
-
 // APNsKey is a signing key of an Apple developer team, for one app.
 type APNsKey struct {
 	admin.APNsInfo
@@ -151,15 +97,30 @@ func NewAPNsKey(setup admin.APNsSetup) (*APNsKey, error) {
 		return nil, fmt.Errorf("invalid APNs key ID %.20q: it has 10 capital letters and digits, as in the name of the .p8 file", setup.KeyID)
 	case !appleID.MatchString(setup.TeamID):
 		return nil, fmt.Errorf("invalid APNs team ID %.20q: it has 10 capital letters and digits", setup.TeamID)
-	case !bundleID.MatchString(setup.Topic) || len(setup.Topic) > maxSettingBytes:
-		return nil, fmt.Errorf("invalid APNs topic %.80q: give the app's bundle ID, such as com.example.chat", setup.Topic)
 	}
 	url, err := serverURL("the APNs URL", setup.URL)
 	if err != nil {
 		return nil, err
 	}
-	info := admin.APNsInfo{TeamID: setup.TeamID, KeyID: setup.KeyID, Topic: setup.Topic, URL: url}
+	info := admin.APNsInfo{TeamID: setup.TeamID, KeyID: setup.KeyID, Topic: setup.Topic, URL: url, OtherTopics: setup.OtherTopics}
+	topics := info.Topics()
+	if len(topics) > maxTopics {
+		return nil, fmt.Errorf("there are %d APNs topics, and the limit is %d", len(topics), maxTopics)
+	}
+	for _, topic := range topics {
+		if !bundleID.MatchString(topic) || len(topic) > maxSettingBytes {
+			return nil, fmt.Errorf("invalid APNs topic %.80q: give the app's bundle ID, such as com.example.chat", topic)
+		}
+	}
 	return &APNsKey{info, newKeyID(setup), key}, nil
+}
+
+// CheckTopic refuses a device whose topic the app does not list. The key may be valid for all apps of its team.
+func (k *APNsKey) CheckTopic(d Device) error {
+	if d.Topic != "" && !slices.Contains(k.Topics(), d.Topic) {
+		return fmt.Errorf("the APNs topic %.80q is not in the app's push settings", d.Topic)
+	}
+	return nil
 }
 
 // ServiceAccount is a Google service account that may send through FCM.
@@ -225,7 +186,10 @@ func parsePrivateKey(text string) (key any, err error) {
 	if len(text) > MaxKeyFileBytes {
 		return nil, fmt.Errorf("is larger than %d bytes", MaxKeyFileBytes)
 	}
-	block, _ := pem.Decode([]byte(strings.TrimSpace(text)))
+	block, rest := pem.Decode([]byte(strings.TrimSpace(text)))
+	if block != nil && block.Type == "EC PARAMETERS" { // from openssl ecparam -genkey
+		block, _ = pem.Decode(rest)
+	}
 	switch {
 	case block == nil:
 		return nil, errors.New("is not complete PEM text from BEGIN PRIVATE KEY to END PRIVATE KEY")

@@ -51,11 +51,15 @@ type Device struct {
 	// Registered is when this registration was stored.
 	Registered  time.Time `json:"registered"`
 	ThreadBadge bool      `json:"thread_badge,omitzero"`
+	Topic       string    `json:"topic,omitempty"`
 }
 
 // NewDevice returns the device that a client registers, or what is wrong with it.
 func NewDevice(r admin.PushRegistration, now time.Time) (Device, error) {
-	d := Device{Provider: r.Provider, Address: r.Address, P256dh: r.P256dh, Auth: r.Auth, Environment: r.Environment, FID: r.FID, Registered: now, ThreadBadge: r.ThreadBadge}
+	d := Device{
+		Provider: r.Provider, Address: r.Address, P256dh: r.P256dh, Auth: r.Auth, Environment: r.Environment, FID: r.FID,
+		Registered: now, ThreadBadge: r.ThreadBadge, Topic: r.Topic,
+	}
 	if d.Provider == APNs {
 		d.Address, d.Environment = strings.ToLower(d.Address), cmp.Or(d.Environment, Production)
 	}
@@ -87,6 +91,8 @@ func (d Device) Validate() error {
 		return fmt.Errorf("environment is for apns, not for %s", d.Provider)
 	case d.Environment != "" && d.Environment != Production && d.Environment != Sandbox:
 		return fmt.Errorf("unknown environment %.40q: use production or sandbox", d.Environment)
+	case d.Provider != APNs && d.Topic != "":
+		return fmt.Errorf("topic is for apns, not for %s", d.Provider)
 	case d.Provider != FCM && d.FID:
 		return fmt.Errorf("fid is for fcm, not for %s", d.Provider)
 	case d.Provider == APNs && !apnsToken.MatchString(d.Address):
@@ -121,7 +127,7 @@ func (d Device) AcceptsClear() bool { return d.Provider != WebPush && d.Provider
 
 // Describe returns what the API shows of the device with the given name.
 func (d Device) Describe(name string) admin.PushDevice {
-	info := admin.PushDevice{Device: name, Provider: d.Provider, Environment: d.Environment, RegisteredMs: d.Registered.UnixMilli(), ThreadBadge: d.ThreadBadge}
+	info := admin.PushDevice{Device: name, Provider: d.Provider, Environment: d.Environment, RegisteredMs: d.Registered.UnixMilli(), ThreadBadge: d.ThreadBadge, Topic: d.Topic}
 	_, info.Host, _ = strings.Cut(d.Origin(), "://")
 	if d.Provider == Other {
 		info.Address = d.Address

@@ -1,6 +1,7 @@
 package pushtest
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -38,7 +39,7 @@ func (p *Providers) serveAPNs(w http.ResponseWriter, r *http.Request, body []byt
 	d, known := p.find(strings.TrimPrefix(r.URL.Path, apnsPath), provider.APNs)
 	reason := p.checkProviderToken(r)
 	if reason == "" {
-		reason = checkAPNsRequest(r.Header, body)
+		reason = checkAPNsRequest(r.Header, body, cmp.Or(d.Topic, Topic))
 	}
 	// Apple's servers each know the devices of one environment, and any other host knows both.
 	if reason == "" && (!known || strings.HasSuffix(r.Host, ".apple.com") && strings.Contains(r.Host, "sandbox") != (d.Environment == provider.Sandbox)) {
@@ -92,12 +93,12 @@ func (p *Providers) checkProviderToken(r *http.Request) string {
 }
 
 // checkAPNsRequest returns the reason to refuse the headers or the payload, or "".
-func checkAPNsRequest(h http.Header, body []byte) string {
+func checkAPNsRequest(h http.Header, body []byte, topic string) string {
 	_, expirationErr := strconv.ParseUint("0"+h.Get("Apns-Expiration"), 10, 32)
 	switch kind, priority := h.Get("Apns-Push-Type"), h.Get("Apns-Priority"); {
 	case h.Get("Apns-Topic") == "":
 		return "MissingTopic"
-	case h.Get("Apns-Topic") != Topic:
+	case h.Get("Apns-Topic") != topic:
 		return "DeviceTokenNotForTopic"
 	case kind != "alert" && kind != "background":
 		return "InvalidPushType"

@@ -90,7 +90,7 @@ func (p *Providers) NewDevice(providerName string) provider.Device {
 	return p.Add(provider.Device{Provider: providerName})
 }
 
-// Add is like NewDevice, but keeps the Environment and FID of d. The Address of a Web Push or
+// Add is like NewDevice, but keeps the Environment, Topic and FID of d. The Address of a Web Push or
 // UnifiedPush device may be the origin of its push server, such as "https://slow.test".
 func (p *Providers) Add(d provider.Device) provider.Device {
 	secret := make([]byte, 32)
@@ -120,7 +120,7 @@ func (p *Providers) Add(d provider.Device) provider.Device {
 
 // Registration returns what a client sends to register d.
 func Registration(d provider.Device) admin.PushRegistration {
-	return admin.PushRegistration{Provider: d.Provider, Address: d.Address, P256dh: d.P256dh, Auth: d.Auth, Environment: d.Environment, FID: d.FID, ThreadBadge: d.ThreadBadge}
+	return admin.PushRegistration{Provider: d.Provider, Address: d.Address, P256dh: d.P256dh, Auth: d.Auth, Environment: d.Environment, FID: d.FID, ThreadBadge: d.ThreadBadge, Topic: d.Topic}
 }
 
 // Expire makes the provider report that d is gone, as after the app is uninstalled.

@@ -51,6 +51,12 @@ func (d document) apply(c admin.PushChange) (_ document, err error) {
 	default:
 		return d, fmt.Errorf("unknown privacy level %.40q: use text, sender, none or default", c.Privacy)
 	}
+	if c.WebPush != nil && c.WebPush.PrivateKey != "" {
+		if d.VAPIDKey, err = provider.ParseVAPIDKey(c.WebPush.PrivateKey); err != nil {
+			return d, err
+		}
+		c.WebPush = &admin.WebPushSetup{Subject: c.WebPush.Subject}
+	}
 	d.WebPush, d.APNs, d.FCM = cmp.Or(c.WebPush, d.WebPush), cmp.Or(c.APNs, d.APNs), cmp.Or(c.FCM, d.FCM)
 	for _, providerName := range c.Remove {
 		var isSet bool

@@ -2,6 +2,9 @@ package setup
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
@@ -44,6 +47,33 @@ func TestGeneratedKeysNeverChange(t *testing.T) {
 	}
 	if got, _ := json.Marshal(Settings{}.forClients()); string(got) != `{"key":"","providers":[]}` {
 		t.Errorf("without settings, clients get %s", got)
+	}
+}
+
+func TestImportedVAPIDKey(t *testing.T) {
+	source, want := applied(t, document{}, pushtest.New().Setup())
+	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), source.VAPIDKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	importing := func(text string) admin.PushChange {
+		return admin.PushChange{WebPush: &admin.WebPushSetup{Subject: pushtest.Subject, PrivateKey: text}}
+	}
+	const parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
+	generated, _ := applied(t, document{}, importing(""))
+	for _, text := range []string{
+		base64.RawURLEncoding.EncodeToString(source.VAPIDKey), base64.StdEncoding.EncodeToString(source.VAPIDKey) + "\r\n",
+		pushtest.PEM(key), parameters + pushtest.PEM(key),
+	} {
+		d, _ := applied(t, generated, importing(text))
+		if _, got := applied(t, d, importing("")); got.forClients().Key != want.forClients().Key {
+			t.Errorf("the key %q was not imported and kept", text)
+		}
+	}
+	for _, text := range []string{want.forClients().Key, strings.Repeat("A", 43), "vapid.pem", parameters, "\n"} {
+		if _, err := generated.apply(importing(text)); err == nil || strings.Contains(err.Error(), text) {
+			t.Errorf("%q: got %v, want an error that does not quote it", text, err)
+		}
 	}
 }
 

@@ -84,6 +84,11 @@ func (s *Service) check(ctx context.Context, p relay.Peer, a admin.ConfigurePush
 	if err != nil {
 		return badRequest(err)
 	}
+	if key := settings.Credentials.APNs; key != nil && len(key.Topics()) > 1 {
+		if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "a second APNs topic"); err != nil {
+			return err
+		}
+	}
 	// This only reports a mistake early. Each request is checked again when it connects.
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

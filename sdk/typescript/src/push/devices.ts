@@ -15,6 +15,8 @@ export interface Device {
   auth?: string
   /** For `apns`. Default: `production`. */
   environment?: 'production' | 'sandbox'
+  /** For `apns`: the bundle ID, if the app has several. */
+  topic?: string
   /** For `fcm`: the address is a Firebase installation ID. */
   fid?: boolean
   /** Removes this address from the app's other users. Set it unless several users can be signed in at once. */
@@ -30,6 +32,7 @@ export interface DeviceInfo {
   /** The push server of a `webpush` or `unifiedpush` device. */
   host?: string
   environment?: string
+  topic?: string
   address?: string
   /** When it was last registered, in Unix milliseconds. */
   registered_ms: number

@@ -142,5 +142,8 @@ const setModel = (app: string, old: EmbeddingModel) =>
       key: password('API key', { hint: old.hasKey ? 'Enter the key again: saving replaces the stored one.' : undefined }),
     },
     submit: 'Save',
-    run: (values) => call('KnowledgeService/SetEmbeddingModel', { app, ...values }),
+    run: (values) => {
+      const prefixes = values.model === old.model && { queryPrefix: old.queryPrefix, passagePrefix: old.passagePrefix }
+      return call('KnowledgeService/SetEmbeddingModel', { app, ...values, ...prefixes })
+    },
   })

@@ -27,6 +27,9 @@ final class PushTarget {
 
   /// Returns a target whose badge counts unread thread replies. Use it if your app can mark threads as read.
   PushTarget withThreadBadge() => PushTarget._({..._fields, 'thread_badge': true});
+
+  /// Returns an APNs target that names its bundle ID. Use it if the app has several.
+  PushTarget withTopic(String bundleId) => PushTarget._({..._fields, 'topic': bundleId});
 }
 
 /// A registered device. [host] is the push server of a Web Push or UnifiedPush device.

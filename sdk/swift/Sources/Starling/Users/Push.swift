@@ -28,6 +28,9 @@ public struct PushTarget: Sendable, CustomStringConvertible {
     /// Returns a target whose badge counts unread thread replies. Use it if your app can mark threads as read.
     public func withThreadBadge() -> PushTarget { PushTarget(fields: fields.merging(["thread_badge": true]) { $1 }) }
 
+    /// Returns an APNs target that names its bundle ID. Use it if the app has several.
+    public func withTopic(_ bundleId: String) -> PushTarget { PushTarget(fields: fields.merging(["topic": .string(bundleId)]) { $1 }) }
+
     public var description: String { "PushTarget(\(fields["provider"]?.stringValue ?? ""))" }
 }
 

@@ -1152,6 +1152,8 @@ export interface EmbeddingModel {
     pendingPassages: number;
     /** Why the last attempt of the responding node to embed them failed. */
     failure: string;
+    queryPrefix: string;
+    passagePrefix: string;
 }
 /** GetEmbeddingModelRequest asks for an app's embedding model. */
 export interface GetEmbeddingModelRequest {
@@ -1165,6 +1167,10 @@ export interface SetEmbeddingModelRequest {
     model: string;
     /** The provider's API key. */
     key: string;
+    /** Precedes each query, for models such as e5. Prefixes need feature level 4. */
+    queryPrefix: string;
+    /** Precedes each passage. Changing it embeds all documents again. */
+    passagePrefix: string;
 }
 /** ListHooksRequest requests all hooks of an app. */
 export interface ListHooksRequest {
@@ -2767,6 +2773,7 @@ export interface ApnsConfig {
     keyId: string;
     topic: string;
     url: string;
+    otherTopics: string[];
 }
 /** FcmConfig describes the settings for Firebase Cloud Messaging. */
 export interface FcmConfig {
@@ -2787,10 +2794,12 @@ export interface ConfigurePushRequest {
     /** Providers to turn off: webpush, apns or fcm. Their devices stay registered. */
     remove: string[];
 }
-/** WebPushSetup turns on Web Push and UnifiedPush. The VAPID key is generated once. */
+/** WebPushSetup turns on Web Push and UnifiedPush. */
 export interface WebPushSetup {
     /** Whom push services can contact: a mailto: address or an https: URL, at a public domain. */
     subject: string;
+    /** Replaces the app's VAPID key, which is otherwise generated once. In base64url or PEM. Subscriptions of another key stop working. */
+    privateKey: string;
 }
 /** ApnsSetup turns on APNs. */
 export interface ApnsSetup {
@@ -2802,6 +2811,8 @@ export interface ApnsSetup {
     topic: string;
     /** Replaces Apple's servers, in both environments. */
     url: string;
+    /** Further bundle IDs of the team that a device may name. Needs feature level 4. */
+    otherTopics: string[];
 }
 /** FcmSetup turns on FCM. */
 export interface FcmSetup {
@@ -2841,6 +2852,8 @@ export interface RegisterPushDeviceRequest {
     exclusive: boolean;
     /** Counts unread thread replies in the badge. Set it if the app can mark threads as read. */
     threadBadge: boolean;
+    /** For apns: the bundle ID. Defaults to the topic of the app's settings. */
+    topic: string;
 }
 /** PushDevice describes a registered device. */
 export interface PushDevice {
@@ -2856,6 +2869,8 @@ export interface PushDevice {
     incomplete: boolean;
     /** The badge counts unread thread replies. */
     threadBadge: boolean;
+    /** The bundle ID that an apns device has named. */
+    topic: string;
 }
 /** UnregisterPushDeviceRequest names a device. */
 export interface UnregisterPushDeviceRequest {

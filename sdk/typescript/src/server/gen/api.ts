@@ -1263,6 +1263,8 @@ export interface EmbeddingModel {
   pendingPassages: number
   /** Why the last attempt of the responding node to embed them failed. */
   failure: string
+  queryPrefix: string
+  passagePrefix: string
 }
 
 /** GetEmbeddingModelRequest asks for an app's embedding model. */
@@ -1278,6 +1280,10 @@ export interface SetEmbeddingModelRequest {
   model: string
   /** The provider's API key. */
   key: string
+  /** Precedes each query, for models such as e5. Prefixes need feature level 4. */
+  queryPrefix: string
+  /** Precedes each passage. Changing it embeds all documents again. */
+  passagePrefix: string
 }
 
 /** ListHooksRequest requests all hooks of an app. */
@@ -3070,6 +3076,7 @@ export interface ApnsConfig {
   keyId: string
   topic: string
   url: string
+  otherTopics: string[]
 }
 
 /** FcmConfig describes the settings for Firebase Cloud Messaging. */
@@ -3093,10 +3100,12 @@ export interface ConfigurePushRequest {
   remove: string[]
 }
 
-/** WebPushSetup turns on Web Push and UnifiedPush. The VAPID key is generated once. */
+/** WebPushSetup turns on Web Push and UnifiedPush. */
 export interface WebPushSetup {
   /** Whom push services can contact: a mailto: address or an https: URL, at a public domain. */
   subject: string
+  /** Replaces the app's VAPID key, which is otherwise generated once. In base64url or PEM. Subscriptions of another key stop working. */
+  privateKey: string
 }
 
 /** ApnsSetup turns on APNs. */
@@ -3109,6 +3118,8 @@ export interface ApnsSetup {
   topic: string
   /** Replaces Apple's servers, in both environments. */
   url: string
+  /** Further bundle IDs of the team that a device may name. Needs feature level 4. */
+  otherTopics: string[]
 }
 
 /** FcmSetup turns on FCM. */
@@ -3152,6 +3163,8 @@ export interface RegisterPushDeviceRequest {
   exclusive: boolean
   /** Counts unread thread replies in the badge. Set it if the app can mark threads as read. */
   threadBadge: boolean
+  /** For apns: the bundle ID. Defaults to the topic of the app's settings. */
+  topic: string
 }
 
 /** PushDevice describes a registered device. */
@@ -3168,6 +3181,8 @@ export interface PushDevice {
   incomplete: boolean
   /** The badge counts unread thread replies. */
   threadBadge: boolean
+  /** The bundle ID that an apns device has named. */
+  topic: string
 }
 
 /** UnregisterPushDeviceRequest names a device. */

@@ -154,7 +154,7 @@ class WebPushConfig(Message[_WebPushConfigFields]):
         subject: str
         public_key: str
 
-_ApnsConfigFields: TypeAlias = Literal["team_id", "key_id", "topic", "url"]
+_ApnsConfigFields: TypeAlias = Literal["team_id", "key_id", "topic", "url", "other_topics"]
 
 class ApnsConfig(Message[_ApnsConfigFields]):
     """
@@ -181,9 +181,13 @@ class ApnsConfig(Message[_ApnsConfigFields]):
             ```proto
             string url = 4;
             ```
+        other_topics:
+            ```proto
+            repeated string other_topics = 5;
+            ```
     """
 
-    __slots__ = ("team_id", "key_id", "topic", "url")
+    __slots__ = ("team_id", "key_id", "topic", "url", "other_topics")
 
     if TYPE_CHECKING:
 
@@ -194,6 +198,7 @@ class ApnsConfig(Message[_ApnsConfigFields]):
             key_id: str = "",
             topic: str = "",
             url: str = "",
+            other_topics: list[str] | None = None,
         ) -> None:
             pass
 
@@ -201,6 +206,7 @@ class ApnsConfig(Message[_ApnsConfigFields]):
         key_id: str
         topic: str
         url: str
+        other_topics: list[str]
 
 _FcmConfigFields: TypeAlias = Literal["project_id", "client_email", "url"]
 
@@ -313,11 +319,11 @@ class ConfigurePushRequest(Message[_ConfigurePushRequestFields]):
         fcm: FcmSetup | None
         remove: list[str]
 
-_WebPushSetupFields: TypeAlias = Literal["subject"]
+_WebPushSetupFields: TypeAlias = Literal["subject", "private_key"]
 
 class WebPushSetup(Message[_WebPushSetupFields]):
     """
-    WebPushSetup turns on Web Push and UnifiedPush. The VAPID key is generated once.
+    WebPushSetup turns on Web Push and UnifiedPush.
 
     ```proto
     message starling.api.v1.WebPushSetup
@@ -330,9 +336,16 @@ class WebPushSetup(Message[_WebPushSetupFields]):
             ```proto
             string subject = 1;
             ```
+        private_key:
+            Replaces the app's VAPID key, which is otherwise generated once. In base64url or PEM.
+            Subscriptions of another key stop working.
+
+            ```proto
+            string private_key = 2;
+            ```
     """
 
-    __slots__ = ("subject",)
+    __slots__ = ("subject", "private_key")
 
     if TYPE_CHECKING:
 
@@ -340,12 +353,14 @@ class WebPushSetup(Message[_WebPushSetupFields]):
             self,
             *,
             subject: str = "",
+            private_key: str = "",
         ) -> None:
             pass
 
         subject: str
+        private_key: str
 
-_ApnsSetupFields: TypeAlias = Literal["key", "key_id", "team_id", "topic", "url"]
+_ApnsSetupFields: TypeAlias = Literal["key", "key_id", "team_id", "topic", "url", "other_topics"]
 
 class ApnsSetup(Message[_ApnsSetupFields]):
     """
@@ -382,9 +397,15 @@ class ApnsSetup(Message[_ApnsSetupFields]):
             ```proto
             string url = 5;
             ```
+        other_topics:
+            Further bundle IDs of the team that a device may name. Needs feature level 4.
+
+            ```proto
+            repeated string other_topics = 6;
+            ```
     """
 
-    __slots__ = ("key", "key_id", "team_id", "topic", "url")
+    __slots__ = ("key", "key_id", "team_id", "topic", "url", "other_topics")
 
     if TYPE_CHECKING:
 
@@ -396,6 +417,7 @@ class ApnsSetup(Message[_ApnsSetupFields]):
             team_id: str = "",
             topic: str = "",
             url: str = "",
+            other_topics: list[str] | None = None,
         ) -> None:
             pass
 
@@ -404,6 +426,7 @@ class ApnsSetup(Message[_ApnsSetupFields]):
         team_id: str
         topic: str
         url: str
+        other_topics: list[str]
 
 _FcmSetupFields: TypeAlias = Literal["service_account", "url"]
 
@@ -505,7 +528,7 @@ class PushKey(Message[_PushKeyFields]):
         key: str
         providers: list[str]
 
-_RegisterPushDeviceRequestFields: TypeAlias = Literal["user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge"]
+_RegisterPushDeviceRequestFields: TypeAlias = Literal["user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge", "topic"]
 
 class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
     """
@@ -575,9 +598,15 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
             ```proto
             bool thread_badge = 10;
             ```
+        topic:
+            For apns: the bundle ID. Defaults to the topic of the app's settings.
+
+            ```proto
+            string topic = 11;
+            ```
     """
 
-    __slots__ = ("user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge")
+    __slots__ = ("user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge", "topic")
 
     if TYPE_CHECKING:
 
@@ -594,6 +623,7 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
             fid: bool = False,
             exclusive: bool = False,
             thread_badge: bool = False,
+            topic: str = "",
         ) -> None:
             pass
 
@@ -607,8 +637,9 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
         fid: bool
         exclusive: bool
         thread_badge: bool
+        topic: str
 
-_PushDeviceFields: TypeAlias = Literal["device", "provider", "host", "environment", "address", "registered", "incomplete", "thread_badge"]
+_PushDeviceFields: TypeAlias = Literal["device", "provider", "host", "environment", "address", "registered", "incomplete", "thread_badge", "topic"]
 
 class PushDevice(Message[_PushDeviceFields]):
     """
@@ -660,9 +691,15 @@ class PushDevice(Message[_PushDeviceFields]):
             ```proto
             bool thread_badge = 8;
             ```
+        topic:
+            The bundle ID that an apns device has named.
+
+            ```proto
+            string topic = 9;
+            ```
     """
 
-    __slots__ = ("device", "provider", "host", "environment", "address", "registered", "incomplete", "thread_badge")
+    __slots__ = ("device", "provider", "host", "environment", "address", "registered", "incomplete", "thread_badge", "topic")
 
     if TYPE_CHECKING:
 
@@ -677,6 +714,7 @@ class PushDevice(Message[_PushDeviceFields]):
             registered: Timestamp | None = None,
             incomplete: bool = False,
             thread_badge: bool = False,
+            topic: str = "",
         ) -> None:
             pass
 
@@ -688,6 +726,7 @@ class PushDevice(Message[_PushDeviceFields]):
         registered: Timestamp | None
         incomplete: bool
         thread_badge: bool
+        topic: str
 
 _UnregisterPushDeviceRequestFields: TypeAlias = Literal["user", "device"]
 
@@ -1241,7 +1280,7 @@ class QuietHours(Message[_QuietHoursFields]):
 
 
 _DESC = file_desc(
-    b'\n\npush.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"(\n\x14GetPushConfigRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app"\xeb\x01\n\nPushConfig\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07enabled\x18\x02 \x01(\x08R\x07enabled\x12\x18\n\x07privacy\x18\x03 \x01(\tR\x07privacy\x128\n\x07webpush\x18\x04 \x01(\x0b2\x1e.starling.api.v1.WebPushConfigR\x07webpush\x12/\n\x04apns\x18\x05 \x01(\x0b2\x1b.starling.api.v1.ApnsConfigR\x04apns\x12,\n\x03fcm\x18\x06 \x01(\x0b2\x1a.starling.api.v1.FcmConfigR\x03fcm"H\n\rWebPushConfig\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1d\n\npublic_key\x18\x02 \x01(\tR\tpublicKey"d\n\nApnsConfig\x12\x17\n\x07team_id\x18\x01 \x01(\tR\x06teamId\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x14\n\x05topic\x18\x03 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x04 \x01(\tR\x03url"_\n\tFcmConfig\x12\x1d\n\nproject_id\x18\x01 \x01(\tR\tprojectId\x12!\n\x0cclient_email\x18\x02 \x01(\tR\x0bclientEmail\x12\x10\n\x03url\x18\x03 \x01(\tR\x03url"\xf0\x01\n\x14ConfigurePushRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07privacy\x18\x02 \x01(\tR\x07privacy\x127\n\x07webpush\x18\x03 \x01(\x0b2\x1d.starling.api.v1.WebPushSetupR\x07webpush\x12.\n\x04apns\x18\x04 \x01(\x0b2\x1a.starling.api.v1.ApnsSetupR\x04apns\x12+\n\x03fcm\x18\x05 \x01(\x0b2\x19.starling.api.v1.FcmSetupR\x03fcm\x12\x16\n\x06remove\x18\x06 \x03(\tR\x06remove"(\n\x0cWebPushSetup\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject"u\n\tApnsSetup\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x17\n\x07team_id\x18\x03 \x01(\tR\x06teamId\x12\x14\n\x05topic\x18\x04 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x05 \x01(\tR\x03url"E\n\x08FcmSetup\x12\'\n\x0fservice_account\x18\x01 \x01(\tR\x0eserviceAccount\x12\x10\n\x03url\x18\x02 \x01(\tR\x03url"\x13\n\x11GetPushKeyRequest"9\n\x07PushKey\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\tproviders\x18\x02 \x03(\tR\tproviders"\x9e\x02\n\x19RegisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07address\x18\x04 \x01(\tR\x07address\x12\x16\n\x06p256dh\x18\x05 \x01(\tR\x06p256dh\x12\x12\n\x04auth\x18\x06 \x01(\tR\x04auth\x12 \n\x0benvironment\x18\x07 \x01(\tR\x0benvironment\x12\x10\n\x03fid\x18\x08 \x01(\x08R\x03fid\x12\x1c\n\texclusive\x18\t \x01(\x08R\texclusive\x12!\n\x0cthread_badge\x18\n \x01(\x08R\x0bthreadBadge"\x8f\x02\n\nPushDevice\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x12\n\x04host\x18\x03 \x01(\tR\x04host\x12 \n\x0benvironment\x18\x04 \x01(\tR\x0benvironment\x12\x18\n\x07address\x18\x05 \x01(\tR\x07address\x12:\n\nregistered\x18\x06 \x01(\x0b2\x1a.google.protobuf.TimestampR\nregistered\x12\x1e\n\nincomplete\x18\x07 \x01(\x08R\nincomplete\x12!\n\x0cthread_badge\x18\x08 \x01(\x08R\x0bthreadBadge"I\n\x1bUnregisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"8\n\x1cUnregisterPushDeviceResponse\x12\x18\n\x07removed\x18\x01 \x01(\x08R\x07removed",\n\x16ListPushDevicesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushDevicesResponse\x125\n\x07devices\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushDeviceR\x07devices"=\n\x0fTestPushRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"^\n\x10TestPushResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x126\n\x07results\x18\x02 \x03(\x0b2\x1c.starling.api.v1.PushOutcomeR\x07results"\x8c\x01\n\x0bPushOutcome\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n\x07took_ms\x18\x05 \x01(\rR\x06tookMs",\n\x16ListPushResultsRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushResultsResponse\x125\n\x07results\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushResultR\x07results"\xb6\x01\n\nPushResult\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x04 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n\x04kind\x18\x06 \x01(\tR\x04kind"/\n\x19GetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"\x83\x01\n\x19SetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n\x05level\x18\x02 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x03 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"e\n\x0fPushPreferences\x12\x14\n\x05level\x18\x01 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x02 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"Q\n\nQuietHours\x12\x14\n\x05start\x18\x01 \x01(\tR\x05start\x12\x10\n\x03end\x18\x02 \x01(\tR\x03end\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone2\x8e\x05\n\x0bPushService\x12S\n\rGetPushConfig\x12%.starling.api.v1.GetPushConfigRequest\x1a\x1b.starling.api.v1.PushConfig\x12S\n\rConfigurePush\x12%.starling.api.v1.ConfigurePushRequest\x1a\x1b.starling.api.v1.PushConfig\x12J\n\nGetPushKey\x12".starling.api.v1.GetPushKeyRequest\x1a\x18.starling.api.v1.PushKey\x12]\n\x12RegisterPushDevice\x12*.starling.api.v1.RegisterPushDeviceRequest\x1a\x1b.starling.api.v1.PushDevice\x12s\n\x14UnregisterPushDevice\x12,.starling.api.v1.UnregisterPushDeviceRequest\x1a-.starling.api.v1.UnregisterPushDeviceResponse\x12d\n\x0fListPushDevices\x12\'.starling.api.v1.ListPushDevicesRequest\x1a(.starling.api.v1.ListPushDevicesResponse\x12O\n\x08TestPush\x12 .starling.api.v1.TestPushRequest\x1a!.starling.api.v1.TestPushResponse2\xc3\x02\n\x13NotificationService\x12b\n\x12GetPushPreferences\x12*.starling.api.v1.GetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12b\n\x12SetPushPreferences\x12*.starling.api.v1.SetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12d\n\x0fListPushResults\x12\'.starling.api.v1.ListPushResultsRequest\x1a(.starling.api.v1.ListPushResultsResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
+    b'\n\npush.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"(\n\x14GetPushConfigRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app"\xeb\x01\n\nPushConfig\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07enabled\x18\x02 \x01(\x08R\x07enabled\x12\x18\n\x07privacy\x18\x03 \x01(\tR\x07privacy\x128\n\x07webpush\x18\x04 \x01(\x0b2\x1e.starling.api.v1.WebPushConfigR\x07webpush\x12/\n\x04apns\x18\x05 \x01(\x0b2\x1b.starling.api.v1.ApnsConfigR\x04apns\x12,\n\x03fcm\x18\x06 \x01(\x0b2\x1a.starling.api.v1.FcmConfigR\x03fcm"H\n\rWebPushConfig\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1d\n\npublic_key\x18\x02 \x01(\tR\tpublicKey"\x87\x01\n\nApnsConfig\x12\x17\n\x07team_id\x18\x01 \x01(\tR\x06teamId\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x14\n\x05topic\x18\x03 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x04 \x01(\tR\x03url\x12!\n\x0cother_topics\x18\x05 \x03(\tR\x0botherTopics"_\n\tFcmConfig\x12\x1d\n\nproject_id\x18\x01 \x01(\tR\tprojectId\x12!\n\x0cclient_email\x18\x02 \x01(\tR\x0bclientEmail\x12\x10\n\x03url\x18\x03 \x01(\tR\x03url"\xf0\x01\n\x14ConfigurePushRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07privacy\x18\x02 \x01(\tR\x07privacy\x127\n\x07webpush\x18\x03 \x01(\x0b2\x1d.starling.api.v1.WebPushSetupR\x07webpush\x12.\n\x04apns\x18\x04 \x01(\x0b2\x1a.starling.api.v1.ApnsSetupR\x04apns\x12+\n\x03fcm\x18\x05 \x01(\x0b2\x19.starling.api.v1.FcmSetupR\x03fcm\x12\x16\n\x06remove\x18\x06 \x03(\tR\x06remove"I\n\x0cWebPushSetup\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1f\n\x0bprivate_key\x18\x02 \x01(\tR\nprivateKey"\x98\x01\n\tApnsSetup\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x17\n\x07team_id\x18\x03 \x01(\tR\x06teamId\x12\x14\n\x05topic\x18\x04 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x05 \x01(\tR\x03url\x12!\n\x0cother_topics\x18\x06 \x03(\tR\x0botherTopics"E\n\x08FcmSetup\x12\'\n\x0fservice_account\x18\x01 \x01(\tR\x0eserviceAccount\x12\x10\n\x03url\x18\x02 \x01(\tR\x03url"\x13\n\x11GetPushKeyRequest"9\n\x07PushKey\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\tproviders\x18\x02 \x03(\tR\tproviders"\xb4\x02\n\x19RegisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07address\x18\x04 \x01(\tR\x07address\x12\x16\n\x06p256dh\x18\x05 \x01(\tR\x06p256dh\x12\x12\n\x04auth\x18\x06 \x01(\tR\x04auth\x12 \n\x0benvironment\x18\x07 \x01(\tR\x0benvironment\x12\x10\n\x03fid\x18\x08 \x01(\x08R\x03fid\x12\x1c\n\texclusive\x18\t \x01(\x08R\texclusive\x12!\n\x0cthread_badge\x18\n \x01(\x08R\x0bthreadBadge\x12\x14\n\x05topic\x18\x0b \x01(\tR\x05topic"\xa5\x02\n\nPushDevice\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x12\n\x04host\x18\x03 \x01(\tR\x04host\x12 \n\x0benvironment\x18\x04 \x01(\tR\x0benvironment\x12\x18\n\x07address\x18\x05 \x01(\tR\x07address\x12:\n\nregistered\x18\x06 \x01(\x0b2\x1a.google.protobuf.TimestampR\nregistered\x12\x1e\n\nincomplete\x18\x07 \x01(\x08R\nincomplete\x12!\n\x0cthread_badge\x18\x08 \x01(\x08R\x0bthreadBadge\x12\x14\n\x05topic\x18\t \x01(\tR\x05topic"I\n\x1bUnregisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"8\n\x1cUnregisterPushDeviceResponse\x12\x18\n\x07removed\x18\x01 \x01(\x08R\x07removed",\n\x16ListPushDevicesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushDevicesResponse\x125\n\x07devices\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushDeviceR\x07devices"=\n\x0fTestPushRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"^\n\x10TestPushResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x126\n\x07results\x18\x02 \x03(\x0b2\x1c.starling.api.v1.PushOutcomeR\x07results"\x8c\x01\n\x0bPushOutcome\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n\x07took_ms\x18\x05 \x01(\rR\x06tookMs",\n\x16ListPushResultsRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushResultsResponse\x125\n\x07results\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushResultR\x07results"\xb6\x01\n\nPushResult\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x04 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n\x04kind\x18\x06 \x01(\tR\x04kind"/\n\x19GetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"\x83\x01\n\x19SetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n\x05level\x18\x02 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x03 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"e\n\x0fPushPreferences\x12\x14\n\x05level\x18\x01 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x02 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"Q\n\nQuietHours\x12\x14\n\x05start\x18\x01 \x01(\tR\x05start\x12\x10\n\x03end\x18\x02 \x01(\tR\x03end\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone2\x8e\x05\n\x0bPushService\x12S\n\rGetPushConfig\x12%.starling.api.v1.GetPushConfigRequest\x1a\x1b.starling.api.v1.PushConfig\x12S\n\rConfigurePush\x12%.starling.api.v1.ConfigurePushRequest\x1a\x1b.starling.api.v1.PushConfig\x12J\n\nGetPushKey\x12".starling.api.v1.GetPushKeyRequest\x1a\x18.starling.api.v1.PushKey\x12]\n\x12RegisterPushDevice\x12*.starling.api.v1.RegisterPushDeviceRequest\x1a\x1b.starling.api.v1.PushDevice\x12s\n\x14UnregisterPushDevice\x12,.starling.api.v1.UnregisterPushDeviceRequest\x1a-.starling.api.v1.UnregisterPushDeviceResponse\x12d\n\x0fListPushDevices\x12\'.starling.api.v1.ListPushDevicesRequest\x1a(.starling.api.v1.ListPushDevicesResponse\x12O\n\x08TestPush\x12 .starling.api.v1.TestPushRequest\x1a!.starling.api.v1.TestPushResponse2\xc3\x02\n\x13NotificationService\x12b\n\x12GetPushPreferences\x12*.starling.api.v1.GetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12b\n\x12SetPushPreferences\x12*.starling.api.v1.SetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12d\n\x0fListPushResults\x12\'.starling.api.v1.ListPushResultsRequest\x1a(.starling.api.v1.ListPushResultsResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
     [
         timestamp_pb.desc(),
     ],

@@ -1192,6 +1192,8 @@ class KnowledgeService:
         url: str = "",
         model: str = "",
         key: str = "",
+        query_prefix: str = "",
+        passage_prefix: str = "",
     ) -> pb.EmbeddingModel:
         """Tests an embedding model, and sets it for all knowledge bases of the app. Another URL or model embeds
         all documents again.
@@ -1199,8 +1201,10 @@ class KnowledgeService:
         Args:
             url: The base URL of an OpenAI-compatible API, such as https://api.openai.com/v1.
             key: The provider's API key.
+            query_prefix: Precedes each query, for models such as e5. Prefixes need feature level 4.
+            passage_prefix: Precedes each passage. Changing it embeds all documents again.
         """
-        return self._transport.call(Method("starling.api.v1.KnowledgeService/SetEmbeddingModel", pb.EmbeddingModel, "once"), _build(pb.SetEmbeddingModelRequest, app=app, url=url, model=model, key=key))
+        return self._transport.call(Method("starling.api.v1.KnowledgeService/SetEmbeddingModel", pb.EmbeddingModel, "once"), _build(pb.SetEmbeddingModelRequest, app=app, url=url, model=model, key=key, query_prefix=query_prefix, passage_prefix=passage_prefix))
 
 
 class AppService:
@@ -2534,6 +2538,7 @@ class PushService:
         fid: bool = False,
         exclusive: bool = False,
         thread_badge: bool = False,
+        topic: str = "",
     ) -> pb.PushDevice:
         """Adds a device, or replaces the one with the same name.
 
@@ -2548,8 +2553,9 @@ class PushService:
             fid: For fcm: the address is a Firebase installation ID.
             exclusive: Removes the devices with this address from the app's other users.
             thread_badge: Counts unread thread replies in the badge. Set it if the app can mark threads as read.
+            topic: For apns: the bundle ID. Defaults to the topic of the app's settings.
         """
-        return self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge))
+        return self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge, topic=topic))
 
     def unregister_push_device(
         self,
@@ -4200,6 +4206,8 @@ class AsyncKnowledgeService:
         url: str = "",
         model: str = "",
         key: str = "",
+        query_prefix: str = "",
+        passage_prefix: str = "",
     ) -> pb.EmbeddingModel:
         """Tests an embedding model, and sets it for all knowledge bases of the app. Another URL or model embeds
         all documents again.
@@ -4207,8 +4215,10 @@ class AsyncKnowledgeService:
         Args:
             url: The base URL of an OpenAI-compatible API, such as https://api.openai.com/v1.
             key: The provider's API key.
+            query_prefix: Precedes each query, for models such as e5. Prefixes need feature level 4.
+            passage_prefix: Precedes each passage. Changing it embeds all documents again.
         """
-        return await self._transport.call(Method("starling.api.v1.KnowledgeService/SetEmbeddingModel", pb.EmbeddingModel, "once"), _build(pb.SetEmbeddingModelRequest, app=app, url=url, model=model, key=key))
+        return await self._transport.call(Method("starling.api.v1.KnowledgeService/SetEmbeddingModel", pb.EmbeddingModel, "once"), _build(pb.SetEmbeddingModelRequest, app=app, url=url, model=model, key=key, query_prefix=query_prefix, passage_prefix=passage_prefix))
 
 
 class AsyncAppService:
@@ -5542,6 +5552,7 @@ class AsyncPushService:
         fid: bool = False,
         exclusive: bool = False,
         thread_badge: bool = False,
+        topic: str = "",
     ) -> pb.PushDevice:
         """Adds a device, or replaces the one with the same name.
 
@@ -5556,8 +5567,9 @@ class AsyncPushService:
             fid: For fcm: the address is a Firebase installation ID.
             exclusive: Removes the devices with this address from the app's other users.
             thread_badge: Counts unread thread replies in the badge. Set it if the app can mark threads as read.
+            topic: For apns: the bundle ID. Defaults to the topic of the app's settings.
         """
-        return await self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge))
+        return await self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge, topic=topic))
 
     async def unregister_push_device(
         self,
