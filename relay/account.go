@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,9 @@ import (
 // An Account counts one app's usage on this node and enforces the app's send quota. It is safe for
 // concurrent use. A session with a nil Account is neither metered nor subject to a quota.
 type Account struct {
+	// Users may be nil. Set it before the first use.
+	Users UserShares
+
 	attempted, sends, deliveries, bytes atomic.Uint64
 
 	rate   atomic.Pointer[rate.Limiter] // limits sends; nil means unlimited
@@ -67,15 +71,20 @@ const (
 
 // admit counts an attempted send and returns an error if it exceeds the app's quota. Only the rate
 // limit applies to a cleanup command.
-func (a *Account) admit(now time.Time, cleanup bool) error {
+func (a *Account) admit(user string, now time.Time, cleanup bool) error {
 	if a == nil {
 		return nil
 	}
 	a.attempted.Add(1)
-	if closed := a.closed.Load(); closed != nil && !cleanup {
+	a.countUser(user, 1, 0)
+	yields, overEgress := a.limitsOf(user)
+	if closed := cmp.Or(a.closed.Load(), overEgress); closed != nil && !cleanup {
 		return closed
 	}
 	if l := a.rate.Load(); l != nil {
+		if yields && inReserve(l, now) {
+			return OverQuota(wire.CodeRateLimited, QuotaSends, uint64(max(1, l.Limit())), "all users share the app's quota of messages per second, and your share is used up").After(quotaRetryDelay)
+		}
 		if wait := takeToken(l, now); wait > 0 {
 			return OverQuota(wire.CodeRateLimited, QuotaSends, uint64(max(1, l.Limit())), "the app exceeds %v messages per second on this node, which is the node's share of the app's quota", l.Limit()).After(max(wait, quotaRetryDelay))
 		}
@@ -110,9 +119,10 @@ func (a *Account) countCommitted() {
 	}
 }
 
-func (a *Account) delivered(events, bytes int) {
+func (a *Account) delivered(user string, events, bytes int) {
 	if a != nil {
 		a.deliveries.Add(uint64(events))
 		a.bytes.Add(uint64(bytes))
+		a.countUser(user, 0, bytes)
 	}
 }

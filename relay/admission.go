@@ -184,7 +184,7 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 // session. If it returns no error, the caller must call settle once with the send's result.
 func (a *Admission) Admit(account *Account, id room.ID, user string) (settle func(error), err error) {
 	now := time.Now()
-	if err = account.admit(now, false); err == nil {
+	if err = account.admit(user, now, false); err == nil {
 		err = a.admit(id, user, now)
 	}
 	if err != nil {

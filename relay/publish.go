@@ -181,7 +181,7 @@ func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now
 	if err != nil {
 		return level, err
 	}
-	if err = s.cfg.Account.admit(now, isCleanup(&c)); err == nil {
+	if err = s.cfg.Account.admit(s.cfg.Peer.Reader(), now, isCleanup(&c)); err == nil {
 		err = s.cfg.Admission.admit(c.ID, c.User, now)
 	}
 	if err != nil {

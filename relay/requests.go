@@ -21,6 +21,10 @@ func (s *Session) handle(f *wire.Frame) error {
 		s.replyError(f.Id, err)
 		return nil
 	}
+	if err := s.admitRead(f); err != nil {
+		s.replyError(f.Id, err)
+		return nil
+	}
 	switch b := f.Body.(type) {
 	case *wire.Frame_Publish:
 		s.publish(f.Id, b.Publish)

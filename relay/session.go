@@ -299,7 +299,7 @@ func (s *Session) reply(f *wire.Frame) {
 func (s *Session) encode(f *wire.Frame) []byte {
 	if s.cfg.Peer.Node == "" {
 		b := wire.AppendMessage(nil, f)
-		s.cfg.Account.delivered(0, len(b))
+		s.cfg.Account.delivered(s.cfg.Peer.Reader(), 0, len(b))
 		return b
 	}
 	return s.cfg.Packer.Append(nil, f)

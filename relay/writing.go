@@ -123,7 +123,8 @@ func (s *Session) take() (c *cursor, history *block) {
 // write collects events from the ready cursors in a worker's buffer, and sends them in one write.
 func (s *Session) write(buf *[]byte) {
 	out := (*buf)[:wire.Headroom]
-	events := 0
+	events, user := 0, s.cfg.Peer.Reader()
+	_, overEgress := s.cfg.Account.limitsOf(user)
 	for len(out) < wire.Headroom+pumpBytes-chunkBytes {
 		c, history := s.take()
 		if c == nil {
@@ -131,6 +132,10 @@ func (s *Session) write(buf *[]byte) {
 		}
 		if c.final != nil {
 			out = wire.AppendMessage(out, errorFrame(c.follow, c.final))
+			continue
+		}
+		if overEgress != nil {
+			s.endAfterEvent(c, errResubscribe(overEgress))
 			continue
 		}
 		got, more, err := c.advance(history)
@@ -162,6 +167,11 @@ func (s *Session) write(buf *[]byte) {
 	if cap(out) <= 2*cap(*buf) { // do not keep a buffer grown by a rare, large node event
 		*buf = out[:0]
 	}
+	s.flush(out, user, events)
+}
+
+// flush sends and meters what write has collected, if anything.
+func (s *Session) flush(out []byte, user string, events int) {
 	s.mu.Lock()
 	if len(out) == wire.Headroom {
 		s.setIdle()
@@ -179,7 +189,7 @@ func (s *Session) write(buf *[]byte) {
 		s.cfg.Sent(events, len(out)+s.replies.Len())
 	}
 	s.cfg.Hub.stats.sent(events, len(out)-wire.Headroom)
-	s.cfg.Account.delivered(events, len(out)-wire.Headroom)
+	s.cfg.Account.delivered(user, events, len(out)-wire.Headroom)
 	if done, err := s.sender.Send(out, s.onSent); done {
 		s.sent(err)
 		return

@@ -58,7 +58,13 @@ type Demand struct {
 	Nodes int `json:"nodes,omitzero"`
 	// Daily has an entry for each daily quota of the app, by the quota's name.
 	Daily map[string]DailyUse `json:"daily,omitempty"`
+	// Senders and Readers are the heaviest users' parts of Sends and Egress, if the app has that quota.
+	Senders UserRates `json:"senders,omitempty"`
+	Readers UserRates `json:"readers,omitempty"`
 }
+
+// UserRates holds amounts per second by UserUse.Account.
+type UserRates map[uint64]float64
 
 // DailyUse holds how much of one quota an app has used on one UTC day.
 type DailyUse struct {

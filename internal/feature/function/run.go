@@ -80,9 +80,13 @@ func (l *lane) runKey(trigger ...any) string {
 // call calls an export. The error is a *guestError, or a *wire.Error if the function is not at fault.
 func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, error) {
 	cfg, app := &r.s.cfg, r.room.id.App
-	if err := cfg.Usage.AdmitFunction(app); err != nil {
-		r.s.stats.countCall(export, outcomeDeferred)
-		return nil, wire.AsError(err)
+	// beforeSend runs beyond the app's quota. Skipping it would turn moderation off, and refusing the
+	// send would let a few users silence all others. Each sender's own limit still applies.
+	if export != admin.ExportBeforeSend {
+		if err := cfg.Usage.AdmitFunction(app); err != nil {
+			r.s.stats.countCall(export, outcomeDeferred)
+			return nil, wire.AsError(err)
+		}
 	}
 	timeout, steps := runTimeout, uint64(sandbox.DefaultSteps)
 	if export == admin.ExportBeforeSend {

@@ -8,8 +8,8 @@
 // to a coordinator, the live node whose name sorts first, and receives the total
 // demand. From that it computes its own share of each quota.
 //
-// [Users] keeps one user from using up these quotas. The subpackage guestid lets it
-// count guests by address.
+// [Users] keeps one user from using up the daily quotas and storage, and shares does so for
+// the rates. The subpackage guestid lets them count guests by address.
 //
 // The subpackage pricing reads price files and computes the cost of usage.
 package usage

@@ -77,6 +77,7 @@ type Meter struct {
 // account holds what an app has used on this node since the last sample.
 type account struct {
 	relay.Account
+	shares    shares
 	apiCalls  atomic.Uint64
 	hookCalls atomic.Uint64
 	refused   atomic.Uint64 // connections refused by the quota
@@ -134,6 +135,8 @@ func (m *Meter) account(app string) *account {
 	a := m.accounts[app]
 	if a == nil {
 		a = &account{changes: rate.NewLimiter(rate.Every(time.Minute/changesPerMinute), changesPerMinute)}
+		a.Users, a.shares.accountOf = &a.shares, func(user string) uint64 { return m.users.key(app, user).account }
+		a.shares.follow(m.quota(app))
 		m.accounts[app] = a
 		// Until the total demand is known, every node takes an equal share.
 		a.Bound(float64(m.quota(app).Sends)/float64(len(m.cfg.Cluster.Alive())), nil)
@@ -181,7 +184,10 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 		}
 		used, apiCalls, hookCalls, open := a.Take(), a.apiCalls.Swap(0), a.hookCalls.Swap(0), uint64(connections[app])
 		d := peerop.Demand{Open: open, Refused: a.refused.Swap(0)}
+		byUser, quota := a.shares.take(), m.quota(app)
+		a.shares.follow(quota)
 		if elapsed > 0 {
+			d.Senders, d.Readers = a.shares.rates(byUser, quota, elapsed)
 			d.Sends, d.Egress = float64(used.Wanted)/elapsed.Seconds(), float64(used.Bytes)/elapsed.Seconds()
 		}
 		demand[app] = d

@@ -6,7 +6,7 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// PreSend returns the step that limits a user's invitations, and the commands that run functions.
+// PreSend returns the step that limits a user's events and invitations, and the commands that run functions.
 // The latter are refused here because a function can neither skip one user's stored events nor
 // wait for that user without delaying the whole room.
 func (u *Users) PreSend(rt *router.Router, runsFunctions func(directory.App, room.Command) bool) router.Step {
@@ -24,23 +24,64 @@ func (u *Users) PreSend(rt *router.Router, runsFunctions func(directory.App, roo
 				return rt.Reject(c, err)
 			}
 		}
-		if c.Kind == room.Invite {
-			return u.planInvitation(rt, c)
+		refund, err := u.takeCommand(&c, app.Quota.Stored)
+		if err != nil {
+			return rt.Reject(c, err)
 		}
-		return router.Plan{Command: c}, nil
+		return router.Plan{Command: c, MapError: refund}, nil
 	}}
 }
 
-// planInvitation counts an invitation unless it fails.
-func (u *Users) planInvitation(rt *router.Router, c room.Command) (router.Plan, error) {
+// takeCommand counts a command's event and invitation. refund takes both back and returns its
+// argument. It is nil if nothing was counted.
+func (u *Users) takeCommand(c *room.Command, storedQuota uint64) (refund func(error) error, err error) {
 	app, user := c.ID.App, c.User
-	if err := u.Take(Invitations, app, user, 1); err != nil {
-		return rt.Reject(c, err)
+	stores, invites := storedQuota > 0 && !u.meter.cfg.NoUserDefaults && addsEvent(c), c.Kind == room.Invite
+	if stores {
+		if err := u.takeEvent(app, user, storedQuota, 1); err != nil {
+			return nil, err
+		}
+	} else if !invites {
+		return nil, nil
 	}
-	return router.Plan{Command: c, MapError: func(err error) error {
-		u.Add(Invitations, app, user, -1)
+	refundEvent := func(err error) error {
+		if stores {
+			_ = u.takeEvent(app, user, storedQuota, -1) // a refund cannot fail
+		}
 		return err
-	}}, nil
+	}
+	if !invites {
+		return refundEvent, nil
+	}
+	if err := u.Take(Invitations, app, user, 1); err != nil {
+		return nil, refundEvent(err)
+	}
+	return func(err error) error {
+		u.Add(Invitations, app, user, -1)
+		return refundEvent(err)
+	}, nil
+}
+
+// takeEvent counts n stored events. A user's daily limit is a share of the free space, so that some
+// is left for others on the following days too. It applies once half of the quota is used: before
+// that, retention may well keep up with the user.
+func (u *Users) takeEvent(app, user string, quota uint64, n int64) error {
+	total, _ := u.meter.quotas.totalDemand(app)
+	limit := max(1, (quota-min(quota, total.Stored))/userShare)
+	if !u.ledger.add(u.key(app, user), addedEvents, n, float64(limit), n > 0 && total.Stored >= quota/2) {
+		return u.refusal(addedEvents, limit)
+	}
+	return nil
+}
+
+// addsEvent reports whether a command counts against its user's stored events. Those that only
+// undo or end something do not.
+func addsEvent(c *room.Command) bool {
+	switch c.Kind {
+	case room.Leave, room.Recall, room.Delete, room.Kick:
+		return false
+	}
+	return c.ID.Room != room.InboxID(c.User) && (c.Detail == nil || !c.Detail.Stream.IsEnd())
 }
 
 // limitFactor doubles the limit for the commands that a user needs even then: to leave, to delete, to

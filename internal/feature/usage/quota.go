@@ -112,11 +112,12 @@ func (m *Meter) shareQuotas(ctx context.Context, local map[string]peerop.Demand)
 		if exact {
 			m.recordPeak(app, total[app].Open)
 		}
+		own, all := m.account(app).shares.charge(quota, own, total[app], elapsed)
 		sends := 0.0 // unlimited
 		if quota.Sends > 0 {
-			sends = rateShare(float64(quota.Sends), own.Sends, total[app].Sends, nodes)
+			sends = rateShare(float64(quota.Sends), own.Sends, all.Sends, nodes)
 		}
-		m.account(app).Bound(sends, m.quotas.blockSends(app, quota, total[app], elapsed))
+		m.account(app).Bound(sends, m.quotas.blockSends(app, quota, all, elapsed))
 		m.quotas.setMaxConnections(app, own.Open+connectionShare(quota.Connections, own, total[app], nodes))
 	}
 }
@@ -168,8 +169,13 @@ func (q *quotaState) aggregate(node string, apps map[string]peerop.Demand) map[s
 			sum.Stored += d.Stored
 			sum.Files += d.Files
 			sum.Daily = mergeDaily(sum.Daily, apps[app].Daily, d.Daily)
+			sum.Senders, sum.Readers = addRates(sum.Senders, d.Senders, 1), addRates(sum.Readers, d.Readers, 1)
 			total[app] = sum
 		}
+	}
+	for app, sum := range total {
+		sum.Senders, sum.Readers = heaviest(sum.Senders), heaviest(sum.Readers)
+		total[app] = sum
 	}
 	return total
 }
@@ -194,6 +200,11 @@ func connectionShare(quota uint64, own, total peerop.Demand, nodes int) uint64 {
 	return uint64(math.Ceil(float64(quota-total.Open) * float64(own.Refused+1) / float64(total.Refused+uint64(nodes))))
 }
 
+// egressRetryDelay returns the time that it takes to repay a debt with the whole quota.
+func egressRetryDelay(debt, limit float64) time.Duration {
+	return time.Duration(min(debt/limit, maxEgressRetryDelay.Seconds()) * float64(time.Second))
+}
+
 // blockSends returns why an app may not send at all, or nil if it may. Deliveries
 // cannot be refused, so an app over its egress quota is refused the sends that cause
 // them until its average is within the quota again.
@@ -201,13 +212,12 @@ func (q *quotaState) blockSends(app string, quota directory.Quota, total peerop.
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	limit := float64(quota.Egress)
-	if debt := q.egressDebt[app] + (total.Egress-limit)*elapsed.Seconds(); limit > 0 && debt > 0 {
+	if debt := q.egressDebt[app] + (total.Egress-limit)*elapsed.Seconds(); limit > 0 && debt >= 1 { // less is a rounding error
 		if q.egressDebt == nil {
 			q.egressDebt = map[string]float64{}
 		}
 		q.egressDebt[app] = debt
-		delay := time.Duration(min(debt/limit, maxEgressRetryDelay.Seconds()) * float64(time.Second))
-		return relay.OverQuota(wire.CodeRateLimited, relay.QuotaEgress, quota.Egress, "the clients of app %q receive more than its quota of %d bytes per second", app, quota.Egress).After(delay)
+		return relay.OverQuota(wire.CodeRateLimited, relay.QuotaEgress, quota.Egress, "the clients of app %q receive more than its quota of %d bytes per second", app, quota.Egress).After(egressRetryDelay(debt, limit))
 	}
 	delete(q.egressDebt, app)
 	if quota.Stored > 0 && total.Stored >= quota.Stored {

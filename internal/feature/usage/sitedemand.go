@@ -29,7 +29,8 @@ type siteReport struct {
 	quotas       map[string]directory.Quota
 	local, total map[string]peerop.Demand // total is nil after a failure
 
-	egress  map[string]float64 // by app, the sum of the samples since then
+	egress  map[string]float64          // by app, the sum of the samples since then
+	readers map[string]peerop.UserRates // likewise
 	samples int
 }
 
@@ -37,12 +38,14 @@ type siteReport struct {
 // applies a report until the next one, so it would multiply a burst of one second.
 func (r *siteReport) average(local map[string]peerop.Demand) map[string]peerop.Demand {
 	if r.samples++; r.egress == nil {
-		r.egress = map[string]float64{}
+		r.egress, r.readers = map[string]float64{}, map[string]peerop.UserRates{}
 	}
 	mean := maps.Clone(local)
 	for app, d := range local {
 		r.egress[app] += d.Egress
 		d.Egress = r.egress[app] / float64(r.samples)
+		r.readers[app] = heaviest(addRates(r.readers[app], d.Readers, 1))
+		d.Readers = addRates(nil, r.readers[app], 1/float64(r.samples))
 		mean[app] = d
 	}
 	return mean
@@ -78,7 +81,8 @@ func (r *siteReport) estimate(local map[string]peerop.Demand) map[string]peerop.
 		sum.Open += now.Open - was.Open
 		sum.Refused += now.Refused - was.Refused
 		sum.Sends += now.Sends - was.Sends
-		sum.Egress = now.Egress // the other nodes' sample holds for one second only
+		sum.Senders = addRates(addRates(maps.Clone(sum.Senders), was.Senders, -1), now.Senders, 1)
+		sum.Egress, sum.Readers = now.Egress, now.Readers // the other nodes' sample holds for one second only
 		sum.Stored += now.Stored - was.Stored
 		sum.Files += now.Files - was.Files
 		total[app] = sum

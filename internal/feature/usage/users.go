@@ -32,6 +32,7 @@ const (
 	functionRuns
 	functionWork
 	functionKiBMs
+	addedEvents
 	resources
 )
 
@@ -68,6 +69,7 @@ var userLimits = [resources]userLimit{
 	functionRuns:   {admin.QuotaUserFunctionSeconds, "function calls", 1, 0, admin.QuotaFunctionCalls},
 	functionWork:   {admin.QuotaUserFunctionSeconds, "function steps", 1, 0, admin.QuotaFunctionSteps},
 	functionKiBMs:  {admin.QuotaUserFunctionSeconds, "MiB-seconds of function memory", 1024 * 1000, 0, admin.QuotaFunctionMemory},
+	addedEvents:    {setting: relay.QuotaStored, unit: "stored events"}, // see takeEvent
 }
 
 // Users enforces the limits of single users. The guests at one address count as one user. The user

@@ -1,0 +1,88 @@
+package mesh_test
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// sendOnce returns the error of a send, which an SDK would hide by retrying.
+func sendOnce(a *asker, room string) *wire.Error {
+	return a.ask(&wire.Frame{Body: &wire.Frame_Publish{Publish: &wire.Publish{
+		Room: room, Kind: wire.Kind_KIND_MESSAGE, Content: "hello", ClientMsgId: rand.Text(), Attempt: uint32(a.id),
+	}}}).GetError()
+}
+
+func TestOneReaderLeavesEgressToOthers(t *testing.T) {
+	inProduction(t, []string{"fra", "fra"}, func(t *testing.T, w *functionWorld) {
+		reader, bob, elsewhere := w.rawAs(reneID), w.rawAs("bob"), w.user(reneID, 1)
+		seq := w.post(elsewhere, client.Message{Room: "lobby", Content: strings.Repeat("x", 4000)})
+		follow, err := elsewhere.Follow(t.Context(), "lobby", seq)
+		ok(t, err)
+		w.setProfileSetting("egress=10000")
+		time.Sleep(3 * time.Second)
+		read := func(a *asker) *wire.Error {
+			return a.ask(&wire.Frame{Body: &wire.Frame_History{History: &wire.History{Room: "lobby"}}}).GetError()
+		}
+		for range 30 {
+			_ = read(reader)
+		}
+		time.Sleep(3 * time.Second)
+		if e := read(reader); e.GetQuota() != relay.QuotaEgress || !e.GetRetryable() {
+			t.Errorf("the heavy reader gets %v", e)
+		}
+		if sent, got := sendOnce(bob, "lobby"), read(bob); sent != nil || got != nil {
+			t.Fatalf("another user's send: %v; read: %v", sent, got)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		start := time.Now()
+		if e, err := follow.Next(ctx); err != nil || e.Seq != seq+1 || time.Since(start) < time.Second {
+			t.Errorf("the heavy reader's subscription must pause and lose nothing: event %d after %v, %v", e.Seq, time.Since(start), err)
+		}
+	})
+}
+
+func TestOneSenderLeavesSendsToOthers(t *testing.T) {
+	inProduction(t, []string{"fra"}, func(t *testing.T, w *functionWorld) {
+		w.setProfileSetting("sends=8")
+		heavy, bob := w.rawAs(reneID), w.rawAs("bob")
+		for second := range 6 {
+			admitted := 0
+			for range 15 {
+				if sendOnce(heavy, "lobby") == nil {
+					admitted++
+				}
+			}
+			if e := sendOnce(bob, "lobby"); second >= 2 && (e != nil || admitted < 2) {
+				t.Errorf("second %d: the heavy sender has %d sends, and another user gets %v", second, admitted, e)
+			}
+			time.Sleep(900 * time.Millisecond)
+		}
+	})
+}
+
+func TestBeforeSendOutlastsTheQuota(t *testing.T) {
+	inProduction(t, []string{"fra"}, func(t *testing.T, w *functionWorld) {
+		w.setProfileSetting("function_calls=8")
+		w.deploy("check", `export const beforeSend = (m) => ({ action: m.content === 'spam' ? 'reject' : 'allow' }); export function onCall() {}`)
+		for i := range 8 {
+			w.callFunction(w.serverOf("demo"), "lobby", "check", fmt.Sprint(i), nil)
+		}
+		for _, user := range []string{reneID, mingID} {
+			c := w.user(user, 0)
+			for _, step := range [][2]string{{"spam", wire.CodeRejected}, {"hello", ""}, {"beyond the user's share", wire.CodeTooMany}} {
+				if _, err := c.Publish(t.Context(), client.Message{Room: "lobby", Content: step[0]}); wire.Code(err) != step[1] {
+					t.Errorf("%s sends %q: %v, want %q", user, step[0], err, step[1])
+				}
+			}
+		}
+	})
+}
