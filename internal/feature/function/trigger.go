@@ -94,12 +94,15 @@ func (s *Service) wants(app directory.App, c *room.Command) bool {
 	if app.StoreVersion == "" { // functions are kept in the app store
 		return false
 	}
+	if !s.cfg.Deployed.Current(app.Name) { // first, or a new function could arrive in between
+		return isPublic(c.ID.Room)
+	}
 	for _, f := range s.cfg.Deployed.Functions(app.Name) {
 		if (f.Has(admin.ExportOnEvent) || f.Has(admin.ExportOnMessage) && isMessage(c.Kind, c.Detail)) && f.Covers(c.ID.Room) && c.User != f.Author() {
 			return isPublic(c.ID.Room)
 		}
 	}
-	return !s.cfg.Store.Current(app.Name) && isPublic(c.ID.Room) // the app may have a new function
+	return false
 }
 
 // Runs reports whether a command may make a function run, before or after it is stored.

@@ -108,8 +108,8 @@ func (s *Service) Created(app, bot string) time.Time {
 	return time.Time{}
 }
 
-// Current reports whether this node has downloaded every change that its directory announces.
-func (s *Service) Current(app string) bool { return s.cfg.Store.Current(app) }
+// Current reports whether Bots reflects every change that this node's directory announces.
+func (s *Service) Current(app string) bool { return s.stored.Current(app) }
 
 // Ready waits until Bots reflects every change that this node's directory announces.
 // It makes no request if that is already so.

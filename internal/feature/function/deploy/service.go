@@ -89,6 +89,9 @@ func (s *Service) snapshot(app string) snapshot {
 	return current
 }
 
+// Current reports whether Functions reflects every change that this node's directory announces.
+func (s *Service) Current(app string) bool { return s.stored.Current(app) }
+
 // Ready waits until Functions reflects every change that this node's directory announces.
 // It makes no request if that is already so.
 func (s *Service) Ready(ctx context.Context, app string) error {

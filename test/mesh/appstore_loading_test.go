@@ -1,0 +1,44 @@
+package mesh_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	queries "github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/function"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
+	"github.com/starling-im/starling/room"
+)
+
+// A node downloads new bots and functions, and then loads them. Services that are built after the
+// download stay between those steps, where a message must already be kept for them.
+func TestMessagesCountWhileBotsAndFunctionsLoad(t *testing.T) {
+	withFunctions(t, func(t *testing.T, w *functionWorld, _ *client.Client) {
+		w.putBot(admin.Bot{Name: "clerk"})
+		w.deploy("f", `export function onMessage() {}`)
+		synctest.Wait()
+		store, view, registry, replicas := w.store("fra-1"), cluster.New(cluster.Config{}), queries.New(queries.Config{}), new(replica.Replicas)
+		if !store.Current("demo") {
+			t.Fatal("the download is incomplete")
+		}
+		if catalog.New(catalog.Config{Cluster: view, Registry: registry, Store: store}).Current("demo") {
+			t.Error("a catalog without the bot claims to be current")
+		}
+		functions := function.New(function.Config{
+			Cluster: view, Registry: registry, Replicas: replicas, Store: store,
+			Consumers: consumers.New(consumers.Config{Cluster: view, Replicas: replicas, Router: new(router.Router)}),
+			Deployed:  deploy.New(deploy.Config{Cluster: view, Registry: registry, Store: store}),
+		})
+		app, _ := w.first().Directory().App("demo")
+		if !functions.Runs(app, room.Command{ID: room.ID{App: "demo", Room: "lobby"}, User: "alice", Kind: room.Message}) {
+			t.Error("a message is not kept for the function")
+		}
+	})
+}
