@@ -89,6 +89,30 @@ const receivingFunction = `export default {
   },
 }`
 
+// GitHub waits 10 s for a response, and does not repeat a delivery.
+func TestFunctionRequestWaitsThroughAFailover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newFunctionWorld(t, "fra", "iad", "lhr")
+		defer w.close()
+		w.deploy("f", receivingFunction)
+		alice := w.user("alice", 0, 1, 2)
+		w.post(alice, client.Message{Room: "lobby", Content: "hello"})
+		leader, node := w.leaderOf("lobby"), 0
+		if w.peers[0].ID == leader {
+			node = 1
+		}
+		botFaults["cut"](w.botWorld, "lobby", leader)
+		start := time.Now()
+		response, text := w.over(node, http.MethodPost, "/functions/demo/f/lobby", nil)
+		if response.StatusCode != http.StatusOK || text != "n=1" || time.Since(start) > 10*time.Second {
+			t.Errorf("got %d %s after %v", response.StatusCode, text, time.Since(start))
+		}
+		w.net.Heal()
+		w.expectFunctionMessages(alice, "lobby", "request 1")
+	})
+}
+
 func TestFunctionRequestRules(t *testing.T) {
 	t.Parallel()
 	archive := backup.Open(blob.Folder(t.TempDir()), nil)

@@ -70,7 +70,13 @@ func (s *Service) forward(ctx context.Context, app string, c peerop.FunctionCall
 			maxCalls, maxCallsPerApp, maxCallsPerApp-backendCalls).After(busyDelay)
 	}
 	return atLeader(ctx, s, room.ID{App: app, Room: c.Room}, func(group uint32) (admin.FunctionResult, error) {
-		return query.CallLeader(ctx, s.cfg.Registry, group, peerop.CallFunction, peerop.CallFunctionArgs{App: app, Group: group, Call: c})
+		attempt, stop := s.untilNewLeader(ctx, group)
+		defer stop()
+		result, err := query.CallLeader(attempt, s.cfg.Registry, group, peerop.CallFunction, peerop.CallFunctionArgs{App: app, Group: group, Call: c})
+		if err != nil && attempt.Err() != nil && ctx.Err() == nil {
+			err = wire.Errorf(wire.CodeUnavailable, "the leader of room %q changed during the call", c.Room).After(cluster.RetryDelay)
+		}
+		return result, err
 	})
 }
 

@@ -9,9 +9,11 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/host"
@@ -31,10 +33,52 @@ const (
 	minRequestBytes = maxAppForwardedBytes / 32
 	// maxSenderForwardedBytes limits one address's requests to an app, so that others still get in.
 	maxSenderForwardedBytes = maxAppForwardedBytes * 3 / 4
+	// maxWaitingRequests limits the HTTP requests that wait for another attempt on a node, and the
+	// other two those of one app, and of one address to one app.
+	maxWaitingRequests, maxAppWaitingRequests, maxSenderWaitingRequests = 2048, 512, 256
+	// maxRequestRetryDelay limits the mean pause between two attempts.
+	maxRequestRetryDelay = time.Second
 )
 
 // forwardedRequests counts the bytes of the HTTP requests in progress. The zero value is empty.
-type forwardedRequests struct{ byApp, bySender appCounts }
+type forwardedRequests struct {
+	byApp, bySender               appCounts
+	waitingByApp, waitingBySender appCounts // in requests
+}
+
+// deliver calls forward within the limits, and again after a burst or a failover until ctx ends.
+// Some senders, such as GitHub, never repeat a request that was refused.
+func (f *forwardedRequests) deliver(ctx context.Context, app string, from netip.Prefix, size int, forward func() error) error {
+	for attempt := 0; ; attempt++ {
+		release, err := f.admit(app, from, size)
+		if err == nil {
+			err = forward()
+			release()
+		}
+		if err == nil || !passesSoon(wire.AsError(err)) || !f.wait(ctx, app, from, attempt) {
+			return err
+		}
+	}
+}
+
+// passesSoon reports whether an error is worth waiting out, unlike a daily quota or an offline site.
+func passesSoon(e *wire.Error) bool {
+	return e.Retryable && e.OfflineSite == "" && time.Duration(e.RetryAfterMs)*time.Millisecond <= maxRequestRetryDelay
+}
+
+// wait pauses after an attempt. It returns false if too many requests are waiting, or ctx has ended.
+func (f *forwardedRequests) wait(ctx context.Context, app string, from netip.Prefix, attempt int) bool {
+	sender := app + " " + from.String()
+	total, ofApp := f.waitingByApp.add(app, 1)
+	defer f.waitingByApp.add(app, -1)
+	_, ofSender := f.waitingBySender.add(sender, 1)
+	defer f.waitingBySender.add(sender, -1)
+	if total > maxWaitingRequests || ofApp > maxAppWaitingRequests || ofSender > maxSenderWaitingRequests {
+		return false
+	}
+	backoff.Sleep(ctx, backoff.Jitter(backoff.Exponential(busyDelay, maxRequestRetryDelay, attempt)))
+	return ctx.Err() == nil
+}
 
 // admit counts a request until release is called, unless it exceeds a limit.
 func (f *forwardedRequests) admit(app string, from netip.Prefix, size int) (release func(), err error) {
@@ -67,15 +111,15 @@ func (s *Service) serveRequest(ctx context.Context, c inbound.Call) (response in
 		return response, false, wire.Errorf(wire.CodeNotFound, "room %.100q receives no requests", c.Room)
 	}
 	input, _ := json.Marshal(c.Request) // strings and bytes
-	release, err := s.forwarded.admit(c.App, c.From, len(input))
-	if err != nil {
-		return response, false, err
-	}
-	defer release()
-	// A request without a key gets one, because forward may repeat it.
-	result, err := s.forward(ctx, c.App, peerop.FunctionCall{
+	// A request without a key gets one, because it may be repeated.
+	call := peerop.FunctionCall{
 		Room: c.Room, Function: c.Function, Export: admin.ExportFetch, ID: digest(cmp.Or(c.Key, rand.Text())), Input: string(input),
 		User: s.cfg.Usage.Users().GuestID(c.App, c.From), // only for the limits per user
+	}
+	var result admin.FunctionResult
+	err = s.forwarded.deliver(ctx, c.App, c.From, len(input), func() (err error) {
+		result, err = s.forward(ctx, c.App, call)
+		return err
 	})
 	if err == nil { // checked again, because the leader may be a site's node
 		response, _, err = inbound.ParseResponse(result.Output)

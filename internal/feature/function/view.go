@@ -93,6 +93,22 @@ func (v view) messages(in room.Range) (messages []room.Event, first uint64) {
 	return messages, first
 }
 
+// untilNewLeader returns a context that ends when this node's replica of a group, if it has one,
+// learns of another leader. The link to a dead leader takes seconds longer to fail.
+func (s *Service) untilNewLeader(ctx context.Context, group uint32) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	if asked, err := s.cfg.Replicas.Leader(group); err == nil && s.cfg.Replicas.Assigned(group) {
+		go func() {
+			for backoff.Sleep(ctx, busyDelay); ctx.Err() == nil; backoff.Sleep(ctx, busyDelay) {
+				if leader := s.cfg.Replicas.Host().Leader(group); leader != "" && leader != asked {
+					cancel()
+				}
+			}
+		}()
+	}
+	return ctx, cancel
+}
+
 // atLeader calls do with a room's group, and again while the group has no leader or the room is moving.
 func atLeader[R any](ctx context.Context, s *Service, id room.ID, do func(group uint32) (R, error)) (result R, err error) {
 	for attempt, start := 0, time.Now(); ; attempt++ {
