@@ -71,12 +71,16 @@ type liveIndex struct {
 	bytes   int
 }
 
+func newLiveIndex(key appGroup) *liveIndex {
+	return &liveIndex{appGroup: key, built: make(chan struct{}), changed: map[string]bool{}, expires: time.Now().Add(indexRetryDelay)}
+}
+
 // use calls fn with the current index, or with nil if there is none yet.
 func (xs *indexes) use(ctx context.Context, key appGroup, fn func(*index)) {
 	xs.mu.Lock()
 	l := xs.all[key]
 	if l == nil {
-		l = &liveIndex{appGroup: key, built: make(chan struct{}), changed: map[string]bool{}, expires: time.Now().Add(indexRetryDelay)}
+		l = newLiveIndex(key)
 		xs.all[key] = l
 		xs.tasks.Go(func() { xs.build(xs.tasks.Context(), l) })
 	}
@@ -164,16 +168,35 @@ func (xs *indexes) load(l *liveIndex, x *index, users func(consensus.Reader) []s
 		delete(xs.all, l.appGroup)
 		return err
 	}
-	l.bytes = x.bytes
-	total := 0
-	for _, other := range xs.all {
-		total += other.bytes
-	}
-	if total > xs.maxBytes {
+	if l.bytes = x.bytes; !xs.makeRoom(l.app) {
 		l.bytes, l.expires = 0, time.Now().Add(indexRetryDelay)
 		return errIndexesFull
 	}
 	return nil
+}
+
+// makeRoom evicts indexes of the app that uses the most memory until all fit. It returns false if
+// that is the given app. The caller holds xs.mu.
+func (xs *indexes) makeRoom(app string) bool {
+	for {
+		total, byApp := 0, map[string]int{}
+		for _, l := range xs.all {
+			total += l.bytes
+			byApp[l.app] += l.bytes
+		}
+		if total <= xs.maxBytes {
+			return true
+		}
+		largest := slices.MaxFunc(slices.Collect(maps.Values(xs.all)), func(a, b *liveIndex) int {
+			return cmp.Or(cmp.Compare(byApp[a.app], byApp[b.app]), cmp.Compare(a.bytes, b.bytes))
+		})
+		if byApp[largest.app] == byApp[app] {
+			return false
+		}
+		evicted := newLiveIndex(largest.appGroup) // it delays the next build, or two apps would keep evicting each other
+		close(evicted.built)
+		xs.all[largest.appGroup] = evicted
+	}
 }
 
 // noteChange records that a user's name may have changed, or that the inbox has come or gone.

@@ -103,6 +103,24 @@ func TestIndexReadsOnlyTheMatches(t *testing.T) {
 	}
 }
 
+func TestLargeAppLeavesIndexMemoryToOthers(t *testing.T) {
+	p := newPopulation(t, 100)
+	xs := p.indexes
+	for group, bytes := range []int{maxIndexBytes / 4, maxIndexBytes * 3 / 4} {
+		l := newLiveIndex(appGroup{"large", uint32(group)})
+		l.index, l.bytes, xs.all[l.appGroup] = newIndex(), bytes, l
+		close(l.built)
+	}
+	p.buildIndex()
+	for key, want := range map[appGroup]bool{demoGroup: true, {"large", 0}: true, {"large", 1}: false} {
+		xs.use(t.Context(), key, func(x *index) {
+			if (x != nil) != want {
+				t.Errorf("%v has an index: %v, want %v", key, x != nil, want)
+			}
+		})
+	}
+}
+
 func TestIndexFreesItsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPopulation(t, 100)
