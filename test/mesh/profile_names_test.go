@@ -115,6 +115,11 @@ func TestNamesOfMembers(t *testing.T) {
 		if err != nil || len(page.Warnings) != 1 || !strings.Contains(page.Warnings[0].Message, "full name") {
 			t.Errorf("a common name has the warnings %+v, %v", page.Warnings, err)
 		}
+		for text, want := range map[string]int{"rene": 1, "falk": 0} {
+			if page, err := admin.SearchMessages.Call(t.Context(), member, admin.SearchMessagesArgs{Query: text}); err != nil || len(page.Warnings) != want {
+				t.Errorf("the word %q has the warnings %+v, %v; want %d", text, page.Warnings, err, want)
+			}
+		}
 		_, err = admin.ShowRoom.Call(t.Context(), w.connect("stranger"), admin.ShowRoomArgs{Room: "team", Name: "rene"})
 		w.expectCode("a stranger", err, "not_found")
 		w.as(reneID, client.Message{Room: "team", Kind: client.KindLeave})

@@ -51,8 +51,17 @@ func CallLeader[A, R any](ctx context.Context, r *Registry, group uint32, op adm
 // Gather runs an operation on this node and all linked nodes, and returns their
 // rows, this node's first. Nodes that fail or do not answer in time are left out.
 func Gather[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], args A) []T {
+	all, _ := GatherChecked(ctx, r, op, args)
+	return all
+}
+
+// GatherChecked is like [Gather], and also returns the nodes that it asked and left out.
+func GatherChecked[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], args A) (all []T, failed []string) {
 	self := r.cfg.Cluster.Node
-	all, _ := Call(ctx, r, self, op, args)
+	all, err := Call(ctx, r, self, op, args)
+	if err != nil {
+		failed = append(failed, self)
+	}
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, m := range r.cfg.Cluster.View().Members {
@@ -62,15 +71,18 @@ func Gather[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], arg
 		calls.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, GatherTimeout+r.cfg.Cluster.UplinkDelay(m.ID))
 			defer cancel()
-			if rows, err := Call(ctx, r, m.ID, op, args); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
+			rows, err := Call(ctx, r, m.ID, op, args)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
 				all = append(all, rows...)
+			} else {
+				failed = append(failed, m.ID)
 			}
 		})
 	}
 	calls.Wait()
-	return all
+	return all, failed
 }
 
 // NodeStatus returns a node's own status, or nil if the node does not answer.

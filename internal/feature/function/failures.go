@@ -38,7 +38,10 @@ func (s *Service) listFailures(ctx context.Context, _ relay.Peer, a admin.Functi
 	if err := s.checkListing(ctx, a.App, a.Name, a.After, &args.After); err != nil {
 		return page, err
 	}
-	all := query.Gather(ctx, s.cfg.Registry, peerop.FunctionFailures, args)
+	all, failed := query.GatherChecked(ctx, s.cfg.Registry, peerop.FunctionFailures, args)
+	if failed = slices.DeleteFunc(failed, s.cfg.Cluster.BeyondUplink); len(failed) > 0 { // a site may be slow for days
+		return page, wire.Errorf(wire.CodeUnavailable, "node %q did not list its failed events: retry, or name a room", failed[0]).After(time.Second)
+	}
 	slices.SortFunc(all, compareFailures)
 	all = slices.CompactFunc(all, func(a, b admin.FunctionFailure) bool { return compareFailures(a, b) == 0 })
 	left := pageBytes

@@ -16,25 +16,25 @@ const MaxNamesakes = 100
 
 // Named returns for each name the users whose display name has all of its words. A final "*" makes
 // them prefixes. The lists are sorted, and end at MaxNamesakes. Unless overUplinks is set, the names
-// cross no site's uplink. complete reports whether all groups have answered.
-func (s *Service) Named(ctx context.Context, app string, names []string, overUplinks bool) (users [][]string, complete bool) {
+// cross no site's uplink. skipped reports that some group was not asked, and failed that one had no answer.
+func (s *Service) Named(ctx context.Context, app string, names []string, overUplinks bool) (users [][]string, skipped, failed bool) {
 	users = make([][]string, len(names))
-	groups, answered := s.cfg.Cluster.GroupsOf(app), 0
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for _, group := range groups {
+	for _, group := range s.cfg.Cluster.GroupsOf(app) {
 		if !s.mayAsk(app, group, overUplinks) {
+			skipped = true
 			continue
 		}
 		calls.Go(func() {
 			args := peerop.ScanUsersArgs{App: app, Group: group, Region: s.cfg.Cluster.Region, Scan: peerop.UserScan{Names: names}}
 			found, err := s.askNamed(ctx, args)
-			if err != nil || len(found.Named) != len(names) {
-				return
-			}
 			mu.Lock()
 			defer mu.Unlock()
-			answered++
+			if err != nil || len(found.Named) != len(names) {
+				failed = true
+				return
+			}
 			for i, more := range found.Named {
 				all := slices.Compact(slices.Sorted(slices.Values(append(users[i], more...))))
 				users[i] = all[:min(len(all), MaxNamesakes)]
@@ -42,7 +42,7 @@ func (s *Service) Named(ctx context.Context, app string, names []string, overUpl
 		})
 	}
 	calls.Wait()
-	return users, answered == len(groups)
+	return users, skipped, failed
 }
 
 // askNamed prefers the cloud's copy of a site's group. That spares the uplink, and a limited site may

@@ -33,13 +33,18 @@ func (pg *page) resolveNames(ctx context.Context) {
 	profiles, app := pg.s.cfg.Profiles, pg.request.App
 	inApp, cancel := context.WithTimeout(ctx, namesTimeout)
 	defer cancel()
-	users, complete := profiles.Named(inApp, app, names, len(pg.named) == 0)
+	users, skipped, failed := profiles.Named(inApp, app, names, len(pg.named) == 0)
+	complete := !skipped && !failed
 
 	ctx, cancel = context.WithTimeout(ctx, namesTimeout)
 	defer cancel()
 	for i, name := range names {
 		if !complete || len(users[i]) == profile.MaxNamesakes {
 			pg.unsureNames = append(pg.unsureNames, name)
+		}
+		// Every search of one room skips the groups beyond an uplink, and asks for its members instead.
+		if failed || skipped && len(pg.searchable(pg.named)) != 1 || len(users[i]) == profile.MaxNamesakes {
+			pg.unsureWords = append(pg.unsureWords, name)
 		}
 	}
 	forEach(pg.unsureNames[:min(len(pg.unsureNames), maxMemberQueries)], func(name string) {
@@ -60,7 +65,9 @@ func (pg *page) resolveNames(ctx context.Context) {
 				continue
 			}
 		}
-		pg.request.Named[n] = query.FitWithin(users[i], &left)
+		if pg.request.Named[n] = query.FitWithin(users[i], &left); len(pg.request.Named[n]) < len(users[i]) {
+			pg.unsureNames, pg.unsureWords = append(pg.unsureNames, part.Name), append(pg.unsureWords, part.Name)
+		}
 	}
 }
 

@@ -35,6 +35,8 @@ type page struct {
 	request peerop.SearchRequest
 	// unsureNames are the names in the query whose users may not all have been found.
 	unsureNames []string
+	// unsureWords are the names for which that is worth a warning even outside a filter.
+	unsureWords []string
 
 	mu sync.Mutex
 	// hidden has the reader's hidden ranges for each room that has been looked up.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
@@ -46,7 +47,24 @@ func (pg *page) explain(ctx context.Context, p relay.Peer, a admin.SearchMessage
 		warnings = pg.unknownUsers(ctx, p, a)
 	}
 	result.Excluded = query.FitWithin(pg.query.Excluded(), new(maxNoteBytes))
-	result.Warnings = query.FitWithin(warnings, new(maxNoteBytes))
+	result.Warnings = query.FitWithin(append(warnings, pg.missedMentions()...), new(maxNoteBytes))
+}
+
+// missedMentions returns one warning if words of the query may name users who were not found.
+func (pg *page) missedMentions() []admin.SearchWarning {
+	var words []string
+	for _, part := range pg.query.Parts {
+		if part.Filter == "" && slices.Contains(pg.unsureWords, part.Name) {
+			words = append(words, part.Text)
+		}
+	}
+	if len(words) == 0 {
+		return nil
+	}
+	return []admin.SearchWarning{{
+		Filter: fmt.Sprintf("%.150s", strings.Join(words, " ")), Code: warnUnknownUser,
+		Message: "if this is a name, some mentions of it may be missed: put the full name in quotes, or search again later",
+	}}
 }
 
 // whyNoMatch returns the warning about a part, if any. only is the room to which the caller has
