@@ -100,12 +100,53 @@ func TestSaidLaterAllTheSame(t *testing.T) {
 		said("~fra/quiet", 2)
 		w.net.Heal()
 		time.Sleep(90 * time.Second)
-		said("~fra/quiet", 3)
+		said("~fra/quiet", 2)
 		said("~sin/away", 1+all)
 		for _, c := range []*client.Client{alice, server} {
 			_ = c.Close()
 		}
 		w.stopAll()
+	})
+}
+
+func TestRefusedScheduledMessageNeverArrives(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
+		direct := client.DirectRoom("alice", "bob")
+		rooms := []string{direct, "banned", "muted", "private", "public", "allowed"}
+		add := func(room string) {
+			say(t, alice, invitationTo(room, "bob"))
+			say(t, bob, client.Message{Room: room, Kind: client.KindJoin})
+		}
+		for _, room := range rooms[1:] {
+			access := client.AccessGroup
+			if room == "public" {
+				access = client.AccessMembers
+			}
+			_, err := alice.Create(t.Context(), room, access)
+			ok(t, err)
+			add(room)
+		}
+		for _, room := range rooms {
+			say(t, bob, client.Later("bob", client.Message{Room: room, Content: "scheduled"}, time.Now().Add(10*time.Second)))
+		}
+		ok(t, alice.Block(t.Context(), "", "bob"))
+		say(t, alice, client.Message{Room: "muted", Kind: client.KindMute, Detail: &client.Detail{Subject: "bob", Until: time.Now().Add(20 * time.Second)}})
+		for room, kind := range map[string]client.Kind{"banned": client.KindBan, "private": client.KindKick, "public": client.KindKick} {
+			say(t, alice, client.Message{Room: room, Kind: kind, Detail: &client.Detail{Subject: "bob"}})
+		}
+		time.Sleep(20 * time.Second)
+		ok(t, alice.Unblock(t.Context(), "", "bob"))
+		say(t, alice, client.Message{Room: "banned", Kind: client.KindBan, Detail: &client.Detail{Subject: "bob", Undo: true}})
+		for _, room := range []string{"banned", "private", "public"} {
+			add(room)
+		}
+		time.Sleep(70 * time.Second)
+		for _, room := range rooms {
+			say(t, bob, client.Message{Room: room, Content: "back"})
+			if got := texts(t, alice, room); strings.Contains(got, "scheduled") != (room == "allowed") {
+				t.Errorf("%s has %q", room, got)
+			}
+		}
 	})
 }
 

@@ -24,7 +24,7 @@ const (
 	scheduleBatchSize    = 256
 	// scheduleRetryDelay follows a transient failure.
 	scheduleRetryDelay = 5 * time.Second
-	// refusedRetryDelay follows a refusal, for example of a muted user. Such a
+	// refusedRetryDelay follows a refusal that is not about the sender. Such a
 	// message is retried until it is refusedRetryLimit late.
 	refusedRetryDelay = time.Minute
 	refusedRetryLimit = 24 * time.Hour
@@ -168,6 +168,10 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 // means that it was sent and the app changed it on the way, and a deleted room does
 // not come back. A message that never reached its room is never dropped.
 func shouldDropScheduled(e *wire.Error, late time.Duration) bool {
+	switch e.Code {
+	case wire.CodeForbidden, wire.CodeMuted, wire.CodeNotMember, wire.CodeNotFound: // the last is from a private room
+		return true // it must not appear when a block, ban or mute ends, or its sender is added again
+	}
 	refused := !e.Retryable && !e.HoldsUp() && e.Code != wire.CodeKeyMissing
 	return e.Final() || e.Code == wire.CodeRejected || e.Code == wire.CodeDeleted || refused && late > refusedRetryLimit
 }
