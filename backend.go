@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/relay"
@@ -26,19 +27,22 @@ type backend struct {
 	router   *router.Router
 	inbox    *inbox.Service
 	recovery *recovery.Service
+	erasure  *retention.Service
 }
 
 func (a *assembly) backend() relay.Backend {
-	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery}
+	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.retention}
 }
 
 func (b *backend) Moment() uint64 { return b.router.Generation() }
 
 func (b *backend) Publish(c room.Command, generation uint64, done router.Done) {
+	b.erasure.NoteSend(&c)
 	b.router.Submit(c, generation, done)
 }
 
 func (b *backend) Accept(c room.Command, generation uint64, done router.Done, later func(*wire.Ack, error) bool) {
+	b.erasure.NoteSend(&c)
 	b.router.Accept(c, generation, done, later)
 }
 

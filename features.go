@@ -108,6 +108,9 @@ func (a *assembly) buildFeatures() error {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage, Directory: a.directory, Local: a.local,
 		Keyring: a.keyring, Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
+		RemoveErasedInbox: func(ctx context.Context, app, user string) error {
+			return a.retention.RemoveErasedInbox(ctx, app, user)
+		},
 	}))
 	a.buildPush()
 	a.tenants = add(a, tenant.New(tenant.Config{
@@ -225,11 +228,11 @@ func (a *assembly) buildConversations() {
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
-		FilterPending: a.webhooks.FilterPending,
+		FilterPending: a.webhooks.FilterPending, OnScheduled: func(c *room.Command, at int64) { a.retention.NoteAuthorized(c, at) },
 	}))
 	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
 	a.retention = add(a, retention.New(retention.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
 		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, RevokeUser: a.tenants.RevokeErased, ScanSpeedup: a.hooks.ScanSpeedup,
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -69,6 +70,9 @@ func (r *restoration) loadClusterErasures(ctx context.Context, app string) error
 	if len(users) > 0 {
 		r.erasureApps = append(r.erasureApps, app)
 	}
+	if r.apps[app].erased == nil {
+		r.apps[app].erased = users
+	}
 	all := r.erasedUsers(app)
 	for user, at := range users {
 		all[user] = max(all[user], at)
@@ -99,7 +103,7 @@ func (r *restoration) loadErasedFrom(ctx context.Context, a *Archive, layer *Man
 					return err
 				}
 				event := e.Room()
-				r.erasedUsers(part.App).Note(&event)
+				erasurelog.Note(r.erasedUsers(part.App), &event)
 			}
 		}
 		return p.err
@@ -134,7 +138,7 @@ func (r *restoration) skipErasedRooms() {
 // who may still be in the room.
 func (r *restoration) redact(id room.ID, events [][]byte, members room.Erased) ([][]byte, error) {
 	gone := r.users[id.App]
-	if len(gone) == 0 {
+	if len(gone) == 0 || id.Room == room.ErasedRoom {
 		return events, nil
 	}
 	events = slices.Clone(events) // shared with the part
@@ -145,7 +149,8 @@ func (r *restoration) redact(id room.ID, events [][]byte, members room.Erased) (
 		}
 		event := e.Room()
 		gone.Follow(id, &event, members)
-		if gone.Forget(id, &event) {
+		emptied := gone.Forget(id, &event)
+		if r.trackUnerased(id, &event, emptied); emptied {
 			events[i] = wire.EncodeRoomEvent(&event)
 		}
 	}

@@ -95,6 +95,8 @@ type restoration struct {
 	mu   sync.Mutex
 	done Restored
 	held map[room.ID]*wire.Part // the last parts of inboxes that open at the end: see runInOrder
+	// unerased has the erased users whose messages in a room are empty, but not deleted.
+	unerased map[roomUser]bool
 }
 
 // Restore imports the apps and rooms of backup m into a cluster. Restored rooms get a new epoch,
@@ -110,6 +112,7 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 	now := time.Now().UnixMilli()
 	r := &restoration{waiting: newBudget(maxQueuedBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
 	r.done.Apps, r.done.Failed, r.held = []string{}, []Failure{}, map[room.ID]*wire.Part{}
+	r.unerased = map[roomUser]bool{}
 	if !o.Until.IsZero() {
 		r.until = o.Until.UnixMilli()
 	}
@@ -124,6 +127,9 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 		return &r.done, err
 	}
 	if err := r.restoreFiles(ctx, a, m); err != nil {
+		return &r.done, err
+	}
+	if err := r.recordErasures(ctx, m); err != nil {
 		return &r.done, err
 	}
 	return &r.done, r.resumeApps(ctx, m)

@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/ops/recovery/appmerge"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -20,6 +21,9 @@ type selectedApp struct {
 	suspensions map[string]directory.Suspension // by user
 	report      appmerge.Report
 	paused      bool
+	// erased are the erasures that apply to all rooms of the cluster's app. If that is another app
+	// than the backup's, its users are other people, and only its own erasures do.
+	erased room.Erased
 }
 
 // selectApps reads the apps to restore. A deleted app is restored only if it is asked for by name.
@@ -111,6 +115,9 @@ func (r *restoration) restoreApps(ctx context.Context, m *Manifest) error {
 		}
 		if err := r.restoreSuspensions(ctx, app); err != nil {
 			return fmt.Errorf("cannot restore the suspensions of app %s: %w", app.Name, err)
+		}
+		if result.Action == admin.AppCreated || result.Action == admin.AppAdopted || appmerge.Same(app.identity(), existing[app.Name]) {
+			app.erased = r.erasedUsers(app.Name)
 		}
 		if result.Action == admin.AppCreated {
 			r.done.Apps = append(r.done.Apps, app.Name)

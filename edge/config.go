@@ -85,6 +85,9 @@ type Config struct {
 	Log          *slog.Logger
 	// App looks up an app. If it is nil, apps are never deleted.
 	App func(name string) (a App, ok bool)
+	// OnToken, if set, receives the times of each verified token or resume token, possibly more than once.
+	// issued is zero if the token has no iat. It must not block.
+	OnToken func(app, user string, issued, expires time.Time)
 	// Fingerprint returns the Identity.Signer for the secret of a key. It may be nil.
 	Fingerprint func(secret []byte) string
 	// AppSecrets, if set, replaces Secret for the resume tokens of an app. The first secret signs,

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -42,6 +43,9 @@ var errDisconnected = wire.Errorf(wire.CodeTokenExpired, "the app ended the sess
 // whole seconds and clocks differ, so the error is retryable while a new token could still look
 // old.
 func (d *Door) checkRevoked(app, user string, issued *jwt.NumericDate, expires time.Time) error {
+	if d.cfg.OnToken != nil {
+		d.cfg.OnToken(app, user, cmp.Or(issued, new(jwt.NumericDate)).Time, expires)
+	}
 	if d.cfg.Expelled == nil {
 		return nil
 	}

@@ -35,6 +35,8 @@ type EraseUserArgs struct {
 	User  string
 	Group uint32
 	After string `arg:"optional"` // ErasedInfo.After of the previous step
+	// Until, in Unix ms, spares what is newer. It needs feature level 4.
+	Until int64 `arg:"optional"`
 }
 
 // ErasedInfo is the result of [EraseUser].
@@ -73,6 +75,11 @@ type RecordErasureArgs struct {
 	ID   string
 	App  string
 	User string
+	// Until, in Unix ms, names an earlier erasure, which the cluster then applies to restored data.
+	// Below feature level 4, such a call does nothing.
+	Until int64 `arg:"optional"`
+	// Finished records instead that the erasure at Until has reached all groups.
+	Finished bool `arg:"flag=finished"`
 }
 
 // ErasuresArgs are the arguments of [Erasures].
@@ -87,6 +94,8 @@ type ErasedUser struct {
 	User string `json:"user,omitempty"`
 	Room string `json:"room,omitempty"`
 	TS   int64  `json:"ts"` // everything up to this time is erased, Unix ms
+	// Continues, in the result of [RecordErasure], means that the cluster finishes the erasure if the caller does not.
+	Continues bool `json:"continues,omitzero"`
 }
 
 // Note adds the record to the erasures that a restore applies.

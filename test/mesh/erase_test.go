@@ -145,7 +145,8 @@ func TestErasedIsNotRestored(t *testing.T) {
 		if where := w.found(secret); len(where) > 0 || strings.Contains(conversations(t, alice, "alice"), secret) {
 			t.Errorf("it is back in %q", where)
 		}
-		if ack := w.say(alice, "lobby", "after", 1); ack.Seq != 5 || len(w.events(alice, dm)) != 5 {
+		time.Sleep(15 * time.Second) // each room gets an event that deletes bob's message
+		if ack := w.say(alice, "lobby", "after", 1); ack.Seq != 6 || len(w.events(alice, dm)) != 6 {
 			t.Errorf("the next message is acked as %+v", ack)
 		}
 		if is := people(t, alice, "team"); is != "1: alice owner" {

@@ -56,7 +56,7 @@ func withoutErrorsOf(state journal.State, deleted map[uint64]bool) journal.State
 
 // EraseUser removes from a companion in a local replica what its records have copied from an erased
 // user: earlier values, the messages in answer to the user, and the errors of erased events. The
-// current values are the function's own, and remain.
+// current values are the function's own, and remain. With an empty user, so do the messages.
 func (s *Service) EraseUser(ctx context.Context, group uint32, companion room.Info, user string) error {
 	var summary journal.Summary
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { summary = journal.Summarize(r, companion) })
@@ -76,7 +76,7 @@ func (s *Service) EraseUser(ctx context.Context, group uint32, companion room.In
 		return err
 	}
 	err = cached.journal.Compact(ctx, s.cfg.Cluster.Now(), func(_ string, state journal.State) (journal.State, bool) {
-		state.Outbox = slices.DeleteFunc(slices.Clone(state.Outbox), func(m journal.Message) bool { return m.Subject == user })
+		state.Outbox = slices.DeleteFunc(slices.Clone(state.Outbox), func(m journal.Message) bool { return user != "" && m.Subject == user })
 		return withoutErrorsOf(state, deleted), true
 	})
 	if err != nil {

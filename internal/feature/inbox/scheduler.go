@@ -155,6 +155,7 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 	if s.cfg.Cluster.Reserved(c.ID) {
 		c.Access = room.Members // so that the send creates no room
 	}
+	s.cfg.OnScheduled(&c, d.Event.TS)
 	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(c, rt.Generation(), done) })
 	late := s.cfg.Cluster.Now().Sub(time.UnixMilli(int64(d.Event.Detail.Until)))
 	if err != nil && shouldDropScheduled(wire.AsError(err), late) {

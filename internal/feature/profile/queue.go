@@ -164,6 +164,9 @@ func (s *Service) applyQueue(ctx context.Context, app, user string) error {
 	if err := s.cfg.Local.ApplyErasures(ctx, app); err != nil {
 		return err
 	}
+	if err := s.cfg.RemoveErasedInbox(ctx, app, user); err != nil {
+		return err
+	}
 	for _, c := range s.queued(app, user) {
 		err := s.cfg.Cluster.CheckSigner(app, c.Signer)
 		if err == nil {

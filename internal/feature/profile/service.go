@@ -37,6 +37,8 @@ type Config struct {
 	// NoRateLimits lifts the limits on how often a user may edit and search.
 	NoRateLimits bool
 
+	// RemoveErasedInbox is retention.Service.RemoveErasedInbox.
+	RemoveErasedInbox func(ctx context.Context, app, user string) error
 	// Nearest is upstream.Upstream.Nearest.
 	Nearest func(id room.ID, group uint32) (node string, err error)
 

@@ -11,6 +11,9 @@
 // erasure after the API call that asked for it. "edge-node apps seal" re-encrypts events with the
 // newest key (room.Resealed).
 //
+// From feature level 4, Service.finishErasures completes an erasure after a cut, a crash or a restore,
+// and Service.runSiteSends erases what the user sent at a site that did not know of it.
+//
 // Copies follow their source: Service.redactCopies removes them from reports and bots' answers, and
 // Service.checkPending stops the pending sends of erased users. docs/guide/erasure.md lists what remains.
 //

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"math"
 	"slices"
 
 	"github.com/starling-im/starling/api/admin"
@@ -25,12 +24,12 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
 		return admin.ErasedInfo{}, err
 	}
+	e := &eraser{Service: s, group: a.Group, user: a.User, until: cmp.Or(a.Until, anyTime)}
 	if a.After == "" { // a partly removed inbox is not listed, so the scan would miss it
-		if err := s.removeInbox(ctx, a.Group, room.ID{App: a.App, Room: room.InboxID(a.User)}); err != nil {
+		if err := e.eraseInbox(ctx, a.App); err != nil {
 			return admin.ErasedInfo{}, err
 		}
 	}
-	e := &eraser{Service: s, group: a.Group, user: a.User}
 	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error { return e.eraseRoom(ctx, info) })
 	if err == nil && next == "" {
 		err = cmp.Or(e.findMoving(a.App), s.scheduleScrub(a.Group))
@@ -65,6 +64,7 @@ type eraser struct {
 	*Service
 	group  uint32
 	user   string
+	until  int64 // Unix ms, or anyTime
 	result admin.ErasedInfo
 	titled room.ID // the last deleted room whose title or picture the user set
 }
@@ -72,12 +72,15 @@ type eraser struct {
 // eraseRoom removes the user from a room and deletes the user's events there.
 func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
 	name := info.ID.Room
+	if name == room.ErasedRoom {
+		return nil
+	}
 	if info.State.Deleted {
 		if removed, err := e.removeDeleted(ctx, e.group, info); err != nil || removed {
 			return err
 		}
 	}
-	wasMember, err := e.removeMember(ctx, e.group, info.ID, e.user, math.MaxInt64)
+	wasMember, err := e.removeMember(ctx, e.group, info.ID, e.user, e.until)
 	if err != nil && wire.Code(err) != wire.CodeDeleted {
 		return err
 	}
@@ -109,8 +112,8 @@ func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
 func (e *eraser) eraseRange(ctx context.Context, info room.Info, after uint64) (upto uint64, err error) {
 	var erasures []room.Erasure
 	err = e.cfg.Replicas.Read(e.group, func(r consensus.Reader) {
-		erasures, upto = room.Erasing(r, replica.DecodeEvent, info.ID, e.user, after)
-		erasures = append(erasures, answersTo(r, info.ID, e.user, after, upto)...)
+		erasures, upto = e.erasing(r, info.ID, after)
+		erasures = append(erasures, e.answers(r, info.ID, after, upto)...)
 		if info.State.Deleted {
 			erasures = e.inDeleted(r, info, erasures)
 		}
@@ -126,7 +129,7 @@ func (e *eraser) eraseRange(ctx context.Context, info room.Info, after uint64) (
 // inDeleted adapts erasures to a deleted room. There the user cannot leave, which would delete their
 // member metadata, and the room's deletion removes its title from inboxes.
 func (e *eraser) inDeleted(r room.Reader, info room.Info, erasures []room.Erasure) []room.Erasure {
-	if room.MemberMetadata(r, replica.DecodeEvent, info.ID, e.user) != "" {
+	if room.MemberMetadata(r, decodeUntil(e.until), info.ID, e.user) != "" {
 		erasures = append(erasures, room.Erasure{Detail: room.Detail{Target: info.State.Head, Subject: e.user}})
 	}
 	return slices.DeleteFunc(erasures, func(x room.Erasure) bool {
@@ -179,7 +182,11 @@ func (s *Service) removeMember(ctx context.Context, group uint32, id room.ID, us
 	for {
 		var step room.Command
 		more := false
-		err = s.cfg.Replicas.Read(group, func(r consensus.Reader) { step, more = room.Leaving(r, replica.DecodeEvent, id, user, before) })
+		err = s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+			if step, more = room.Leaving(r, decodeUntil(before), id, user, before); more && before != anyTime {
+				more = hasEventUntil(r, id, 0, before) // a direct conversation has no join that would tell its age
+			}
+		})
 		if err != nil || !more {
 			return wasMember, err
 		}

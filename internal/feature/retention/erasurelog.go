@@ -1,11 +1,14 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -23,27 +26,49 @@ func (s *Service) recordErasure(ctx context.Context, p relay.Peer, a admin.Recor
 	if err := checkErasable(a.User); err != nil {
 		return admin.ErasedUser{}, err
 	}
-	if err := s.cfg.RevokeUser(ctx, a.App, a.User, p.User); err != nil { // first, so that the user adds nothing
-		return admin.ErasedUser{}, err
+	record := erasurelog.Record{Kind: erasurelog.Restored, User: a.User, Until: a.Until}
+	switch {
+	case a.Until < 0 || a.Finished && a.Until == 0:
+		return admin.ErasedUser{}, wire.Errorf(wire.CodeBadRequest, "invalid time %d of an earlier erasure: must be positive", a.Until)
+	case a.Until == 0:
+		record.Kind = erasurelog.Begun
+		if err := s.cfg.RevokeUser(ctx, a.App, a.User, p.User); err != nil { // first, so that the user adds nothing
+			return admin.ErasedUser{}, err
+		}
+	case !s.cfg.Cluster.Supports(directory.LevelDerivedLists):
+		return admin.ErasedUser{}, nil
+	case a.Finished:
+		record.Kind = erasurelog.Finished
 	}
-	ack, err := s.cfg.Router.SendWait(ctx, room.Erase(a.App, a.User, a.ID))
-	return admin.ErasedUser{Seq: ack.GetSeq(), User: a.User, TS: ack.GetTsMs()}, err
+	return s.appendRecord(ctx, a.App, a.ID, record)
+}
+
+// appendRecord adds a record to an app's erasure log, and from feature level 4 to the backlog of finishErasures.
+func (s *Service) appendRecord(ctx context.Context, app, id string, r erasurelog.Record) (admin.ErasedUser, error) {
+	c := r.Command(app, id)
+	if s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+		c.Consumers = finishConsumer
+	}
+	ack, err := s.cfg.Router.SendWait(ctx, c)
+	return admin.ErasedUser{Seq: ack.GetSeq(), User: r.User, TS: cmp.Or(r.Until, ack.GetTsMs()), Continues: c.Consumers != ""}, err
 }
 
 func (s *Service) erasures(ctx context.Context, _ relay.Peer, a admin.ErasuresArgs) ([]admin.ErasedUser, error) {
-	h := &wire.History{AfterSeq: a.After, Limit: erasuresPageSize, Linearizable: true}
-	page, err := s.cfg.Router.Read(ctx, room.ID{App: a.App, Room: room.ErasedRoom}, h, query.MaxListBytes/2)
-	if err != nil {
-		return nil, err
-	}
 	records := []admin.ErasedUser{}
-	for _, e := range page.Events {
-		switch {
-		case e.Kind == wire.Kind_KIND_ACTION:
-			records = append(records, admin.ErasedUser{Seq: e.Seq, Room: e.Type, TS: e.TsMs})
-		case e.Kind <= wire.Kind_KIND_MESSAGE:
-			records = append(records, admin.ErasedUser{Seq: e.Seq, User: e.Type, TS: e.TsMs})
+	for more := true; more && len(records) == 0; { // an empty result ends the list
+		h := &wire.History{AfterSeq: a.After, Limit: erasuresPageSize, Linearizable: true}
+		page, err := s.cfg.Router.Read(ctx, room.ID{App: a.App, Room: room.ErasedRoom}, h, query.MaxListBytes/2)
+		if err != nil {
+			return nil, err
 		}
+		for _, e := range page.Events {
+			if a.After = e.Seq; e.Kind == wire.Kind_KIND_ACTION {
+				records = append(records, admin.ErasedUser{Seq: e.Seq, Room: e.Type, TS: e.TsMs})
+			} else if r, ok := erasurelog.Parse(new(e.Room())); ok && r.Kind != erasurelog.Finished {
+				records = append(records, admin.ErasedUser{Seq: e.Seq, User: r.User, TS: r.Until})
+			}
+		}
+		more = page.HasMore && len(page.Events) > 0
 	}
 	return records, nil
 }

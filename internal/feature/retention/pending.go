@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -80,32 +81,37 @@ func errErased(user string) error {
 
 // checkPending rejects a stored send whose user was erased after this node accepted it, and the
 // sends that the user has queued since. The node accepted those without knowing of the erasure, and
-// they would overtake a retry of the first.
+// they would overtake a retry of the first. A send that a site has listed is judged by its token instead.
 func (s *Service) checkPending(c room.Command, accepted time.Time) error {
 	sender := appUser{c.ID.App, c.User}
-	if s.recent.queuedAtRejection(sender, accepted) {
+	since, listed := s.site.issued(&c)
+	if !listed || since.After(accepted) {
+		since = accepted
+	}
+	suspect := s.recent.queuedAtRejection(sender, accepted)
+	if suspect && !listed {
 		return errErased(c.User)
 	}
-	if time.Since(accepted) < minCheckedAge {
+	if !suspect && time.Since(accepted) < minCheckedAge {
 		return nil
 	}
-	erased, ok := s.recent.get(c.ID.App, accepted)
+	erased, ok := s.recent.get(c.ID.App, since)
 	if !ok {
 		ctx := s.cfg.Tasks.Context()
 		_, err := s.cfg.Router.Read(ctx, c.ID, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
 		if err != nil && wire.AsError(err).Retryable {
 			return wire.Errorf(wire.CodeStale, "room %q is still unreachable: %v", c.ID.Room, err)
 		}
-		if erased, err = s.erasedSince(ctx, c.ID.App, accepted); err != nil && wire.AsError(err).Retryable {
+		if erased, err = s.erasedSince(ctx, c.ID.App, since); err != nil && wire.AsError(err).Retryable {
 			backoff.Sleep(ctx, erasureLogGrace)
-			erased, err = s.erasedSince(ctx, c.ID.App, accepted)
+			erased, err = s.erasedSince(ctx, c.ID.App, since)
 		}
 		if err != nil { // a site's own rooms must not depend on its uplink
 			s.cfg.Log.Warn("cannot read the erasure log; committing pending sends unchecked", "app", c.ID.App, "err", err)
 		}
-		s.recent.put(c.ID.App, accepted, erased)
+		s.recent.put(c.ID.App, since, erased)
 	}
-	if erased[c.User] >= accepted.UnixMilli() {
+	if at, ok := erased[c.User]; ok && at >= since.UnixMilli() {
 		s.recent.noteRejection(sender)
 		return errErased(c.User)
 	}
@@ -128,14 +134,24 @@ func (s *Service) ErasedAfter(ctx context.Context, app, user string, since time.
 // erasedSince reads an app's erasure log from a time on.
 func (s *Service) erasedSince(ctx context.Context, app string, since time.Time) (room.Erased, error) {
 	erased := room.Erased{}
-	for h := (&wire.History{FromMs: since.UnixMilli(), Linearizable: true}); ; {
-		page, err := s.cfg.Router.Read(ctx, room.ID{App: app, Room: room.ErasedRoom}, h, wire.PageBytes)
+	return erased, s.eachEventSince(ctx, room.ID{App: app, Room: room.ErasedRoom}, since.UnixMilli(), func(e *room.Event) error {
+		erasurelog.Note(erased, e)
+		return nil
+	})
+}
+
+// eachEventSince visits a room's events from a time on, in Unix milliseconds.
+func (s *Service) eachEventSince(ctx context.Context, id room.ID, since int64, visit func(*room.Event) error) error {
+	for h := (&wire.History{FromMs: since, Linearizable: true}); ; {
+		page, err := s.cfg.Router.Read(ctx, id, h, s.cfg.Cluster.PageBytes(wire.PageBytes))
 		for _, e := range page.GetEvents() {
-			erased.Note(new(e.Room()))
+			if err := visit(new(e.Room())); err != nil {
+				return err
+			}
 			h.FromMs, h.AfterSeq = 0, e.Seq
 		}
 		if !page.GetHasMore() {
-			return erased, err
+			return err
 		}
 	}
 }

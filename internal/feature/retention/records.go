@@ -26,6 +26,8 @@ const (
 	lastScrubPrefix = 'w'
 	// searchedPrefix marks a group whose rooms this node has searched for copies of history.
 	searchedPrefix = 'c'
+	// siteSendPrefix holds a siteSend. A hash of its ID takes the place of the group.
+	siteSendPrefix = 'W'
 )
 
 func groupKey(prefix byte, group uint32) []byte {

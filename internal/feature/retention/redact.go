@@ -33,12 +33,16 @@ const (
 type redactor func(r room.Reader, decode replica.Decoder, id room.ID, e *room.Event) bool
 
 // redactCopies removes from a room the copies whose time is over, and those of an erased user's
-// messages if erased is not empty. This node must lead the group.
-func (s *Service) redactCopies(ctx context.Context, group uint32, info room.Info, erased string) (events uint64, err error) {
+// messages up to a time if erased is not empty. This node must lead the group.
+func (s *Service) redactCopies(ctx context.Context, group uint32, info room.Info, erased string, until int64) (events uint64, err error) {
 	app, _ := s.cfg.Cluster.State().App(info.ID.App)
 	switch {
 	case info.ID.Room == rooms.ReportsRoom:
-		return s.redact(ctx, group, info, func([]byte) bool { return true }, rooms.DropQuotes(s.cfg.Cluster.Clock.Cutoff(0), erased))
+		inTime := func(encoded []byte) bool {
+			e, _ := replica.DecodeEvent(encoded)
+			return e.TS <= until
+		}
+		return s.redact(ctx, group, info, inTime, rooms.DropQuotes(s.cfg.Cluster.Clock.Cutoff(0), erased))
 	case app.StoreVersion == "" && info.State.Stay == 0, info.State.Access == room.Inbox, room.NodesOnly(info.ID.Room):
 		return 0, nil // no bot has written here
 	}
@@ -158,7 +162,7 @@ func (s *Service) redactGroup(ctx context.Context, group uint32, arrived map[roo
 	err = s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{}, func(page []room.Info) (bool, error) {
 		for _, info := range page {
 			if all || arrived[info.ID] || info.ID.Room == rooms.ReportsRoom {
-				if _, err := s.redactCopies(ctx, group, info, ""); err != nil {
+				if _, err := s.redactCopies(ctx, group, info, "", anyTime); err != nil {
 					return false, err
 				}
 			}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -29,6 +31,7 @@ type Config struct {
 	Keys      *replica.Keys
 	Router    *router.Router
 	Directory *dirsync.Directory
+	Consumers *consumers.Set
 	Tasks     *tasks.Group
 	Log       *slog.Logger
 
@@ -52,6 +55,7 @@ type Service struct {
 	recent     recentErasures
 	uploaders  recentErasures // see ErasedAfter
 	arrived    arrivals
+	site       siteSends
 
 	nextWeeklyCheck time.Time // belongs to runScrubs
 }
@@ -59,6 +63,7 @@ type Service struct {
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
+	s.site.tokens, s.site.apps = map[appUser]newestToken{}, map[string]*appSends{}
 	reg := cfg.Registry
 	query.AtLeader(reg, admin.EraseUser, peerop.EraseUser, func(a admin.EraseUserArgs) (string, uint32) { return a.App, a.Group }, s.eraseUser)
 	query.Handle(reg, peerop.RemoveErasedMember, s.removeErasedMember)
@@ -74,10 +79,15 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.Scrub, s.orderScrub)
 	query.AllNodes(reg, admin.ScrubProgress, peerop.ScrubProgress, func(admin.NoArgs) []admin.ScrubbedInfo { return s.scrubProgress() }, nil)
 	query.AtLeader(reg, admin.Reencrypt, peerop.Reencrypt, func(a admin.ReencryptArgs) (string, uint32) { return a.App, a.Group }, s.reencrypt)
-	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom})
+	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom, After: s.checkAfterRevocation})
+	cfg.Consumers.Add(consumers.Consumer{
+		Name: finishConsumer, Visit: s.finishErasures, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentFinishes, WaitsForRestore: true,
+		Wants: func(directory.App, *room.Command) bool { return false }, // appendRecord marks its commands
+	})
 	cfg.Replicas.Observe(replica.Observer{Moved: s.arrived.add})
 	cfg.Router.CheckPendingWith(s.checkPending)
 	cfg.Cluster.OnAppEnded(s.forgetting.endApp)
+	cfg.Cluster.OnAppPurge(s.purgeSiteSends)
 	cfg.Cluster.OnAppPurge(s.scheduleLocalScrub)
 	cfg.Cluster.ReportRemains("local records", s.hasLocalRecords)
 	return s
@@ -89,6 +99,7 @@ func (s *Service) Run(ctx context.Context) error {
 	loops.Go(func() { s.runExpiry(ctx) })
 	loops.Go(func() { s.runScrubs(ctx) })
 	loops.Go(func() { s.runAppPurges(ctx) })
+	loops.Go(func() { s.runSiteSends(ctx) })
 	loops.Wait()
 	return nil
 }

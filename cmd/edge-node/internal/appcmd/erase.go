@@ -139,6 +139,8 @@ func (a *app) printErasedUser(r *erase.Report, failed bool, app, user string) {
 		fmt.Fprintf(a.Stdout, "no messages from %s found in app %s; unless this is a repetition, check --app\n", cli.Printable(user), cli.Printable(app))
 	}
 	switch {
+	case r.Continues:
+		fmt.Fprintln(a.Stdout, `the erasure is not complete; the cluster continues, and logs "finished an erasure"`)
 	case failed || r.Active || len(r.Leaving)+len(r.Waiting) > 0:
 		fmt.Fprintln(a.Stdout, "the purge is not complete; run the command again to continue and to check on it")
 	case len(r.Held) > 0:

@@ -17,6 +17,7 @@ func TestEraseSaysPurgedOnlyWhenTrue(t *testing.T) {
 		{erase.Report{Ranges: 1}, false, true, "users erase --help"},
 		{erase.Report{}, false, true, "check --app"},
 		{erase.Report{Held: []string{"court"}}, false, true, "all other messages"},
+		{erase.Report{Ranges: 1, Continues: true}, true, false, "the cluster continues"},
 		{erase.Report{Ranges: 1}, true, false, "run the command again"},
 		{erase.Report{Ranges: 1, Active: true}, false, false, "still arriving"},
 		{erase.Report{Leaving: []string{"yard"}}, false, false, "deleted room yard"},

@@ -35,6 +35,8 @@ type Report struct {
 	Moving []string `json:"moving,omitempty"`
 	// Active reports that the last pass over the rooms still found content, so more may have arrived.
 	Active bool `json:"active,omitzero"`
+	// Continues reports that the erasure is incomplete, and that the cluster finishes it.
+	Continues bool `json:"continues,omitzero"`
 	Left
 	// Deletion is the progress of an app's deletion, from feature level 3.
 	Deletion *admin.AppDeletion `json:"deletion,omitempty"`
@@ -104,7 +106,7 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 			return nil, err
 		}
 		report.Noted, report.Held, report.Leaving, report.Shown, found = is.TS, nil, nil, nil, false
-		report.Moving, report.Active = nil, false
+		report.Moving, report.Active, report.Continues = nil, false, is.Continues
 		groups, err = report.each(groups, func(g group) error {
 			retries := report.retries
 			is, err := report.eraseIn(ctx, m, app, user, g.ID)
@@ -128,13 +130,21 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 			err = fmt.Errorf("rooms and inboxes may still have data of %s: run the same command again to continue", user)
 		}
 	}
+	if report.Continues && err == nil && !report.Active && len(report.Leaving) == 0 && report.complete(user) == nil {
+		report.Continues = false
+		// If this record is lost, the cluster only searches the rooms once more.
+		_, _ = ask(ctx, m, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: app, User: user, Until: report.Noted, Finished: true})
+	}
 	return groups, err
 }
 
-// complete returns an error if something is left that nobody goes on with.
+// complete returns an error if rooms or inboxes may still have data of the user.
 func (report *Report) complete(user string) error {
 	if report.Noted == 0 {
 		return wire.Errorf(wire.CodeUnavailable, "cannot record the erasure of %s, so restoring an older backup would bring the data back: run the command again", user).After(again)
+	}
+	if report.Continues && len(report.Unreached) > 0 {
+		return wire.Errorf(wire.CodeUnavailable, "groups %v did not respond and may still have data of %s: the cluster erases it when they are back", report.Unreached, user).After(again)
 	}
 	if len(report.Shown) > 0 && len(report.Unreached) == 0 {
 		return wire.Errorf(wire.CodeUnavailable, "inboxes still show a title or picture that %s set for the rooms %q: run the command again in a minute", user, report.Shown).After(time.Minute)

@@ -18,7 +18,7 @@ type Mesh interface {
 
 // Left is what could not be done yet.
 type Left struct {
-	// Unreached are groups that did not answer. Nobody goes on with them: it is to be begun again.
+	// Unreached are groups that did not answer. Unless Report.Continues is set, the caller must start again.
 	Unreached []uint32 `json:"unreached,omitempty"`
 	// Waiting are replicas whose disks may still have what was removed: nodes that are away. They
 	// remove it by themselves once they are back.

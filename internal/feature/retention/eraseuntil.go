@@ -1,0 +1,112 @@
+package retention
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// An erasure that is finished later covers only what its user wrote up to the recorded time.
+
+// anyTime is the time limit of an erasure that covers everything.
+const anyTime = math.MaxInt64
+
+// decodeUntil returns a decoder for room.Erasing and room.Leaving, which makes the events after a
+// time look as if they concerned nobody. A room's timestamps never decrease, so no resulting range
+// includes such an event.
+func decodeUntil(until int64) replica.Decoder {
+	return func(encoded []byte) (room.Event, error) {
+		e, err := replica.DecodeEvent(encoded)
+		if e.TS > until {
+			e = room.Event{Seq: e.Seq, TS: e.TS, Kind: room.Leave}
+		}
+		return e, err
+	}
+}
+
+// erasing is room.Erasing within the eraser's time limit. It also finds later copies of earlier
+// messages, and the messages that a restore has emptied but not deleted.
+func (e *eraser) erasing(r room.Reader, id room.ID, after uint64) ([]room.Erasure, uint64) {
+	if e.until == anyTime {
+		return room.Erasing(r, replica.DecodeEvent, id, e.user, after)
+	}
+	var copies []room.Erasure
+	decode := decodeUntil(e.until)
+	own, upto := room.Erasing(r, func(encoded []byte) (room.Event, error) {
+		event, err := decode(encoded)
+		if event.TS > e.until {
+			if later, _ := replica.DecodeEvent(encoded); e.isLaterCopy(r, id, &later) {
+				copies = append(copies, room.Erasure{Detail: room.Detail{Subject: e.user, Target: event.Seq}})
+			}
+		} else if event.Removed != "" {
+			if m, ok := room.Folded(r, replica.DecodeEvent, id, event.Seq, room.Range{}); ok && m.Recalled == 0 {
+				event.Removed = ""
+			}
+		}
+		return event, err
+	}, id, e.user, after)
+	return append(own, copies...), upto
+}
+
+// isLaterCopy reports whether an event previews, forwards or answers an erased message.
+func (e *eraser) isLaterCopy(r room.Reader, id room.ID, event *room.Event) bool {
+	switch d := event.Detail; {
+	case event.Shows(e.user):
+		return int64(d.Conversation.Last.TS) <= e.until
+	case d == nil || event.Removed != "":
+		return false
+	case d.Forward != nil:
+		return (d.Forward.User == e.user || d.Subject == e.user) && int64(d.Forward.TS) <= e.until
+	default:
+		return event.Kind == room.Message && d.Subject == e.user && d.ReplyTo > 0 && hasEventUntil(r, id, d.ReplyTo-1, e.until)
+	}
+}
+
+// hasEventUntil reports whether a room has an event after a seq that is no later than a time.
+func hasEventUntil(r room.Reader, id room.ID, after uint64, until int64) bool {
+	events := room.Read(r, id, after, 1, 0)
+	if len(events) == 0 {
+		return false
+	}
+	e, err := replica.DecodeEvent(events[0])
+	return err == nil && e.TS <= until
+}
+
+// eraseInbox removes the user's inbox from the group, unless it is newer than the erasure.
+func (e *eraser) eraseInbox(ctx context.Context, app string) error {
+	inbox, old := room.ID{App: app, Room: room.InboxID(e.user)}, false
+	if e.until == anyTime {
+		return e.removeInbox(ctx, e.group, inbox)
+	}
+	err := e.cfg.Replicas.Read(e.group, func(r consensus.Reader) { old = hasEventUntil(r, inbox, 0, e.until) })
+	if err != nil || !old {
+		return err
+	}
+	return e.removeRoom(ctx, e.group, inbox) // a redirect stays: it may lead to a new user's inbox
+}
+
+// RemoveErasedInbox removes an inbox that its user's erasure has not reached yet. Call it before
+// applying a change that has waited for the inbox, or a new user's change would be removed with it.
+func (s *Service) RemoveErasedInbox(ctx context.Context, app, user string) error {
+	if s.cfg.Cluster.AtSite() || !s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	inbox := room.ID{App: app, Room: room.InboxID(user)}
+	page, err := s.cfg.Router.Read(ctx, inbox, &wire.History{Limit: 1, Linearizable: true}, wire.PageBytes)
+	if err != nil || len(page.Events) == 0 {
+		return err
+	}
+	if group := s.cfg.Router.LikelyGroup(inbox); s.ErasedAfter(ctx, app, user, time.UnixMilli(page.Events[0].TsMs)) {
+		return s.removeRoom(ctx, group, inbox)
+	}
+	return nil
+}
