@@ -20,7 +20,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/blocking.md":        blockUsers,
 	"docs/guide/homes.md":           func(*testing.T, *document) {}, // no commands
 	"docs/guide/bots.md":            configureBots,
-	"docs/guide/calls.md":           makeCalls,
+	"docs/guide/api-examples.md":    makeCalls,
 	"docs/guide/chatai.md":          func(*testing.T, *document) {}, // no commands; TestExamples runs the bot
 	"docs/guide/console.md":         func(*testing.T, *document) {}, // no commands; web/e2e tests the console
 	"docs/guide/encryption.md":      encrypt,
