@@ -45,6 +45,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/retention"
+	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
@@ -118,6 +119,7 @@ type assembly struct {
 
 	usage       *usage.Meter
 	tenants     *tenant.Service
+	signIns     *signin.Service
 	moderation  *moderation.Service
 	webhooks    *webhook.Service
 	bots        *catalog.Service

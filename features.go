@@ -32,6 +32,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/feature/search"
 	"github.com/starling-im/starling/internal/feature/search/scan"
+	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
@@ -75,7 +76,10 @@ func (a *assembly) buildFeatures() error {
 		Connections: func() map[string]int { return a.door.Apps() },
 		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
-	a.moderation = moderation.New(moderation.Config{Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Tasks: &a.tasks, Log: a.log})
+	a.moderation = moderation.New(moderation.Config{
+		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		SignOut: func(ctx context.Context, app, user string) error { return a.signIns.SignOutUser(ctx, app, user) },
+	})
 	a.buildLimited()
 	if err := a.buildAttachments(); err != nil {
 		return err
@@ -113,8 +117,9 @@ func (a *assembly) buildFeatures() error {
 		},
 	}))
 	a.buildPush()
+	a.buildSignIns()
 	a.tenants = add(a, tenant.New(tenant.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push,
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push, SignIns: a.signIns,
 		TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport,
 		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
 		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
@@ -124,6 +129,14 @@ func (a *assembly) buildFeatures() error {
 	a.buildConversations()
 	a.router.SetPreSend(a.preSendSteps()...)
 	return nil
+}
+
+func (a *assembly) buildSignIns() {
+	a.signIns = add(a, signin.New(signin.Config{
+		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
+		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, CheckUser: a.moderation.CheckUser,
+		Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
+	}))
 }
 
 func (a *assembly) buildLimited() {

@@ -45,6 +45,7 @@ func (a *assembly) buildListeners() error {
 		OnToken: a.retention.NoteToken,
 
 		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now, UnknownSince: a.cluster.Clock.UnknownSince,
+		SignedIn: a.signIns.SignedIn, WatchSignIn: a.signIns.Watch,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
 	})
 	shortLived := &identity.ShortLived{Secrets: a.keyring.Transport, Now: a.cluster.Clock.Latest}
@@ -70,7 +71,7 @@ func (a *assembly) buildListeners() error {
 		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse, Avatars: a.profiles, Functions: a.functions.Handler(),
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
-		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs, Waiting: a.catchUp.Waiting,
+		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs, Waiting: a.catchUp.Waiting, SignIn: a.signIns,
 	}))
 	return nil
 }

@@ -75,6 +75,7 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls.Handle(apiv1.NewThreadServiceHandler(s, options...))
 	calls.Handle(apiv1.NewBlockServiceHandler(s, options...))
 	calls.Handle(apiv1.NewModerationServiceHandler(s, options...))
+	calls.Handle(apiv1.NewSignInServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHomeServiceHandler(s, options...))
 	calls.Handle(apiv1.NewProfileServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHookServiceHandler(s, options...))

@@ -51,6 +51,14 @@ func (s *State) Expelled(app, user string, now int64) (before int64) {
 	return 0
 }
 
+// SignedOutAt returns the time of a user's last revocation or change of suspension that s still has,
+// even if it has expired or was lifted, or 0. It is in Unix milliseconds.
+func (s *State) SignedOutAt(app, user string) int64 {
+	hash := hashUser(user)
+	at := s.suspensions[app][hash]
+	return max(at, -at, s.revocation(app, hash).Before)
+}
+
 // Revocations returns the session revocations of an app, oldest first.
 func (s *State) Revocations(app string) []Expelled { return s.revocations[app] }
 

@@ -98,6 +98,10 @@ type Config struct {
 	AtSite func() bool
 	// CheckKeyUser returns unauthenticated unless a key with a Site is valid for a user. It may block.
 	CheckKeyUser func(key Key, user string) error
+	// SignedIn reports whether the device of a token with Claims.SignIn is still signed in. It may block.
+	SignedIn func(app, user, signIn string) (bool, error)
+	// WatchSignIn calls ended on another goroutine once that device is signed out. Neither it nor stop may block.
+	WatchSignIn func(app, user, signIn string, ended func()) (stop func())
 	// OnHomeClaim is like OnProfileClaims, for a token that has a home claim.
 	OnHomeClaim func(id Identity, home string, issued time.Time)
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -31,6 +32,9 @@ type Credential struct {
 	door  *Door
 	apps  []string // whose changes can invalidate it
 	check func() error
+
+	signIn    string       // Claims.SignIn
+	signedOut *atomic.Bool // set by a watch; nil without a token
 }
 
 // Vouch returns a credential for an identity that the node has verified without a token. It lasts
@@ -55,6 +59,9 @@ func (c *Credential) Err() error {
 	if !c.Until.IsZero() && !time.Now().Before(c.Until) {
 		return errTokenExpired
 	}
+	if c.signIn != "" && c.signedOut.Load() {
+		return errSignedOut
+	}
 	return c.check()
 }
 
@@ -62,9 +69,17 @@ func (c *Credential) Err() error {
 // credential is revoked; see [Door.Recheck]. end must not block, and may still be called
 // while or after stop runs.
 func (c *Credential) Watch(end func(error)) (stop func(), err error) {
-	w := &watch{apps: c.apps, check: c.Err, end: end}
+	w := &watch{apps: c.apps, check: c.Err, end: func(err error) {
+		if err == errSignedOut {
+			c.signedOut.Store(true)
+		}
+		end(err)
+	}}
 	if err := c.door.watches.add(w); err != nil {
 		return nil, err
+	}
+	if c.signIn != "" {
+		c.door.watchSignIn(w, c.Identity, c.signIn)
 	}
 	return func() { c.door.watches.remove(w) }, nil
 }

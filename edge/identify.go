@@ -2,6 +2,7 @@ package edge
 
 import (
 	"cmp"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -33,7 +34,7 @@ func (d *Door) Authenticate(token string) (*Credential, error) {
 			return nil, err
 		}
 	}
-	return &Credential{Identity: c.Identity, Until: d.until(c), door: d, apps: []string{c.App}, check: func() error { return d.checkCaller(c) }}, nil
+	return &Credential{Identity: c.Identity, Until: d.until(c), door: d, signIn: c.claims.SignIn, signedOut: new(atomic.Bool), apps: []string{c.App}, check: func() error { return d.checkCaller(c) }}, nil
 }
 
 // errDisconnected makes the client request a new token, which the app may refuse.

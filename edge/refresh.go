@@ -28,6 +28,9 @@ func (d *Door) refresher(w *sessionWatch) func(token string) (Identity, time.Tim
 			return Identity{}, time.Time{}, "", err
 		}
 		d.watchKeyUser(w)
+		if fresh.claims.SignIn != c.claims.SignIn {
+			d.watchSignIn(&w.watch, fresh.Identity, fresh.claims.SignIn)
+		}
 		d.reportProfile(fresh)
 		return fresh.Identity, d.until(fresh), d.resumeToken(fresh), nil
 	}

@@ -169,11 +169,14 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	if err != nil {
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "%v", err)
 	}
-	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
+	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
 	claims.Name, claims.Picture, claims.Home, claims.issuerKey = string(c.Name), string(c.Picture), string(c.Home), c.issuerKey
 	app, _ := d.app(c.App)
 	id := d.identity(claims, rooms, k, c.App)
 	if err := d.checkSuspended(id); err != nil {
+		return nil, err
+	}
+	if err := d.checkSignIn(c); err != nil {
 		return nil, err
 	}
 	return &caller{Identity: id, claims: claims, key: k, app: app}, nil
@@ -190,7 +193,7 @@ func (d *Door) resumeToken(c *caller) string {
 	node, region := d.returnsTo(c)
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, resumeClaims{
 		jwtClaims: jwtClaims{
-			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms,
+			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms, SignIn: c.claims.SignIn,
 			RegisteredClaims: jwt.RegisteredClaims{
 				Issuer: c.claims.issuer, Audience: c.claims.audience, Subject: c.User,
 				IssuedAt: c.claims.issued, ExpiresAt: jwt.NewNumericDate(c.claims.Expires),

@@ -37,6 +37,8 @@ type Claims struct {
 	Name, Picture string
 	// Home, if not empty, makes a site or region the user's home.
 	Home string
+	// SignIn is the ID of the signed-in device for which a node has issued the token.
+	SignIn string
 
 	issued        *jwt.NumericDate // nil without an iat claim
 	issuer        string           // the identity provider, or "" if an app key signed the token
@@ -53,10 +55,11 @@ const Operator = "operator"
 const minSecret = 32
 
 type jwtClaims struct {
-	App   string              `json:"app"`
-	ActAs string              `json:"act_as,omitempty"`
-	Role  string              `json:"role,omitempty"`
-	Rooms map[string][]string `json:"rooms,omitzero"`
+	App    string              `json:"app"`
+	ActAs  string              `json:"act_as,omitempty"`
+	Role   string              `json:"role,omitempty"`
+	Rooms  map[string][]string `json:"rooms,omitzero"`
+	SignIn string              `json:"starling_sign_in,omitempty"`
 	jwt.RegisteredClaims
 	profileClaims
 
@@ -65,7 +68,10 @@ type jwtClaims struct {
 }
 
 // Mint returns a client token with the claims c: a JWT signed with k using HS256.
-func Mint(k Key, c Claims) (string, error) {
+func Mint(k Key, c Claims) (string, error) { return MintAt(k, c, time.Now()) }
+
+// MintAt is like [Mint], with the given issue time.
+func MintAt(k Key, c Claims, issued time.Time) (string, error) {
 	if len(k.Secret) < minSecret {
 		return "", wire.Errorf(wire.CodeBadRequest, "the secret of key %q has %d bytes: must have at least %d", k.ID, len(k.Secret), minSecret)
 	}
@@ -73,8 +79,8 @@ func Mint(k Key, c Claims) (string, error) {
 		return "", wire.Errorf(wire.CodeBadRequest, "a token requires a user")
 	}
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, jwtClaims{
-		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, profileClaims: profileClaims{optionalText(c.Name), optionalText(c.Picture), optionalText(c.Home)},
-		RegisteredClaims: jwt.RegisteredClaims{Subject: c.User, IssuedAt: jwt.NewNumericDate(time.Now()), ExpiresAt: jwt.NewNumericDate(c.Expires)},
+		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, profileClaims: profileClaims{optionalText(c.Name), optionalText(c.Picture), optionalText(c.Home)},
+		RegisteredClaims: jwt.RegisteredClaims{Subject: c.User, IssuedAt: jwt.NewNumericDate(issued), ExpiresAt: jwt.NewNumericDate(c.Expires)},
 	})
 	t.Header["kid"] = k.ID
 	return t.SignedString(k.Secret)

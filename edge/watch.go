@@ -17,6 +17,8 @@ type watch struct {
 	check func() error
 	end   func(error)
 	ended atomic.Bool
+
+	unwatchSignIn func() // see watchSignIn
 }
 
 // revoke ends w if err is not nil, and reports whether this call did.
@@ -58,6 +60,7 @@ func (t *watchTable) add(w *watch) error {
 func (t *watchTable) remove(w *watch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	w.stopSignIn()
 	for _, app := range w.apps {
 		if delete(t.byApp[app], w); len(t.byApp[app]) == 0 {
 			delete(t.byApp, app)
@@ -128,5 +131,6 @@ func (pl *connSlot) watchSession(c *caller) error {
 		return errChangedMeanwhile
 	}
 	pl.door.watchKeyUser(pl.watch)
+	pl.door.watchSignIn(&pl.watch.watch, c.Identity, c.claims.SignIn)
 	return nil
 }

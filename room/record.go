@@ -22,17 +22,20 @@ const (
 	RecordNotifications = "notifications"
 	// RecordHome has the home of a user whose app has outgrown the directory. It needs feature level 4.
 	RecordHome = "home"
+	// RecordSignIns has the signed-in devices and open invitations. It needs feature level 4.
+	RecordSignIns = "sign-ins"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
 const (
 	MaxBlocks              = 1000
 	MaxDevices             = 25
+	MaxSignIns             = 32
 	maxProfileRecords      = 8
 	maxNotificationRecords = 8
 )
 
-var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords, RecordHome: 1}
+var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords, RecordHome: 1, RecordSignIns: MaxSignIns}
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
 // it if value is empty. Only nodes can send the command.
@@ -46,6 +49,14 @@ func (c Command) IfVersion(seq uint64) Command {
 	detail := *c.Detail
 	detail.Target, c.Detail = seq+1, &detail
 	return c
+}
+
+// DropSignIn removes the value of an event of the inbox id if it is a record of RecordSignIns. An import
+// then takes it for a replaced record.
+func (e *Event) DropSignIn(id ID) {
+	if e.Kind == Record && e.Detail != nil && e.Detail.Key == RecordSignIns && e.Content != "" {
+		e.strip(id)
+	}
 }
 
 // recordFacts is the part of a store that the rules for records need. Facts cannot gain methods.

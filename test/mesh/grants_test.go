@@ -141,7 +141,7 @@ func (a *asker) ask(f *wire.Frame) *wire.Frame {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(audit|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
+	ofApp   = regexp.MustCompile(`^Query:(audit|signins(\.(invite|end))?|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret)|bots\.test)$`)
 )
 
@@ -171,6 +171,8 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{name, "poll", id}
 		} else if what == "users.block" || what == "users.unblock" {
 			args = []string{rand.Text()}
+		} else if what == "signins.end" {
+			args = []string{strings.Repeat("A", 16)}
 		} else if what == "users.profiles" {
 			args = []string{`["bob"]`}
 		} else if what == "users.list" {
@@ -179,7 +181,7 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{"", `{"name":"x"}`}
 		} else if what == "push.register" {
 			args = []string{"phone", `{"provider":"other","address":"x"}`}
-		} else if what == "users.blocks" || what == "rooms" {
+		} else if what == "users.blocks" || what == "signins" || what == "rooms" {
 			args = nil
 		}
 		return &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, App: app, Args: args}}}

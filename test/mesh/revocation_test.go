@@ -25,7 +25,7 @@ import (
 // An authorityLoss is one way of losing authority. Each has an app of its own.
 type authorityLoss struct {
 	name      string
-	holder    string  // "guest", "issuer", "operator", or "" for a user with a token of the key "main"
+	holder    string  // "guest", "issuer", "operator", "device", or "" for a user with a token of the key "main"
 	ends      wayKind // all other ways must keep working
 	mayResume bool    // under the new rules
 	apply     func(*accessHolder)
@@ -40,6 +40,12 @@ var authorityLosses = []authorityLoss{
 	{name: "user-suspended", ends: viaToken, apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "alice", "false") }},
 	{name: "issuer-user-suspended", holder: "issuer", ends: viaToken, apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "alice", "false") }},
 	{name: "other-user-suspended", apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "bob", "false") }},
+	{name: "device-signed-out", holder: "device", ends: viaToken, apply: func(h *accessHolder) { h.desk().asks("204", "end", h.device.Secret) }},
+	{name: "other-device-signed-out", holder: "device", apply: func(h *accessHolder) { h.desk().asks("204", "end", h.newDevice().Secret) }},
+	{name: "device-user-suspended", holder: "device", ends: viaToken, apply: func(h *accessHolder) { h.operate("users.suspend", h.app.Name, "alice", "false") }},
+	{name: "inviter-leaked", holder: "device", ends: viaToken, apply: func(h *accessHolder) {
+		h.change(directory.Change{DeleteKey: directory.AppKey{App: h.app.Name, Key: directory.Key{ID: "spare"}, Leaked: true}})
+	}},
 	{name: "console-revoked", ends: viaConsole, apply: func(h *accessHolder) { h.operate("console.revoke", h.console.Name) }},
 	{name: "other-key-deleted", apply: func(h *accessHolder) { h.edit("apps.keys.delete", "spare") }},
 	{name: "harmless-settings", apply: func(h *accessHolder) { h.edit("apps.set", "guests=no", "edit=5", "origins="+accessOrigin) }},
@@ -78,12 +84,13 @@ type accessHolder struct {
 	token, spareToken string
 	console           admin.ConsoleLinkArgs
 	backend           *backend
+	device            signedDevice
 	stream            uint64 // the seq of an open streamed message in the lobby
 }
 
 func (w *world) accessHolder(loss authorityLoss) *accessHolder {
 	h := &accessHolder{world: w, authorityLoss: loss, console: admin.ConsoleLinkArgs{Name: loss.name, App: loss.name}}
-	h.app = directory.App{Name: loss.name, ID: rand.Text(), Open: true, Homes: []string{"fra"}, Settings: directory.Settings{Guests: true}}
+	h.app = directory.App{Name: loss.name, ID: rand.Text(), Open: true, Homes: []string{"fra"}, Settings: directory.Settings{Guests: true, ChatPage: true}}
 	claims := edge.Claims{User: "alice", Expires: time.Now().Add(time.Hour)}
 	if loss.holder == "operator" {
 		h.app, _ = w.first().Directory().App(directory.SystemApp)
@@ -97,7 +104,8 @@ func (w *world) accessHolder(loss authorityLoss) *accessHolder {
 		return key, token
 	}
 	key, token := newKey("main")
-	_, h.spareToken = newKey("spare")
+	spare, spareToken := newKey("spare")
+	h.spareToken = spareToken
 	switch loss.holder {
 	case "guest":
 	case "issuer":
@@ -113,8 +121,19 @@ func (w *world) accessHolder(loss authorityLoss) *accessHolder {
 		ok(w.t, err)
 		h.stream = opened.Seq
 	}
+	if loss.holder == "device" {
+		h.backend = w.backend(spare, server, 0) // it invites, and the other key signs the tokens
+		h.device = h.newDevice()
+		h.token = h.device.Token
+	}
 	time.Sleep(200 * time.Millisecond) // until the other nodes have the app
 	return h
+}
+
+func (h *accessHolder) desk() signInDesk { return signInDesk{h.world, h.app.Name, "fra-1", h.backend} }
+
+func (h *accessHolder) newDevice() signedDevice {
+	return h.desk().redeems(h.desk().invitationByBackend("alice", 0))
 }
 
 func (h *accessHolder) hello() *wire.Hello { return &wire.Hello{Token: h.token, App: h.app.Name} }

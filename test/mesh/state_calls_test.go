@@ -75,6 +75,7 @@ var apiCalls = map[string]apiCall{
 
 	"GetDrainProgress":   readsRuntime.with(`{"node":"<node>"}`),
 	"GetFeatureLevel":    readsRuntime.with(`{}`),
+	"ListSignIns":        readsRuntime.with(`{"user":"mira"}`), // a restore ends them
 	"GetForecast":        readsRuntime.with(`{}`),
 	"GetClusterSecret":   readsRuntime.with(`{}`),
 	"GetGossipKeys":      readsRuntime.with(`{}`),
@@ -140,6 +141,7 @@ var apiCalls = map[string]apiCall{
 	"AddDocuments":       {kind: fills},
 	"ConfigurePush":      {kind: fills},
 	"CreateApp":          {kind: fills},
+	"CreateInvitation":   {kind: fills},
 	"CreateKey":          {kind: fills},
 	"DeleteKey":          {kind: fills},
 	"DeleteRoom":         {kind: fills},
@@ -171,6 +173,7 @@ var apiCalls = map[string]apiCall{
 	"DeleteIssuer":           {kind: storesNothing},
 	"DeleteKnowledgeBase":    {kind: storesNothing},
 	"DeleteRule":             {kind: storesNothing},
+	"EndSignIn":              {kind: storesNothing},
 	"RemoveDocuments":        {kind: storesNothing},
 	"UnblockUser":            {kind: storesNothing},
 	"UnfollowThread":         {kind: storesNothing},

@@ -38,7 +38,7 @@ func (w *stateWorld) fill() {
 
 func (w *stateWorld) fillApp() {
 	w.call("CreateApp", `{"app":"second"}`)
-	w.call("UpdateApp", `{"app":"demo","settings":{"editS":86400,"keepMessages":100000,"guests":true,"reservedRooms":"staff/*"},"quota":{"connections":5000}}`)
+	w.call("UpdateApp", `{"app":"demo","settings":{"editS":86400,"keepMessages":100000,"guests":true,"chatPage":true,"reservedRooms":"staff/*"},"quota":{"connections":5000}}`)
 	w.call("CreateKey", `{"app":"demo","keyId":"demo-reader","scopes":["read"]}`)
 	w.call("CreateKey", `{"app":"demo","keyId":"demo-retired"}`)
 	w.call("DeleteKey", `{"app":"demo","keyId":"demo-retired"}`)
@@ -49,6 +49,7 @@ func (w *stateWorld) fillApp() {
 	for w.call("EraseUser", `{"user":"former"}`)["done"] != "true" {
 		time.Sleep(time.Second)
 	}
+	w.call("CreateInvitation", `{"user":"mira","origin":"https://chat.test"}`)
 	w.call("DisconnectUser", `{"user":"troll"}`)
 	w.call("SuspendUser", `{"user":"troll"}`)
 	w.call("SuspendUser", `{"user":"mira","reason":"$user.suspension"}`)

@@ -167,7 +167,6 @@ var importers = map[string][]string{
 	"github.com/knadh/koanf":                 {"cmd/edge-node"},
 	"github.com/kyokomi/emoji/v2":            {"cmd/edge-node"},
 	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
-	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},
 	"github.com/spf13/pflag":                 {"cmd/edge-node"},
 	"go.yaml.in/yaml/v3":                     {"cmd/edge-node"},
@@ -197,6 +196,8 @@ var importers = map[string][]string{
 	"github.com/quic-go/quic-go": {"mesh", "edge", "client"},
 	// the same, over TCP; the proxy that injects faults
 	"github.com/gobwas/ws": {"edge", "client", "sdk/conformance/driver"},
+	// images for the console; text for terminals
+	"github.com/skip2/go-qrcode": {"api", "cmd/edge-node"},
 	// simdisk implements its file system
 	"github.com/cockroachdb/pebble/v2": {"consensus", "internal/testkit/simdisk"},
 	// frames, snapshots, archives, the JavaScript engine

@@ -9,6 +9,7 @@
 package moderation
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/starling-im/starling/api/admin"
@@ -29,6 +30,8 @@ type Config struct {
 	Router    *router.Router
 	Tasks     *tasks.Group
 	Log       *slog.Logger
+	// SignOut ends the device secrets of a user.
+	SignOut func(ctx context.Context, app, user string) error
 }
 
 // Service serves the operations on suspensions and the audit log.

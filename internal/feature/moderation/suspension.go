@@ -65,6 +65,8 @@ func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.SuspendUser
 	entry := admin.AuditEntry{By: p.User, Action: "SuspendUser", Fields: map[string]string{"user": a.User}, Reason: a.Reason}
 	if a.Undo {
 		entry.Fields["undo"] = "true"
+	} else if err := s.cfg.SignOut(ctx, a.App, a.User); err != nil { // the directory's record refuses them meanwhile
+		s.cfg.Log.Warn("cannot remove the sign-ins of a suspended user", "app", a.App, "code", wire.Code(err))
 	}
 	s.Record(a.App, entry)
 	return admin.Suspension{User: a.User, Since: s.cfg.Cluster.State().SuspendedSince(a.App, a.User)}, nil

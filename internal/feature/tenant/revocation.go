@@ -93,7 +93,7 @@ func (p *pendingRevocations) latest(app, user string, now int64) (at int64) {
 }
 
 // disconnect handles admin.DisconnectUser. It closes the user's sessions on all
-// reachable nodes; the directory informs the others. It also removes the user's push devices.
+// reachable nodes; the directory informs the others. It also removes the user's push devices and sign-ins.
 func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.ConnectionsArgs) (info admin.DisconnectedInfo, _ error) {
 	if err := (room.ID{App: a.User, Room: a.User}).Validate(); err != nil { // user names follow the rules of room names
 		return info, cluster.WireError(err)
@@ -103,13 +103,14 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
 	defer cancel()
 	var removal sync.WaitGroup
-	var removed bool
+	var removed, signedOut bool
+	removal.Go(func() { signedOut = s.cfg.SignIns.SignOutUser(ctx, p.App, a.User) == nil })
 	removal.Go(func() {
 		removed, _ = complete(ctx, func() error { return s.cfg.Push.RemoveDevices(ctx, p.App, a.User) })
 	})
 	stored, err := complete(ctx, func() error { return s.storeRevocation(ctx, r) })
 	removal.Wait()
-	info.Done = stored && removed
+	info.Done = stored && removed && signedOut
 	return info, err
 }
 
@@ -117,7 +118,7 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 // that they closed.
 func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool) (r peerop.SessionRevocation, closed int) {
 	now := s.cfg.Cluster.Clock.Latest()
-	life := s.cfg.TokenLife
+	life := max(s.cfg.TokenLife, s.cfg.SignIns.RevocationLife(app, user))
 	if app == directory.SystemApp {
 		life = max(life, systemRevocationLife)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/push"
+	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/keyset"
 )
@@ -46,6 +47,8 @@ type Config struct {
 	LastIssued func() time.Time
 	// Push removes the devices and results of a user whose sessions are revoked.
 	Push *push.Service
+	// SignIns ends the device secrets of such a user.
+	SignIns *signin.Service
 }
 
 // Service serves the operations on apps and authenticates their clients.

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/function/inbound"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/tasks"
@@ -82,6 +83,8 @@ type Config struct {
 	Avatars http.Handler
 	// Functions serves requests to functions under inbound.Pattern.
 	Functions http.Handler
+	// SignIn serves devices under signin.Pattern.
+	SignIn http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
 	WriteError func(http.ResponseWriter, error)
 
@@ -150,6 +153,7 @@ func (s *Server) Open() error {
 	mux.Handle(files.Path, s.cfg.Files)
 	mux.Handle("GET "+profile.AvatarPath, s.cfg.Avatars)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
+	mux.Handle(signin.Pattern, s.cfg.SignIn)
 	mux.Handle(inbound.Pattern, s.cfg.Functions)
 	mux.Handle("/", s.cfg.API)
 	s.routes = withSecurityHeaders(s.resolveClient(mux))

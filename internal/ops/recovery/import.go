@@ -62,6 +62,7 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 	}
 	for i := range events {
 		e := &events[i]
+		e.DropSignIn(id) // no backup can know whether it has ended since
 		if err := s.cfg.Keys.Require(&room.Command{ID: id, Kind: e.Kind, Content: e.Content, Detail: e.Detail}); err != nil {
 			return err
 		}

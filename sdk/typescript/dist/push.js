@@ -81,7 +81,7 @@ async function subscribe(client, registration, signal, options) {
   const existing = await pushManager.getSubscription();
   if (existing && String(new Uint8Array(existing.options.applicationServerKey ?? new ArrayBuffer(0))) !== String(key)) await existing.unsubscribe();
   const { endpoint = "", keys = {} } = (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key })).toJSON();
-  const device = owns(client, before) ? before.device : `web-${crypto.randomUUID()}`;
+  const device = options?.device ?? (owns(client, before) ? before.device : `web-${crypto.randomUUID()}`);
   await writeOwner(scope, { app: client.app, user: client.user, device });
   try {
     await registerDevice(client, { ...options, device, provider: "webpush", address: endpoint, p256dh: keys.p256dh, auth: keys.auth }, signal);

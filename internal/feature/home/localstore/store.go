@@ -47,6 +47,7 @@ const (
 	Conversations  Kind = 'c'
 	ProfileChanges Kind = 'P'
 	HomeClaim      Kind = 'H'
+	SignOut        Kind = 'S'
 )
 
 func (k Kind) isCopy() bool { return k >= 'a' }

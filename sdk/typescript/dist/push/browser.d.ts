@@ -8,6 +8,8 @@ export interface Registration {
 export interface BrowserOptions {
     /** Counts unread thread replies in the badge. Set it if your app can mark threads as read. */
     thread_badge?: boolean;
+    /** The device's name. The default is random. */
+    device?: string;
 }
 /** Whether this page can receive Web Push. It needs HTTPS or localhost; on iOS, it must be on the home screen. */
 export declare function pushSupported(): boolean;

@@ -12,6 +12,8 @@ export interface Registration {
 export interface BrowserOptions {
   /** Counts unread thread replies in the badge. Set it if your app can mark threads as read. */
   thread_badge?: boolean
+  /** The device's name. The default is random. */
+  device?: string
 }
 
 const dom = (registration: Registration) => registration as ServiceWorkerRegistration
@@ -102,7 +104,7 @@ async function subscribe(client: Client, registration: ServiceWorkerRegistration
   if (existing && String(new Uint8Array(existing.options.applicationServerKey ?? new ArrayBuffer(0))) !== String(key)) await existing.unsubscribe()
 
   const { endpoint = '', keys = {} } = (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key })).toJSON()
-  const device = owns(client, before) ? before.device : `web-${crypto.randomUUID()}`
+  const device = options?.device ?? (owns(client, before) ? before.device : `web-${crypto.randomUUID()}`)
   await writeOwner(scope, { app: client.app, user: client.user, device })
   try {
     await registerDevice(client, { ...options, device, provider: 'webpush', address: endpoint, p256dh: keys.p256dh, auth: keys.auth }, signal)

@@ -3394,6 +3394,64 @@ export interface ClusterSecret {
   offline: string[]
 }
 
+/** The request of CreateInvitation. */
+export interface CreateInvitationRequest {
+  user: string
+  /** Where the user's browser reaches a node, such as https://chat.example.com. */
+  origin: string
+  /** If set, it becomes the user's display name. */
+  displayName: string
+  /** If set, this site or region becomes the user's home. */
+  home: string
+  /** The default is 7 days, and the limit 30 days. */
+  validSeconds: number
+}
+
+/** A link that works once. Keep it secret. */
+export interface Invitation {
+  id: string
+  url: string
+  /** The link as a PNG image. */
+  qrCode: Uint8Array
+  expires?: Date
+}
+
+/** The request of ListSignIns. */
+export interface ListSignInsRequest {
+  /** Anyone but the caller requires act_as. */
+  user: string
+}
+
+/** The response of ListSignIns. */
+export interface ListSignInsResponse {
+  signIns: SignIn[]
+}
+
+/** A signed-in device, or an open invitation. */
+export interface SignIn {
+  id: string
+  /** The name that the device has given itself. */
+  device: string
+  created?: Date
+  /** Accurate to a day. Not set for an open invitation. */
+  lastUsed?: Date
+  /** When it ends unless it is used. */
+  expires?: Date
+}
+
+/** The request of EndSignIn. */
+export interface EndSignInRequest {
+  /** Anyone but the caller requires act_as. */
+  user: string
+  id: string
+}
+
+/** The response of EndSignIn. */
+export interface EndSignInResponse {
+  /** False if the user has no sign-in with this ID. */
+  ended: boolean
+}
+
 /** An on-premises site. */
 export interface Site {
   /** Also the name of its region. */
@@ -4137,6 +4195,16 @@ export interface SecretService {
   rotateClusterSecret(request?: Input<RotateClusterSecretRequest>, options?: CallOptions): Promise<ClusterSecret>
 }
 
+/** Keeps users signed in to the web chat without a backend. Requires feature level 4. */
+export interface SignInService {
+  /** Creates a link that signs one device in. Requires act_as and all scopes. */
+  createInvitation(request?: Input<CreateInvitationRequest>, options?: CallOptions): Promise<Invitation>
+  /** Lists a user's devices and open invitations, oldest first. Requires the scope read. */
+  listSignIns(request?: Input<ListSignInsRequest>, options?: CallOptions): Promise<ListSignInsResponse>
+  /** Signs a device out, or cancels an invitation. Requires the scope send. */
+  endSignIn(request?: Input<EndSignInRequest>, options?: CallOptions): Promise<EndSignInResponse>
+}
+
 /** Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat. */
 export interface SiteService {
   /** Lists the sites, including removed ones. */
@@ -4235,6 +4303,8 @@ export class Services {
   declare readonly search: SearchService
   /** Rotates the cluster secret. It requires an operator's token. */
   declare readonly secrets: SecretService
+  /** Keeps users signed in to the web chat without a backend. Requires feature level 4. */
+  declare readonly signIns: SignInService
   /** Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat. */
   declare readonly sites: SiteService
   /** Manages an app's identity providers and stored data. For operators. */

@@ -358,6 +358,13 @@ export const messages: Record<string, Record<string, Field>> = {
   GetClusterSecretRequest: {},
   RotateClusterSecretRequest: {"graceSeconds":["number"]},
   ClusterSecret: {"current":["string"],"rotating":["boolean"],"graceEnd":["Date","optional"],"waitingFor":["string","list"],"offline":["string","list"]},
+  CreateInvitationRequest: {"user":["string"],"origin":["string"],"displayName":["string"],"home":["string"],"validSeconds":["number"]},
+  Invitation: {"id":["string"],"url":["string"],"qrCode":["Uint8Array"],"expires":["Date","optional"]},
+  ListSignInsRequest: {"user":["string"]},
+  ListSignInsResponse: {"signIns":["SignIn","list"]},
+  SignIn: {"id":["string"],"device":["string"],"created":["Date","optional"],"lastUsed":["Date","optional"],"expires":["Date","optional"]},
+  EndSignInRequest: {"user":["string"],"id":["string"]},
+  EndSignInResponse: {"ended":["boolean"]},
   Site: {"name":["string"],"state":["string"],"apps":["string","list"],"nodes":["string","list"],"releases":["string","list"],"outdated":["boolean"],"limited":["boolean"],"link":["string"],"rttMs":["number"],"lastContact":["Date","optional"],"queuedAtSite":["number","optional"],"queuedForSite":["number","optional"],"offlineUntil":["Date","optional"],"offlineLimit":["string"],"groups":["number","list"],"uncopied":["number","list"],"unrecovered":["number","list"],"successor":["string"],"ready":["boolean"]},
   ListSitesRequest: {"site":["string"]},
   ListSitesResponse: {"sites":["Site","list"]},
@@ -619,6 +626,11 @@ export const services: Record<string, Record<string, Method>> = {
   secrets: {
     getClusterSecret: {"path":"SecretService/GetClusterSecret","input":"GetClusterSecretRequest","output":"ClusterSecret","retry":"read"},
     rotateClusterSecret: {"path":"SecretService/RotateClusterSecret","input":"RotateClusterSecretRequest","output":"ClusterSecret","retry":"once"},
+  },
+  signIns: {
+    createInvitation: {"path":"SignInService/CreateInvitation","input":"CreateInvitationRequest","output":"Invitation","retry":"once"},
+    listSignIns: {"path":"SignInService/ListSignIns","input":"ListSignInsRequest","output":"ListSignInsResponse","retry":"read"},
+    endSignIn: {"path":"SignInService/EndSignIn","input":"EndSignInRequest","output":"EndSignInResponse","retry":"once"},
   },
   sites: {
     listSites: {"path":"SiteService/ListSites","input":"ListSitesRequest","output":"ListSitesResponse","retry":"read"},

@@ -357,6 +357,13 @@ from .search_pb import SearchWarning
 from .secret_pb import GetClusterSecretRequest
 from .secret_pb import RotateClusterSecretRequest
 from .secret_pb import ClusterSecret
+from .signins_pb import CreateInvitationRequest
+from .signins_pb import Invitation
+from .signins_pb import ListSignInsRequest
+from .signins_pb import ListSignInsResponse
+from .signins_pb import SignIn
+from .signins_pb import EndSignInRequest
+from .signins_pb import EndSignInResponse
 from .sites_pb import Site
 from .sites_pb import ListSitesRequest
 from .sites_pb import ListSitesResponse
@@ -739,6 +746,13 @@ __all__ = [
     "GetClusterSecretRequest",
     "RotateClusterSecretRequest",
     "ClusterSecret",
+    "CreateInvitationRequest",
+    "Invitation",
+    "ListSignInsRequest",
+    "ListSignInsResponse",
+    "SignIn",
+    "EndSignInRequest",
+    "EndSignInResponse",
     "Site",
     "ListSitesRequest",
     "ListSitesResponse",

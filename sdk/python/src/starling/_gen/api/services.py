@@ -2741,6 +2741,57 @@ class SecretService:
         return self._transport.call(Method("starling.api.v1.SecretService/RotateClusterSecret", pb.ClusterSecret, "once"), _build(pb.RotateClusterSecretRequest, grace_seconds=grace_seconds))
 
 
+class SignInService:
+    """Keeps users signed in to the web chat without a backend. Requires feature level 4."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def create_invitation(
+        self,
+        *,
+        user: str = "",
+        origin: str = "",
+        display_name: str = "",
+        home: str = "",
+        valid_seconds: int = 0,
+    ) -> pb.Invitation:
+        """Creates a link that signs one device in. Requires act_as and all scopes.
+
+        Args:
+            origin: Where the user's browser reaches a node, such as https://chat.example.com.
+            display_name: If set, it becomes the user's display name.
+            home: If set, this site or region becomes the user's home.
+            valid_seconds: The default is 7 days, and the limit 30 days.
+        """
+        return self._transport.call(Method("starling.api.v1.SignInService/CreateInvitation", pb.Invitation, "once"), _build(pb.CreateInvitationRequest, user=user, origin=origin, display_name=display_name, home=home, valid_seconds=valid_seconds))
+
+    def list_sign_ins(
+        self,
+        *,
+        user: str = "",
+    ) -> pb.ListSignInsResponse:
+        """Lists a user's devices and open invitations, oldest first. Requires the scope read.
+
+        Args:
+            user: Anyone but the caller requires act_as.
+        """
+        return self._transport.call(Method("starling.api.v1.SignInService/ListSignIns", pb.ListSignInsResponse, "read"), _build(pb.ListSignInsRequest, user=user))
+
+    def end_sign_in(
+        self,
+        *,
+        user: str = "",
+        id: str = "",
+    ) -> pb.EndSignInResponse:
+        """Signs a device out, or cancels an invitation. Requires the scope send.
+
+        Args:
+            user: Anyone but the caller requires act_as.
+        """
+        return self._transport.call(Method("starling.api.v1.SignInService/EndSignIn", pb.EndSignInResponse, "once"), _build(pb.EndSignInRequest, user=user, id=id))
+
+
 class SiteService:
     """Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat."""
 
@@ -3024,6 +3075,7 @@ class Services:
         self.notifications = NotificationService(transport)
         self.search = SearchService(transport)
         self.secrets = SecretService(transport)
+        self.sign_ins = SignInService(transport)
         self.sites = SiteService(transport)
         self.tenants = TenantService(transport)
         self.threads = ThreadService(transport)
@@ -5755,6 +5807,57 @@ class AsyncSecretService:
         return await self._transport.call(Method("starling.api.v1.SecretService/RotateClusterSecret", pb.ClusterSecret, "once"), _build(pb.RotateClusterSecretRequest, grace_seconds=grace_seconds))
 
 
+class AsyncSignInService:
+    """Keeps users signed in to the web chat without a backend. Requires feature level 4."""
+
+    def __init__(self, transport: AsyncTransport) -> None:
+        self._transport = transport
+
+    async def create_invitation(
+        self,
+        *,
+        user: str = "",
+        origin: str = "",
+        display_name: str = "",
+        home: str = "",
+        valid_seconds: int = 0,
+    ) -> pb.Invitation:
+        """Creates a link that signs one device in. Requires act_as and all scopes.
+
+        Args:
+            origin: Where the user's browser reaches a node, such as https://chat.example.com.
+            display_name: If set, it becomes the user's display name.
+            home: If set, this site or region becomes the user's home.
+            valid_seconds: The default is 7 days, and the limit 30 days.
+        """
+        return await self._transport.call(Method("starling.api.v1.SignInService/CreateInvitation", pb.Invitation, "once"), _build(pb.CreateInvitationRequest, user=user, origin=origin, display_name=display_name, home=home, valid_seconds=valid_seconds))
+
+    async def list_sign_ins(
+        self,
+        *,
+        user: str = "",
+    ) -> pb.ListSignInsResponse:
+        """Lists a user's devices and open invitations, oldest first. Requires the scope read.
+
+        Args:
+            user: Anyone but the caller requires act_as.
+        """
+        return await self._transport.call(Method("starling.api.v1.SignInService/ListSignIns", pb.ListSignInsResponse, "read"), _build(pb.ListSignInsRequest, user=user))
+
+    async def end_sign_in(
+        self,
+        *,
+        user: str = "",
+        id: str = "",
+    ) -> pb.EndSignInResponse:
+        """Signs a device out, or cancels an invitation. Requires the scope send.
+
+        Args:
+            user: Anyone but the caller requires act_as.
+        """
+        return await self._transport.call(Method("starling.api.v1.SignInService/EndSignIn", pb.EndSignInResponse, "once"), _build(pb.EndSignInRequest, user=user, id=id))
+
+
 class AsyncSiteService:
     """Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat."""
 
@@ -6038,6 +6141,7 @@ class AsyncServices:
         self.notifications = AsyncNotificationService(transport)
         self.search = AsyncSearchService(transport)
         self.secrets = AsyncSecretService(transport)
+        self.sign_ins = AsyncSignInService(transport)
         self.sites = AsyncSiteService(transport)
         self.tenants = AsyncTenantService(transport)
         self.threads = AsyncThreadService(transport)

@@ -1,0 +1,48 @@
+package admin
+
+var (
+	// CreateInvitation creates a link that signs one device in to an app's web chat.
+	CreateInvitation = Define[CreateInvitationArgs, Invitation](Spec{Name: "signins.invite", Permission: AppManage, Audit: AuditLeadingArgs})
+	// SignIns returns a user's devices and open invitations, oldest first.
+	SignIns = Define[SignInsArgs, []SignIn](Spec{Name: "signins", Permission: RoomRead})
+	// EndSignIn signs a device out or cancels an invitation, and reports whether it existed.
+	EndSignIn = Define[EndSignInArgs, bool](Spec{Name: "signins.end", Permission: RoomSend})
+)
+
+// CreateInvitationArgs are the arguments of [CreateInvitation].
+type CreateInvitationArgs struct {
+	App    string `arg:"app"`
+	User   string
+	Origin string // where the browser reaches a node
+	ValidS uint32 `arg:"optional"` // 0 = the default
+	Home   string `arg:"optional"` // becomes the user's home
+	Name   string `arg:"optional"` // becomes the user's display name
+}
+
+// Invitation is the result of [CreateInvitation].
+type Invitation struct {
+	User    string `json:"user"`
+	ID      string `json:"id"`
+	URL     string `json:"url"`
+	Expires int64  `json:"expires_ms"`
+}
+
+// SignInsArgs are the arguments of [SignIns].
+type SignInsArgs struct {
+	User string `arg:"optional"` // "" = the caller
+}
+
+// SignIn is a signed-in device, or an open invitation.
+type SignIn struct {
+	ID       string `json:"id"`
+	Device   string `json:"device,omitzero"`
+	Created  int64  `json:"created_ms"`
+	LastUsed int64  `json:"last_used_ms,omitzero"` // accurate to a day; 0 for an open invitation
+	Expires  int64  `json:"expires_ms"`
+}
+
+// EndSignInArgs are the arguments of [EndSignIn].
+type EndSignInArgs struct {
+	ID   string
+	User string `arg:"optional"` // "" = the caller
+}

@@ -1,0 +1,126 @@
+package signin
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"encoding/json"
+	"hash/maphash"
+	"io"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"unicode"
+
+	"golang.org/x/time/rate"
+
+	"github.com/starling-im/starling/wire"
+)
+
+// Pattern has the routes of [Service.ServeHTTP].
+const Pattern = "POST /v1/sign-in/{action}"
+
+const (
+	// maxSignInRequestBytes limits the body of a request.
+	maxSignInRequestBytes = 4 << 10
+	minNonceBytes         = 16
+	// maxDeviceNameBytes limits the name that a device gives itself.
+	maxDeviceNameBytes = 128
+	// signInRate (per second) and signInBurst limit the requests with one secret, and those with made-up
+	// secrets from one address. The latter do not affect the real devices at that address.
+	signInRate, signInBurst = 1, 60
+	limiterBuckets          = 1 << 14
+)
+
+var (
+	errInvalid    = wire.Errorf(wire.CodeUnauthenticated, "the invitation or device secret is not valid: check that it is complete")
+	errBadRequest = wire.Errorf(wire.CodeBadRequest, "the body must be a JSON object with secret and, to redeem it, a random nonce of at least %d bytes and a device name of at most %d without control characters", minNonceBytes, maxDeviceNameBytes)
+	errNoAction   = wire.Errorf(wire.CodeNotFound, "unknown action: must be redeem, token or end")
+	errTooOften   = wire.Errorf(wire.CodeRateLimited, "too many sign-in requests: retry in a second")
+)
+
+// statuses has the refusals that this package has decided. Any other error gets 503, so that no failure
+// makes a device give up.
+var statuses = map[*wire.Error]int{
+	errBadRequest: http.StatusBadRequest, errNoAction: http.StatusNotFound, errTooOften: http.StatusTooManyRequests,
+	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized,
+	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
+}
+
+// ServeHTTP serves devices. Secrets are in the body, which proxies do not log.
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("Content-Type", "application/json")
+	if err := s.serve(w, r); err != nil {
+		e := wire.AsError(err)
+		w.WriteHeader(cmp.Or(statuses[e], http.StatusServiceUnavailable))
+		_ = json.NewEncoder(w).Encode(map[string]string{"code": e.Code, "message": e.Message})
+	}
+}
+
+func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
+	var body struct{ Secret, Nonce, Device string }
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInRequestBytes)).Decode(&body) != nil {
+		return errBadRequest
+	}
+	c, err := s.admit(r, body.Secret)
+	if err != nil {
+		return err
+	}
+	// A closed tab must not interrupt the replacement of a refresh token.
+	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), requestTimeout)
+	defer cancel()
+	switch r.PathValue("action") {
+	case "redeem":
+		if len(body.Nonce) < minNonceBytes || len(body.Device) > maxDeviceNameBytes || strings.ContainsFunc(body.Device, unicode.IsControl) {
+			return errBadRequest
+		}
+		device, token, err := s.redeem(ctx, c, body.Nonce, body.Device)
+		if err == nil {
+			_ = json.NewEncoder(w).Encode(map[string]string{"app": c.app, "user": c.user, "secret": s.format(device), "token": token})
+		}
+		return err
+	case "token":
+		token, err := s.exchange(ctx, c)
+		if err == nil {
+			w.Header().Set("Content-Type", "text/plain")
+			_, _ = io.WriteString(w, token)
+		}
+		return err
+	case "end":
+		if _, err = s.removeIf(ctx, c.ref, func(rec record) bool { return hmac.Equal(rec.Hash, c.hash()) }); err == nil {
+			w.WriteHeader(http.StatusNoContent)
+		}
+		return err
+	}
+	return errNoAction
+}
+
+// admit returns the code of a request if this cluster has issued it, and applies the rate limits.
+func (s *Service) admit(r *http.Request, secret string) (code, error) {
+	if err := s.checkReady(); err != nil {
+		return code{}, err
+	}
+	c, genuine := s.parse(secret)
+	switch from, _ := netip.ParseAddrPort(r.RemoteAddr); {
+	case genuine && s.bySecret.allow(secret):
+		return c, nil
+	case !genuine && s.byAddress.allow(from.Addr().String()):
+		return c, errInvalid
+	}
+	return c, errTooOften
+}
+
+// limiter hashes keys to at most limiterBuckets rate limits, so its memory is bounded.
+type limiter struct {
+	seed    maphash.Seed
+	buckets sync.Map // *rate.Limiter by number
+}
+
+func newLimiter() *limiter { return &limiter{seed: maphash.MakeSeed()} }
+
+func (l *limiter) allow(key string) bool {
+	bucket, _ := l.buckets.LoadOrStore(maphash.String(l.seed, key)%limiterBuckets, rate.NewLimiter(signInRate, signInBurst))
+	return bucket.(*rate.Limiter).Allow()
+}

@@ -1,0 +1,125 @@
+package signin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// recordVersion begins the value of a record. The rest is encrypted, because clients can read an
+// inbox's events.
+const recordVersion = "1."
+
+// record is a stored sign-in. Times are in Unix milliseconds.
+type record struct {
+	Hash     []byte `json:"hash"`
+	Created  int64  `json:"created"`
+	Used     int64  `json:"used,omitzero"` // 0 while it is an invitation
+	Expires  int64  `json:"expires"`
+	Device   string `json:"device,omitzero"`
+	Signer   string `json:"signer,omitzero"`   // see Invitation.Signer
+	Provider string `json:"provider,omitzero"` // encrypted with code.providerKey
+
+	ref
+	version uint64 // the seq of its event; 0 if it is not stored
+}
+
+// read returns the records that r selects, oldest first.
+func (s *Service) read(ctx context.Context, r ref, linearizable bool) (records []record, _ error) {
+	if err := s.checkReady(); err != nil {
+		return nil, err
+	}
+	if linearizable && s.cfg.Router.RoomCutOff(r.inbox()) {
+		return nil, s.errCutOff(r)
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	events, err := s.cfg.Router.Records(ctx, r.app, r.user, room.RecordSignIns, r.id, linearizable)
+	for _, e := range events {
+		rec, err := s.decode(r, e)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, rec)
+	}
+	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.Created, b.Created) })
+	return records, err
+}
+
+func (s *Service) decode(r ref, e room.Event) (record, error) {
+	rec := record{ref: ref{r.app, r.user, e.Detail.Subject}, version: e.Seq}
+	value, known := strings.CutPrefix(e.Content, recordVersion)
+	if !known && e.Content != "" {
+		return rec, wire.Errorf(wire.CodeNewerFormat, "a sign-in has the unknown format %.2q", e.Content)
+	}
+	decrypt(s.key(rec.ref, "record"), value, &rec) // a record of another key stays empty, and so has ended
+	return rec, nil
+}
+
+func (s *Service) errCutOff(r ref) error {
+	e := wire.Errorf(wire.CodeUnavailable, "the user's inbox is unreachable from node %s: retry later", s.cfg.Cluster.Node).After(time.Second)
+	if e.OfflineSite = s.cfg.Router.OfflineSite(s.cfg.Router.LikelyGroup(r.inbox())); s.cfg.Cluster.AtSite() {
+		e.OfflineSite = s.cfg.Cluster.Region
+	}
+	return e
+}
+
+// readOne returns the zero record if there is none.
+func (s *Service) readOne(ctx context.Context, r ref, linearizable bool) (record, error) {
+	records, err := s.read(ctx, r, linearizable)
+	if len(records) == 0 {
+		return record{}, err
+	}
+	return records[0], err
+}
+
+// errChanged is the result of a write whose record has changed since it was read.
+var errChanged = wire.Errorf(wire.CodeUnavailable, "the sign-in has just changed").After(cluster.RetryDelay)
+
+func (s *Service) write(ctx context.Context, rec record) error {
+	value := recordVersion + encrypt(s.key(rec.ref, "record"), rec)
+	_, err := s.cfg.Router.SendWait(ctx, room.PutRecord(rec.app, rec.user, room.RecordSignIns, rec.id, value).IfVersion(rec.version))
+	if wire.Code(err) == wire.CodeConflict {
+		return errChanged
+	}
+	return err
+}
+
+// pushPrefix and the ID of a sign-in name its push device.
+const pushPrefix = "sign-in-"
+
+// remove also ends the device's notifications, which show the text of messages.
+func (s *Service) remove(ctx context.Context, r ref) error {
+	if _, err := s.cfg.Router.SendWait(ctx, room.PutRecord(r.app, r.user, room.RecordDevices, pushPrefix+r.id, "")); err != nil {
+		return err
+	}
+	_, err := s.cfg.Router.SendWait(ctx, room.PutRecord(r.app, r.user, room.RecordSignIns, r.id, ""))
+	return err
+}
+
+// signedOutAt returns the time up to which a user's sign-ins have ended, even if their records remain.
+func (s *Service) signedOutAt(r ref) int64 {
+	return max(s.cfg.Cluster.State().SignedOutAt(r.app, r.user), s.cfg.Revoked(r.app, r.user).UnixMilli(), s.queuedSignOut(r))
+}
+
+// revoked is also true for the zero record.
+func (s *Service) revoked(rec record) bool {
+	state := s.cfg.Cluster.State()
+	return rec.Created == 0 || rec.Created <= s.signedOutAt(rec.ref) || state.Leaked(rec.app, rec.Signer) || state.Leaked(directory.SystemApp, rec.Signer)
+}
+
+// valid reports whether a sign-in can be used. A clock that may have jumped ahead signs no device out.
+func (s *Service) valid(rec record) bool {
+	now := s.cfg.Cluster.Now()
+	if rec.Used == 0 {
+		now = s.cfg.Cluster.Clock.Latest()
+	}
+	return now.UnixMilli() < rec.Expires && !s.revoked(rec)
+}

@@ -1,0 +1,99 @@
+package signin
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// codeVersion begins every invitation and device secret.
+	codeVersion = "s1"
+	idLength    = 16
+	tagBytes    = 12
+)
+
+var base64URL = base64.RawURLEncoding
+
+// ref identifies a sign-in or, without an id, all of a user's.
+type ref struct{ app, user, id string }
+
+func (r ref) inbox() room.ID { return room.ID{App: r.app, Room: room.InboxID(r.user)} }
+
+// code is an invitation or a device secret.
+type code struct {
+	ref
+	secret string
+}
+
+// hash is what the record keeps of the secret.
+func (c code) hash() []byte { return derive([]byte(c.secret), "hash") }
+
+// providerKey encrypts the Provider, so that no node can use it without the device.
+func (c code) providerKey() []byte { return derive([]byte(c.secret), "provider") }
+
+// key returns a sign-in's key for one purpose. All nodes and sites have its source, which no rotation
+// changes. It admits nobody: that takes a secret whose hash is in the inbox.
+func (s *Service) key(r ref, purpose string) []byte {
+	app, _ := s.cfg.Cluster.State().App(r.app)
+	return derive(s.cfg.Keyring.ObjectNames(), "starling sign-in", purpose, r.app, app.ID, r.user, r.id)
+}
+
+// checkReady returns an error until the results of key are right.
+func (s *Service) checkReady() error {
+	if c := s.cfg.Cluster; c.State().Version() == 0 || c.AtSite() && !s.cfg.Keyring.HasShare() {
+		return wire.Errorf(wire.CodeUnavailable, "node %s is starting", c.Node).After(time.Second)
+	}
+	return nil
+}
+
+// format ends the text with a tag, so that a made-up code is refused without reading an inbox.
+func (s *Service) format(c code) string {
+	encode, tag := base64URL.EncodeToString, derive(s.key(c.ref, "tag"), c.secret)[:tagBytes]
+	return strings.Join([]string{codeVersion, encode([]byte(c.app)), encode([]byte(c.user)), c.id, c.secret, encode(tag)}, ".")
+}
+
+func (s *Service) parse(text string) (c code, ok bool) {
+	parts := strings.Split(text, ".")
+	if len(parts) != 6 {
+		return c, false
+	}
+	app, _ := base64URL.DecodeString(parts[1]) // the comparison finds any error
+	user, _ := base64URL.DecodeString(parts[2])
+	c = code{ref{string(app), string(user), parts[3]}, parts[4]}
+	_, exists := s.cfg.Cluster.State().App(c.app)
+	return c, hmac.Equal([]byte(s.format(c)), []byte(text)) && exists && c.id != "" && c.app != directory.SystemApp
+}
+
+func derive(key []byte, parts ...string) []byte {
+	h := hmac.New(sha256.New, key)
+	h.Write([]byte(strings.Join(parts, "\x00")))
+	return h.Sum(nil)
+}
+
+// newCipher cannot fail for a result of derive.
+func newCipher(key []byte) cipher.AEAD {
+	block, _ := aes.NewCipher(key)
+	aead, _ := cipher.NewGCMWithRandomNonce(block)
+	return aead
+}
+
+func encrypt(key []byte, value any) string {
+	plain, _ := json.Marshal(value) // strings and numbers
+	return base64URL.EncodeToString(newCipher(key).Seal(nil, nil, plain, nil))
+}
+
+func decrypt(key []byte, text string, value any) bool {
+	encrypted, _ := base64URL.DecodeString(text)
+	plain, err := newCipher(key).Open(nil, nil, encrypted, nil)
+	return err == nil && json.Unmarshal(plain, value) == nil
+}

@@ -1,0 +1,89 @@
+// Package signin keeps devices signed in without a backend.
+//
+// A sign-in is one encrypted record in its user's inbox. It begins as an invitation. Redeeming that
+// gives a device a secret, which it exchanges for ordinary tokens. These name the sign-in, and the
+// nodes at which they are in use watch its record. See docs/adr/0057-device-sign-ins.md.
+package signin
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/keyring"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/home"
+	"github.com/starling-im/starling/internal/feature/home/localstore"
+	"github.com/starling-im/starling/internal/retry"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// requestTimeout limits the work for one request.
+	requestTimeout = 8 * time.Second
+	// readTimeout limits one read of an inbox.
+	readTimeout = 3 * time.Second
+)
+
+// retries covers an election, a concurrent change and an inbox that is moving.
+var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, If: func(e *wire.Error) bool { return e.Retryable && e.OfflineSite == "" }}
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Directory *dirsync.Directory
+	Router    *router.Router
+	Hub       *relay.Hub
+	Keyring   *keyring.Ring
+	Homes     *home.Service
+	Local     *localstore.Store
+	Tasks     *tasks.Group
+	Log       *slog.Logger
+	TokenLife time.Duration
+	// ClaimLimited makes this node's limited site the home of new users.
+	ClaimLimited func(ctx context.Context, app string, users []string) error
+	// Revoked is edge.Config.Expelled, and CheckUser is edge.Config.CheckUser.
+	Revoked   func(app, user string) time.Time
+	CheckUser func(app, user string) error
+}
+
+// Service serves invitations and device secrets.
+type Service struct {
+	cfg     Config
+	confirm func(context.Context, Exchange) (Provider, error)
+	queued  chan struct{} // holds a token after a sign-out was queued
+
+	bySecret, byAddress *limiter
+
+	mu         sync.Mutex
+	exchanging map[ref]chan struct{} // closed when the exchange ends
+	untilLeak  context.Context       // ends when a key is marked as leaked
+	leak       context.CancelFunc
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, queued: make(chan struct{}, 1), bySecret: newLimiter(), byAddress: newLimiter(), exchanging: map[ref]chan struct{}{}}
+	s.untilLeak, s.leak = context.WithCancel(context.Background())
+	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
+	query.Handle(cfg.Registry, admin.SignIns, s.list)
+	query.Handle(cfg.Registry, admin.EndSignIn, s.end)
+	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
+	return s
+}
+
+func checkUserID(user string) error {
+	if (room.ID{App: user, Room: user}).Validate() != nil || room.OfMesh(user) {
+		return wire.Errorf(wire.CodeBadRequest, "invalid user ID %.40q: must have 1 to %d bytes, no control characters, and not start with starling/", user, room.NameBytes)
+	}
+	return nil
+}

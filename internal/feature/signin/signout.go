@@ -1,0 +1,103 @@
+package signin
+
+import (
+	"context"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/feature/home/localstore"
+	"github.com/starling-im/starling/wire"
+)
+
+// The directory's record of a revocation ends a user's sign-ins at once, but is not kept for ever. So
+// their records are removed too. If the inbox is unreachable, that waits on this node's disk.
+
+const (
+	// signOutTimeout limits one attempt to remove a user's records.
+	signOutTimeout = 2 * time.Second
+	// signOutRetryDelay is the pause between two attempts.
+	signOutRetryDelay = 5 * time.Second
+)
+
+// SignOutUser ends all devices and invitations of a user, now or when the inbox is reachable.
+func (s *Service) SignOutUser(ctx context.Context, app, user string) error {
+	if app == directory.SystemApp || !s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+		return nil
+	}
+	r := ref{app: app, user: user}
+	at := max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(r))
+	if s.removeUpTo(ctx, r, math.MaxInt64) == nil {
+		return nil
+	}
+	if err := s.cfg.Local.Update(localstore.SignOut.Key(app, user), func(string) (string, error) { return strconv.FormatInt(at, 10), nil }); err != nil {
+		return err
+	}
+	select {
+	case s.queued <- struct{}{}:
+	default:
+	}
+	return s.cfg.Local.Flush()
+}
+
+// RevocationLife returns how long the directory must keep a user's revocation for the sake of sign-ins.
+// It is 0 unless the inbox may be out of reach for long.
+func (s *Service) RevocationLife(app, user string) time.Duration {
+	c, inbox := s.cfg.Cluster, ref{app: app, user: user}.inbox()
+	if a, _ := c.State().App(app); !a.ChatPage || !c.Supports(directory.LevelDerivedLists) {
+		return 0
+	}
+	if c.RemoteSite(s.cfg.Router.LikelyGroup(inbox)) == "" && !s.cfg.Router.RoomCutOff(inbox) {
+		return 0
+	}
+	return deviceIdleLife + maxInvitationLife
+}
+
+func (s *Service) removeUpTo(ctx context.Context, r ref, at int64) error {
+	ctx, cancel := context.WithTimeout(ctx, signOutTimeout)
+	defer cancel()
+	_, err := s.removeIf(ctx, r, func(rec record) bool { return rec.Created <= at })
+	return err
+}
+
+// queuedSignOut returns the time of a user's waiting sign-out, or 0.
+func (s *Service) queuedSignOut(r ref) int64 {
+	at, _ := strconv.ParseInt(s.cfg.Local.Get(localstore.SignOut.Key(r.app, r.user)), 10, 64)
+	return at
+}
+
+// Run completes the waiting sign-outs until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, signOutRetryDelay) {
+		keys := s.cfg.Local.Keys(localstore.SignOut)
+		for _, k := range keys {
+			s.completeSignOut(ctx, k)
+		}
+		if len(keys) == 0 {
+			select {
+			case <-s.queued:
+			case <-ctx.Done():
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Service) completeSignOut(ctx context.Context, k localstore.Key) {
+	r := ref{app: k.App, user: k.User}
+	at := s.queuedSignOut(r)
+	err := s.removeUpTo(ctx, r, at)
+	if err == nil || wire.Code(err) == wire.CodeForbidden { // a limited site has no say over other users
+		err = s.cfg.Local.Update(k, func(current string) (string, error) {
+			if current != strconv.FormatInt(at, 10) {
+				return current, nil
+			}
+			return "", nil
+		})
+	}
+	if err != nil {
+		s.cfg.Log.Debug("cannot sign a user's devices out yet", "app", k.App, "code", wire.Code(err))
+	}
+}
