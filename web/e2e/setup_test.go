@@ -100,11 +100,18 @@ func serve(t *testing.T, cmd *exec.Cmd, ready string) string {
 func TestSetupChatPage(t *testing.T) {
 	t.Parallel()
 	n := setUp(t)
-	links := strings.Fields(string(n.run(t, "apps", "chat-link", "myapp", "alice", "bob", "--data", n.data)))
+	links := strings.Fields(string(n.run(t, "apps", "invite", "myapp", "alice", "bob", "--data", n.data)))
 	if len(links) != 2 {
 		t.Fatalf("got the links %q, want two", links)
 	}
-	alice, bob := open(t, "alice", links[0], n.trusting), open(t, "bob", links[1], n.trusting)
+	alice, bob := browse(t, "alice", links[0], n.trusting), browse(t, "bob", links[1], n.trusting)
+	for p, other := range map[*tab]string{alice: "bob", bob: "alice"} {
+		p.click("Accept invitation")
+		p.sees("Choose a conversation")
+		p.fill("Search or start a conversation", "@"+other)
+		p.keys("\r")
+		p.shows(".starling-room h1", other)
+	}
 	alice.say("hello, bob")
 	bob.sees("hello, bob")
 	bob.say("hello, alice")

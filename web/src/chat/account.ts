@@ -1,14 +1,17 @@
 // The sign-in of this tab is in sessionStorage. If the user stays signed in, localStorage has a copy for other tabs.
 import { signal } from '@preact/signals'
-import { type Options, type Storage as KeyValueStorage, connect, fetchToken } from '@starling-im/client'
+import { type Options, type Storage as KeyValueStorage, type StarlingError, connect, fetchToken } from '@starling-im/client'
 import { type CacheOptions, clearCache } from '@starling-im/client/cache'
 import { clearDrafts } from '@starling-im/react'
 import { localStore, sessionStore } from '../storage'
+import { endSecret, exchangeSecret } from './secret'
 
 export interface Credentials {
   token: string
   /** Returns a new token for a POST request. */
   tokenUrl?: string
+  /** The device secret, which a node exchanges for tokens. */
+  secret?: string
 }
 
 export interface Account extends Credentials {
@@ -24,6 +27,8 @@ type Saved = Credentials & Partial<Account>
 const tabCacheLimits = { maxRooms: 20, maxMessages: 60 }
 /** The most visited rooms that are remembered. */
 const maxVisited = 50
+/** The time that a stored token must have left to stand in for a new one, in milliseconds. */
+const minTokenLife = 60_000
 
 function parse(text: string | null): unknown {
   try {
@@ -77,23 +82,28 @@ export function credentialsOf(hash: string): Credentials | undefined {
   return token ? { token, tokenUrl: params.get('token_url') ?? undefined } : undefined
 }
 
-/** Returns a `getToken` that starts with the given token unless it has expired, and later asks the token URL if there is one. */
+/**
+ * Returns a `getToken` that starts with the given token unless it has expired, and later asks the token URL if there is one.
+ * With a device secret it always asks first, because the stored token's key may have been rotated.
+ */
 function tokenSource(current: () => Credentials, onRenewed: (token: string) => void): () => Promise<string> {
   let used = false
   return async () => {
-    const { token, tokenUrl } = current()
+    const { token, tokenUrl, secret } = current()
     const renew = (used || hasExpired(token)) && tokenUrl
     used = true
-    if (!renew) return token
-    const renewed = (await fetchToken(renew, { method: 'POST' })).trim()
+    const keepToken = (error: StarlingError) => (error.retryable && !hasExpired(token, minTokenLife) ? token : Promise.reject(error))
+    const request = secret ? exchangeSecret(secret).catch(keepToken) : renew && fetchToken(renew, { method: 'POST' })
+    if (!request) return token
+    const renewed = (await request).trim()
     if (isToken(renewed)) onRenewed(renewed)
     return renewed
   }
 }
 
-function hasExpired(token: string): boolean {
+function hasExpired(token: string, after = 0): boolean {
   try {
-    return JSON.parse(atob(token.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/'))).exp * 1000 < Date.now()
+    return JSON.parse(atob(token.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/'))).exp * 1000 < Date.now() + after
   } catch {
     return false // the node decides
   }
@@ -127,6 +137,8 @@ function save(account: Account): void {
 /** Removes what another user has left in this tab or on the device. Call it when a link has been verified. */
 export async function replaceUser(next: Account): Promise<void> {
   const [own, shared] = [inTab.read(), onDevice.read()]
+  // Its secret is about to be overwritten.
+  if (shared?.secret && shared.secret !== next.secret) endSecret(shared.secret)
   if (isVerified(own) && !sameUser(own, next)) await erase(own, false)
   if (!isVerified(shared) || sameUser(shared, next)) return
   onDevice.write()
@@ -174,6 +186,7 @@ async function leave(account: Account): Promise<void> {
   // This tab may have created a new cache while it was starting. Keep it if the user has signed in again since.
   if (!sameUser(account, onDevice.read())) await eraseMessages(account, true)
   await erase(account, false)
+  if (account.secret) endSecret(account.secret)
   location.replace(location.pathname)
 }
 

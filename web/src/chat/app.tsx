@@ -18,6 +18,7 @@ import { nextTheme, theme } from '../theme'
 import { type Account, cacheOptions, draftStorage, stayChanges, staying, visit } from './account'
 import { Badge } from './badge'
 import { DeviceSettings, settingsOpen } from './device'
+import { OtherDevices } from './devices'
 import { useNotifications } from './notifications'
 import { say } from './words'
 
@@ -30,6 +31,7 @@ const components: Components = {
   Settings: () => (
     <Settings>
       <DeviceSettings />
+      <OtherDevices />
     </Settings>
   ),
 }

@@ -8,9 +8,11 @@ import type { ReactElement } from 'react'
 import { language } from '../language'
 import { localStore } from '../storage'
 import { theme } from '../theme'
-import { type Account, cacheOptions, credentialsOf, eraseMessages, isVerified, replaceUser, savedAccount, signIn, signOut, verify } from './account'
+import { type Account, cacheOptions, credentialsOf, eraseMessages, isVerified, remember, replaceUser, savedAccount, signIn, signOut, verify } from './account'
 import { App } from './app'
+import { Invitation } from './invitation'
 import { unsubscribe } from './notifications'
+import { invitationOf, signInId } from './secret'
 import { connectOptions } from './servers'
 import { SignIn } from './signin'
 import './style.css'
@@ -18,21 +20,34 @@ import './style.css'
 const show = (page: ReactElement) => render(page, document.getElementById('page')!)
 const root = document.documentElement
 
+const clearFragment = () => history.replaceState(null, '', location.pathname + location.search)
+
+/** Waits until the user has accepted the invitation in the address, unless this device has done so before. */
+async function acceptInvitation(): Promise<Account | undefined> {
+  const [invitation, own] = [invitationOf(location.hash), signInId(savedAccount()?.secret)]
+  if (!invitation) return
+  if (own && own === signInId(invitation.code)) return void clearFragment()
+  return new Promise<Account>((resolve) => show(<Invitation {...invitation} onAccepted={resolve} />)).finally(clearFragment)
+}
+
 async function start(): Promise<void> {
-  const linked = credentialsOf(location.hash)
+  const invited = await acceptInvitation()
+  const linked = invited ?? credentialsOf(location.hash)
   const known = linked ?? savedAccount()
   if (!known) return show(<SignIn state="signed-out" />)
   show(<SignIn state="connecting" />)
   const options = await connectOptions(known.token)
   if (!linked && !savedAccount()) return show(<SignIn state="signed-out" />) // another tab has signed out meanwhile
-  const account = isVerified(known) ? known : await verify(known, options).finally(() => history.replaceState(null, '', location.pathname + location.search))
+  const account = isVerified(known) ? known : await verify(known, options).finally(clearFragment)
   if (linked) await replaceUser(account)
   const onRefused = async (error: unknown) => {
     // Drafts and unsent messages wait for the user's next sign-in.
     await Promise.all([eraseMessages(account, true), eraseMessages(account, false)])
     refuse(error, () => signOutRefused(account, options))
   }
-  show(<App account={account} options={{ ...options, getToken: signIn(account) }} onRefused={onRefused} />)
+  const getToken = signIn(account)
+  if (invited) remember(!!invited.stay, false)
+  show(<App account={account} options={{ ...options, getToken }} onRefused={onRefused} />)
 }
 
 /** Only a client can delete the unsent messages and end the notifications, so it opens one, which need not connect. */
@@ -64,7 +79,7 @@ effect(() => {
 })
 root.lang = language
 root.dir = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/.test(navigator.language) ? 'rtl' : 'ltr'
-addEventListener('hashchange', () => credentialsOf(location.hash) && location.reload())
+addEventListener('hashchange', () => (credentialsOf(location.hash) ?? invitationOf(location.hash)) && location.reload())
 start()
   .catch(refuse)
   .then(() => navigator.serviceWorker?.register('sw.js'))

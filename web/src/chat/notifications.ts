@@ -3,7 +3,8 @@ import type { Client } from '@starling-im/client'
 import { closeNotifications, onNotificationClick, pushSupported, resumeBrowser, subscribeBrowser, unsubscribeBrowser, vapidKey } from '@starling-im/client/push'
 import { type ConversationItem, useConversations } from '@starling-im/react'
 import { useEffect } from 'react'
-import { remember, staying } from './account'
+import { remember, savedAccount, staying } from './account'
+import { signInId } from './secret'
 
 /** `unavailable`: the browser has no Web Push, or the app has not configured it. `blocked`: the user denied the permission. */
 export type NotificationState = 'unavailable' | 'blocked' | 'off' | 'changing' | 'on'
@@ -29,10 +30,16 @@ export function useNotifications(client: Client | undefined, open: (room: string
   }, [on, conversations, unread])
 }
 
+/** Nodes remove the push device with this name when the sign-in ends. */
+function pushOptions(): { device?: string } {
+  const id = signInId(savedAccount()?.secret)
+  return { device: id && `sign-in-${id}` }
+}
+
 async function resume(client: Client): Promise<void> {
   try {
     const registration = await ownRegistration()
-    const on = !!registration && (await resumeBrowser(client, registration))
+    const on = !!registration && (await resumeBrowser(client, registration, undefined, pushOptions()))
     settle(on, on || (await vapidKey(client).then(Boolean, () => false)))
   } catch (e) {
     if (client.state === 'closed') return
@@ -51,7 +58,7 @@ export async function setNotifications(client: Client, on: boolean): Promise<voi
     if (on) {
       // Ask before the worker is installed: that can outlast the user's gesture.
       if ((await Notification.requestPermission()) !== 'granted') return settle(false)
-      await subscribeBrowser(client, await install(), AbortSignal.timeout(requestTimeout))
+      await subscribeBrowser(client, await install(), AbortSignal.timeout(requestTimeout), pushOptions())
     } else {
       await unsubscribe(client)
     }

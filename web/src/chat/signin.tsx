@@ -1,7 +1,14 @@
 import { type ReactNode, useState } from 'react'
 import { say } from './words'
 
-const headings = { 'signed-out': 'You are signed out', refused: 'Your sign-in has expired or is not valid', suspended: 'Your account is suspended' } as const
+const headings = {
+  'signed-out': 'You are signed out',
+  refused: 'Your sign-in has expired or is not valid',
+  suspended: 'Your account is suspended',
+  'invitation-used': 'This invitation has already been used',
+  'invitation-expired': 'This invitation has expired',
+  'invitation-invalid': 'This invitation is incomplete or no longer valid',
+} as const
 
 /** The page without a user. It takes a pasted link, because an installed app has no address bar. */
 export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'connecting' | keyof typeof headings }): ReactNode {
@@ -34,7 +41,7 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
             type="url"
             className="starling-input"
             required
-            pattern=".*#(.*&)?token=.+"
+            pattern=".*#(.*&)?(token|invite)=.+"
             autoComplete="off"
             placeholder={say('Sign-in link')}
             aria-label={say('Sign-in link')}
@@ -44,7 +51,7 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
           <button className="starling-button">{say('Sign in')}</button>
         </form>
       )}
-      {state !== 'signed-out' && (
+      {(state === 'refused' || state === 'suspended') && (
         <button className="starling-link" onClick={() => location.reload()}>
           {say('Retry')}
         </button>

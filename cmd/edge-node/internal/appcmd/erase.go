@@ -22,6 +22,7 @@ func (a *app) usersCommand() *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.blockCommands()...)
+	cmd.AddCommand(a.devicesCommand())
 	cmd.AddCommand(a.suspensionCommands()...)
 	cmd.AddCommand(a.usersListCommand(), a.usersShowCommand(), a.usersSetCommand(), a.usersHomeCommand(), a.usersImportCommand(), a.exportUserCommand(), a.eraser(eraser{
 		use: "erase USER", arg: "USER", short: "Erase a user and the user's messages",

@@ -24,7 +24,7 @@ and their scheduled messages are dropped when due. Their messages and membership
 		}),
 		a.suspensionCommand(true, &cobra.Command{
 			Use: "unsuspend USER", Short: "Lift a user's suspension",
-			Long:    "Lift a user's suspension. Their unexpired tokens and their push devices work again.",
+			Long:    "Lift a user's suspension. Their unexpired tokens and their push devices work again. Invited devices need a new invitation.",
 			Example: "  edge-node users unsuspend bob --app demo",
 		}),
 	}

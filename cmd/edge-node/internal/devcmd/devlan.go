@@ -6,9 +6,8 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strings"
 
-	"github.com/skip2/go-qrcode"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // lanUser is the user for other devices. The links for the other users stay on this machine.
@@ -55,13 +54,9 @@ func defaultRouteAddr() string {
 
 // printInvitation prints a link for other devices, with its QR code and a security note.
 func printInvitation(w io.Writer, link, life string) error {
-	code, err := qrcode.New(link, qrcode.Low)
-	if err != nil {
-		return fmt.Errorf("cannot create a QR code for %s: %w", link, err)
-	}
 	fmt.Fprintf(w, "\nOr chat as %s from another device on this network:\n\n", lanUser)
-	for line := range strings.Lines(code.ToSmallString(false)) {
-		fmt.Fprintf(w, "\x1b[40;97m%s\x1b[0m\n", strings.TrimSuffix(line, "\n")) // black on white, whatever the terminal's colours are
+	if err := cli.PrintQRCode(w, link); err != nil {
+		return err
 	}
 	fmt.Fprintf(w, "\n  %s\n\n", link)
 	fmt.Fprintf(w, "This link uses unencrypted HTTP. Anyone on this network can read the messages, and anyone\nwith the link can act as %s for %s. Do not send anything private.\n", lanUser, life)

@@ -23,10 +23,10 @@ Start the node:
 
   {{.Program}} run --data {{arg .Data}}
 
-In another terminal, print sign-in links to the chat page for two users:
+In another terminal, print invitations to the chat page for two users:
 {{if not .ChatPage}}
   {{.Program}} apps set {{.App}} --chat-page --data {{arg .Data}}{{end}}
-  {{.Program}} apps chat-link {{.App}} alice bob --data {{arg .Data}}
+  {{.Program}} apps invite {{.App}} alice bob --data {{arg .Data}}
 
 Give {{.EnvFile}} to your backend. It holds the URL {{.URL}} and the
 secret key {{.KeyID}}, which signs your users' tokens.

@@ -158,9 +158,9 @@ type siteView struct {
 var siteSteps = template.Must(template.New("").Funcs(template.FuncMap{"arg": shellArg}).Parse(
 	`Joined site {{.Site}} as {{.Node}}. Clients connect to {{.URL}}.
 {{if .CA}}` + trustLocalCA + `{{end}}
-While the node runs, print sign-in links to the chat page for two users:
+While the node runs, print invitations to the chat page for two users:
 
-  {{.Program}} apps chat-link APP alice bob --data {{arg .Data}}
+  {{.Program}} apps invite APP alice bob --data {{arg .Data}}
 
 To start the node later:
 

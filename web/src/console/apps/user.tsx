@@ -11,6 +11,7 @@ import { RoomLink } from './links'
 import { ban, liftSuspension, suspend } from './moderation'
 import { roomName, userName } from './names'
 import { roleNames } from './room'
+import { SignIns, invite } from './signins'
 import { type User, banFromAllRooms, canBan, disconnect, erase } from './useractions'
 import { Devices, PushResults, levelNames } from './userpush'
 
@@ -22,6 +23,7 @@ export function UserPage(props: User) {
   const suspension = useQuery(() => call('ModerationService/GetSuspensions', { users: [user] }, app)).data?.suspensions?.[0]
   const actions = (
     <>
+      <Button label="Invite" onClick={() => invite(app, user)} />
       <Button label="Disconnect" onClick={() => disconnect(props)} />
       <Button label="Ban" needs="RoomService/BanMember" kind="danger" onClick={() => banFromAllRooms(props)} />
       {suspension ? (
@@ -50,6 +52,7 @@ export function UserPage(props: User) {
         </Loaded>
       </Card>
       <UserRooms {...props} />
+      {may('SignInService/ListSignIns') && <SignIns {...props} />}
       {may('PushService/ListPushDevices') && <Devices {...props} />}
       {may('NotificationService/ListPushResults') && <PushResults {...props} />}
     </Page>

@@ -19,7 +19,7 @@ const unfinished = () => new Error(t('This is not finished yet. Some nodes may b
 export const disconnect = ({ app, user }: User) =>
   confirm(
     t('Disconnect {0}?', taggedUser(app, user)),
-    'The user’s sessions and tokens end, and their push devices are removed. They can return with a new token from the app’s backend.',
+    'The user’s sessions, tokens and invitations end, and their devices are removed. They can return with a new token or invitation.',
     'Disconnect',
     async () => {
       if (!(await call('UserService/DisconnectUser', { user }, app)).done) throw unfinished()

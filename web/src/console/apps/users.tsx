@@ -6,6 +6,7 @@ import { href } from '../route'
 import { Badge, Button, Card, Lookup, Notice, Page } from '../ui/page'
 import { Table, TwoLines } from '../ui/table'
 import { t } from '../words'
+import { invite } from './signins'
 import { UserPage } from './user'
 
 export const Users = ({ app, rest: [user] }: Place) => (user ? <UserPage app={app} user={user} /> : <UserList app={app} />)
@@ -29,6 +30,7 @@ function UserList({ app }: { app: string }) {
     <>
       <Lookup label="Name or user ID" button="Find" onSubmit={setQuery} />
       {query && <Button label="All" needs="nothing" onClick={() => setQuery('')} />}
+      <Button label="Invite" kind="primary" onClick={() => invite(app)} />
     </>
   )
   return (

@@ -1,0 +1,90 @@
+package appcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func (a *app) inviteCommand() *cobra.Command {
+	var request admin.CreateInvitationArgs
+	var valid time.Duration
+	var qr bool
+	cmd := &cobra.Command{
+		Use: "invite APP USER...", Short: "Print invitations that keep a device signed in to an app's chat page",
+		Long: `Print one link for each user, in order. A link signs one device in, which then stays
+signed in. Keep it secret until it is used.
+
+On a node of a site, or with --site, the site becomes the users' home, so that they stay
+signed in while it is offline.`,
+		Example: "  edge-node apps invite myapp alice bob --data ./node\n  edge-node apps invite myapp carol --name 'Carol Diaz' --qr",
+		Args: func(_ *cobra.Command, args []string) error {
+			switch {
+			case len(args) < 2:
+				return cli.Usagef("give an app and at least one user: edge-node apps invite APP USER")
+			case request.Name != "" && len(args) > 2:
+				return cli.Usagef("--name needs exactly one user")
+			case request.Home != "" && request.Origin == "":
+				return cli.Usagef("--site needs --url with the address at which browsers reach the site")
+			case valid < time.Second:
+				return cli.Usagef("invalid --valid %v: must be at least 1s", valid)
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request.App, request.ValidS = args[0], uint32(min(valid/time.Second, math.MaxUint32))
+			if err := a.completeInvitation(cmd.Context(), &request); err != nil {
+				return err
+			}
+			for _, request.User = range args[1:] {
+				if err := a.printInvitation(cmd.Context(), request, qr); err != nil {
+					return fmt.Errorf("cannot invite %q: %w", request.User, err)
+				}
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&request.Name, "name", "", "display name to give the user")
+	cmd.Flags().StringVar(&request.Home, "site", "", "site that becomes the users' home (default: the site of the node, if any)")
+	cmd.Flags().StringVar(&request.Origin, "url", "", "URL at which browsers reach the cluster (default: the address that a node advertises to clients)")
+	cmd.Flags().DurationVar(&valid, "valid", 7*24*time.Hour, "time in which a link can be used, at most 720h")
+	cmd.Flags().BoolVar(&qr, "qr", false, "also print each link as a QR code")
+	return cmd
+}
+
+// completeInvitation fills in the defaults of --url and --site.
+func (a *app) completeInvitation(ctx context.Context, request *admin.CreateInvitationArgs) error {
+	mesh, err := a.LoadContext()
+	if err != nil {
+		return err
+	}
+	request.Origin = cmp.Or(request.Origin, cli.HTTPSURL(cmp.Or(mesh.ClientAddr, mesh.Nodes[0].Addr)))
+	if request.Home == "" {
+		request.Home, err = a.homeOfLinks(ctx, request.App, "", "")
+	}
+	return err
+}
+
+func (a *app) printInvitation(ctx context.Context, request admin.CreateInvitationArgs, qr bool) error {
+	invitation, err := cli.CallOp(ctx, a.App, admin.CreateInvitation, request)
+	switch {
+	case err != nil:
+		return err
+	case a.JSON:
+		return a.PrintJSON(invitation)
+	case qr:
+		fmt.Fprintf(a.Stdout, "\n%s:\n", cli.Printable(request.User))
+		if err := cli.PrintQRCode(a.Stdout, invitation.URL); err != nil {
+			return err
+		}
+	}
+	_, err = fmt.Fprintln(a.Stdout, invitation.URL)
+	return err
+}
