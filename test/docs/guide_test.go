@@ -25,6 +25,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/console.md":         func(*testing.T, *document) {}, // no commands; web/e2e tests the console
 	"docs/guide/encryption.md":      encrypt,
 	"docs/guide/delete-an-app.md":   func(*testing.T, *document) {}, // no commands
+	"docs/guide/sign-in.md":         func(*testing.T, *document) {}, // no commands
 	"docs/guide/revocation.md":      func(*testing.T, *document) {}, // no commands
 	"docs/guide/erasure.md":         func(*testing.T, *document) {}, // no commands
 	"docs/guide/attachments.md":     sendFiles,

@@ -31,7 +31,7 @@ func runInProduction(t *testing.T, page *document) {
 	setup.wait(t, "Trust the local CA")
 	run("offline").end(t)
 	nodes := []*terminal{run("first")}
-	retryUntil(t, regexp.MustCompile(`(?s)/chat/myapp/\?room=dm.*#token=.*#token=`), func() *terminal { return run("links") })
+	retryUntil(t, regexp.MustCompile(`(?s)/chat/myapp/#invite=.*#invite=`), func() *terminal { return run("links") })
 
 	status := func(app string) string {
 		x := startIn(t, dir, ports.Replace("curl -s -o /dev/null -w %{http_code} --cacert fra-1/web-ca.crt https://localhost:7400/chat/")+app+"/")

@@ -18,7 +18,7 @@ func addASite(t *testing.T, page *document) {
 	retryUntil(t, token, func() *terminal { add = run("add"); return add })
 	box := startIn(t, dir, strings.Replace(ports.Replace(page.command(t, "join", 0)), "TOKEN", token.FindString(add.text()), 1))
 	box.wait(t, "Trust the local CA")
-	retryUntil(t, regexp.MustCompile(`(?s)/chat/works/.*#token=.*#token=`), func() *terminal { return run("links") })
+	retryUntil(t, regexp.MustCompile(`(?s)/chat/works/.*#invite=.*#invite=`), func() *terminal { return run("links") })
 	run("confine").end(t)
 	run("rule").end(t)
 	retryUntil(t, regexp.MustCompile(`(?s)online.*ready for a cut +yes.*without a copy +group 3\n`), func() *terminal { return run("show") })
