@@ -1,5 +1,8 @@
 package peerop
 
+// ConsoleUserPrefix and a person's name make the user as whom a console session acts.
+const ConsoleUserPrefix = "console:"
+
 // ConsoleSession is who has signed in to the admin console.
 type ConsoleSession struct {
 	ID   string `json:"id"`
@@ -17,6 +20,8 @@ type ConsoleSession struct {
 	Renewed int64 `json:"renewed"`
 	// AppID is the directory.App.ID of App.
 	AppID string `json:"app_id,omitempty"`
+	// Login identifies the single sign-on settings that admitted the person; "" = a link did.
+	Login string `json:"login,omitempty"`
 }
 
 // RedeemConsoleLinkArgs are the arguments of RedeemConsoleLink.

@@ -3,10 +3,12 @@ package moderation
 import (
 	"context"
 	"crypto/rand"
+	"strings"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -48,7 +50,7 @@ func isUserContent(c *room.Command) bool {
 // suspend handles admin.SuspendUser.
 func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.SuspendUserArgs) (none admin.Suspension, _ error) {
 	switch {
-	case room.OfMesh(a.User) || a.User == directory.SystemApp:
+	case room.OfMesh(a.User) || a.User == directory.SystemApp || !a.Undo && strings.HasPrefix(a.User, peerop.ConsoleUserPrefix):
 		return none, wire.Errorf(wire.CodeBadRequest, "the user ID %.140q is reserved for the system", a.User)
 	case (room.ID{App: a.User, Room: "-"}).Validate() != nil:
 		return none, wire.Errorf(wire.CodeBadRequest, "invalid user %.140q: must be 1 to %d bytes without control characters", a.User, room.NameBytes)
