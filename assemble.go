@@ -46,6 +46,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/signin"
+	"github.com/starling-im/starling/internal/feature/sso"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
@@ -120,6 +121,7 @@ type assembly struct {
 	usage       *usage.Meter
 	tenants     *tenant.Service
 	signIns     *signin.Service
+	sso         *sso.Service
 	moderation  *moderation.Service
 	webhooks    *webhook.Service
 	bots        *catalog.Service

@@ -33,6 +33,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/search"
 	"github.com/starling-im/starling/internal/feature/search/scan"
 	"github.com/starling-im/starling/internal/feature/signin"
+	"github.com/starling-im/starling/internal/feature/sso"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
@@ -126,6 +127,10 @@ func (a *assembly) buildFeatures() error {
 		LastIssued: func() time.Time { return a.door.LastIssued() },
 		Recheck:    func(app string) int { return a.door.Recheck(app) },
 	}))
+	a.sso = sso.New(sso.Config{
+		Cluster: a.cluster, Registry: a.registry, Store: a.store, SignIns: a.signIns, Log: a.log,
+		Transport: a.env.Transport, Outbound: a.outbound.Transport, Reserved: a.isBotOrGuest,
+	})
 	a.buildConversations()
 	a.router.SetPreSend(a.preSendSteps()...)
 	return nil
@@ -139,17 +144,19 @@ func (a *assembly) buildSignIns() {
 	}))
 }
 
+func (a *assembly) isBotOrGuest(app, user string) (bool, error) {
+	_, guest := a.usage.Users().Account(user)
+	if !a.bots.Current(app) {
+		return false, wire.Errorf(wire.CodeUnavailable, "the bots of app %q have not reached this node yet", app)
+	}
+	return guest || a.bots.Has(app, user), nil
+}
+
 func (a *assembly) buildLimited() {
 	a.limited = limited.New(limited.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Homes: func() limited.Homes { return a.homes }, Nearest: a.upstream.Nearest,
-		Reserved: func(app, user string) (bool, error) {
-			_, guest := a.usage.Users().Account(user)
-			if !a.bots.Current(app) {
-				return false, wire.Errorf(wire.CodeUnavailable, "the bots of app %q have not reached this node yet", app)
-			}
-			return guest || a.bots.Has(app, user), nil
-		},
+		Reserved: a.isBotOrGuest,
 		Claiming: func(app, user string) bool { return a.local.Get(localstore.HomeClaim.Key(app, user)) != "" },
 		Mark: func(c *room.Command) {
 			c.Owed = a.webhooks.Owed(c)

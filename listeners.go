@@ -72,13 +72,14 @@ func (a *assembly) buildListeners() error {
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs, Waiting: a.catchUp.Waiting, SignIn: a.signIns,
+		ServeLogin: a.sso.ServeChat,
 	}))
 	return nil
 }
 
 func (a *assembly) buildConsole() http.Handler {
 	return console.New(console.Config{
-		Cluster: a.cluster, Registry: a.registry, Secret: a.secret, Disabled: a.cfg.NoConsole, Networks: networks(a.cfg.ConsoleNetworks),
+		Cluster: a.cluster, Registry: a.registry, SSO: a.sso, Secret: a.secret, Disabled: a.cfg.NoConsole, Networks: networks(a.cfg.ConsoleNetworks),
 		IdleTimeout: a.cfg.tokenLife(), Page: web.ConsoleHandler(), Caller: a.callers.Vouched, Revoked: a.tenants.Expelled, Record: a.moderation.Record,
 	})
 }

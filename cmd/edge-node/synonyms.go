@@ -54,6 +54,8 @@ var aliases = map[string][]string{
 	"reports add":      {"create"},
 	"sites add":        {"create"},
 	"sites remove":     {"delete"},
+	"sso put":          {"create"},
+	"sso show":         {"list"},
 	"users erase":      {"delete"},
 	"webhooks put":     {"create"},
 }

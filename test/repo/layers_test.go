@@ -182,6 +182,8 @@ var importers = map[string][]string{
 	"github.com/tetratelabs/wazero":          {"internal/feature/function/sandbox"},
 	"github.com/nlnwa/whatwg-url":            {"internal/feature/function/sandbox"},
 	"github.com/ledongthuc/pdf":              {"internal/feature/knowledge/doctext"},
+	"github.com/coreos/go-oidc/v3":           {"internal/feature/sso"},
+	"golang.org/x/oauth2":                    {"internal/feature/sso"},
 	"github.com/prometheus/client_model":     {"internal/metric"},
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
 	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it

@@ -15,6 +15,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+// LoginSettings names the only value that the system app may have: the single sign-on of the console.
+const LoginSettings = "sso/settings"
+
 const (
 	// anyRevision makes a write unconditional.
 	anyRevision = math.MaxUint64
@@ -113,7 +116,7 @@ func (s *Store) write(ctx context.Context, app, name string, change func(*index)
 }
 
 func (s *Store) checkWrite(app, name string) error {
-	if _, ok := s.cfg.Cluster.State().App(app); !ok || app == directory.SystemApp { // backups skip the system app
+	if _, ok := s.cfg.Cluster.State().App(app); !ok || app == directory.SystemApp && name != LoginSettings { // backups skip the system app
 		return cluster.NoApp(app)
 	}
 	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {

@@ -82,6 +82,10 @@ func init() {
 	for _, r := range slices.Concat(usageRules, membershipRules, operatorRules) {
 		limitedRules[r.name] = limitedRule{fromSite: anyArgs[*wire.Query], toSite: anyArgs[*wire.Query]}
 	}
+	// These return only what the identity provider tells the holder of a code or a refresh token.
+	for _, name := range []string{peerop.HasLogin.Name, peerop.StartLogin.Name, peerop.FinishLogin.Name, peerop.RefreshLogin.Name} {
+		limitedRules[name] = limitedRule{fromSite: anyArgs[*wire.Query]}
+	}
 	// These name no room and no user, or return what all users may see.
 	for _, name := range []string{peerop.Leader.Name, peerop.Spread.Name, peerop.AwaitChanges.Name, peerop.ClaimUsers.Name, peerop.HomeOfUser.Name} {
 		limitedRules[name] = limitedRule{fromSite: anyArgs[*wire.Query], toSite: anyArgs[*wire.Query]}

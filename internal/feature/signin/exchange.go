@@ -17,6 +17,8 @@ const (
 	deviceIdleLife = 90 * 24 * time.Hour
 	// useInterval is how often the use of a device is written to its record.
 	useInterval = 24 * time.Hour
+	// loginRepeatWindow is how long the device of a single sign-on can repeat its first request.
+	loginRepeatWindow = 5 * time.Minute
 	// MaxProviderBytes limits a Provider as JSON.
 	MaxProviderBytes = 8 << 10
 )
@@ -79,7 +81,7 @@ func (s *Service) redeem(ctx context.Context, invitation code, nonce, name strin
 			return errCanceled
 		case !s.valid(rec):
 			return errExpired
-		case hmac.Equal(rec.Hash, device.hash()) && (rec.Provider == "" || s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Created)) < s.cfg.TokenLife):
+		case hmac.Equal(rec.Hash, device.hash()) && (rec.Provider == "" || s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Created)) < loginRepeatWindow):
 			decrypt(device.providerKey(), rec.Provider, &p) // the time limit keeps this from replacing the provider's confirmation
 			return nil
 		case rec.Used != 0 || !hmac.Equal(rec.Hash, invitation.hash()):
@@ -132,6 +134,9 @@ func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 	case p != was:
 		if rec.Provider, err = p.encrypt(c); err == nil {
 			err = s.writeUse(ctx, rec)
+		}
+		if err == errChanged { // by a sign-out, or by another tab's exchange at another node
+			_, _, err = s.readDevice(ctx, c)
 		}
 	case s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Used)) >= useInterval:
 		_ = s.writeUse(ctx, rec) // a full disk must not lock users out

@@ -1,4 +1,4 @@
-// Package console is the server side of the admin console. It exchanges one-time links for
+// Package console is the server side of the admin console. It exchanges one-time links and logins for
 // session cookies, and passes the page's calls to the API with the rights of their session.
 //
 // A cookie is signed, and every node accepts it. It names a person and a role, which limits
@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/sso"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
@@ -38,6 +39,7 @@ const (
 type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
+	SSO      *sso.Service
 	// Secret is shared by all nodes, so each accepts the sessions of the others.
 	Secret []byte
 	// Disabled turns the console off on this node. Networks, if any, are the only ones that may use it.
@@ -72,6 +74,7 @@ func New(cfg Config) *Console {
 	query.Handle(cfg.Registry, admin.ConsoleRevoke, c.revokeName)
 	query.Handle(cfg.Registry, peerop.RedeemConsoleLink, c.redeemLocal)
 	c.routes.Handle("GET "+Path, http.StripPrefix(strings.TrimSuffix(Path, "/"), cfg.Page))
+	c.routes.HandleFunc("GET "+Path+"sso/{step}", c.serveLogin)
 	c.routes.Handle("POST "+Path+"session", fromPage(c.signIn))
 	c.routes.Handle("GET "+Path+"session", fromPage(c.showSession))
 	c.routes.Handle("DELETE "+Path+"session", fromPage(c.signOut))

@@ -38,7 +38,7 @@ const (
 var errNoSession = wire.Errorf(wire.CodeUnauthenticated, "not signed in, or the session has ended: get a sign-in link with edge-node console")
 
 // userOf is the user as whom a person appears in logs and rooms.
-func userOf(name string) string { return "console:" + name }
+func userOf(name string) string { return peerop.ConsoleUserPrefix + name }
 
 // sessionUser is the user whose revocation ends a single session.
 func sessionUser(s session) string { return "console-session:" + s.ID }
@@ -101,13 +101,13 @@ func (c *Console) keysOf(name string) []uint32 {
 // valid reports whether a session has neither expired nor been revoked.
 func (c *Console) valid(s session) bool {
 	now, created := c.cfg.Cluster.Clock.Latest(), time.UnixMilli(s.Created)
-	if now.Sub(created) > sessionLifetime || now.Sub(time.UnixMilli(s.Renewed)) > c.cfg.IdleTimeout {
+	if now.Sub(created) > lifetimeOf(s) || now.Sub(time.UnixMilli(s.Renewed)) > c.cfg.IdleTimeout {
 		return false
 	}
 	if !c.cfg.Revoked(directory.SystemApp, userOf(s.Name)).Before(created) || !c.cfg.Revoked(directory.SystemApp, sessionUser(s)).IsZero() {
 		return false
 	}
-	if _, ok := c.keyOf(s); !ok {
+	if _, ok := c.keyOf(s); !ok || s.Login != "" && s.Login != c.cfg.SSO.SettingsID(directory.SystemApp) {
 		return false
 	}
 	if app, _ := c.cfg.Cluster.State().App(s.App); app.ID != s.AppID {
@@ -164,14 +164,22 @@ func (c *Console) signIn(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if !c.begin(w, r, s) {
+		return errInvalidLink
+	}
+	describe(w, s)
+	return nil
+}
+
+// begin gives the browser the cookie of a new session, and reports whether that is valid.
+func (c *Console) begin(w http.ResponseWriter, r *http.Request, s session) bool {
 	s.OperatorKeys, s.AppKeys = s.OperatorKeys[:min(len(s.OperatorKeys), maxKeys)], s.AppKeys[:min(len(s.AppKeys), maxKeys)]
 	if s.Renewed = c.cfg.Cluster.Clock.Latest().UnixMilli(); !c.valid(s) {
-		return errInvalidLink
+		return false
 	}
 	c.cfg.Registry.Audit(userOf(s.Name), "console sign-in", nil, r.RemoteAddr, s.App, s.Role)
 	setCookie(w, c.encode(s), 0)
-	describe(w, s)
-	return nil
+	return true
 }
 
 func (c *Console) showSession(w http.ResponseWriter, r *http.Request) error {
@@ -188,7 +196,7 @@ func describe(w http.ResponseWriter, s session) {
 	if s.App == "" {
 		role = "operator"
 	}
-	expires := time.UnixMilli(s.Created).Add(sessionLifetime).UTC().Format(time.RFC3339)
+	expires := time.UnixMilli(s.Created).Add(lifetimeOf(s)).UTC().Format(time.RFC3339)
 	writeJSON(w, http.StatusOK, map[string]any{"name": s.Name, "role": role, "app": s.App, "expires": expires, "access": roleOf(s), "methods": roleMethods[s.Role]})
 }
 

@@ -27,6 +27,10 @@ func (s *Server) chatPage() http.Handler {
 			http.Error(w, fmt.Sprintf("app %q has no chat page; an administrator can turn it on in the app's settings", name), http.StatusNotFound)
 			return
 		}
+		if step, ok := strings.CutPrefix(file, "sso/"); ok {
+			s.cfg.ServeLogin(w, r, name, step)
+			return
+		}
 		if !isChatFile(file) {
 			http.NotFound(w, r)
 			return

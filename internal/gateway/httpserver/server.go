@@ -96,6 +96,8 @@ type Config struct {
 	Metrics http.Handler
 	// ServeLog is status.Logs.ServeHTTP.
 	ServeLog http.HandlerFunc
+	// ServeLogin serves a step of the single sign-on of an app's chat page.
+	ServeLogin func(w http.ResponseWriter, r *http.Request, app, step string)
 	// ServeDebug is status.Reporter.ServeDebug.
 	ServeDebug http.HandlerFunc
 

@@ -1,4 +1,5 @@
 import { type ReactNode, useState } from 'react'
+import { useSingleSignOn } from '../sso'
 import { say } from './words'
 
 const headings = {
@@ -9,6 +10,17 @@ const headings = {
   'invitation-expired': 'This invitation has expired',
   'invitation-invalid': 'This invitation is incomplete or no longer valid',
 } as const
+
+function SingleSignOn(): ReactNode {
+  const start = useSingleSignOn()
+  return (
+    start && (
+      <button className="starling-button" onClick={start}>
+        {say('Continue with single sign-on')}
+      </button>
+    )
+  )
+}
 
 /** The page without a user. It takes a pasted link, because an installed app has no address bar. */
 export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'connecting' | keyof typeof headings }): ReactNode {
@@ -28,6 +40,7 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
     <div className="starling starling-placeholder signin">
       <img src="app-icon.png" alt="" width={72} height={72} />
       <h1>{say(headings[state])}</h1>
+      {state !== 'suspended' && <SingleSignOn />}
       <p className="starling-hint">
         {say(
           state === 'suspended'

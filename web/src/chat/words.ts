@@ -6,6 +6,7 @@ export const say = speaker({
   reconnecting: '正在重新连接',
   disconnected: '已断开',
   'Sign in': '登录',
+  'Continue with single sign-on': '使用单点登录',
   'Sign out': '退出登录',
   'Sign-in link': '登录链接',
   'You are signed out': '已退出登录',

@@ -5,6 +5,7 @@ export const common = {
   'Your session has ended. Sign in again.': '会话已结束，请重新登录。',
   'This sign-in link has expired or was already used. Create a new one.': '此登录链接已过期或已被使用，请重新生成。',
   'Signing out was not confirmed: {0}': '未能确认退出登录：{0}',
+  'Continue with single sign-on': '使用单点登录',
   Refresh: '刷新',
   'Try again': '重试',
   'Loading…': '正在加载…',

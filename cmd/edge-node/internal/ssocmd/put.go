@@ -1,0 +1,130 @@
+package ssocmd
+
+import (
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+const (
+	maxSecretBytes = 4 << 10
+	minSiteGrace   = 5 * time.Minute
+	maxSiteGrace   = 365 * 24 * time.Hour
+)
+
+// putFlags are the flags of sso put.
+type putFlags struct {
+	settings     admin.SSOSettings
+	secretFile   string
+	public       bool
+	allow, roles []string
+	siteGrace    time.Duration
+}
+
+func (a *app) putCommand() *cobra.Command {
+	var p putFlags
+	cmd := &cobra.Command{
+		Use: "put ISSUER", Short: "Add or replace a login",
+		Long: `Add a login, or replace all of its settings. A node reads the provider's endpoints from
+the address ISSUER. Register the printed redirect URIs at the provider.
+
+A change of the issuer, client ID, user claim or roles ends the existing sign-ins.`,
+		Example: `  edge-node sso put https://id.example.com --app demo --url https://chat.example.com --client-id chat --secret-file chat.secret
+  edge-node sso put https://id.example.com --console --url https://chat.example.com --client-id console --secret-file console.secret --role admin:groups=ops`,
+		Args: cli.RequireArgs("ISSUER"), ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if p.settings.Issuer = args[0]; a.console && !cmd.Flags().Changed("name-claim") {
+				p.settings.NameClaim = ""
+			}
+			if cmd.Flags().Changed("site-grace") && (p.siteGrace < minSiteGrace || p.siteGrace > maxSiteGrace) {
+				return cli.Usagef("invalid --site-grace %v: must be between %v and %v", p.siteGrace, minSiteGrace, maxSiteGrace)
+			}
+			if err := p.complete(a.Stdin); err != nil {
+				return err
+			}
+			info, err := cli.CallOp(cmd.Context(), a.App, admin.PutSSO, admin.PutSSOArgs{App: a.target(), Settings: p.settings})
+			if err != nil {
+				return err
+			}
+			return a.print(info)
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&p.settings.URLs, "url", nil, "addresses at which browsers reach the cluster and its sites")
+	f.StringVar(&p.settings.ClientID, "client-id", "", "ID of the client at the provider")
+	f.StringSliceVar(&p.settings.Scopes, "scopes", nil, "scopes to request (default: profile, email and, for a chat, offline_access if offered)")
+	f.StringVar(&p.settings.UserClaim, "user-claim", "sub", "claim with the user ID, or with the name in the console")
+	f.StringVar(&p.settings.NameClaim, "name-claim", "name", "chat: claim with the display name")
+	f.StringVar(&p.settings.HomeClaim, "home-claim", "", "chat: claim with the user's site or region")
+	f.StringArrayVar(&p.allow, "allow", nil, "chat: admit only users with CLAIM=VALUE; repeat for alternatives")
+	f.DurationVar(&p.siteGrace, "site-grace", 0, "chat: how long a cut-off site relies on the provider's last answer (default: 240h)")
+	f.StringArrayVar(&p.roles, "role", nil, "console: ROLE[@APP]:CLAIM=VALUE; repeat it, and the first match applies")
+	f.VisitAll(func(flag *pflag.Flag) { cli.Must(cmd.RegisterFlagCompletionFunc(flag.Name, cobra.NoFileCompletions)) })
+	f.BoolVar(&p.public, "public", false, "the client has no secret")
+	f.StringVar(&p.secretFile, "secret-file", "", "file with the client secret, or - for standard input")
+	cli.Must(cmd.MarkFlagFilename("secret-file"))
+	return cmd
+}
+
+// complete adds the other flags to the settings.
+func (p *putFlags) complete(stdin io.Reader) error {
+	if p.settings.ClientID == "" || len(p.settings.URLs) == 0 || p.public == (p.secretFile != "") {
+		return cli.Usagef("pass --url, --client-id, and either --secret-file or --public")
+	}
+	p.settings.SiteGraceSeconds = uint32(p.siteGrace.Seconds())
+	for _, text := range p.allow {
+		m, ok := parseMatch(text)
+		if !ok {
+			return cli.Usagef("invalid --allow %q: use CLAIM=VALUE, such as groups=staff", text)
+		}
+		p.settings.Allow = append(p.settings.Allow, m)
+	}
+	for _, text := range p.roles {
+		r, ok := parseRole(text)
+		if !ok {
+			return cli.Usagef("invalid --role %q: use ROLE[@APP]:CLAIM=VALUE, such as admin:groups=ops", text)
+		}
+		p.settings.Roles = append(p.settings.Roles, r)
+	}
+	if p.public {
+		return nil
+	}
+	return p.readSecret(stdin)
+}
+
+func parseMatch(text string) (admin.SSOMatch, bool) {
+	claim, value, _ := strings.Cut(text, "=")
+	return admin.SSOMatch{Claim: claim, Value: value}, claim != "" && value != ""
+}
+
+func parseRole(text string) (admin.SSORole, bool) {
+	grant, condition, _ := strings.Cut(text, ":")
+	role, app, limited := strings.Cut(grant, "@")
+	m, ok := parseMatch(condition)
+	// An unset shell variable after the @ must not make operators.
+	return admin.SSORole{SSOMatch: m, Role: role, App: app}, ok && limited == (app != "")
+}
+
+func (p *putFlags) readSecret(from io.Reader) error {
+	if p.secretFile != "-" {
+		file, err := os.Open(p.secretFile)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		from = file
+	}
+	secret, err := io.ReadAll(io.LimitReader(from, maxSecretBytes+1))
+	p.settings.ClientSecret = strings.TrimSpace(string(secret))
+	if err == nil && (p.settings.ClientSecret == "" || len(secret) > maxSecretBytes) {
+		return cli.Usagef("--secret-file must hold 1 to %d bytes", maxSecretBytes)
+	}
+	return err
+}

@@ -1,0 +1,86 @@
+package sso
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/signin"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+)
+
+// handOverTimeout is how long the page may take to load and to redeem a finished login.
+const handOverTimeout = 2 * time.Minute
+
+// reservedPrefixes start the IDs of the console's users, and of imported users who have no account.
+var reservedPrefixes = []string{peerop.ConsoleUserPrefix, "slack:", "mattermost:"}
+
+// ServeChat serves /chat/app/sso/step.
+func (s *Service) ServeChat(w http.ResponseWriter, r *http.Request, app, step string) {
+	s.serve(w, r, app, step, func(ctx context.Context, a peerop.LoginArgs, view string) (string, error) {
+		login, err := query.Call(ctx, s.cfg.Registry, s.loginNode(app), peerop.FinishLogin, a)
+		if err != nil {
+			return "", err
+		}
+		code, err := s.cfg.SignIns.Invite(ctx, signin.Invitation{App: app, User: login.User, Home: login.Home, Life: handOverTimeout, Provider: new(stored(login))})
+		if view != "" {
+			view = "?room=" + url.QueryEscape(view)
+		}
+		return view + "#login=" + code, err
+	})
+}
+
+// stored returns a login as its device keeps it.
+func stored(login peerop.Login) signin.Provider {
+	state, _ := json.Marshal(login) // only strings and numbers
+	return signin.Provider{State: string(state), Confirmed: login.Confirmed, Name: login.Name, Home: login.Home}
+}
+
+// finishChatLogin handles peerop.FinishLogin.
+func (s *Service) finishChatLogin(ctx context.Context, _ relay.Peer, a peerop.LoginArgs) (none peerop.Login, _ error) {
+	p, err := s.providerOf(ctx, a.App)
+	if err != nil {
+		return none, err
+	}
+	c, refreshToken, err := p.redeem(ctx, a)
+	if err != nil {
+		return none, err
+	}
+	login, err := s.admit(p, c, refreshToken)
+	if err != nil {
+		return none, err
+	}
+	return login, s.checkUser(a.App, login.User)
+}
+
+// admit returns the login for fresh claims, if the settings allow the user in.
+func (s *Service) admit(p *provider, c claims, refreshToken string) (peerop.Login, error) {
+	user, err := c.user(p.UserClaim)
+	if err == nil && len(p.Allow) > 0 && !slices.ContainsFunc(p.Allow, c.match) {
+		err = refused("the account %.140q may not use this chat: ask its administrator for access", user)
+	}
+	return peerop.Login{
+		Settings: p.ID, Subject: c.text("sub"), RefreshToken: refreshToken, User: user, Name: c.text(p.NameClaim), Home: c.text(p.HomeClaim),
+		Confirmed: s.cfg.Cluster.Clock.Latest().UnixMilli(), SiteGraceSeconds: p.SiteGraceSeconds,
+	}, err
+}
+
+func (s *Service) checkUser(app, user string) error {
+	if (room.ID{App: user, Room: "-"}).Validate() != nil {
+		return refused("invalid user ID %.140q: must be 1 to %d bytes of NFC text without control characters", user, room.NameBytes)
+	}
+	reserved, err := s.cfg.Reserved(app, user)
+	if reserved || room.OfMesh(user) || user == directory.SystemApp ||
+		slices.ContainsFunc(reservedPrefixes, func(prefix string) bool { return strings.HasPrefix(user, prefix) }) {
+		return refused("the user ID %q is reserved for a bot, a guest or the system", user)
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package sso
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+
+	"github.com/starling-im/starling/directory"
+)
+
+const (
+	// providerTimeout limits the requests to a provider for one login or refresh.
+	providerTimeout = 6 * time.Second
+	// maxResponseBytes limits each response of a provider.
+	maxResponseBytes = 256 << 10
+)
+
+// discover completes settings from the issuer's discovery document. The result is stored, so a node
+// needs no provider to start.
+func (s *Service) discover(ctx context.Context, app string, d *settings) error {
+	var offers struct {
+		Scopes      []string `json:"scopes_supported"`
+		AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
+	}
+	found, err := oidc.NewProvider(oidc.ClientContext(ctx, s.clientFor(d.Issuer)), d.Issuer)
+	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
+		return invalid("the provider calls itself %.200q: use exactly that address as the issuer", mismatch.Discovered)
+	}
+	if err == nil {
+		err = cmp.Or(found.Claims(&d.Endpoints), found.Claims(&offers))
+	}
+	if err != nil {
+		return invalid("node %s cannot read the OpenID configuration of %s: %.300q", s.cfg.Cluster.Node, d.Issuer, err.Error())
+	}
+	e := &d.Endpoints
+	for _, address := range []string{e.AuthURL, e.TokenURL, e.JWKSURL, cmp.Or(e.UserInfoURL, d.Issuer)} {
+		if u, err := url.Parse(address); err != nil || u.Scheme != "https" && !isIssuerHost(d.Issuer, u) {
+			return invalid("the OpenID configuration of %s has the endpoint %.200q, which is not an https URL", d.Issuer, address)
+		}
+	}
+	e.Algorithms = slices.DeleteFunc(e.Algorithms, func(name string) bool { return name == "none" || strings.HasPrefix(name, "HS") })
+	d.SecretInBody = d.ClientSecret == "" || len(offers.AuthMethods) > 0 && !slices.Contains(offers.AuthMethods, "client_secret_basic")
+	if len(d.Scopes) == 0 {
+		d.Scopes = []string{oidc.ScopeProfile, oidc.ScopeEmail}
+		// Without it, Entra gives no refresh token, and Keycloak's expires after 30 idle minutes.
+		if app != directory.SystemApp && slices.Contains(offers.Scopes, oidc.ScopeOfflineAccess) {
+			d.Scopes = append(d.Scopes, oidc.ScopeOfflineAccess)
+		}
+	}
+	if !slices.Contains(d.Scopes, oidc.ScopeOpenID) {
+		d.Scopes = slices.Insert(d.Scopes, 0, oidc.ScopeOpenID)
+	}
+	return nil
+}
+
+func isIssuerHost(issuer string, u *url.URL) bool {
+	return strings.HasPrefix(issuer+"/", u.Scheme+"://"+u.Host+"/")
+}
+
+// clientFor returns a client that follows no redirect, since requests carry secrets.
+func (s *Service) clientFor(issuer string) *http.Client {
+	t := &transport{issuer: issuer, own: s.cfg.Transport, other: s.cfg.Outbound}
+	if t.own == nil {
+		t.own = http.DefaultTransport
+	}
+	return &http.Client{Transport: t, Timeout: providerTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
+
+// transport chooses between Config.Transport and Config.Outbound, and limits responses.
+type transport struct {
+	issuer     string
+	own, other http.RoundTripper
+}
+
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	next := t.other
+	if isIssuerHost(t.issuer, r.URL) {
+		next = t.own
+	}
+	response, err := next.RoundTrip(r)
+	if err == nil {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
+	}
+	return response, err
+}

@@ -1,0 +1,174 @@
+package sso
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/oauth2"
+
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/signin"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// These durations count from the provider's last answer about a device. A token that is issued
+// within them lasts for its own lifetime.
+const (
+	// confirmInterval is how long the provider is not asked again.
+	confirmInterval = 5 * time.Minute
+	// outageGrace is how long a device gets tokens while the provider does not answer.
+	outageGrace = 24 * time.Hour
+	// unrefreshableLifetime ends a login for which the provider gave no refresh token.
+	unrefreshableLifetime = 12 * time.Hour
+)
+
+// maxRefreshes limits the recent results that a node keeps.
+const maxRefreshes = 4096
+
+func (s *Service) age(login peerop.Login) time.Duration {
+	return s.cfg.Cluster.Clock.Latest().Sub(time.UnixMilli(login.Confirmed))
+}
+
+// fresh reports whether the provider need not be asked. A device's first exchange always asks, so
+// that a wrong setup shows early.
+func (s *Service) fresh(login peerop.Login) bool {
+	return login.Refreshed && s.age(login) < confirmInterval
+}
+
+// confirm decides whether a device from a login gets another token.
+func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.Provider, _ error) {
+	var login peerop.Login
+	if json.Unmarshal([]byte(e.Provider.State), &login) != nil {
+		return none, signin.ErrEnded
+	}
+	if s.fresh(login) {
+		return e.Provider, nil
+	}
+	if p, ok := s.providers.Get(e.App); ok && s.providers.Current(e.App) {
+		if p.ID != login.Settings {
+			return none, signin.ErrEnded
+		}
+		login.SiteGraceSeconds = p.SiteGraceSeconds
+	}
+	node := s.nodeFor(e.User)
+	cutOff := s.cfg.Cluster.InSite(node)
+	if !e.ReadOnly && (login.RefreshToken != "" || !cutOff) {
+		ctx, cancel := context.WithTimeout(ctx, providerTimeout+time.Second)
+		defer cancel()
+		switch next, err := query.Call(ctx, s.cfg.Registry, node, peerop.RefreshLogin, peerop.RefreshLoginArgs{App: e.App, Login: login}); {
+		case err != nil:
+			cutOff = s.cfg.Cluster.AtSite()
+		case next.Ended:
+			return none, signin.ErrEnded
+		default:
+			login = next
+		}
+	}
+	grace := outageGrace
+	if cutOff {
+		grace = time.Duration(login.SiteGraceSeconds) * time.Second
+	}
+	if age := s.age(login); age > max(grace, confirmInterval) {
+		return none, wire.Errorf(wire.CodeUnavailable, "the identity provider has not confirmed this sign-in for %v; it works again once the provider is reachable", age.Round(time.Minute))
+	}
+	return stored(login), nil
+}
+
+// refreshOnce handles peerop.RefreshLogin. Many providers accept a refresh token only once, so a
+// second tab, or a node that could not store the new token, gets the first result again.
+func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.RefreshLoginArgs) (peerop.Login, error) {
+	if err := s.providers.Ready(ctx, a.App); err != nil {
+		return a.Login, err
+	}
+	p, ok := s.providers.Get(a.App)
+	switch {
+	case !ok: // a limited site
+		return a.Login, nil
+	case p.ID == "" || p.ID != a.Login.Settings, a.Login.RefreshToken == "" && s.age(a.Login) > unrefreshableLifetime:
+		return peerop.Login{Ended: true}, nil
+	case a.Login.RefreshToken == "":
+		return a.Login, nil
+	}
+	r := s.refreshes.of(a)
+	select {
+	case r.busy <- struct{}{}:
+		defer func() { <-r.busy }()
+	case <-ctx.Done():
+		return a.Login, nil
+	}
+	if r.login.Ended || s.fresh(r.login) {
+		return r.login, nil
+	}
+	var err error
+	// The caller may leave, but the new refresh token must not be lost.
+	if r.login, err = s.refresh(context.WithoutCancel(ctx), p, r.login); err != nil {
+		s.warnings.Do(func() {
+			s.cfg.Log.Warn("cannot confirm sign-ins at the identity provider; they continue for a grace period", "app", a.App, "issuer", p.Issuer, "err", err)
+		})
+	}
+	return r.login, nil
+}
+
+// refresh asks the provider about a login. With an error, it returns the login with its newest refresh token.
+func (s *Service) refresh(ctx context.Context, p *provider, login peerop.Login) (peerop.Login, error) {
+	ctx, cancel := p.requestContext(ctx)
+	defer cancel()
+	token, err := p.oauth("").TokenSource(ctx, &oauth2.Token{RefreshToken: login.RefreshToken}).Token()
+	if err != nil {
+		if err = tokenError(err); wire.Code(err) == wire.CodeForbidden {
+			return peerop.Login{Ended: true}, nil
+		}
+		return login, err
+	}
+	login.RefreshToken = token.RefreshToken
+	c := claims{"sub": login.Subject}
+	if idTokenOf(token) != "" { // optional in this response
+		c, err = p.verify(ctx, token)
+	}
+	if err == nil {
+		err = p.complete(ctx, token, c)
+	}
+	if err != nil {
+		return login, err
+	}
+	if next, err := s.admit(p, c, token.RefreshToken); err == nil && next.Subject == login.Subject && next.User == login.User {
+		next.Refreshed = true
+		return next, nil
+	}
+	return peerop.Login{Ended: true}, nil
+}
+
+// refreshes holds what became of the most recently refreshed logins.
+type refreshes struct {
+	mu      sync.Mutex
+	results map[[sha256.Size]byte]*refreshed
+	order   [][sha256.Size]byte
+}
+
+type refreshed struct {
+	busy  chan struct{} // guards login
+	login peerop.Login
+}
+
+func (r *refreshes) of(a peerop.RefreshLoginArgs) *refreshed {
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", a.App, a.Login.Settings, a.Login.RefreshToken))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.results == nil {
+		r.results = map[[sha256.Size]byte]*refreshed{}
+	}
+	if r.results[key] == nil {
+		r.results[key], r.order = &refreshed{busy: make(chan struct{}, 1), login: a.Login}, append(r.order, key)
+	}
+	if len(r.order) > maxRefreshes {
+		delete(r.results, r.order[0])
+		r.order = r.order[1:]
+	}
+	return r.results[key]
+}

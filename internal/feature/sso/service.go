@@ -1,0 +1,107 @@
+// Package sso signs people in to the web chat and the console through an OpenID Connect provider,
+// with the authorization code flow and PKCE.
+//
+// The settings are in the app store, those of the console under the system app. A login in progress
+// exists only in the browser's cookie, so any node can finish it. A chat login ends in a device of
+// package signin, whose token exchanges ask the provider again. docs/adr/0058-single-sign-on.md
+// explains the design.
+package sso
+
+import (
+	"context"
+	"hash/crc32"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/signin"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config is what a Service needs.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Store    *appstore.Store
+	SignIns  *signin.Service
+	Log      *slog.Logger
+	// Transport reaches the issuer's host, which an operator has chosen; nil = the default of net/http.
+	// Outbound reaches the other hosts that the issuer names, under the address rules of hooks.
+	Transport, Outbound http.RoundTripper
+	// Reserved reports whether a user ID belongs to a bot or a guest.
+	Reserved func(app, user string) (bool, error)
+}
+
+// Service serves logins and their settings.
+type Service struct {
+	cfg       Config
+	providers *appstore.Document[settings, *provider]
+	refreshes refreshes
+	warnings  rate.Sometimes
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, warnings: rate.Sometimes{Interval: time.Minute}}
+	s.providers = appstore.NewDocument(cfg.Store, appstore.DocumentConfig[settings, *provider]{
+		Name: appstore.LoginSettings, Title: "single sign-on settings", Decode: decodeSettings, View: s.newProvider,
+	})
+	query.Handle(cfg.Registry, admin.SSO, s.show)
+	query.Handle(cfg.Registry, admin.PutSSO, s.put)
+	query.Handle(cfg.Registry, admin.DeleteSSO, s.delete)
+	query.Handle(cfg.Registry, peerop.HasLogin, func(_ context.Context, _ relay.Peer, a peerop.HasLoginArgs) (bool, error) {
+		return s.SettingsID(a.App) != "", nil
+	})
+	query.Handle(cfg.Registry, peerop.StartLogin, func(ctx context.Context, _ relay.Peer, a peerop.LoginArgs) (string, error) {
+		p, err := s.providerOf(ctx, a.App)
+		if err != nil {
+			return "", err
+		}
+		return p.loginURL(a)
+	})
+	query.Handle(cfg.Registry, peerop.FinishLogin, s.finishChatLogin)
+	query.Handle(cfg.Registry, peerop.RefreshLogin, s.refreshOnce)
+	cfg.SignIns.ConfirmWith(s.confirm)
+	return s
+}
+
+// SettingsID identifies the settings whose sign-ins are valid. It is "" if there are none.
+func (s *Service) SettingsID(app string) string {
+	if p, ok := s.providers.Get(app); ok {
+		return p.ID
+	}
+	return ""
+}
+
+func (s *Service) providerOf(ctx context.Context, app string) (*provider, error) {
+	if err := s.providers.Ready(ctx, app); err != nil {
+		return nil, err
+	}
+	if p, ok := s.providers.Get(app); ok && p.ID != "" {
+		return p, nil
+	}
+	return nil, wire.Errorf(wire.CodeNotFound, "single sign-on is not set up here: see edge-node sso put")
+}
+
+// nodeFor returns the node that talks to the provider about a key. Nodes with the same links agree on it.
+func (s *Service) nodeFor(key string) string {
+	nodes := s.cfg.Cluster.Coordinators()
+	return nodes[crc32.ChecksumIEEE([]byte(key))%uint32(len(nodes))]
+}
+
+// loginNode returns the node that serves a login of an app. A site uses its uplink while it has one,
+// because it may lack the settings or a route to the provider.
+func (s *Service) loginNode(app string) string {
+	if site, ok := s.cfg.Cluster.State().Site(s.cfg.Cluster.Region); ok && site.HasApp(app) {
+		return s.nodeFor(app)
+	}
+	return s.cfg.Cluster.Node
+}

@@ -1,0 +1,198 @@
+package sso
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	settingsFormat = 1
+	// maxInfoBytes limits the settings of one login with its redirect URIs, as JSON.
+	maxInfoBytes = 48 << 10
+	// defaultSiteGraceSeconds covers a week without an uplink that follows a long weekend.
+	defaultSiteGraceSeconds = 10 * 24 * 60 * 60
+)
+
+// settings is the stored document. After a deletion it has only its format, which tells a removed
+// login from settings that a node has not received.
+type settings struct {
+	Format int `json:"format"`
+	// ID is random. It changes whenever the existing sign-ins must end.
+	ID string `json:"id,omitempty"`
+	admin.SSOSettings
+	Endpoints oidc.ProviderConfig `json:"endpoints"`
+	// SecretInBody selects client_secret_post over client_secret_basic.
+	SecretInBody bool `json:"secret_in_body,omitzero"`
+	// AppIDs has the directory.App.ID of each app in Roles, so that a later app of that name is not included.
+	AppIDs map[string]string `json:"app_ids,omitempty"`
+	// Lacks are the scopes that the operator's key did not have. Console sessions lack them too.
+	Lacks uint8 `json:"lacks,omitzero"`
+}
+
+func decodeSettings(_ string, value []byte) (d settings, _ error) {
+	if json.Unmarshal(value, &d) != nil || d.Format != settingsFormat {
+		return settings{}, fmt.Errorf("the single sign-on settings are damaged or have format %d; this release supports format %d", d.Format, settingsFormat)
+	}
+	return d, nil
+}
+
+func (d *settings) info(app string) admin.SSOInfo {
+	info := admin.SSOInfo{SSOSettings: d.SSOSettings}
+	info.ClientSecret = ""
+	for _, origin := range d.URLs {
+		info.RedirectURIs = append(info.RedirectURIs, redirectURI(origin, app))
+	}
+	return info
+}
+
+func (d *settings) sameClient(other *settings) bool {
+	return d.Issuer == other.Issuer && d.ClientID == other.ClientID
+}
+
+func (s *Service) show(ctx context.Context, _ relay.Peer, a admin.SSOArgs) (none admin.SSOInfo, _ error) {
+	if _, ok := s.cfg.Cluster.State().App(a.App); !ok {
+		return none, cluster.NoApp(a.App)
+	}
+	p, err := s.providerOf(ctx, a.App)
+	if err != nil {
+		return none, err
+	}
+	return p.info(a.App), nil
+}
+
+func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.SSOArgs) (none struct{}, _ error) {
+	if err := s.checkWrite(a.App); err != nil {
+		return none, err
+	}
+	if _, err := s.show(ctx, p, a); err != nil {
+		return none, err
+	}
+	return none, s.providers.Update(ctx, a.App, func(d *settings) error {
+		*d = settings{Format: settingsFormat}
+		return nil
+	})
+}
+
+func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (none admin.SSOInfo, _ error) {
+	d := settings{Format: settingsFormat, SSOSettings: a.Settings, Lacks: uint8(p.Lacks)}
+	prepare := prepareChat
+	if a.App == directory.SystemApp {
+		prepare = s.prepareConsole
+	}
+	if err := cmp.Or(s.checkWrite(a.App), prepareClient(&d), prepare(&d), s.checkSeparateClient(a.App, &d)); err != nil {
+		return none, err
+	}
+	if encoded, _ := json.Marshal(d.info(a.App)); len(encoded) > maxInfoBytes { // only strings and numbers
+		return none, wire.TooLarge("the configuration", uint64(len(encoded)), maxInfoBytes)
+	}
+	if err := s.discover(ctx, a.App, &d); err != nil {
+		return none, err
+	}
+	return d.info(a.App), s.providers.Update(ctx, a.App, func(old *settings) error {
+		d.ID = rand.Text()
+		if d.sameClient(old) && d.UserClaim == old.UserClaim && slices.Equal(d.Roles, old.Roles) && maps.Equal(d.AppIDs, old.AppIDs) {
+			d.ID = old.ID
+		}
+		*old = d
+		return nil
+	})
+}
+
+func (s *Service) checkWrite(app string) error {
+	if _, ok := s.cfg.Cluster.State().App(app); !ok {
+		return cluster.NoApp(app)
+	}
+	if s.cfg.Cluster.AtSite() {
+		return wire.Errorf(wire.CodeForbidden, "a site cannot change single sign-on: use an ordinary node")
+	}
+	return s.cfg.Cluster.Require(directory.LevelDerivedLists, "single sign-on")
+}
+
+// checkSeparateClient keeps the console's client secret out of apps' stores, which sites receive.
+func (s *Service) checkSeparateClient(app string, d *settings) error {
+	for _, other := range s.cfg.Cluster.State().Apps() {
+		if p, ok := s.providers.Get(other.Name); ok && (app == directory.SystemApp) != (other.Name == directory.SystemApp) && p.sameClient(d) {
+			return wire.Errorf(wire.CodeConflict, "the console and a chat cannot share the client %.100q, because sites receive the chat's secret: register a second client", d.ClientID)
+		}
+	}
+	return nil
+}
+
+func invalid(format string, args ...any) error {
+	return wire.Errorf(wire.CodeBadRequest, format, args...)
+}
+
+// prepareClient checks and completes the settings that all logins have.
+func prepareClient(d *settings) error {
+	u, err := url.Parse(d.Issuer)
+	switch {
+	case err != nil || u.Host == "" || u.User != nil || u.RawQuery != "",
+		u.Scheme != "https" && (u.Scheme != "http" || !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, u.Hostname())):
+		return invalid("invalid issuer %.200q: must be an https URL, or http with a loopback address", d.Issuer)
+	case d.ClientID == "" || len(d.URLs) == 0:
+		return invalid("single sign-on needs a client ID, and a URL at which browsers reach the cluster")
+	}
+	for i, address := range d.URLs {
+		u, err := url.Parse(address)
+		if err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
+			return invalid("invalid URL %.200q: use https://HOST or https://HOST:PORT", address)
+		}
+		d.URLs[i] = originOf(u)
+	}
+	d.UserClaim = cmp.Or(d.UserClaim, "sub")
+	if slices.ContainsFunc(d.matches(), func(m admin.SSOMatch) bool { return m.Claim == "" || m.Value == "" }) {
+		return invalid("each rule needs a claim and a value")
+	}
+	return nil
+}
+
+func (d *settings) matches() []admin.SSOMatch {
+	all := slices.Clone(d.Allow)
+	for _, r := range d.Roles {
+		all = append(all, r.SSOMatch)
+	}
+	return all
+}
+
+func prepareChat(d *settings) error {
+	if len(d.Roles) > 0 {
+		return invalid("an app's login cannot give console roles: set up the console's own login")
+	}
+	d.SiteGraceSeconds = cmp.Or(d.SiteGraceSeconds, defaultSiteGraceSeconds)
+	return nil
+}
+
+func (s *Service) prepareConsole(d *settings) error {
+	if d.NameClaim != "" || d.HomeClaim != "" || len(d.Allow) > 0 || d.SiteGraceSeconds != 0 {
+		return invalid("the console's login has no name claim, home claim, allow rule or site grace period")
+	}
+	d.AppIDs = map[string]string{}
+	for _, r := range d.Roles {
+		app, exists := s.cfg.Cluster.State().App(r.App)
+		switch {
+		case !slices.Contains([]string{admin.ConsoleRoleAdmin, admin.ConsoleRoleModerator, admin.ConsoleRoleReadOnly}, r.Role):
+			return invalid("invalid role %.40q: must be admin, moderator or read-only", r.Role)
+		case r.Role == admin.ConsoleRoleModerator && r.App == "":
+			return invalid("the role moderator requires an app")
+		case r.App != "" && !exists || r.App == directory.SystemApp:
+			return cluster.NoApp(r.App)
+		}
+		d.AppIDs[r.App] = app.ID
+	}
+	return nil
+}
