@@ -230,7 +230,7 @@ func (a *assembly) buildCore() {
 	})
 	a.buildSpace()
 	feed := new(struct{ relay.Feed })
-	a.hub = relay.NewHub(relay.HubConfig{Feed: feed, Traced: a.tracer.Wrote})
+	a.hub = relay.NewHub(relay.HubConfig{Feed: feed, Traced: a.tracer.Wrote, Queued: a.countFanOut})
 	a.admission = relay.NewAdmission(cfg.admission())
 	for _, drop := range []func(string){a.hub.EndApp, a.admission.EndApp, a.tracer.EndApp, a.failures.EndApp} {
 		a.cluster.OnAppEnded(drop)

@@ -69,6 +69,11 @@ func (a *assembly) preSendSteps() []router.Step {
 	}
 }
 
+// countFanOut connects the hub to the meter, which is built later.
+func (a *assembly) countFanOut(id room.ID, event []byte, clients int) {
+	a.usage.CountFanOut(id, event, clients)
+}
+
 // buildFeatures builds each feature after those that it uses.
 func (a *assembly) buildFeatures() error {
 	a.usage = add(a, usage.New(usage.Config{

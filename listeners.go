@@ -41,7 +41,8 @@ func (a *assembly) buildListeners() error {
 		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, CheckKeyUser: a.limited.CheckKeyUser, IssuerByClaims: a.tenants.IssuerByClaims, CheckUser: a.moderation.CheckUser,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled, App: a.tenants.App, Fingerprint: directory.Fingerprint,
-		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
+		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,
+		Quota: a.usage.AdmitConnection, UserQuota: a.usage.AdmitUserConnection,
 		OnToken: a.retention.NoteToken,
 
 		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now, UnknownSince: a.cluster.Clock.UnknownSince,

@@ -39,6 +39,9 @@ type Config struct {
 	// Quota returns an error if the app may not have another connection on this node. open is its
 	// current number of connections. If Quota is nil, no app has a quota.
 	Quota func(app string, open int) error
+	// UserQuota is like Quota for a user who holds ofUser of those connections. Tokens with the
+	// act_as grant are exempt. It may be nil.
+	UserQuota func(app string, open, ofUser int) error
 	// Closed returns an error while the node refuses new clients, for example during a drain.
 	// Operators are exempt. It may be nil.
 	Closed func() error

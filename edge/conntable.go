@@ -146,6 +146,11 @@ func (d *Door) countSession(id Identity) error {
 	if limit := appShareFactor * (d.cfg.Connections - len(p.sessions)); p.apps[id.App] >= limit {
 		return p.refused.count("app_share", tooMany(p.apps[id.App], "app %q already has %d connections; the node's remaining connections are reserved for other apps", id.App, p.apps[id.App]))
 	}
+	if d.cfg.UserQuota != nil && !id.ActAs {
+		if err := d.cfg.UserQuota(id.App, p.apps[id.App], p.users[u]); err != nil {
+			return p.refused.count("connection_quota", err)
+		}
+	}
 	if d.cfg.Quota != nil {
 		if err := d.cfg.Quota(id.App, p.apps[id.App]); err != nil {
 			return p.refused.count("connection_quota", err)

@@ -56,6 +56,8 @@ type HubConfig struct {
 	// Traced, if not nil, is called after a successful write for each traced event in it
 	// (wire.EventTrace), with the receiver and the write's start time.
 	Traced func(event []byte, to Peer, begun time.Time)
+	// Queued, if not nil, is called once for each new event that clients subscribe to. It must not block.
+	Queued func(id room.ID, event []byte, clients int)
 }
 
 // A Hub caches the recent events of every room that has subscribers on this node, and delivers new
@@ -104,6 +106,9 @@ func (h *Hub) Append(id room.ID, seq uint64, event []byte) (clients int) {
 	h.mu.Unlock()
 	if t == nil || !t.append(seq, event) {
 		return 0
+	}
+	if clients > 0 && h.cfg.Queued != nil {
+		h.cfg.Queued(id, event, clients)
 	}
 	h.trimTails()
 	return clients

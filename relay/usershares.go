@@ -14,8 +14,10 @@ type UserShares interface {
 	// Count adds a user's attempted sends and received bytes.
 	Count(user string, sends, bytes int)
 	// Limits reports whether a user's sends must yield to those of others. If overEgress is not nil,
-	// the user's sends and reads are refused with it.
+	// they are refused with it.
 	Limits(user string) (yields bool, overEgress *wire.Error)
+	// ReadLimit returns why a user's reads are refused, or nil. It is called for every write to a client.
+	ReadLimit(user string) *wire.Error
 }
 
 func (a *Account) countUser(user string, sends, bytes int) {
@@ -31,6 +33,13 @@ func (a *Account) limitsOf(user string) (yields bool, overEgress *wire.Error) {
 	return a.Users.Limits(user)
 }
 
+func (a *Account) readLimitOf(user string) *wire.Error {
+	if a == nil || a.Users == nil {
+		return nil
+	}
+	return a.Users.ReadLimit(user)
+}
+
 // inReserve reports whether the next token of l is in the half of its burst that is kept for light senders.
 func inReserve(l *rate.Limiter, now time.Time) bool {
 	return l.TokensAt(now) < float64(l.Burst()/2+1)
@@ -40,8 +49,7 @@ func inReserve(l *rate.Limiter, now time.Time) bool {
 func (s *Session) admitRead(f *wire.Frame) *wire.Error {
 	switch f.Body.(type) {
 	case *wire.Frame_Follow, *wire.Frame_History, *wire.Frame_Query, *wire.Frame_ReadStream:
-		_, overEgress := s.cfg.Account.limitsOf(s.cfg.Peer.Reader())
-		return overEgress
+		return s.cfg.Account.readLimitOf(s.cfg.Peer.Reader())
 	}
 	return nil
 }

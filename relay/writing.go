@@ -122,7 +122,7 @@ func (s *Session) take() (c *cursor, history *block) {
 func (s *Session) write(buf *[]byte) {
 	out := (*buf)[:wire.Headroom]
 	events, user := 0, s.cfg.Peer.Reader()
-	_, overEgress := s.cfg.Account.limitsOf(user)
+	overEgress := s.cfg.Account.readLimitOf(user)
 	for len(out) < wire.Headroom+pumpBytes-chunkBytes {
 		c, history := s.take()
 		if c == nil {

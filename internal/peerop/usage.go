@@ -61,6 +61,8 @@ type Demand struct {
 	// Senders and Readers are the heaviest users' parts of Sends and Egress, if the app has that quota.
 	Senders UserRates `json:"senders,omitempty"`
 	Readers UserRates `json:"readers,omitempty"`
+	// Authors is like Readers, by the user whose events were delivered.
+	Authors UserRates `json:"authors,omitempty"`
 }
 
 // UserRates holds amounts per second by UserUse.Account.

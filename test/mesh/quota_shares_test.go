@@ -86,3 +86,46 @@ func TestBeforeSendOutlastsTheQuota(t *testing.T) {
 		}
 	})
 }
+
+func TestOneAuthorLeavesEgressToOthers(t *testing.T) {
+	for _, readers := range []int{1, 8} {
+		t.Run(fmt.Sprint(readers), func(t *testing.T) {
+			inProduction(t, []string{"fra", "fra"}, func(t *testing.T, w *functionWorld) {
+				author := w.user(reneID, 0)
+				for i := range readers {
+					_, err := w.user(fmt.Sprint("reader", i), 1).Follow(t.Context(), "lobby", 0)
+					ok(t, err)
+				}
+				w.setProfileSetting("egress=4000")
+				time.Sleep(3 * time.Second)
+				for range 8 {
+					w.post(author, client.Message{Room: "lobby", Content: strings.Repeat("x", 4000)})
+				}
+				time.Sleep(3 * time.Second)
+				if own, other := sendOnce(w.rawAs(reneID), "lobby"), sendOnce(w.rawAs("reader0"), "lobby"); own.GetQuota() != relay.QuotaEgress || other != nil {
+					t.Errorf("the author gets %v, and a reader %v", own, other)
+				}
+				if e := w.rawAs(reneID).ask(&wire.Frame{Body: &wire.Frame_History{History: &wire.History{Room: "lobby", Limit: 1}}}).GetError(); e != nil {
+					t.Errorf("the author cannot read: %v", e)
+				}
+			})
+		})
+	}
+}
+
+func TestOneUserLeavesConnectionsToOthers(t *testing.T) {
+	inProduction(t, []string{"fra"}, func(t *testing.T, w *functionWorld) {
+		w.setProfileSetting("connections=6")
+		time.Sleep(3 * time.Second)
+		admitted := ""
+		for _, user := range strings.Fields("a a a a a a b c") {
+			if c := w.come(user, 0); c != nil {
+				defer c.Close()
+				admitted += user
+			}
+		}
+		if admitted != "aabc" {
+			t.Errorf("the connections are those of %q", admitted)
+		}
+	})
+}

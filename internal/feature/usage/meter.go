@@ -30,6 +30,8 @@ const (
 	// changesPerMinute limits how often an app's servers change the directory through
 	// one node, because every node takes part in each change and stores it.
 	changesPerMinute = 60
+	// framingBytes is about what the delivery of one event adds to its size.
+	framingBytes = 16
 )
 
 // Config configures a Meter.
@@ -114,6 +116,16 @@ func (m *Meter) AdmitSend(id room.ID, user string) (done func(error), err error)
 	return m.cfg.Admission.Admit(m.Account(id.App), id, user)
 }
 
+// CountFanOut attributes the deliveries of an event to its author. It is relay.HubConfig.Queued.
+func (m *Meter) CountFanOut(id room.ID, event []byte, clients int) {
+	if m.quota(id.App).Egress == 0 {
+		return
+	}
+	if e, err := wire.DecodeEvent(event); err == nil && id.Room != room.InboxID(e.User) { // others cause an inbox's events
+		m.account(id.App).shares.add(e.User, userUse{authored: clients * (len(event) + framingBytes)})
+	}
+}
+
 // CountAPICall counts one call of the HTTP API.
 func (m *Meter) CountAPICall(app string) { m.account(app).apiCalls.Add(1) }
 
@@ -187,7 +199,7 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 		byUser, quota := a.shares.take(), m.quota(app)
 		a.shares.follow(quota)
 		if elapsed > 0 {
-			d.Senders, d.Readers = a.shares.rates(byUser, quota, elapsed)
+			d.Senders, d.Readers, d.Authors = a.shares.rates(byUser, quota, elapsed)
 			d.Sends, d.Egress = float64(used.Wanted)/elapsed.Seconds(), float64(used.Bytes)/elapsed.Seconds()
 		}
 		demand[app] = d

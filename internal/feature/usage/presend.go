@@ -75,13 +75,13 @@ func (u *Users) takeEvent(app, user string, quota uint64, n int64) error {
 }
 
 // addsEvent reports whether a command counts against its user's stored events. Those that only
-// undo or end something do not.
+// undo or end something do not, nor those that no client has sent: a bot joins the rooms of all users.
 func addsEvent(c *room.Command) bool {
 	switch c.Kind {
 	case room.Leave, room.Recall, room.Delete, room.Kick:
 		return false
 	}
-	return c.ID.Room != room.InboxID(c.User) && (c.Detail == nil || !c.Detail.Stream.IsEnd())
+	return c.Caller != nil && c.ID.Room != room.InboxID(c.User) && (c.Detail == nil || !c.Detail.Stream.IsEnd())
 }
 
 // limitFactor doubles the limit for the commands that a user needs even then: to leave, to delete, to

@@ -74,6 +74,19 @@ func (m *Meter) AdmitConnection(app string, open int) error {
 	return relay.OverQuota(wire.CodeTooMany, relay.QuotaConnections, quota, "app %q has used this node's share of its quota of %d connections", app, quota).After(connectRetryDelay)
 }
 
+// AdmitUserConnection refuses a user who already holds half as many connections as the app has left.
+// It is edge.Config.UserQuota.
+func (m *Meter) AdmitUserConnection(app string, open, ofUser int) error {
+	quota := m.quota(app).Connections
+	if quota == 0 || ofUser == 0 || m.cfg.NoUserDefaults {
+		return nil
+	}
+	if total, _ := m.quotas.totalDemand(app); max(total.Open, uint64(open))+2*uint64(ofUser) < quota {
+		return nil
+	}
+	return relay.OverQuota(wire.CodeTooMany, relay.QuotaConnections, quota, "the rest of the app's quota of %d connections is reserved for other users", quota).After(connectRetryDelay)
+}
+
 // AdmitUpload returns an error if an app may not upload a file of the given size.
 func (m *Meter) AdmitUpload(app string, size int64) error {
 	if limit := m.quota(app).FileSize; limit > 0 && uint64(size) > limit {
@@ -170,11 +183,12 @@ func (q *quotaState) aggregate(node string, apps map[string]peerop.Demand) map[s
 			sum.Files += d.Files
 			sum.Daily = mergeDaily(sum.Daily, apps[app].Daily, d.Daily)
 			sum.Senders, sum.Readers = addRates(sum.Senders, d.Senders, 1), addRates(sum.Readers, d.Readers, 1)
+			sum.Authors = addRates(sum.Authors, d.Authors, 1)
 			total[app] = sum
 		}
 	}
 	for app, sum := range total {
-		sum.Senders, sum.Readers = heaviest(sum.Senders), heaviest(sum.Readers)
+		sum.Senders, sum.Readers, sum.Authors = heaviest(sum.Senders), heaviest(sum.Readers), heaviest(sum.Authors)
 		total[app] = sum
 	}
 	return total

@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -35,7 +36,7 @@ func TestEgressIsChargedToWhoCausesIt(t *testing.T) {
 				s.Count(user, 0, n)
 				d.Egress += float64(n)
 			}
-			_, d.Readers = s.rates(s.take(), quota, time.Second)
+			_, d.Readers, _ = s.rates(s.take(), quota, time.Second)
 			total = coordinator.aggregate(fmt.Sprint(node), map[string]peerop.Demand{"shop": d})["shop"]
 		}
 		_, total = s.charge(quota, peerop.Demand{}, total, time.Second)
@@ -68,7 +69,7 @@ func TestOneUserLeavesStorageToOthers(t *testing.T) {
 	u := usersOf(t, directory.Quota{Stored: quota}, &now)
 	send := func(user string, kind room.Kind) (func(error) error, error) {
 		u.meter.quotas.setTotal(map[string]peerop.Demand{"shop": {Stored: stored}})
-		return u.takeCommand(&room.Command{ID: room.ID{App: "shop", Room: "lobby"}, User: user, Kind: kind}, quota)
+		return u.takeCommand(&room.Command{ID: room.ID{App: "shop", Room: "lobby"}, User: user, Kind: kind, Caller: new(relay.Peer)}, quota)
 	}
 	for _, want := range []uint64{5000, 6000, 6800} {
 		now = now.Add(dayLength)
@@ -85,6 +86,39 @@ func TestOneUserLeavesStorageToOthers(t *testing.T) {
 			if _, err := send(user, kind); err != nil {
 				t.Errorf("%s, %v: %v", user, kind, err)
 			}
+		}
+	}
+}
+
+func TestBotHasNoShareOfStorage(t *testing.T) {
+	u := usersOf(t, directory.Quota{Stored: 100}, new(time.Now()))
+	u.meter.quotas.setTotal(map[string]peerop.Demand{"shop": {Stored: 60}})
+	for range 20 {
+		if _, err := u.takeCommand(&room.Command{ID: room.ID{App: "shop", Room: "lobby"}, User: "clerk", Kind: room.Join}, 100); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A backend that sends in a user's name ignores that user's debt.
+func TestUnstoppableAuthorIsChargedToTheApp(t *testing.T) {
+	var s shares
+	for second, want := range []float64{1000, 1000, 1000, 5000} {
+		if got := s.chargeEgress(1000, peerop.Demand{Egress: 5000, Authors: peerop.UserRates{1: 5000}}, time.Second); got != want {
+			t.Errorf("second %d: the app is charged %v, want %v", second, got, want)
+		}
+	}
+}
+
+func TestQuotaOfSendsCostsDeliveriesNothing(t *testing.T) {
+	quota := directory.Quota{Sends: 10}
+	s := &shares{accountOf: func(string) uint64 { t.Error("the reader's account was looked up"); return 0 }}
+	s.follow(quota)
+	s.charge(quota, peerop.Demand{}, peerop.Demand{Sends: 9, Senders: peerop.UserRates{1: 9}}, time.Second)
+	s.Count("bob", 0, 100)
+	for _, used := range s.take() {
+		if err := s.ReadLimit("bob"); err != nil || used != nil {
+			t.Fatalf("the reader gets %v, and is counted in %v", err, used)
 		}
 	}
 }

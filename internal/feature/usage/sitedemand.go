@@ -46,6 +46,7 @@ func (r *siteReport) average(local map[string]peerop.Demand) map[string]peerop.D
 		d.Egress = r.egress[app] / float64(r.samples)
 		r.readers[app] = heaviest(addRates(r.readers[app], d.Readers, 1))
 		d.Readers = addRates(nil, r.readers[app], 1/float64(r.samples))
+		d.Authors = nil // a report outlasts authorGrace
 		mean[app] = d
 	}
 	return mean
@@ -82,7 +83,7 @@ func (r *siteReport) estimate(local map[string]peerop.Demand) map[string]peerop.
 		sum.Refused += now.Refused - was.Refused
 		sum.Sends += now.Sends - was.Sends
 		sum.Senders = addRates(addRates(maps.Clone(sum.Senders), was.Senders, -1), now.Senders, 1)
-		sum.Egress, sum.Readers = now.Egress, now.Readers // the other nodes' sample holds for one second only
+		sum.Egress, sum.Readers, sum.Authors = now.Egress, now.Readers, now.Authors // the other nodes' sample holds for one second only
 		sum.Stored += now.Stored - was.Stored
 		sum.Files += now.Files - was.Files
 		total[app] = sum
