@@ -1,8 +1,10 @@
 package mesh_test
 
 import (
+	"os"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
@@ -15,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // A node downloads new bots and functions, and then loads them. Services that are built after the
@@ -39,6 +42,39 @@ func TestMessagesCountWhileBotsAndFunctionsLoad(t *testing.T) {
 		app, _ := w.first().Directory().App("demo")
 		if !functions.Runs(app, room.Command{ID: room.ID{App: "demo", Room: "lobby"}, User: "alice", Kind: room.Message}) {
 			t.Error("a message is not kept for the function")
+		}
+	})
+}
+
+// Sends wait for a node's first download of beforeSend, but not forever if the node is cut off.
+func TestNewNodeWaitsForBeforeSend(t *testing.T) {
+	inProduction(t, []string{"fra", "iad"}, func(t *testing.T, w *functionWorld) {
+		w.deploy("check", `export const beforeSend = (m) => ({ action: m.content === 'spam' ? 'reject' : 'allow' })`)
+		node, other, local := "fra-1", "iad-1", "~fra/lobby"
+		if group, _ := w.first().Directory().Locate("demo", room.StoreRoom); group == 1 {
+			node, other, local = other, node, "~iad/lobby"
+		}
+		w.post(w.user("alice", 0), client.Message{Room: local, Content: "hello"})
+		for _, want := range []string{wire.CodeRejected, ""} {
+			w.stop(other)
+			w.stop(node)
+			for _, file := range w.copyFiles(node) {
+				ok(t, os.Remove(file))
+			}
+			w.start(node)
+			result := make(chan error, 1)
+			w.user("bob", w.peerIndex(node)).Send(t.Context(), client.Message{Room: local, Content: "spam"}, func(_ client.Ack, err error) { result <- err })
+			if time.Sleep(2 * time.Second); want != "" {
+				w.start(other)
+			}
+			select {
+			case err := <-result:
+				if wire.Code(err) != want {
+					t.Errorf("the send returned %v, want %q", err, want)
+				}
+			case <-time.After(time.Minute):
+				t.Fatal("the send still waits")
+			}
 		}
 	})
 }

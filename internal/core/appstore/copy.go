@@ -41,6 +41,9 @@ type localCopy struct {
 	current atomic.Pointer[savedIndex] // never nil
 	// stranded is set while downloads keep failing because the node is cut off.
 	stranded atomic.Bool
+	// settled is set once a first download is loaded, or keeps failing. incoming is its index, if known.
+	settled  atomic.Bool
+	incoming atomic.Pointer[index]
 	transfer transfer // guarded by busy
 
 	busy   chan struct{} // held during a download
@@ -67,6 +70,7 @@ func openCopy(cfg *Config, app string) *localCopy {
 		saved = new(savedIndex)
 	}
 	c.current.Store(saved)
+	c.settled.Store(saved.Version != "")
 	return c
 }
 

@@ -147,6 +147,23 @@ func (s *Store) Current(app string) bool {
 	return c == nil || c.serves(c.current.Load(), version)
 }
 
+// Expects reports whether this node is making its first copy of an app's values, which may include
+// the named one. It is false once the download keeps failing, so that a node that is cut off works.
+func (s *Store) Expects(app, name string) bool {
+	if a, _ := s.cfg.Cluster.State().App(app); a.StoreVersion == "" { // spares most sends the lock
+		return false
+	}
+	c, _ := s.copyOf(app)
+	if c == nil || c.settled.Load() {
+		return false
+	}
+	if ix := c.incoming.Load(); ix != nil {
+		_, listed := ix.find(name)
+		return listed
+	}
+	return true
+}
+
 // Sync returns once this node's copy has all writes that completed before the call.
 func (s *Store) Sync(ctx context.Context, app string) error {
 	if c, _ := s.copyOf(app); c != nil {

@@ -32,6 +32,9 @@ func (s *Service) ChecksSince(app string) time.Time {
 	return time.Time{}
 }
 
+// Loading reports whether this node has yet to learn if an app has a beforeSend. Call it before ChecksSince.
+func (s *Service) Loading(app string) bool { return s.cfg.Deployed.Loading(app) }
+
 // BeforeSend passes a command through the app's beforeSend functions, in the order of their names.
 // Its errors are those of hook.Asker.Ask.
 func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command, error) {

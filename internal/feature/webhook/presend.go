@@ -17,6 +17,9 @@ import (
 // before the app's pre-send hooks changed.
 const policyGracePeriod = 15 * time.Second
 
+// loadingRetryDelay is the retry hint for a command that a function may have to check, once it is loaded.
+const loadingRetryDelay = 100 * time.Millisecond
+
 // PreSend returns the step that applies an app's filters, beforeSend functions and pre-send hooks
 // to a client's command, and marks the command if a webhook subscribes to it.
 func (s *Service) PreSend() router.Step {
@@ -26,6 +29,9 @@ func (s *Service) PreSend() router.Step {
 func (s *Service) plan(c room.Command) (router.Plan, error) {
 	if c.ID.Room == room.InboxID(c.User) { // inboxes are internal
 		return router.Plan{Command: c, Bypass: true}, nil
+	}
+	if isChecked(&c) && s.cfg.Functions.Loading(c.ID.App) {
+		return router.Plan{}, wire.Errorf(wire.CodeUnavailable, "this node is still loading the settings of app %q", c.ID.App).After(loadingRetryDelay)
 	}
 	hooks, functionsSince := s.hooks(c.ID.App), s.cfg.Functions.ChecksSince(c.ID.App)
 	functions := !functionsSince.IsZero()

@@ -92,6 +92,11 @@ func (s *Service) snapshot(app string) snapshot {
 // Current reports whether Functions reflects every change that this node's directory announces.
 func (s *Service) Current(app string) bool { return s.stored.Current(app) }
 
+// Loading reports whether an app may have functions, of which this node has yet to download any.
+func (s *Service) Loading(app string) bool {
+	return s.stored.Hash(app) == "" && s.cfg.Store.Expects(app, documentName)
+}
+
 // Ready waits until Functions reflects every change that this node's directory announces.
 // It makes no request if that is already so.
 func (s *Service) Ready(ctx context.Context, app string) error {
