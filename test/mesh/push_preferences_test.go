@@ -208,3 +208,17 @@ func TestPushAfterAPNsErrors(t *testing.T) {
 		w.expect("a corrected registration", pushSettles, bad, "carol: again (3)")
 	})
 }
+
+func TestQuietHoursKeepNoDeletedText(t *testing.T) {
+	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
+		phone := w.device("bob", push.APNs)
+		seq := w.tell("alice", "bob", "secret")
+		w.expect("before", pushSettles, phone, "alice: secret (1)")
+		now := time.Now().UTC()
+		w.prefer("bob", admin.PushPreferences{QuietHours: &admin.QuietHours{Start: now.Format("15:04"), End: now.Add(time.Hour).Format("15:04"), TimeZone: "UTC"}})
+		w.tell("alice", "bob", "sorry")
+		w.expect("during", pushSettles, phone)
+		w.as("alice", recalling(client.DirectRoom("alice", "bob"), seq))
+		w.expect("the shown message is deleted", pushSettles, phone, "quiet alice: sorry (1)")
+	})
+}

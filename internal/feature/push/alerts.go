@@ -180,7 +180,9 @@ func (all alerts) due(d device, now time.Time) (due []*alert) {
 // sending records that a device is about to receive alerts. Their badge counts every unread conversation.
 func (all alerts) sending(due []*alert) {
 	for _, a := range due {
-		a.waitsFor = 0
+		if a.waitsFor = 0; a.overlay != nil {
+			a.overlay.sent = a.LastAlert()
+		}
 	}
 	for _, a := range all {
 		a.shown = a.shown || a.open && !a.clear

@@ -99,8 +99,9 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 		othersUnread := last.Count > c.ReadCount+uint64(len(c.Own))+1
 		o.unsure, o.shown = false, o.shown || othersUnread || wall.Sub(time.UnixMilli(last.TS)) > freshFor
 	}
+	showsDeleted := deleted.Seq != 0 && st.active[c.Room] == nil && o.sent < lastOf(alerts) && slices.Contains(o.deleted, o.sent)
 	o.head, o.deleted, o.shown = max(o.head, n.head), newest(o.deleted), o.shown || inDoubt
-	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt)
+	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt || showsDeleted)
 	if deleted.Seq != 0 && !c.Quiet(deleted.TS) { // no other push may follow, or its badge may lack the deletion
 		inbox.lowered, inbox.unread = cmp.Or(inbox.lowered, inbox.head+1), nil
 		inbox.recount.counted = inbox.recount.counted || a == nil && (o.shown || o.unsure && n.wanted)

@@ -27,6 +27,8 @@ type overlay struct {
 	// unsure reports that an earlier leader may have sent a notification that is still shown.
 	unsure bool
 	shown  bool // as in alert
+	// sent is the message in the last notification, or 0. Quiet hours keep newer alerts from replacing it.
+	sent uint64
 }
 
 type overlayView struct {
