@@ -43,6 +43,26 @@ func TestQuoteDoesNotReopenFile(t *testing.T) {
 	})
 }
 
+func TestQuoteAndRangeDeletion(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		w.startAll()
+		alice, bob := w.dial("alice", 0), w.dial("bob", 0)
+		defer closeAll(alice, bob)
+		kept, first := w.sendLabeled(alice, "lobby", "quoted in time")
+		gone := w.uploadLabeled(alice, "lobby", "quoted too late")
+		reply := gone.Message("lobby")
+		reply.Detail = &client.Detail{Thread: first}
+		deletion := recalling("lobby", first)
+		deletion.Detail.Upto = say(t, alice, reply)
+		time.Sleep(10 * time.Second)
+		say(t, bob, client.Message{Room: "lobby", Content: kept.ID})
+		say(t, alice, deletion)
+		say(t, bob, client.Message{Room: "lobby", Content: gone.ID})
+		w.expectNoFile(bob, "lobby", gone.ID, wire.CodeNotFound, "has no file")
+		w.expectFile(bob, "lobby", kept)
+	})
+}
+
 // A message is refused if its upload has expired, or has lost its content to a concurrent removal.
 func TestRemovedFileIsRefused(t *testing.T) {
 	withCopies(t, "fra", func(t *testing.T, w *world) {

@@ -12,10 +12,6 @@ import (
 // A quote is a mention of a file's ID that is neither an attachment nor by one of its uploaders. It
 // keeps a file that still had a message, but does not bring a deleted one back.
 
-// maxQuoteDistance limits the events before a quote that are searched for the file's deletion. That
-// search is needed only until a review sets files.Record.Deleted.
-const maxQuoteDistance = 1024
-
 // shares reports whether an event refers to a file by more than a quote.
 func shares(e *room.Event, r files.Record) bool {
 	if _, uploaded := r.UploadedBy(authorOf(e.User, e.Detail), 0); uploaded {
@@ -42,20 +38,25 @@ func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, 
 	if len(messages) == 0 || slices.Max(messages) <= uploads[len(uploads)-1].Head { // the newest upload was unsent
 		return false, nil
 	}
-	for after := max(slices.Min(messages), seq-min(seq, maxQuoteDistance)); after+1 < seq; {
-		page, err := q.page(ctx, after, uint32(min(seq-after-1, wire.PageEvents)))
-		if err != nil || len(page.Events) == 0 {
+	slices.Sort(messages)
+	for _, m := range slices.Backward(slices.Compact(messages)) {
+		if by, err := q.deletedBy(ctx, m); err != nil || by == 0 || by > seq {
 			return false, err
 		}
-		for _, stored := range page.Events {
-			e := stored.Room()
-			if after = e.Seq; after < seq && deletesMessages(&e) && e.Detail.Upto <= e.Detail.Target { // a range may spare messages
-				messages = slices.DeleteFunc(messages, func(m uint64) bool { return m == e.Detail.Target })
-			}
-		}
 	}
-	if len(messages) == 0 {
-		q.lateQuote, q.found.Gone = seq, true
+	q.lateQuote, q.found.Gone = seq, true
+	return true, nil
+}
+
+// deletedBy returns the seq of the event that has deleted a message, or 0.
+func (q *search) deletedBy(ctx context.Context, seq uint64) (uint64, error) {
+	page, err := q.page(ctx, seq-1, 1)
+	if err != nil || len(page.Events) == 0 || page.Events[0].Room().Removed == "" {
+		return 0, err
 	}
-	return len(messages) == 0, nil
+	page, err = q.history(ctx, &wire.History{AfterSeq: seq - 1, BeforeSeq: seq + 1, Limit: 1, Folded: true, Thread: page.Events[0].GetDetail().GetThread()})
+	if err != nil || len(page.Events) == 0 {
+		return 0, err
+	}
+	return page.Events[0].GetFold().GetRecalledBy(), nil
 }

@@ -143,8 +143,13 @@ func (q *search) advance(ctx context.Context, limit uint32) (*wire.Page, error) 
 
 // page returns up to limit events after a seq.
 func (q *search) page(ctx context.Context, after uint64, limit uint32) (*wire.Page, error) {
+	return q.history(ctx, &wire.History{AfterSeq: after, Limit: limit})
+}
+
+func (q *search) history(ctx context.Context, h *wire.History) (*wire.Page, error) {
 	s, id := q.service, q.file.id()
-	page, err := s.cfg.Router.ReadOrCached(ctx, id, &wire.History{AfterSeq: after, Limit: limit, Linearizable: !q.offline(ctx)}, wire.PageBytes)
+	h.Linearizable = !q.offline(ctx)
+	page, err := s.cfg.Router.ReadOrCached(ctx, id, h, wire.PageBytes)
 	if err == nil && page.HeadSeq == 0 {
 		err = s.checkAbsence(ctx, id)
 	}
