@@ -98,7 +98,7 @@ func (service) CallFunction(ctx context.Context, r *apiv1.CallFunctionRequest) (
 
 func (service) ListFunctionLogs(ctx context.Context, r *apiv1.ListFunctionLogsRequest) (*apiv1.ListFunctionLogsResponse, error) {
 	page, err := query(ctx, admin.FunctionLogs, admin.FunctionLogsArgs{App: r.App, Name: r.Name, After: r.Cursor})
-	response := &apiv1.ListFunctionLogsResponse{Cursor: page.Cursor, More: page.More}
+	response := &apiv1.ListFunctionLogsResponse{Cursor: page.Cursor, More: page.More, Warning: page.Warning}
 	for _, e := range page.Entries {
 		response.Entries = append(response.Entries, &apiv1.FunctionLog{
 			Time: timestamppb.New(e.Time), Node: e.Node, Function: e.Function, Version: e.Version, Trigger: e.Trigger, Room: e.Room, Level: e.Level, Text: e.Text,
@@ -109,7 +109,7 @@ func (service) ListFunctionLogs(ctx context.Context, r *apiv1.ListFunctionLogsRe
 
 func (service) ListFunctionFailures(ctx context.Context, r *apiv1.ListFunctionFailuresRequest) (*apiv1.ListFunctionFailuresResponse, error) {
 	page, err := query(ctx, admin.FunctionFailures, admin.FunctionFailuresArgs{App: r.App, Name: r.Name, Room: r.Room, After: r.PageToken})
-	response := &apiv1.ListFunctionFailuresResponse{NextPageToken: page.Cursor}
+	response := &apiv1.ListFunctionFailuresResponse{NextPageToken: page.Cursor, Warning: page.Warning}
 	for _, f := range page.Failures {
 		response.Failures = append(response.Failures, &apiv1.FunctionFailure{
 			Function: f.Function, Version: f.Version, Trigger: f.Trigger, Room: f.Room, Seq: f.Seq, Attempts: uint32(f.Attempts), Error: f.Error, Time: timestamppb.New(f.Time),

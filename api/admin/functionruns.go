@@ -51,6 +51,8 @@ type FunctionLogPage struct {
 	// Cursor continues after this page. It is set even if More is not, for following the log.
 	Cursor string `json:"cursor"`
 	More   bool   `json:"more,omitzero"`
+	// Warning says why entries may be missing.
+	Warning string `json:"warning,omitempty"`
 }
 
 // FunctionFailuresArgs are the arguments of FunctionFailures.
@@ -77,6 +79,8 @@ type FunctionFailure struct {
 type FunctionFailurePage struct {
 	Failures []FunctionFailure `json:"failures"`
 	Cursor   string            `json:"cursor,omitempty"` // "" on the last page
+	// Warning says why failures may be missing.
+	Warning string `json:"warning,omitempty"`
 }
 
 // ReplayFunctionArgs are the arguments of ReplayFunction.

@@ -1506,7 +1506,9 @@ type ListFunctionLogsResponse struct {
 	// Continues after this page. It is also set on the last page, for polling.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Further entries exist already.
-	More          bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	More bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	// Why entries may be missing.
+	Warning       string `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1560,6 +1562,13 @@ func (x *ListFunctionLogsResponse) GetMore() bool {
 		return x.More
 	}
 	return false
+}
+
+func (x *ListFunctionLogsResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
 }
 
 // ListFunctionFailuresRequest requests a page of failed events.
@@ -1739,6 +1748,8 @@ type ListFunctionFailuresResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Failures      []*FunctionFailure     `protobuf:"bytes,1,rep,name=failures,proto3" json:"failures,omitempty"`
 	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// Why failures may be missing.
+	Warning       string `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1783,6 +1794,13 @@ func (x *ListFunctionFailuresResponse) GetFailures() []*FunctionFailure {
 func (x *ListFunctionFailuresResponse) GetNextPageToken() string {
 	if x != nil {
 		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListFunctionFailuresResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -2058,11 +2076,12 @@ const file_functions_proto_rawDesc = "" +
 	"\atrigger\x18\x05 \x01(\tR\atrigger\x12\x12\n" +
 	"\x04room\x18\x06 \x01(\tR\x04room\x12\x14\n" +
 	"\x05level\x18\a \x01(\tR\x05level\x12\x12\n" +
-	"\x04text\x18\b \x01(\tR\x04text\"~\n" +
+	"\x04text\x18\b \x01(\tR\x04text\"\x98\x01\n" +
 	"\x18ListFunctionLogsResponse\x126\n" +
 	"\aentries\x18\x01 \x03(\v2\x1c.starling.api.v1.FunctionLogR\aentries\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"v\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x18\n" +
+	"\awarning\x18\x04 \x01(\tR\awarning\"v\n" +
 	"\x1bListFunctionFailuresRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -2077,10 +2096,11 @@ const file_functions_proto_rawDesc = "" +
 	"\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\battempts\x18\x06 \x01(\rR\battempts\x12\x14\n" +
 	"\x05error\x18\a \x01(\tR\x05error\x12.\n" +
-	"\x04time\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x84\x01\n" +
+	"\x04time\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x9e\x01\n" +
 	"\x1cListFunctionFailuresResponse\x12<\n" +
 	"\bfailures\x18\x01 \x03(\v2 .starling.api.v1.FunctionFailureR\bfailures\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x90\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\"\x90\x01\n" +
 	"\x1dReplayFunctionFailuresRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +

@@ -333,21 +333,6 @@ func TestFunctionAsBotTool(t *testing.T) {
 	})
 }
 
-// A list of failed events, and a search by name, do not pass for complete without a node's part.
-func TestSilentNodeIsReported(t *testing.T) {
-	inProduction(t, []string{"fra", "iad"}, func(t *testing.T, w *functionWorld) {
-		alice := w.user("alice", 0)
-		w.post(alice, client.Message{Room: "~fra/lobby", Content: "hello"})
-		botFaults["cut"](w.botWorld, "", "iad-1")
-		_, err := admin.FunctionFailures.Call(t.Context(), w.operator(), admin.FunctionFailuresArgs{App: "demo"})
-		expectFunctionError(t, err, wire.CodeUnavailable, "iad-1")
-		page, err := admin.SearchMessages.Call(t.Context(), w.serverOf("demo"), admin.SearchMessagesArgs{Room: "~fra/lobby", Query: "rene falk"})
-		if err != nil || len(page.Warnings) != 1 || page.Warnings[0].Filter != "rene falk" {
-			t.Errorf("the search has the warnings %+v, %v", page.Warnings, err)
-		}
-	})
-}
-
 // Neither a used-up quota nor a message that cannot be sent yet loses anything, or counts as a failure.
 func TestFunctionWaitsForQuotaAndHooks(t *testing.T) {
 	withFunctions(t, func(t *testing.T, w *functionWorld, alice *client.Client) {

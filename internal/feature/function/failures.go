@@ -39,8 +39,9 @@ func (s *Service) listFailures(ctx context.Context, _ relay.Peer, a admin.Functi
 		return page, err
 	}
 	all, failed := query.GatherChecked(ctx, s.cfg.Registry, peerop.FunctionFailures, args)
+	page.Warning = incomplete("groups", s.silentGroups(a.App, a.Room, failed))
 	if failed = slices.DeleteFunc(failed, s.cfg.Cluster.BeyondUplink); len(failed) > 0 { // a site may be slow for days
-		return page, wire.Errorf(wire.CodeUnavailable, "node %q did not list its failed events: retry, or name a room", failed[0]).After(time.Second)
+		return page, wire.Errorf(wire.CodeUnavailable, "node %q did not list its failed events: retry later", failed[0]).After(time.Second)
 	}
 	slices.SortFunc(all, compareFailures)
 	all = slices.CompactFunc(all, func(a, b admin.FunctionFailure) bool { return compareFailures(a, b) == 0 })

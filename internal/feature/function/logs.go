@@ -51,7 +51,8 @@ func (s *Service) listLogs(ctx context.Context, _ relay.Peer, a admin.FunctionLo
 	if err := s.checkListing(ctx, a.App, a.Name, a.After, &positions); err != nil {
 		return page, err
 	}
-	all := query.Gather(ctx, s.cfg.Registry, peerop.FunctionLogs, peerop.FunctionLogsArgs{App: a.App, Region: s.cfg.Cluster.Region, Cursor: positions, Name: a.Name})
+	all, failed := query.GatherChecked(ctx, s.cfg.Registry, peerop.FunctionLogs, peerop.FunctionLogsArgs{App: a.App, Region: s.cfg.Cluster.Region, Cursor: positions, Name: a.Name})
+	page.Warning = incomplete("nodes", s.silentNodes(a.App, failed))
 	slices.SortStableFunc(all, func(a, b admin.FunctionLog) int { return a.Time.Compare(b.Time) })
 	left := pageBytes
 	page.Entries = append([]admin.FunctionLog{}, query.FitWithin(all, &left)...)

@@ -19,11 +19,16 @@ const MaxNamesakes = 100
 // cross no site's uplink. skipped reports that some group was not asked, and failed that one had no answer.
 func (s *Service) Named(ctx context.Context, app string, names []string, overUplinks bool) (users [][]string, skipped, failed bool) {
 	users = make([][]string, len(names))
+	cutOff := false
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, group := range s.cfg.Cluster.GroupsOf(app) {
 		if !s.mayAsk(app, group, overUplinks) {
 			skipped = true
+			continue
+		}
+		if !s.cfg.Replicas.Has(group) && s.cfg.Router.GroupCutOff(group) {
+			cutOff = true
 			continue
 		}
 		calls.Go(func() {
@@ -42,7 +47,7 @@ func (s *Service) Named(ctx context.Context, app string, names []string, overUpl
 		})
 	}
 	calls.Wait()
-	return users, skipped, failed
+	return users, skipped, failed || cutOff
 }
 
 // askNamed prefers the cloud's copy of a site's group. That spares the uplink, and a limited site may
@@ -75,10 +80,8 @@ func (s *Service) mayAsk(app string, group uint32, overUplinks bool) bool {
 	a, _ := state.App(app)
 	here, atSite := state.Site(s.cfg.Cluster.Region)
 	_, ofSite := state.Site(g.Region)
-	if (atSite || ofSite) && g.Region != s.cfg.Cluster.Region && (!overUplinks || here.Limited && !a.UsersMaySearch()) {
-		return false
-	}
-	return !s.cfg.Router.GroupCutOff(group)
+	crossesUplink := (atSite || ofSite) && g.Region != s.cfg.Cluster.Region
+	return !crossesUplink || overUplinks && (!here.Limited || a.UsersMaySearch())
 }
 
 // namedHere is one group's part of Named. Without an index it has no answer.

@@ -27,12 +27,13 @@ After you deploy a fix, run them again with "functions replay".`,
 			}
 			defer c.Close()
 			request.App, request.Name = args[0], argAt(args, 1)
-			all := []admin.FunctionFailure{}
+			all, warning := []admin.FunctionFailure{}, ""
 			for more := true; more; more = request.After != "" {
 				page, err := callWithin(cmd.Context(), cli.QueryTimeout, c, admin.FunctionFailures, request)
 				if err != nil {
 					return err
 				}
+				a.warnOnce(&warning, page.Warning)
 				all, request.After = append(all, page.Failures...), page.Cursor
 			}
 			if a.JSON {

@@ -43,7 +43,8 @@ type logReader struct {
 	*app
 	caller  admin.Caller
 	args    admin.FunctionLogsArgs
-	failing bool // the last poll failed, and that was reported
+	failing bool   // the last poll failed, and that was reported
+	warning string // of the last page
 }
 
 // read passes all new entries to visit.
@@ -53,6 +54,7 @@ func (r *logReader) read(ctx context.Context, visit func(admin.FunctionLog) erro
 		if err != nil {
 			return err
 		}
+		r.warnOnce(&r.warning, page.Warning)
 		for _, entry := range page.Entries {
 			if err := visit(entry); err != nil {
 				return err
@@ -62,6 +64,14 @@ func (r *logReader) read(ctx context.Context, visit func(admin.FunctionLog) erro
 			return nil
 		}
 	}
+}
+
+// warnOnce prints the warning of a page unless the previous page had it too.
+func (a *app) warnOnce(previous *string, warning string) {
+	if warning != "" && warning != *previous {
+		a.Warn(cli.Printable(warning))
+	}
+	*previous = warning
 }
 
 func callWithin[A, R any](ctx context.Context, d time.Duration, c admin.Caller, op admin.Op[A, R], args A) (R, error) {

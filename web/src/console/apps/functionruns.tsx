@@ -1,4 +1,4 @@
-import { useRef } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { call } from '../api'
 import { dateTime, num, number } from '../format'
 import { useList, useQuery } from '../query'
@@ -21,6 +21,7 @@ const maxLogPages = 20
 
 export function Logs({ app, name }: FunctionName) {
   const log = useRef({ cursor: '', count: 0, entries: [] as (FunctionLog & { id: number })[] })
+  const [warning, setWarning] = useState<string>()
   const entries = useQuery(
     async () => {
       for (let pages = 0, more = true; more && pages < maxLogPages; pages++) {
@@ -33,6 +34,7 @@ export function Logs({ app, name }: FunctionName) {
           entries: [...added, ...before.entries].slice(0, maxLogEntries),
         }
         more = !!page.more
+        setWarning(page.warning)
       }
       return log.current.entries
     },
@@ -41,6 +43,7 @@ export function Logs({ app, name }: FunctionName) {
   )
   return (
     <Card title="Logs" about="From all reachable nodes, newest first. New entries appear automatically.">
+      {warning && <Notice>{warning}</Notice>}
       <Table
         list={entries}
         name={(e) => String(e.id)}
@@ -59,7 +62,13 @@ export function Logs({ app, name }: FunctionName) {
 
 export function Failures(id: FunctionName) {
   const { app, name } = id
-  const failures = useList((pageToken) => call('FunctionService/ListFunctionFailures', { app, name, pageToken }).then((r) => [r.failures, r.nextPageToken]))
+  const [warning, setWarning] = useState<string>()
+  const failures = useList((pageToken) =>
+    call('FunctionService/ListFunctionFailures', { app, name, pageToken }).then((page) => {
+      setWarning(page.warning)
+      return [page.failures, page.nextPageToken]
+    }),
+  )
   const actions = !!failures.data?.length && (
     <>
       <Button label="Replay all" onClick={() => replay(id, false)} />
@@ -68,6 +77,7 @@ export function Failures(id: FunctionName) {
   )
   return (
     <Card title="Failed events" about="These were set aside, because the function kept failing on them." actions={actions}>
+      {warning && <Notice>{warning}</Notice>}
       <Table
         list={failures}
         name={(f) => `${eventOf(f)} ${f.trigger}`}

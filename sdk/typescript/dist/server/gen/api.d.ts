@@ -2510,6 +2510,8 @@ export interface ListFunctionLogsResponse {
     cursor: string;
     /** Further entries exist already. */
     more: boolean;
+    /** Why entries may be missing. */
+    warning: string;
 }
 /** ListFunctionFailuresRequest requests a page of failed events. */
 export interface ListFunctionFailuresRequest {
@@ -2535,6 +2537,8 @@ export interface FunctionFailure {
 export interface ListFunctionFailuresResponse {
     failures: FunctionFailure[];
     nextPageToken: string;
+    /** Why failures may be missing. */
+    warning: string;
 }
 /** ReplayFunctionFailuresRequest selects failed events of one function. */
 export interface ReplayFunctionFailuresRequest {

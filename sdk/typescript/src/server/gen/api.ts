@@ -2787,6 +2787,8 @@ export interface ListFunctionLogsResponse {
   cursor: string
   /** Further entries exist already. */
   more: boolean
+  /** Why entries may be missing. */
+  warning: string
 }
 
 /** ListFunctionFailuresRequest requests a page of failed events. */
@@ -2815,6 +2817,8 @@ export interface FunctionFailure {
 export interface ListFunctionFailuresResponse {
   failures: FunctionFailure[]
   nextPageToken: string
+  /** Why failures may be missing. */
+  warning: string
 }
 
 /** ReplayFunctionFailuresRequest selects failed events of one function. */
