@@ -52,7 +52,7 @@ func TestRecoveryLosesAMove(t *testing.T) {
 		move("iad", "")
 		time.Sleep(5 * time.Second)
 		move("fra", wire.CodeExists)
-		bob := w.dial("bob", w.peerIndex("fra-3"))
+		bob := w.dial("bob", w.peerIndex("fra-3")) // it has no replica of the new group, one of whose voters is down
 		defer bob.Close()
 		w.expectNextSeq(bob, lobby, 3)
 	})

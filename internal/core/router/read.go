@@ -150,6 +150,8 @@ func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id 
 			rt.cfg.Replicas.SetLeaderHint(group, e.Node)
 		case h.Linearizable && attempt.Err() != nil:
 			rt.cfg.Replicas.SeekLeader(ctx, group)
+		case h.Linearizable && rt.cfg.Peers.Link(node) == nil: // or every retry would ask the same dead voter
+			rt.cfg.Replicas.SetLeaderHint(group, "")
 		}
 		return nil, e
 	}
