@@ -93,7 +93,8 @@ func TestKeycloak(t *testing.T) {
 		t.Fatal(err)
 	}
 	alice.sees(button)
-	alice.shoot("sso.png", 1200, 800)
+	alice.resize(1200, 800, 1) // a narrow console hides the name
+	alice.capture("sso.png")
 	for _, p := range []*tab{alice, bob} {
 		logIn(p)
 		p.until("is in the room", `() => document.querySelector('.starling-room')`)
