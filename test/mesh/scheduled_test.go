@@ -150,6 +150,22 @@ func TestRefusedScheduledMessageNeverArrives(t *testing.T) {
 	})
 }
 
+func TestScheduledMessageWaitsForMissingRoom(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, _, bob *client.Client) {
+		app, _ := w.first().Directory().App("demo")
+		app.Open = false
+		ok(t, w.first().Change(t.Context(), "close", directory.Change{PutApp: app}))
+		say(t, bob, client.Later("bob", client.Message{Room: "lost", Content: "scheduled"}, time.Now().Add(5*time.Second)))
+		time.Sleep(10 * time.Second)
+		_, err := bob.Create(t.Context(), "lost", client.AccessGroup)
+		ok(t, err)
+		time.Sleep(70 * time.Second)
+		if got := texts(t, bob, "lost"); !strings.Contains(got, "scheduled") {
+			t.Errorf("the room has %q", got)
+		}
+	})
+}
+
 // Scheduled messages need the same permissions as immediate ones: they cannot target the directory.
 func TestLaterGoesByTheRights(t *testing.T) {
 	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {

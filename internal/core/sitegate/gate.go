@@ -13,6 +13,7 @@ package sitegate
 import (
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,6 +116,11 @@ var errRefused = wire.Errorf(wire.CodeForbidden, "a site's nodes are not trusted
 
 // errOtherApp is errRefused for an app that is not the site's.
 var errOtherApp = wire.Errorf(wire.CodeForbidden, "%s", errRefused.Message)
+
+// IsRefusal reports whether an error comes from a node's gate. Only its text tells it from a room's.
+func IsRefusal(err error) bool {
+	return wire.Code(err) == wire.CodeForbidden && strings.Contains(err.Error(), " not trusted with this ")
+}
 
 func allowIf(ok bool) error {
 	if !ok {

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/sitegate"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -158,21 +159,32 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 	s.cfg.OnScheduled(&c, d.Event.TS)
 	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(c, rt.Generation(), done) })
 	late := s.cfg.Cluster.Now().Sub(time.UnixMilli(int64(d.Event.Detail.Until)))
-	if err != nil && shouldDropScheduled(wire.AsError(err), late) {
-		s.cfg.Log.Debug("dropping a scheduled message", "app", d.ID.App, "room", d.Event.Detail.Conversation.Room, "err", err)
+	if err != nil && (shouldDropScheduled(wire.AsError(err), late) || s.refusesSender(ctx, c.ID, err)) {
+		s.cfg.Log.Info("dropping a scheduled message", "app", d.ID.App, "room", d.Event.Detail.Conversation.Room, "err", err)
 		return nil
 	}
 	return err
+}
+
+// refusesSender reports whether an error is due to a block, ban, mute or removal. The message must
+// not appear when that ends.
+func (s *scheduler) refusesSender(ctx context.Context, id room.ID, err error) bool {
+	switch wire.Code(err) {
+	case wire.CodeMuted, wire.CodeNotMember:
+		return true
+	case wire.CodeForbidden:
+		return !sitegate.IsRefusal(err)
+	case wire.CodeNotFound: // from a private room, or one that awaits a restore
+		page, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
+		return page.GetHeadSeq() > 0 || sitegate.IsRefusal(err) // a limited site reads only its users' rooms
+	}
+	return false
 }
 
 // shouldDropScheduled reports whether a failed message is not retried. A conflict
 // means that it was sent and the app changed it on the way, and a deleted room does
 // not come back. A message that never reached its room is never dropped.
 func shouldDropScheduled(e *wire.Error, late time.Duration) bool {
-	switch e.Code {
-	case wire.CodeForbidden, wire.CodeMuted, wire.CodeNotMember, wire.CodeNotFound: // the last is from a private room
-		return true // it must not appear when a block, ban or mute ends, or its sender is added again
-	}
 	refused := !e.Retryable && !e.HoldsUp() && e.Code != wire.CodeKeyMissing
 	return e.Final() || e.Code == wire.CodeRejected || e.Code == wire.CodeDeleted || refused && late > refusedRetryLimit
 }
