@@ -239,6 +239,21 @@ func (t *gcPass) repairIndex(ctx context.Context, index []blob.Listed) []error {
 	return append(errs, forEach(ctx, len(missing), func(i int) error { return f.cfg.Store.Put(ctx, missing[i], nil) })...)
 }
 
+// Reencrypt gives all of an app's objects the current key. Unlike Tidy it reads every part, because
+// a record can be newer than its parts, and an unfinished upload has none.
+func (f *Files) Reencrypt(ctx context.Context, app string) error {
+	for _, folder := range []string{f.parts(), f.records()} {
+		objects, err := f.cfg.Store.List(ctx, path.Join(folder, f.appFolder(app)))
+		if err == nil {
+			err = f.summarize(forEach(ctx, len(objects), func(i int) error { return ignoreNotExist(f.reencrypt(ctx, app, objects[i].Name)) }))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // reencryptFile encrypts a file with the app's current key. The record is rewritten last, so its
 // key shows whether the work was completed.
 func (f *Files) reencryptFile(ctx context.Context, r Record, name string) error {
@@ -253,10 +268,10 @@ func (f *Files) reencryptFile(ctx context.Context, r Record, name string) error 
 func (f *Files) reencrypt(ctx context.Context, app, name string) error {
 	defer f.lock(name)()
 	data, err := f.cfg.Store.Get(ctx, name)
-	if err == nil {
-		data, err = f.cfg.Open(app, name, data)
+	if err != nil || !f.cfg.Old(app, data) {
+		return err
 	}
-	if err != nil {
+	if data, err = f.cfg.Open(app, name, data); err != nil {
 		return err
 	}
 	return f.replace(ctx, app, name, data)

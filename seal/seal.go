@@ -146,6 +146,18 @@ func (r *Ring) Apps() []string {
 // Has reports whether app has a key whose activation time is not after now.
 func (r *Ring) Has(app string, now time.Time) bool { return r != nil && newest(r.apps[app], now) >= 0 }
 
+// Current returns the ID of an app's current key, or "", and whether a newer one is not yet active.
+func (r *Ring) Current(app string, now time.Time) (id string, newer bool) {
+	if r == nil {
+		return "", false
+	}
+	at := newest(r.apps[app], now)
+	if at >= 0 {
+		id = r.apps[app][at].id
+	}
+	return id, at < len(r.apps[app])-1
+}
+
 // newest returns the index of the current key at now, or -1 if no key is active yet.
 func newest(keys []key, now time.Time) int {
 	at := len(keys) - 1

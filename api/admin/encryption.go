@@ -21,3 +21,25 @@ type ResealedInfo struct {
 	Unread int    `json:"unread"`
 	Why    string `json:"why,omitempty"`
 }
+
+// ReencryptNodes re-encrypts an app's data outside its rooms, such as attachments, on all nodes.
+// The caller repeats it while a node is running, and then once with Last.
+var ReencryptNodes = Define[ReencryptNodesArgs, []ReencryptedNode](Spec{Name: "apps.seal-nodes", Permission: OperatorManage, Audit: AuditLeadingArgs})
+
+// ReencryptNodesArgs are the arguments of [ReencryptNodes].
+type ReencryptNodesArgs struct {
+	App string
+	// ElapsedMs is the time since the first call. A node whose last run ended earlier starts another.
+	ElapsedMs int64 `arg:"optional"`
+	// Last also empties the caches of other nodes' data.
+	Last bool `arg:"flag=last"`
+}
+
+// ReencryptedNode is one node in the result of [ReencryptNodes].
+type ReencryptedNode struct {
+	Node    string `json:"node"`
+	Key     string `json:"key,omitempty"` // the ID of the key with which it encrypts
+	Running bool   `json:"running,omitzero"`
+	// Problems are the reasons for which the node may still need an older key.
+	Problems []string `json:"problems,omitempty"`
+}

@@ -145,3 +145,70 @@ func TestReencryptionRefusesAMovingRoom(t *testing.T) {
 		w.lost.Store(false)
 	})
 }
+
+// The old key is removed as soon as the report allows it, before any periodic scan.
+func TestReencryptionCoversFilesAndCopies(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		w.useCloudBucket()
+		give := func(node string, keys ...string) { w.write(node+".keys", []byte(strings.Join(keys, "\n"))) }
+		giveBoth := func(keys ...string) {
+			give("fra-1", keys...)
+			give(plantBox, keys...)
+		}
+		expectRemaining := func(want string) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if report, err := erase.Seal(ctx, operating{w}, "demo"); !strings.Contains(fmt.Sprint(report.Remaining, err), want) {
+				t.Errorf("got %+v, %v; want %q", report, err, want)
+			}
+		}
+		first, second := seal.NewKey("demo", time.Now()), seal.NewKey("demo", time.Now())
+		giveBoth(first)
+		withBucket := w.before
+		w.before = func(n *nodeSetup) {
+			withBucket(n)
+			n.Config.ContentKeys = w.path(n.ID() + ".keys")
+		}
+		w.startPlant(1)
+		time.Sleep(15 * time.Second)
+		kai, pia := w.dial("kai", 0), w.dial("pia", 1)
+		defer closeAll(kai, pia)
+		w.putValue("fra-1", "bots/key", storedSecret)
+		knowledgeAt{w, "fra-1"}.addTexts("a", "gasket")
+		inBucket, _ := w.sendLabeled(kai, "office", "in the bucket")
+		atSite, _ := w.sendLabeled(pia, "plant/line", "at the site")
+		expectReadable := func() {
+			t.Helper()
+			for _, c := range []*client.Client{kai, pia} {
+				w.expectFile(c, "office", inBucket)
+				w.expectFile(c, "plant/line", atSite)
+			}
+			w.expectValue("bots/key", storedSecret)
+		}
+		time.Sleep(11 * time.Second)
+		expectReadable() // fills the caches
+		oldID, _ := w.first().parts.Keys.Ring().Current("demo", time.Now())
+
+		giveBoth(first, second)
+		expectRemaining("map[] <nil>")
+		giveBoth(second)
+		for _, r := range w.nodes {
+			ok(t, r.node.parts.Keys.Load(t.Context()))
+			r.node.EachStored(t, func(place, data string) {
+				if place == "store notes" && strings.Contains(data, oldID) {
+					t.Errorf("the note %.50q has the old key", data)
+				}
+			})
+		}
+		expectReadable()
+
+		giveBoth(second, seal.NewKey("demo", time.Now().Add(time.Hour)))
+		expectRemaining("not active yet")
+		giveBoth(second)
+		give(plantBox, second, seal.NewKey("demo", time.Now()))
+		expectRemaining("is in use too")
+		w.stop(plantBox)
+		expectRemaining(plantBox + ":cannot be checked")
+	})
+}

@@ -75,6 +75,7 @@ type Info struct {
 // New returns a Store.
 func New(cfg Config) *Store {
 	s := &Store{cfg: cfg, downloads: make(chan struct{}, maxConcurrentDownloads), copies: map[string]*localCopy{}}
+	cfg.Keys.AddStore(replica.EncryptedStore{Name: "stored settings", Reencrypt: s.reencrypt})
 	cfg.Cluster.OnAppEnded(s.drop)
 	return s
 }

@@ -120,6 +120,13 @@ func (s *Store) follow(ctx context.Context, c *localCopy) {
 	}
 }
 
+func (s *Store) reencrypt(ctx context.Context, app string) error {
+	if c, _ := s.copyOf(app); c != nil && c.outdated() {
+		return s.download(ctx, c)
+	}
+	return nil
+}
+
 // download brings a copy up to date. Readers see all of an index or nothing of it.
 func (s *Store) download(ctx context.Context, c *localCopy) error {
 	select {

@@ -47,7 +47,24 @@ type Keys struct {
 	cfg  KeysConfig
 	mu   sync.Mutex // serializes changes of ring
 	ring atomic.Pointer[seal.Ring]
+
+	stores []EncryptedStore
 }
+
+// An EncryptedStore holds data under content keys outside the rooms.
+type EncryptedStore struct {
+	Name string
+	// Reencrypt returns nil once all of an app's data has the current key.
+	Reencrypt func(ctx context.Context, app string) error
+	// DropCache, if set, discards what other nodes have encrypted.
+	DropCache func(app string)
+}
+
+// AddStore includes a store in key rotations. Call it before the node runs.
+func (k *Keys) AddStore(s EncryptedStore) { k.stores = append(k.stores, s) }
+
+// Stores returns the stores of [Keys.AddStore].
+func (k *Keys) Stores() []EncryptedStore { return k.stores }
 
 // NewKeys returns a set without content keys; see [Keys.Load].
 func NewKeys(cfg KeysConfig) *Keys {

@@ -123,6 +123,7 @@ var operatorRules = []rule{
 	ofApp(peerop.GroupsWithApp, toSite, rows(scope.hasGroup)),
 	ofApp(peerop.RemoveErasedMember, toSite),
 	ofApp(peerop.Reencrypt, toSite),
+	ofApp(peerop.ReencryptNode, toSite),
 	ofApp(peerop.Path, toSite),
 	ofGroup(admin.ExplainGroup, bothWays),
 	ofGroup(admin.MoveLeader, toSite),

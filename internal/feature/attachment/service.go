@@ -156,6 +156,7 @@ func New(cfg Config) (*Service, error) {
 	query.Handle(cfg.Registry, peerop.MayUpload, s.mayUpload)
 	query.Handle(cfg.Registry, peerop.FileRooms, s.fileRooms)
 	query.Handle(cfg.Registry, peerop.LinkFile, s.linkFile)
+	cfg.Keys.AddStore(replica.EncryptedStore{Name: "attachments", Reencrypt: s.reencrypt, DropCache: s.dropCaches})
 	query.Handle(cfg.Registry, admin.EraseFiles, s.eraseFiles)
 	query.Handle(cfg.Registry, peerop.EraseFiles, s.eraseLocalFiles)
 	query.Handle(cfg.Registry, admin.BeginUpload, s.beginUpload)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
@@ -31,6 +32,8 @@ const (
 	quietMirrorInterval = time.Hour
 	// mirrorBatchSize is the number of notes that are encrypted again in one write.
 	mirrorBatchSize = 64
+	// mirrorKeyTimeout limits the wait for a mirror to get a new key.
+	mirrorKeyTimeout = 2 * time.Minute
 )
 
 func mirrorKeys(app string) []byte { return append(append([]byte{mirrorPrefix}, app...), 0) }
@@ -202,6 +205,22 @@ func (s *Service) dropMirror(app string) error {
 		return err
 	}
 	return s.cfg.Replicas.Host().Keep(notes...)
+}
+
+// reencrypt waits until runMirrors, the only writer, has given a mirror the current key.
+func (s *Service) reencrypt(ctx context.Context, app string) error {
+	ctx, cancel := context.WithTimeout(ctx, mirrorKeyTimeout)
+	defer cancel()
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, time.Second) {
+		if _, oldKey := s.mirrorPosition(app); !oldKey || !s.cfg.Cluster.AtSite() {
+			return nil
+		}
+		select {
+		case s.mirrorDue <- struct{}{}:
+		default:
+		}
+	}
+	return ctx.Err()
 }
 
 // reencryptMirror encrypts a mirror with the app's current key. The position comes last, so that an

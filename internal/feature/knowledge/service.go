@@ -96,6 +96,7 @@ type appCopy struct {
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, apps: map[string]*appCopy{}, mirroring: make(chan struct{}, 1), mirrorDue: make(chan struct{}, 1)}
+	cfg.Keys.AddStore(replica.EncryptedStore{Name: "knowledge bases", Reencrypt: s.reencrypt})
 	cfg.Cluster.OnAppPurge(func(app cluster.EndedApp) error { return s.dropMirror(app.Name) })
 	cfg.Cluster.OnAppEnded(func(app string) {
 		s.mu.Lock()

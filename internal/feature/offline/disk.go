@@ -1,12 +1,15 @@
 package offline
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/starling-im/starling/internal/atomicfile"
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -79,6 +82,21 @@ func (s *Service) save(e *entry) {
 		s.remove(path)
 		s.remove(path + ".new")
 	}
+}
+
+func (s *Service) reencrypt(_ context.Context, app string) error {
+	s.mu.Lock()
+	entries := slices.Collect(maps.Values(s.rooms))
+	s.mu.Unlock()
+	for _, e := range entries {
+		if e.id.App != app {
+			continue
+		}
+		if data, _ := os.ReadFile(s.path(e.id)); s.cfg.Keys.Outdated(app, data) {
+			s.save(e)
+		}
+	}
+	return nil
 }
 
 func (s *Service) remove(path string) {

@@ -80,6 +80,7 @@ type entry struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, updates: make(chan struct{}, maxConcurrentUpdates), rooms: map[room.ID]*entry{}}
 	cfg.Router.KeepRecentIn(s)
+	cfg.Keys.AddStore(replica.EncryptedStore{Name: "recent history", Reencrypt: s.reencrypt})
 	cfg.Cluster.OnAppPurge(s.purgeApp)
 	query.Handle(cfg.Registry, admin.Uplink, s.uplink)
 	return s

@@ -57,6 +57,8 @@ type Service struct {
 	arrived    arrivals
 	site       siteSends
 
+	reencrypting reencryptJobs
+
 	nextWeeklyCheck time.Time // belongs to runScrubs
 }
 
@@ -64,6 +66,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.site.tokens, s.site.apps = map[appUser]newestToken{}, map[string]*appSends{}
+	s.reencrypting.apps = map[string]*reencryptJob{}
 	reg := cfg.Registry
 	query.AtLeader(reg, admin.EraseUser, peerop.EraseUser, func(a admin.EraseUserArgs) (string, uint32) { return a.App, a.Group }, s.eraseUser)
 	query.Handle(reg, peerop.RemoveErasedMember, s.removeErasedMember)
@@ -79,6 +82,9 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.Scrub, s.orderScrub)
 	query.AllNodes(reg, admin.ScrubProgress, peerop.ScrubProgress, func(admin.NoArgs) []admin.ScrubbedInfo { return s.scrubProgress() }, nil)
 	query.AtLeader(reg, admin.Reencrypt, peerop.Reencrypt, func(a admin.ReencryptArgs) (string, uint32) { return a.App, a.Group }, s.reencrypt)
+	query.Handle(reg, admin.ReencryptNodes, s.reencryptNodes)
+	query.Handle(reg, peerop.ReencryptNode, s.reencryptNode)
+	cfg.Cluster.OnAppEnded(s.reencrypting.endApp)
 	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom, After: s.checkAfterRevocation})
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: finishConsumer, Visit: s.finishErasures, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentFinishes, WaitsForRestore: true,

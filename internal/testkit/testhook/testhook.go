@@ -91,6 +91,7 @@ type Parts struct {
 	Peers     *peer.Peers
 	Registry  *query.Registry
 	Replicas  *replica.Replicas
+	Keys      *replica.Keys
 	Router    *router.Router
 	Upstream  *upstream.Upstream
 	Directory *dirsync.Directory

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,10 +46,11 @@ Keep a copy of the key. Without it, the messages cannot be decrypted.`,
 func (a *app) appsSealCommand() *cobra.Command {
 	within := 10 * time.Minute
 	cmd := &cobra.Command{
-		Use: "seal APP", Short: "Re-encrypt an app's messages with its newest content key",
-		Long: `Re-encrypt all messages of an app with its newest content key, including messages that
-are not yet encrypted. The command then purges the old data from all disks. After that,
-only nodes that were offline still need the older keys.
+		Use: "seal APP", Short: "Re-encrypt an app's data with its newest content key",
+		Long: `Re-encrypt an app's messages, attachments, stored settings and knowledge bases with its
+newest content key, including those that are not yet encrypted. The command then purges
+the old data from all disks. Keep the older keys until it prints "older keys are no
+longer needed". For that, all nodes must be online and the newest key must be active.
 
 The app stays available. You can interrupt the command and run it again.`,
 		Example: "  edge-node apps seal demo",
@@ -67,7 +70,7 @@ The app stays available. You can interrupt the command and run it again.`,
 			return errors.Join(a.printSealed(&is), err)
 		},
 	}
-	cmd.Flags().DurationVar(&within, "within", within, "how long to wait for all nodes to purge their disks")
+	cmd.Flags().DurationVar(&within, "within", within, "how long to wait for all nodes to re-encrypt and purge their disks")
 	return cmd
 }
 
@@ -77,11 +80,16 @@ func (a *app) printSealed(is *erase.Sealed) error {
 	}
 	fmt.Fprintf(a.Stdout, "re-encrypted %d events with the newest key\n", is.Events)
 	a.printUnpurged(&is.Left)
+	for _, node := range slices.Sorted(maps.Keys(is.Remaining)) {
+		fmt.Fprintf(a.Stdout, "node %s: %s\n", node, cli.Printable(is.Remaining[node]))
+	}
 	if is.Unread > 0 {
 		return fmt.Errorf("%d events were not re-encrypted: %s", is.Unread, is.Why)
 	}
-	if len(is.Waiting)+len(is.Unreached) == 0 {
+	if len(is.Remaining)+len(is.Waiting)+len(is.Unreached) == 0 {
 		fmt.Fprintln(a.Stdout, "older keys are no longer needed")
+	} else {
+		fmt.Fprintln(a.Stdout, "keep the older keys, and run the command again")
 	}
 	return nil
 }

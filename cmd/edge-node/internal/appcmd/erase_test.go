@@ -30,3 +30,11 @@ func TestEraseSaysPurgedOnlyWhenTrue(t *testing.T) {
 		}
 	}
 }
+
+func TestSealKeepsKeysThatANodeNeeds(t *testing.T) {
+	var out strings.Builder
+	err := (&app{&cli.App{Stdout: &out}}).printSealed(&erase.Sealed{Remaining: map[string]string{"box": "has pending sends"}})
+	if got := out.String(); err != nil || strings.Contains(got, "no longer needed") || !strings.Contains(got, "node box: has pending sends") {
+		t.Errorf("got %v and:\n%s", err, got)
+	}
+}

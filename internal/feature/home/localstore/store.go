@@ -6,9 +6,12 @@
 package localstore
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -97,6 +100,7 @@ func New(cfg Config) *Store {
 		cfg: cfg, flushing: make(chan struct{}, 1),
 		entries: map[Kind]map[Key]entry{}, bytes: map[Kind]int{}, dirty: map[Key]bool{}, erasures: map[string]logPosition{},
 	}
+	cfg.Keys.AddStore(replica.EncryptedStore{Name: "users' queued changes", Reencrypt: s.reencrypt})
 	cfg.Cluster.OnAppPurge(s.purgeApp)
 	return s
 }
@@ -213,6 +217,26 @@ func (s *Store) Update(k Key, change func(old string) (string, error)) error {
 	}
 	s.setLocked(k, entry{e.since, c.Content})
 	return nil
+}
+
+func (s *Store) reencrypt(_ context.Context, app string) (failure error) {
+	s.mu.Lock()
+	for _, entries := range s.entries {
+		for _, k := range slices.Collect(maps.Keys(entries)) {
+			if k.App != app {
+				continue
+			}
+			if value, err := s.getLocked(k); err == nil {
+				c := k.record(value)
+				s.cfg.Keys.Encrypt(&c)
+				s.setLocked(k, entry{entries[k].since, c.Content})
+			} else if !k.Kind.isCopy() {
+				failure = err
+			}
+		}
+	}
+	s.mu.Unlock()
+	return cmp.Or(s.Flush(), failure)
 }
 
 func (s *Store) makeSpaceLocked(kind Kind, more int) error {
