@@ -52,6 +52,8 @@ func (a *assembly) preSendSteps() []router.Step {
 			return router.Plan{Command: c}, a.space.AdmitSend(&c, a.router.LikelyGroup)
 		}},
 		a.usage.Users().PreSend(a.router, a.functions.Runs),
+		// Imported history waits for the erasure of its author.
+		a.retention.PreSend(),
 		// Early, so that the other steps treat the copy of a forwarded message like any message.
 		a.forwards.PreSend(),
 		// Filters, beforeSend functions and pre-send hooks may rewrite or reject the content.

@@ -21,7 +21,7 @@ func (service) DisconnectUser(ctx context.Context, r *apiv1.DisconnectUserReques
 
 func (service) EraseUser(ctx context.Context, r *apiv1.EraseUserRequest) (*apiv1.EraseUserResponse, error) {
 	is, err := query(ctx, admin.ForgetUser, admin.ForgetUserArgs{User: r.User})
-	return &apiv1.EraseUserResponse{Done: is.Done, HeldRooms: is.Held, DeletedRooms: is.Leaving}, err
+	return &apiv1.EraseUserResponse{Done: is.Done, HeldRooms: is.Held, DeletedRooms: is.Leaving, Continues: is.Continues}, err
 }
 
 func (service) GetPresence(ctx context.Context, r *apiv1.GetPresenceRequest) (*apiv1.Presence, error) {

@@ -54,6 +54,8 @@ type Restored struct {
 	// Unknown describes later backups that could not be read. Users and keys whose deletion is
 	// recorded only in those backups may have been restored.
 	Unknown []string `json:"unknown,omitempty"`
+	// UnfinishedErasures counts the erasures that the cluster refused to finish in the restored rooms.
+	UnfinishedErasures int `json:"unfinished_erasures,omitzero"`
 	// Files is the result for attachments.
 	Files RestoredFiles `json:"files,omitzero"`
 	// Settings says what became of each app's keys and settings.

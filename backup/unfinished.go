@@ -49,10 +49,10 @@ func (r *restoration) recordErasures(ctx context.Context, m *Manifest) error {
 				continue
 			}
 			_, err := call(ctx, r.caller, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: name, User: user, Until: until})
-			if code := wire.Code(err); code == wire.CodeBadRequest || code == wire.CodeNotFound { // an earlier release, or a deleted app
-				break
-			}
-			if err != nil {
+			switch code := wire.Code(err); {
+			case code == wire.CodeBadRequest: // an earlier release, or a time in the future
+				r.done.UnfinishedErasures++
+			case err != nil && code != wire.CodeNotFound: // the app may be deleted
 				return fmt.Errorf("cannot restore the erasures of app %s: %w", name, err)
 			}
 		}

@@ -135,7 +135,7 @@ func (d *Door) checkCaller(c *caller) error {
 			return errKeyChanged
 		}
 	}
-	if d.checkRevoked(c.App, c.User, c.claims.issued, c.claims.Expires) != nil {
+	if d.checkRevoked(c.App, c.User, c.claims.issued, c.claims.SignedIn, c.claims.Expires) != nil {
 		return errDisconnected
 	}
 	return nil

@@ -43,9 +43,13 @@ var errDisconnected = wire.Errorf(wire.CodeTokenExpired, "the app ended the sess
 // checkRevoked rejects a token issued before the app revoked the user's sessions. Token times are
 // whole seconds and clocks differ, so the error is retryable while a new token could still look
 // old.
-func (d *Door) checkRevoked(app, user string, issued *jwt.NumericDate, expires time.Time) error {
+func (d *Door) checkRevoked(app, user string, issued *jwt.NumericDate, signedIn int64, expires time.Time) error {
 	if d.cfg.OnToken != nil {
-		d.cfg.OnToken(app, user, cmp.Or(issued, new(jwt.NumericDate)).Time, expires)
+		since := cmp.Or(issued, new(jwt.NumericDate)).Time
+		if signedIn > 0 { // a renewed token still belongs to whoever signed in
+			since = time.UnixMilli(signedIn)
+		}
+		d.cfg.OnToken(app, user, since, expires)
 	}
 	if d.cfg.Expelled == nil {
 		return nil

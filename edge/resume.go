@@ -150,7 +150,7 @@ var errNotResumed = wire.Errorf(wire.CodeUnauthenticated, "the session cannot be
 
 // callerOf builds a caller from verified claims.
 func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
-	if err := d.checkRevoked(c.App, c.Subject, c.IssuedAt, c.ExpiresAt.Time); err != nil {
+	if err := d.checkRevoked(c.App, c.Subject, c.IssuedAt, c.SignedIn, c.ExpiresAt.Time); err != nil {
 		return nil, err
 	}
 	if err := d.checkUnknownTime(c); err != nil {
@@ -169,7 +169,7 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	if err != nil {
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "%v", err)
 	}
-	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
+	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, SignedIn: c.SignedIn, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
 	claims.Name, claims.Picture, claims.Home, claims.issuerKey = string(c.Name), string(c.Picture), string(c.Home), c.issuerKey
 	app, _ := d.app(c.App)
 	id := d.identity(claims, rooms, k, c.App)
@@ -193,7 +193,7 @@ func (d *Door) resumeToken(c *caller) string {
 	node, region := d.returnsTo(c)
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, resumeClaims{
 		jwtClaims: jwtClaims{
-			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms, SignIn: c.claims.SignIn,
+			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms, SignIn: c.claims.SignIn, SignedIn: c.claims.SignedIn,
 			RegisteredClaims: jwt.RegisteredClaims{
 				Issuer: c.claims.issuer, Audience: c.claims.audience, Subject: c.User,
 				IssuedAt: c.claims.issued, ExpiresAt: jwt.NewNumericDate(c.claims.Expires),

@@ -39,6 +39,8 @@ type Claims struct {
 	Home string
 	// SignIn is the ID of the signed-in device for which a node has issued the token.
 	SignIn string
+	// SignedIn is when that sign-in was created, in Unix milliseconds, or 0 if that is unknown.
+	SignedIn int64
 
 	issued        *jwt.NumericDate // nil without an iat claim
 	issuer        string           // the identity provider, or "" if an app key signed the token
@@ -55,11 +57,12 @@ const Operator = "operator"
 const minSecret = 32
 
 type jwtClaims struct {
-	App    string              `json:"app"`
-	ActAs  string              `json:"act_as,omitempty"`
-	Role   string              `json:"role,omitempty"`
-	Rooms  map[string][]string `json:"rooms,omitzero"`
-	SignIn string              `json:"starling_sign_in,omitempty"`
+	App      string              `json:"app"`
+	ActAs    string              `json:"act_as,omitempty"`
+	Role     string              `json:"role,omitempty"`
+	Rooms    map[string][]string `json:"rooms,omitzero"`
+	SignIn   string              `json:"starling_sign_in,omitempty"`
+	SignedIn int64               `json:"starling_signed_in,omitempty"`
 	jwt.RegisteredClaims
 	profileClaims
 
@@ -79,7 +82,8 @@ func MintAt(k Key, c Claims, issued time.Time) (string, error) {
 		return "", wire.Errorf(wire.CodeBadRequest, "a token requires a user")
 	}
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, jwtClaims{
-		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, profileClaims: profileClaims{optionalText(c.Name), optionalText(c.Picture), optionalText(c.Home)},
+		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, SignedIn: c.SignedIn,
+		profileClaims:    profileClaims{optionalText(c.Name), optionalText(c.Picture), optionalText(c.Home)},
 		RegisteredClaims: jwt.RegisteredClaims{Subject: c.User, IssuedAt: jwt.NewNumericDate(issued), ExpiresAt: jwt.NewNumericDate(c.Expires)},
 	})
 	t.Header["kid"] = k.ID

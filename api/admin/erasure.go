@@ -37,6 +37,9 @@ type EraseUserArgs struct {
 	After string `arg:"optional"` // ErasedInfo.After of the previous step
 	// Until, in Unix ms, spares what is newer. It needs feature level 4.
 	Until int64 `arg:"optional"`
+	// OnlyInbox and OnlyRestored limit the call to the user's inbox, or to rooms from a backup.
+	OnlyInbox    bool `arg:"flag=inbox"`
+	OnlyRestored bool `arg:"flag=restored"`
 }
 
 // ErasedInfo is the result of [EraseUser].
@@ -121,6 +124,8 @@ type ForgottenInfo struct {
 	Held []string `json:"held,omitempty"`
 	// Leaving is as in [ErasedInfo].
 	Leaving []string `json:"leaving,omitempty"`
+	// Continues means that some data remains, which the cluster erases without another call.
+	Continues bool `json:"continues,omitzero"`
 }
 
 // DeleteAppArgs are the arguments of [DeleteApp]: ID APP [even-held | GROUP].

@@ -6679,13 +6679,17 @@ func (x *EraseUserRequest) GetUser() string {
 type EraseUserResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// True if the user's data is removed from rooms and inboxes. Disks are purged
-	// within two hours. If false, ignore the other fields and call again.
+	// within two hours. Also true with continues. If false, ignore the other
+	// fields and call again.
 	Done bool `protobuf:"varint,1,opt,name=done,proto3" json:"done,omitempty"`
 	// Rooms that keep the user's messages because they have the setting hold.
 	HeldRooms []string `protobuf:"bytes,2,rep,name=held_rooms,json=heldRooms,proto3" json:"held_rooms,omitempty"`
 	// Deleted rooms that keep the user's messages on disk until webhooks have
 	// received them, for up to a week. Empty from feature level 3.
-	DeletedRooms  []string `protobuf:"bytes,3,rep,name=deleted_rooms,json=deletedRooms,proto3" json:"deleted_rooms,omitempty"`
+	DeletedRooms []string `protobuf:"bytes,3,rep,name=deleted_rooms,json=deletedRooms,proto3" json:"deleted_rooms,omitempty"`
+	// Some data remains, as at an offline site, and the cluster erases it later.
+	// Another call would also erase a new user with the same ID.
+	Continues     bool `protobuf:"varint,4,opt,name=continues,proto3" json:"continues,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6739,6 +6743,13 @@ func (x *EraseUserResponse) GetDeletedRooms() []string {
 		return x.DeletedRooms
 	}
 	return nil
+}
+
+func (x *EraseUserResponse) GetContinues() bool {
+	if x != nil {
+		return x.Continues
+	}
+	return false
 }
 
 // ExportUserRequest requests a page of a user's data.
@@ -13478,12 +13489,13 @@ const file_api_proto_rawDesc = "" +
 	"\bsessions\x18\x01 \x01(\rR\bsessions\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\bR\x04done\"&\n" +
 	"\x10EraseUserRequest\x12\x12\n" +
-	"\x04user\x18\x01 \x01(\tR\x04user\"k\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\"\x89\x01\n" +
 	"\x11EraseUserResponse\x12\x12\n" +
 	"\x04done\x18\x01 \x01(\bR\x04done\x12\x1d\n" +
 	"\n" +
 	"held_rooms\x18\x02 \x03(\tR\theldRooms\x12#\n" +
-	"\rdeleted_rooms\x18\x03 \x03(\tR\fdeletedRooms\"F\n" +
+	"\rdeleted_rooms\x18\x03 \x03(\tR\fdeletedRooms\x12\x1c\n" +
+	"\tcontinues\x18\x04 \x01(\bR\tcontinues\"F\n" +
 	"\x11ExportUserRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1d\n" +
 	"\n" +

@@ -137,21 +137,23 @@ func TestErasureFinishesAtLimitedSite(t *testing.T) {
 		w.survive = geo.SurviveNode
 		w.start("fra-1")
 		w.addLimitedSite("plant")
-		w.setHome("plant", reusedID)
+		w.setHome("plant", "ola", reusedID)
 		w.awaitHome(reusedID, "plant")
 		w.key = w.keyAt(viaBox)
+		ola := w.signIn(viaBox, edge.Claims{User: "ola"})
 		old := w.signIn(viaBox, edge.Claims{User: reusedID})
 		w.rename(old, "Erasable")
 		w.say(old, "plant/line", "before")
 		w.say(old, "lobby", "before")
 		w.eraseDuringCut()
 		w.say(old, "plant/line", "after")
+		w.say(ola, "plant/line", "ola")
 		say(t, old, client.Message{Room: "lobby", Content: "just before the end of the cut", Level: client.LevelAccepted})
 		w.net.Heal()
 		w.expect(string(erasurelog.Finished), w.lastErasureRecord)
-		for _, name := range []string{"plant/line", "lobby", room.InboxID(reusedID)} {
-			w.expectContents(name)
-		}
+		w.expectContents("plant/line", "ola")
+		w.expectContents("lobby")
+		w.expectContents(room.InboxID(reusedID))
 	})
 }
 

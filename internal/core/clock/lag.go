@@ -1,6 +1,9 @@
 package clock
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // maxLags limits the remembered corrections. The oldest are merged, which only delays deletion.
 const maxLags = 16
@@ -31,8 +34,23 @@ func (s *Source) Cutoff(age time.Duration) time.Time {
 	if !s.confirmed {
 		return time.Unix(0, 0)
 	}
+	return beforeLags(s.lags, limit)
+}
+
+// CutoffAt returns a time such that events with earlier timestamps truly happened before limit. That
+// is unknown while the node doubts its time.
+func (s *Source) CutoffAt(limit time.Time) (cutoff time.Time, known bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.advance()
+	// A lag that ends in the future comes from a jump that was taken back.
+	lags := slices.DeleteFunc(slices.Clone(s.lags), func(l lag) bool { return l.Until.Sub(now) > Tolerance })
+	return beforeLags(lags, limit), s.confirmed || s.offset == 0
+}
+
+func beforeLags(lags []lag, limit time.Time) time.Time {
 	cutoff := limit
-	for _, l := range s.lags {
+	for _, l := range lags {
 		if limit.Before(l.Until) {
 			cutoff = earlier(cutoff, later(l.From, limit.Add(-l.By)))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -167,7 +168,7 @@ func (s *Service) erasedSince(ctx context.Context, app, user string, issued int6
 			return false, err
 		}
 		for _, e := range page.Events {
-			if e.Kind <= wire.Kind_KIND_MESSAGE && e.Type == user && e.TsMs >= since {
+			if e.Kind <= wire.Kind_KIND_MESSAGE && e.Type == user && erasurelog.Time(new(e.Room())) >= since {
 				return true, nil
 			}
 		}

@@ -24,13 +24,21 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
 		return admin.ErasedInfo{}, err
 	}
-	e := &eraser{Service: s, group: a.Group, user: a.User, until: cmp.Or(a.Until, anyTime)}
+	e := &eraser{Service: s, group: a.Group, user: a.User, until: anyTime}
+	if err := e.limitTo(a); err != nil {
+		return admin.ErasedInfo{}, err
+	}
 	if a.After == "" { // a partly removed inbox is not listed, so the scan would miss it
-		if err := e.eraseInbox(ctx, a.App); err != nil {
+		if err := e.eraseInbox(ctx, a.App); err != nil || a.OnlyInbox {
 			return admin.ErasedInfo{}, err
 		}
 	}
-	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error { return e.eraseRoom(ctx, info) })
+	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error {
+		if a.OnlyRestored && info.State.Epoch <= 1 { // its old timestamps may come from a later import
+			return nil
+		}
+		return e.eraseRoom(ctx, info)
+	})
 	if err == nil && next == "" {
 		err = cmp.Or(e.findMoving(a.App), s.scheduleScrub(a.Group))
 	}

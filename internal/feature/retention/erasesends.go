@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
@@ -116,9 +117,11 @@ func (s *Service) eraseLateSends(ctx context.Context, sends []*siteSend) error {
 		return err
 	}
 	late := map[sendID]map[string]bool{} // client_msg_ids by room and user
+	after := maps.Clone(erased)
 	for _, send := range sends {
 		if at, ok := erased[send.ID.User]; ok && at >= send.Issued {
 			sender := send.ID
+			after[sender.User] = min(after[sender.User], send.At-clock.Tolerance.Milliseconds()) // the clock may have been behind
 			if sender.ClientMsgID = ""; late[sender] == nil {
 				late[sender] = map[string]bool{}
 			}
@@ -126,7 +129,7 @@ func (s *Service) eraseLateSends(ctx context.Context, sends []*siteSend) error {
 		}
 	}
 	for sender, ids := range late {
-		err = cmp.Or(err, s.unlessRefused(s.eraseSends(ctx, sender, ids, erased[sender.User])))
+		err = cmp.Or(err, s.unlessRefused(s.eraseSends(ctx, sender, ids, after[sender.User])))
 	}
 	return err
 }

@@ -5,10 +5,13 @@ import (
 	"math"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -17,6 +20,22 @@ import (
 
 // anyTime is the time limit of an erasure that covers everything.
 const anyTime = math.MaxInt64
+
+// limitTo sets the eraser's time limit. While this node's clock was behind, a new user's events got
+// timestamps before the erasure, so the limit is earlier then.
+func (e *eraser) limitTo(a admin.EraseUserArgs) error {
+	if a.Until == 0 {
+		return nil
+	}
+	cutoff, known := e.cfg.Cluster.Clock.CutoffAt(time.UnixMilli(a.Until))
+	if !known {
+		return wire.Errorf(wire.CodeUnavailable, "the time of node %s is unconfirmed", e.cfg.Cluster.Node)
+	}
+	if e.until = cutoff.UnixMilli(); e.until < a.Until && a.After == "" {
+		e.cfg.Log.Warn("the clock was behind, so an erasure keeps what may be a new user's", "app", a.App, "user", a.User, "after", cutoff)
+	}
+	return nil
+}
 
 // decodeUntil returns a decoder for room.Erasing and room.Leaving, which makes the events after a
 // time look as if they concerned nobody. A room's timestamps never decrease, so no resulting range
@@ -100,13 +119,20 @@ func (s *Service) RemoveErasedInbox(ctx context.Context, app, user string) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
+	log := s.openErasuresOf(app)
+	if err := s.refresh(ctx, app, log, time.Now()); err != nil {
+		return err
+	}
+	until, _ := log.until(user)
+	if until == 0 {
+		return nil
+	}
 	inbox := room.ID{App: app, Room: room.InboxID(user)}
 	page, err := s.cfg.Router.Read(ctx, inbox, &wire.History{Limit: 1, Linearizable: true}, wire.PageBytes)
 	if err != nil || len(page.Events) == 0 {
 		return err
 	}
-	if group := s.cfg.Router.LikelyGroup(inbox); s.ErasedAfter(ctx, app, user, time.UnixMilli(page.Events[0].TsMs)) {
-		return s.removeRoom(ctx, group, inbox)
-	}
-	return nil
+	args := admin.EraseUserArgs{App: app, User: user, Group: s.cfg.Router.LikelyGroup(inbox), Until: until, OnlyInbox: true}
+	_, err = query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.EraseUser, args)
+	return err
 }

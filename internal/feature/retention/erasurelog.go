@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
@@ -31,26 +32,46 @@ func (s *Service) recordErasure(ctx context.Context, p relay.Peer, a admin.Recor
 	case a.Until < 0 || a.Finished && a.Until == 0:
 		return admin.ErasedUser{}, wire.Errorf(wire.CodeBadRequest, "invalid time %d of an earlier erasure: must be positive", a.Until)
 	case a.Until == 0:
-		record.Kind = erasurelog.Begun
+		record.Kind = erasurelog.Untracked
 		if err := s.cfg.RevokeUser(ctx, a.App, a.User, p.User); err != nil { // first, so that the user adds nothing
 			return admin.ErasedUser{}, err
+		}
+		if s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+			record.Kind, record.Until = erasurelog.Begun, s.timeIfLogIsAhead(ctx, a.App)
 		}
 	case !s.cfg.Cluster.Supports(directory.LevelDerivedLists):
 		return admin.ErasedUser{}, nil
 	case a.Finished:
 		record.Kind = erasurelog.Finished
+	case a.Until > s.cfg.Cluster.Clock.Latest().Add(clock.Tolerance).UnixMilli():
+		return admin.ErasedUser{}, wire.Errorf(wire.CodeBadRequest, "invalid time %d of an earlier erasure: must not be in the future", a.Until)
 	}
 	return s.appendRecord(ctx, a.App, a.ID, record)
+}
+
+// timeIfLogIsAhead returns this node's time if a wrong clock has left a future timestamp in an app's
+// log, which the next record would inherit. Otherwise it returns 0.
+func (s *Service) timeIfLogIsAhead(ctx context.Context, app string) int64 {
+	now, confirmed := s.cfg.Cluster.Clock.Confirmed()
+	h := &wire.History{FromMs: now.Add(clock.Tolerance).UnixMilli(), Limit: 1}
+	page, _ := s.cfg.Router.Read(ctx, room.ID{App: app, Room: room.ErasedRoom}, h, wire.PageBytes) // the write reports an outage
+	if !confirmed || len(page.GetEvents()) == 0 {
+		return 0
+	}
+	return now.UnixMilli()
 }
 
 // appendRecord adds a record to an app's erasure log, and from feature level 4 to the backlog of finishErasures.
 func (s *Service) appendRecord(ctx context.Context, app, id string, r erasurelog.Record) (admin.ErasedUser, error) {
 	c := r.Command(app, id)
-	if s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+	if r.Kind != erasurelog.Untracked {
 		c.Consumers = finishConsumer
 	}
 	ack, err := s.cfg.Router.SendWait(ctx, c)
-	return admin.ErasedUser{Seq: ack.GetSeq(), User: r.User, TS: cmp.Or(r.Until, ack.GetTsMs()), Continues: c.Consumers != ""}, err
+	if err != nil {
+		return admin.ErasedUser{}, err
+	}
+	return admin.ErasedUser{Seq: ack.GetSeq(), User: r.User, TS: cmp.Or(r.Until, ack.GetTsMs()), Continues: c.Consumers != ""}, nil
 }
 
 func (s *Service) erasures(ctx context.Context, _ relay.Peer, a admin.ErasuresArgs) ([]admin.ErasedUser, error) {

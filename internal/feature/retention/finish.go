@@ -48,32 +48,38 @@ type unfinishedErasures struct {
 
 type unfinished struct {
 	seq      uint64 // of the first record
+	restored uint64 // the seq of the last Restored record, unless a Begun followed
+	begun    bool   // not only restored rooms are concerned
 	until    int64
 	due      time.Time
 	failures int
 	passes   int
-	groups   []uint32 // those that the current pass has yet to cover
-	repeat   bool     // another pass must follow
+	groups   []uint32          // those that the current pass has yet to cover
+	waiting  map[uint32]int    // by group: the rooms that the current scan could not finish
+	after    map[uint32]string // by group: the room after which to continue
+	repeat   bool              // another pass must follow
 }
 
 func (u *unfinishedErasures) add(e *room.Event) {
 	r, ok := erasurelog.Parse(e)
-	if !ok || room.OfMesh(r.User) {
+	if !ok || r.Kind == erasurelog.Untracked || room.OfMesh(r.User) {
 		return
 	}
 	earlier := u.users[r.User]
 	if r.Kind == erasurelog.Finished {
-		if earlier != nil && earlier.until <= r.Until {
+		if earlier != nil && earlier.until <= r.Until && earlier.restored <= r.Covers {
 			delete(u.users, r.User)
 		}
 		return
 	}
 	job := &unfinished{seq: e.Seq, until: r.Until, repeat: true}
 	if earlier != nil {
-		job.seq, job.until = earlier.seq, max(earlier.until, r.Until)
+		job.seq, job.until, job.begun = earlier.seq, max(earlier.until, r.Until), earlier.begun
 	}
 	if r.Kind == erasurelog.Begun {
-		job.due = time.Now().Add(finishDelay)
+		job.begun, job.due = true, time.Now().Add(finishDelay)
+	} else {
+		job.restored = e.Seq
 	}
 	u.users[r.User] = job
 }
@@ -93,7 +99,7 @@ func (s *Service) finishErasures(ctx context.Context, r consumer.Range, state *a
 	}
 	result, yield := consumer.Result{Delivered: min(u.read, r.Head)}, time.Now().Add(stepDuration)
 	for user, job := range u.users {
-		if now := time.Now(); now.Before(yield) && !now.Before(job.due) && s.advance(ctx, r.ID.App, user, job) {
+		if now := time.Now(); now.Before(yield) && !now.Before(job.due) && s.advance(ctx, r.ID.App, user, job, yield) {
 			delete(u.users, user)
 		} else {
 			result.Delivered = min(result.Delivered, job.seq-1)
@@ -124,13 +130,15 @@ func (s *Service) readUnfinished(r consumer.Range, u *unfinishedErasures) error 
 	return nil
 }
 
-// advance continues an erasure in the reachable groups, and reports whether it has ended.
-func (s *Service) advance(ctx context.Context, app, user string, job *unfinished) bool {
+// advance continues an erasure in the reachable groups until yield, and reports whether it has ended.
+func (s *Service) advance(ctx context.Context, app, user string, job *unfinished, yield time.Time) bool {
 	if len(job.groups) == 0 && job.repeat {
-		job.groups, job.repeat = s.cfg.Cluster.GroupsOf(app), false
+		job.groups, job.after, job.repeat = s.cfg.Cluster.GroupsOf(app), map[uint32]string{}, false
+		job.waiting = map[uint32]int{}
 		job.passes++
 	}
 	var failure error
+	var failed []uint32
 	job.groups = slices.DeleteFunc(job.groups, func(group uint32) bool {
 		if _, exists := s.cfg.Cluster.State().Group(group); !exists || !s.cfg.Cluster.State().GroupHolds(group, app) {
 			return true
@@ -138,15 +146,17 @@ func (s *Service) advance(ctx context.Context, app, user string, job *unfinished
 		if s.cfg.Router.NeededGroupCutOff(group) {
 			return false
 		}
-		found, err := s.finishGroup(ctx, admin.EraseUserArgs{App: app, User: user, Group: group, Until: job.until})
-		if job.repeat = job.repeat || found && job.passes < maxFinishPasses; err != nil {
-			failure = err
+		args := admin.EraseUserArgs{App: app, User: user, Group: group, Until: job.until, OnlyRestored: !job.begun}
+		done, err := s.finishGroup(ctx, job, args, yield)
+		if err != nil {
+			failure, failed = err, append(failed, group)
 		}
-		return err == nil
+		return done || err != nil
 	})
+	job.groups = append(job.groups, failed...) // last, so that they do not use up the time of the others
 	job.repeat = job.repeat || len(job.groups) > 0 && job.passes == 1
 	if len(job.groups) == 0 && !job.repeat {
-		end := erasurelog.Record{Kind: erasurelog.Finished, User: user, Until: job.until}
+		end := erasurelog.Record{Kind: erasurelog.Finished, User: user, Until: job.until, Covers: job.restored}
 		if _, failure = s.appendRecord(ctx, app, rand.Text(), end); failure == nil {
 			s.cfg.Log.Info("audit: finished an erasure", "app", app, "user", user)
 			return true
@@ -160,20 +170,24 @@ func (s *Service) advance(ctx context.Context, app, user string, job *unfinished
 	return false
 }
 
-// finishGroup erases a user from all rooms of a group, and reports whether there was anything.
-func (s *Service) finishGroup(ctx context.Context, args admin.EraseUserArgs) (found bool, incomplete error) {
-	for {
+// finishGroup erases a user from the rooms of a group until yield, and reports whether it has covered all.
+func (s *Service) finishGroup(ctx context.Context, job *unfinished, args admin.EraseUserArgs, yield time.Time) (done bool, _ error) {
+	group := args.Group
+	for !done && time.Now().Before(yield) {
+		if args.After = job.after[group]; args.After == "" {
+			job.waiting[group] = 0
+		}
 		attempt, cancel := context.WithTimeout(ctx, finishStepTimeout)
-		step, err := query.CallLeader(attempt, s.cfg.Registry, args.Group, peerop.EraseUser, args)
+		step, err := query.CallLeader(attempt, s.cfg.Registry, group, peerop.EraseUser, args)
 		cancel()
-		if found = found || step.Ranges+step.Rooms > 0; err != nil {
-			return found, err
+		if job.repeat = job.repeat || step.Ranges+step.Rooms+len(step.Moving) > 0 && job.passes < maxFinishPasses; err != nil {
+			return false, err
 		}
-		if n := len(step.Moving) + len(step.Shown) + len(step.Leaving); n > 0 {
-			incomplete = wire.Errorf(wire.CodeUnavailable, "%d rooms wait for a move or for inboxes", n)
-		}
-		if args.After = step.After; args.After == "" {
-			return found, incomplete
-		}
+		job.waiting[group] += len(step.Moving) + len(step.Shown) + len(step.Leaving)
+		job.after[group], done = step.After, step.After == ""
 	}
+	if n := job.waiting[group]; done && n > 0 {
+		return false, wire.Errorf(wire.CodeUnavailable, "%d rooms wait for a move or for inboxes", n)
+	}
+	return done, nil
 }

@@ -50,7 +50,10 @@ func (s *Service) forgetUserHere(ctx context.Context, _ relay.Peer, a peerop.For
 		ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), a.App)
 		defer cancel()
 		report, err := erase.Said(ctx, localOperator{s.cfg.Registry, a.By}, a.App, a.User)
-		return admin.ForgottenInfo{Done: true, Held: report.Held, Leaving: report.Leaving}, err
+		if report.Continues && err != nil && wire.AsError(err).Retryable {
+			err = nil // a retry would start another erasure, which includes the ID's next user
+		}
+		return admin.ForgottenInfo{Done: true, Held: report.Held, Leaving: report.Leaving, Continues: report.Continues}, err
 	})
 }
 

@@ -56,6 +56,7 @@ type Service struct {
 	uploaders  recentErasures // see ErasedAfter
 	arrived    arrivals
 	site       siteSends
+	open       sync.Map // *openErasures by app
 
 	reencrypting reencryptJobs
 
@@ -93,6 +94,7 @@ func New(cfg Config) *Service {
 	cfg.Replicas.Observe(replica.Observer{Moved: s.arrived.add})
 	cfg.Router.CheckPendingWith(s.checkPending)
 	cfg.Cluster.OnAppEnded(s.forgetting.endApp)
+	cfg.Cluster.OnAppEnded(func(app string) { s.open.Delete(app) })
 	cfg.Cluster.OnAppPurge(s.purgeSiteSends)
 	cfg.Cluster.OnAppPurge(s.scheduleLocalScrub)
 	cfg.Cluster.ReportRemains("local records", s.hasLocalRecords)

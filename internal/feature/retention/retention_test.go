@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -105,4 +106,19 @@ func TestForgetJobsAreLimitedAndPolled(t *testing.T) {
 		time.Sleep(forgetResultTTL + time.Second)
 		expect("demo", 1, true, limit+3) // the stored result has expired
 	})
+}
+
+func TestRestoreDuringLastPassKeepsErasureOpen(t *testing.T) {
+	u := unfinishedErasures{users: map[string]*unfinished{}}
+	for i, step := range []struct {
+		kind   erasurelog.Kind
+		covers uint64
+		open   int
+	}{{erasurelog.Untracked, 0, 0}, {erasurelog.Begun, 0, 1}, {erasurelog.Restored, 0, 1}, {erasurelog.Finished, 0, 1}, {erasurelog.Finished, 3, 0}} {
+		c := erasurelog.Record{Kind: step.kind, User: "bob", Until: 5, Covers: step.covers}.Command("demo", "id")
+		u.add(&room.Event{Seq: uint64(i + 1), TS: 5, Kind: c.Kind, Type: c.Type, ClientMsgID: c.ClientMsgID, Detail: c.Detail})
+		if len(u.users) != step.open {
+			t.Errorf("%d erasures are open after %+v", len(u.users), step)
+		}
+	}
 }

@@ -62,10 +62,10 @@ type newestToken struct {
 // appSends are the listed sends of one app.
 type appSends struct {
 	sends    map[sendID]*siteSend
-	unstored bool      // some sends are only in memory
-	full     bool      // a send was not listed
-	offline  time.Time // when the log was last unreachable
-	due      time.Time // when to compare the sends with the log; zero if there is no need
+	unstored []*siteSend // those that are only in memory
+	full     bool        // a send was not listed
+	offline  time.Time   // when the log was last unreachable
+	due      time.Time   // when to compare the sends with the log; zero if there is no need
 	checking bool
 }
 
@@ -75,6 +75,7 @@ type siteSends struct {
 	mu      sync.Mutex
 	tokens  map[appUser]newestToken
 	apps    map[string]*appSends
+	warned  time.Time // about too many tokens
 }
 
 // NoteToken is edge.Config.OnToken. A user's sends count as those of their newest token, so that
@@ -95,6 +96,9 @@ func (s *Service) NoteToken(app, user string, issued, expires time.Time) {
 	}
 	if known || len(s.site.tokens) < maxSiteSends {
 		s.site.tokens[appUser{app, user}] = token
+	} else if time.Since(s.site.warned) > tokenMargin {
+		s.site.warned = time.Now()
+		s.cfg.Log.Warn("too many users at this node; repeat the erasures made during an outage", "limit", maxSiteSends)
 	}
 }
 
@@ -132,7 +136,7 @@ func (s *Service) NoteAuthorized(c *room.Command, at int64) {
 	switch {
 	case a.sends[send.ID] != nil:
 	case len(a.sends) < maxSiteSends:
-		a.sends[send.ID], a.unstored = send, true
+		a.sends[send.ID], a.unstored = send, append(a.unstored, send)
 	case !a.full && a.recentlyOffline():
 		a.full = true
 		s.cfg.Log.Warn("too many sends while offline; repeat the erasures made during this outage", "app", c.ID.App, "limit", maxSiteSends)
@@ -199,16 +203,11 @@ func (s *Service) changeSends(change func() []consensus.Note) error {
 
 // store returns the records of the sends that are not on the disk yet.
 func (a *appSends) store() (notes []consensus.Note) {
-	if !a.unstored {
-		return nil
+	for _, send := range a.unstored {
+		value, _ := json.Marshal(send) // strings and numbers
+		notes, send.stored = append(notes, consensus.Note{Key: send.ID.key(), Value: append([]byte{siteSendVersion}, value...)}), true
 	}
-	a.unstored = false
-	for id, send := range a.sends {
-		if !send.stored {
-			value, _ := json.Marshal(send) // strings and numbers
-			notes, send.stored = append(notes, consensus.Note{Key: id.key(), Value: append([]byte{siteSendVersion}, value...)}), true
-		}
-	}
+	a.unstored = nil
 	return notes
 }
 
@@ -220,6 +219,7 @@ func (a *appSends) drop(sends []*siteSend) (notes []consensus.Note) {
 		}
 		a.full = false
 	}
+	a.unstored = slices.DeleteFunc(a.unstored, func(send *siteSend) bool { return a.sends[send.ID] != send })
 	return notes
 }
 

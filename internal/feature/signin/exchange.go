@@ -72,8 +72,9 @@ func (s *Service) ConfirmWith(confirm func(context.Context, Exchange) (Provider,
 func (s *Service) redeem(ctx context.Context, invitation code, nonce, name string) (device code, token string, err error) {
 	device = code{invitation.ref, base64URL.EncodeToString(derive([]byte(invitation.secret), "device", nonce))}
 	var p Provider
-	err = retries.Do(ctx, func() error {
-		rec, err := s.readOne(ctx, invitation.ref, true)
+	var rec record
+	err = retries.Do(ctx, func() (err error) {
+		rec, err = s.readOne(ctx, invitation.ref, true)
 		switch {
 		case err != nil:
 			return err
@@ -94,7 +95,7 @@ func (s *Service) redeem(ctx context.Context, invitation code, nonce, name strin
 		return s.writeUse(ctx, rec)
 	})
 	if err == nil {
-		token, err = s.mint(device.ref, p)
+		token, err = s.mint(rec, p)
 	}
 	return device, token, err
 }
@@ -144,7 +145,7 @@ func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return s.mint(c.ref, p)
+	return s.mint(rec, p)
 }
 
 // isEnded compares by identity, because other errors have the same code.
@@ -194,13 +195,16 @@ func (s *Service) lock(ctx context.Context, r ref) (unlock func(), _ error) {
 	}
 }
 
-func (s *Service) mint(r ref, p Provider) (string, error) {
+func (s *Service) mint(r record, p Provider) (string, error) {
 	key, err := s.signingKey(r.app)
 	if err != nil {
 		return "", err
 	}
 	now := s.cfg.Cluster.Clock.Latest()
 	claims := edge.Claims{User: r.user, SignIn: r.id, Name: p.Name, Picture: p.Picture, Home: p.Home, Expires: now.Add(s.cfg.TokenLife)}
+	if !r.Undated {
+		claims.SignedIn = r.Created
+	}
 	// The sign-in is newer than the user's last revocation, so its token must be too, in whole seconds.
 	if after := s.cfg.Revoked(r.app, r.user).Add(time.Second); now.Before(after) {
 		now = after

@@ -89,6 +89,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 	rec = record{
 		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),
+		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
 	}
 	if i.Provider != nil {
 		if rec.Provider, err = i.Provider.encrypt(c); err != nil {

@@ -26,6 +26,8 @@ type record struct {
 	Device   string `json:"device,omitzero"`
 	Signer   string `json:"signer,omitzero"`   // see Invitation.Signer
 	Provider string `json:"provider,omitzero"` // encrypted with code.providerKey
+	// Undated means that Created may be too early, because the node doubted its time.
+	Undated bool `json:"undated,omitzero"`
 
 	ref
 	version uint64 // the seq of its event; 0 if it is not stored

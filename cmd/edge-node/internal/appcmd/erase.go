@@ -72,7 +72,7 @@ func (a *app) eraser(x eraser) *cobra.Command {
 You cannot undo this command. The output lists rooms that were kept because of the
 "hold" setting. It also lists offline nodes; they purge their disks when they return. If
 a group does not respond, the command exits with status 1. After a failure or
-interruption, run the command again.
+interruption, run the command again, unless it says that the cluster continues.
 
 Existing backups, and later backups that build on them, still contain the data (see
 "edge-node backup list"). Run "edge-node backup create --full --keep 1" when the other

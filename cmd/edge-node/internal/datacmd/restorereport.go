@@ -100,6 +100,9 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 			fmt.Fprintln(a.Stdout, cli.Printable(line))
 		}
 	}
+	if n := done.UnfinishedErasures; n > 0 {
+		fmt.Fprintf(a.Stdout, "the cluster cannot finish %d erasures; repeat those made since this backup (edge-node users erase)\n", n)
+	}
 	for _, x := range done.Unknown {
 		fmt.Fprintf(a.Stdout, "data of erased users may have been restored: %s\n", x)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -92,12 +93,13 @@ func (s *Store) applyPage(app string, at logPosition, page *wire.Page) (more boo
 	}
 	for _, event := range page.Events {
 		s.erasures[app] = logPosition{page.Epoch, event.Seq}
+		until := erasurelog.Time(new(event.Room()))
 		for kind, entries := range s.entries {
 			k, margin := kind.Key(app, event.Type), wire.ClockSkew
 			if kind.isCopy() {
 				margin = copyMargin
 			}
-			if event.Kind <= wire.Kind_KIND_MESSAGE && entries[k].since <= event.TsMs+margin.Milliseconds() {
+			if event.Kind <= wire.Kind_KIND_MESSAGE && entries[k].since <= until+margin.Milliseconds() {
 				s.deleteLocked(k)
 			}
 		}

@@ -127,7 +127,7 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 			}
 		}
 		if err == nil && found && !pause(ctx) {
-			err = fmt.Errorf("rooms and inboxes may still have data of %s: run the same command again to continue", user)
+			err = fmt.Errorf("rooms and inboxes may still have data of %s: %s", user, report.advice("run the same command again to continue"))
 		}
 	}
 	if report.Continues && err == nil && !report.Active && len(report.Leaving) == 0 && report.complete(user) == nil {
@@ -136,6 +136,14 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 		_, _ = ask(ctx, m, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: app, User: user, Until: report.Noted, Finished: true})
 	}
 	return groups, err
+}
+
+// advice returns repeat, unless the cluster finishes the erasure.
+func (report *Report) advice(repeat string) string {
+	if report.Continues {
+		return "the cluster finishes the erasure"
+	}
+	return repeat
 }
 
 // complete returns an error if rooms or inboxes may still have data of the user.
@@ -147,10 +155,10 @@ func (report *Report) complete(user string) error {
 		return wire.Errorf(wire.CodeUnavailable, "groups %v did not respond and may still have data of %s: the cluster erases it when they are back", report.Unreached, user).After(again)
 	}
 	if len(report.Shown) > 0 && len(report.Unreached) == 0 {
-		return wire.Errorf(wire.CodeUnavailable, "inboxes still show a title or picture that %s set for the rooms %q: run the command again in a minute", user, report.Shown).After(time.Minute)
+		return wire.Errorf(wire.CodeUnavailable, "inboxes still show a title or picture that %s set for the rooms %q: %s", user, report.Shown, report.advice("run the command again in a minute")).After(time.Minute)
 	}
 	if len(report.Moving) > 0 && len(report.Unreached) == 0 {
-		return wire.Errorf(wire.CodeUnavailable, "the rooms %q are being moved or restored, and still have data of %s: run the command again afterwards", report.Moving, user).After(time.Minute)
+		return wire.Errorf(wire.CodeUnavailable, "the rooms %q are being moved or restored, and still have data of %s: %s", report.Moving, user, report.advice("run the command again afterwards")).After(time.Minute)
 	}
 	return report.Left.complete()
 }

@@ -3,11 +3,12 @@
 // room.Erase begins an erasure. Feature level 4 adds two records that carry an earlier time. They
 // have no type, so that earlier releases do not take them for an erasure up to the present. The
 // user is their subject and the rest is in their client_msg_id, because neither is encrypted.
+// From that level, the first record has such a client_msg_id too.
 package erasurelog
 
 import (
+	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/starling-im/starling/room"
@@ -18,24 +19,30 @@ type Kind string
 
 // The kinds of records.
 const (
-	Begun    Kind = ""
-	Restored Kind = "restored" // a restore has brought data that the erasure had not reached
-	Finished Kind = "finished" // the erasure has reached all groups
+	Untracked Kind = "" // begun below feature level 4, so no Finished follows
+	Begun     Kind = "begun"
+	Restored  Kind = "restored" // a restore has brought data that the erasure had not reached
+	Finished  Kind = "finished" // the erasure has reached all groups
 )
 
 // Record is about the erasure of a user's data up to a time, in Unix milliseconds.
 type Record struct {
 	Kind  Kind
 	User  string
-	Until int64
+	Until int64 // 0 in a new Begun means the time of its event
+	// Covers, in a Finished, is the seq of the last Restored that it includes.
+	Covers uint64
 }
 
 // Command returns the command that appends r. id makes it idempotent.
 func (r Record) Command(app, id string) room.Command {
-	if r.Kind == Begun {
+	if r.Kind != Untracked {
+		id = fmt.Sprintf("%s/%d:%d/%s", r.Kind, r.Until, r.Covers, id)
+	}
+	if r.Kind == Untracked || r.Kind == Begun {
 		return room.Erase(app, r.User, id)
 	}
-	c := room.Erase(app, "", fmt.Sprintf("%s/%d/%s", r.Kind, r.Until, id))
+	c := room.Erase(app, "", id)
 	c.Detail.Subject = r.User
 	return c
 }
@@ -45,22 +52,34 @@ func Parse(e *room.Event) (Record, bool) {
 	if e.Kind != room.Message || e.Removed != "" {
 		return Record{}, false
 	}
-	if e.Type != "" {
-		return Record{Begun, e.Type, e.TS}, true
-	}
-	parts := strings.SplitN(e.ClientMsgID, "/", 3)
-	if len(parts) < 3 || e.Detail == nil || e.Detail.Subject == "" {
+	kind, rest, _ := strings.Cut(e.ClientMsgID, "/")
+	r := Record{Kind: Kind(kind)}
+	_, err := fmt.Sscanf(rest, "%d:%d/", &r.Until, &r.Covers)
+	switch {
+	case e.Type != "" && err == nil && r.Kind == Begun:
+		return Record{Kind: Begun, User: e.Type, Until: min(cmp.Or(r.Until, e.TS), e.TS)}, true
+	case e.Type != "":
+		return Record{Kind: Untracked, User: e.Type, Until: e.TS}, true
+	case err != nil || e.Detail == nil || e.Detail.Subject == "":
 		return Record{}, false
 	}
-	until, err := strconv.ParseInt(parts[1], 10, 64)
-	r := Record{Kind(parts[0]), e.Detail.Subject, until}
-	return r, err == nil && until > 0 && (r.Kind == Restored || r.Kind == Finished)
+	r.User = e.Detail.Subject
+	return r, r.Until > 0 && (r.Kind == Restored || r.Kind == Finished)
+}
+
+// Time returns the time up to which an event of the log erases.
+func Time(e *room.Event) int64 {
+	if r, ok := Parse(e); ok {
+		return r.Until
+	}
+	return e.TS
 }
 
 // Note is room.Erased.Note for all kinds of records.
 func Note(erased room.Erased, e *room.Event) {
-	erased.Note(e)
-	if r, ok := Parse(e); ok && r.Kind == Restored {
+	if r, ok := Parse(e); !ok {
+		erased.Note(e)
+	} else if r.Kind != Finished {
 		erased[r.User] = max(erased[r.User], r.Until)
 	}
 }
