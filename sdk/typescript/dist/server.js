@@ -100,7 +100,7 @@ var messages = {
   DisconnectUserRequest: { "user": ["string"] },
   DisconnectUserResponse: { "sessions": ["number"], "done": ["boolean"] },
   EraseUserRequest: { "user": ["string"] },
-  EraseUserResponse: { "done": ["boolean"], "heldRooms": ["string", "list"], "deletedRooms": ["string", "list"] },
+  EraseUserResponse: { "done": ["boolean"], "heldRooms": ["string", "list"], "deletedRooms": ["string", "list"], "continues": ["boolean"] },
   ExportUserRequest: { "user": ["string"], "pageToken": ["string"] },
   ExportUserResponse: { "messages": ["Message", "list"], "nextPageToken": ["string"] },
   Hook: { "name": ["string"], "kind": ["HookKind"], "url": ["string"], "events": ["string", "list"], "batch": ["number"], "withinMs": ["number"], "closed": ["boolean"], "words": ["string", "list"], "domains": ["string", "list"], "mask": ["boolean"], "secret": ["string"], "waitingRooms": ["number"], "failure": ["string"] },

@@ -68,10 +68,17 @@ export const erase = ({ app, user }: User) =>
     'Erase',
     async () => {
       for (let calls = 0; calls < maxEraseCalls; calls++) {
-        const { done, heldRooms = [], deletedRooms = [] } = await call('UserService/EraseUser', { user }, app)
+        const { done, continues, heldRooms = [], deletedRooms = [] } = await call('UserService/EraseUser', { user }, app)
         if (!done) continue
         const kept = [...heldRooms, ...deletedRooms]
-        return kept.length > 0 && <Notice>{t('Erased, except in these rooms, which are under hold or await deletion: {0}', joined(kept))}</Notice>
+        const except = kept.length > 0 && <Notice>{t('Erased, except in these rooms, which are under hold or await deletion: {0}', joined(kept))}</Notice>
+        if (!continues) return except
+        return (
+          <>
+            <Notice>{t('Some data remains, as at an offline site. The cluster erases it later.')}</Notice>
+            {except}
+          </>
+        )
       }
       throw unfinished()
     },

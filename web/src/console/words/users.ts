@@ -61,5 +61,6 @@ export const users = {
   'The ban from {0} failed: {1}': '在 {0} 中封禁失败：{1}',
   'Erase {0}?': '抹除 {0}？',
   'The user’s profile, messages, files and memberships are deleted permanently.': '该用户的资料、消息、文件和成员身份将被永久删除。',
+  'Some data remains, as at an offline site. The cluster erases it later.': '部分数据仍然存在（例如在离线站点上），集群稍后会将其抹除。',
   'Erased, except in these rooms, which are under hold or await deletion: {0}': '已抹除，但以下处于保全状态或等待删除的房间除外：{0}',
 }

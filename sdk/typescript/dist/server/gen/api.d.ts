@@ -820,12 +820,14 @@ export interface EraseUserRequest {
 }
 /** EraseUserResponse is the progress of an erasure. */
 export interface EraseUserResponse {
-    /** True if the user's data is removed from rooms and inboxes. Disks are purged within two hours. If false, ignore the other fields and call again. */
+    /** True if the user's data is removed from rooms and inboxes. Disks are purged within two hours. Also true with continues. If false, ignore the other fields and call again. */
     done: boolean;
     /** Rooms that keep the user's messages because they have the setting hold. */
     heldRooms: string[];
     /** Deleted rooms that keep the user's messages on disk until webhooks have received them, for up to a week. Empty from feature level 3. */
     deletedRooms: string[];
+    /** Some data remains, as at an offline site, and the cluster erases it later. Another call would also erase a new user with the same ID. */
+    continues: boolean;
 }
 /** ExportUserRequest requests a page of a user's data. */
 export interface ExportUserRequest {
