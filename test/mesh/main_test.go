@@ -1,6 +1,7 @@
 package mesh_test
 
 import (
+	_ "embed"
 	"flag"
 	"os"
 	"runtime/debug"
@@ -14,10 +15,19 @@ import (
 // repoRoot is the root of the repository, relative to this package.
 const repoRoot = "../.."
 
+// scenarios names the tests that take more than about 1.5 s of CPU time, one per line. They run only
+// if -run selects them, as `.ci/run scenarios` does.
+//
+//go:embed testdata/scenarios.txt
+var scenarios string
+
 // TestMain fails on leaked goroutines. Under the race detector it runs one cluster at a time,
 // because the detector aborts a process with more than 8,128 goroutines or too many events.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if flag.Lookup("test.run").Value.String() == "" && flag.Lookup("test.skip").Value.String() == "" {
+		_ = flag.Set("test.skip", "^("+strings.Join(strings.Fields(scenarios), "|")+")$")
+	}
 	// A node that opens a real bucket by mistake must not look for this machine's credentials.
 	_ = os.Setenv("AWS_ACCESS_KEY_ID", "test")
 	_ = os.Setenv("AWS_SECRET_ACCESS_KEY", "test")
@@ -34,7 +44,7 @@ func TestMain(m *testing.M) {
 // labelProfile attributes the CPU time of this goroutine, and of those that it starts, to the
 // top-level test. To list the CPU time of each test:
 //
-//	go test -o bin/ -cpuprofile bin/mesh.cpu ./test/mesh && go tool pprof -tags bin/mesh.cpu
+//	go test -run . -o bin/ -cpuprofile bin/mesh.cpu ./test/mesh && go tool pprof -tags bin/mesh.cpu
 func labelProfile(t *testing.T) {
 	name, _, _ := strings.Cut(t.Name(), "/")
 	pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", name)))
