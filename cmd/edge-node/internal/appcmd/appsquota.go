@@ -48,7 +48,7 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
   too_large      the file exceeds the size limit
 
 When an app has used its tokens for the day, its bots answer with an error until 00:00 UTC.
-When it has used a quota of functions, none of its functions runs until then.
+When it has used a quota of functions, only beforeSend runs until then.
 
 The --user flags limit each user, and the guests at each address, but not the backend. For
 them, 0 restores the default; see docs/guide/usage.md.`,
