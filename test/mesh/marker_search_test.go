@@ -88,6 +88,8 @@ var unmarkedFields = []string{
 	"room", "rooms", "user", "users", "members", "other", "act_as", "subject", "client_msg_id", "message_id", "file_id", "trace",
 	// Values of a fixed form. An avatar is encoded again, and an upload's type must fit its content.
 	"history_visibility", "sha256", "provider", "notify", "environment", "p256dh", "auth", "SetAvatarRequest.image", "BeginUploadRequest.mime",
+	// One of the APNs topics that the app has configured.
+	"RegisterPushDeviceRequest.topic",
 	// An import makes the same events as SetSetting, ReactToMessage and EndStream.
 	"Message.setting", "Message.reaction", "Message.reactions", "Message.stream",
 }
