@@ -143,6 +143,11 @@ func (a *assembly) buildFeatures() error {
 	return nil
 }
 
+// signedIn is for the features that are built before the sign-ins.
+func (a *assembly) signedIn(app, user, id string) (bool, error) {
+	return a.signIns.SignedIn(app, user, id)
+}
+
 func (a *assembly) buildSignIns() {
 	a.signIns = add(a, signin.New(signin.Config{
 		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
@@ -179,6 +184,7 @@ func (a *assembly) buildAttachments() (err error) {
 		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring, Space: a.space,
 		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, SiteAccess: a.limited.Access, CatchUp: a.directory.CatchUp,
 		Replicas: a.replicas, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
+		SignedIn:       a.signedIn,
 		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
 		Closed:         func() error { return a.drain.Closed() },
 		ErasedAfter: func(ctx context.Context, app, user string, since time.Time) bool {
@@ -244,7 +250,7 @@ func (a *assembly) buildPush() {
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
-		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
+		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend, SignedIn: a.signedIn,
 	})
 	add(a, a.push)
 }

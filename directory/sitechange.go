@@ -16,6 +16,8 @@ type SiteRemoval struct {
 	// join tokens. With 0 the nodes stay, so that they can hand over their replicas.
 	At     int64 `json:"at,omitzero"`
 	Stolen bool  `json:"stolen,omitzero"` // requires At
+	// SignInSalt is a random value for [State.SignInSalt]. It needs feature level 4.
+	SignInSalt string `json:"sign_in_salt,omitzero"`
 	// EmptyGroup is a group of a locked-out site of which no copy exists. It starts again, without
 	// rooms, on the node Voter.
 	EmptyGroup uint32 `json:"empty_group,omitzero"`
@@ -164,6 +166,11 @@ func (s *State) removeSite(r SiteRemoval) *Refusal {
 	}
 	if r.Stolen && !site.Stolen && !site.Limited {
 		site.StolenKeys = s.keyFingerprints(site.Apps)
+		for _, app := range site.Apps {
+			homes := s.homes[app]
+			homes.SignInSalt = cmp.Or(r.SignInSalt, homes.SignInSalt)
+			s.setAppHomes(app, homes)
+		}
 	}
 	site.Successor, site.Removed, site.Stolen = r.Successor, cmp.Or(site.Removed, r.At), site.Stolen || r.Stolen
 	s.setSite(site)
@@ -177,6 +184,10 @@ func (s *State) removeSite(r SiteRemoval) *Refusal {
 	}
 	return nil
 }
+
+// SignInSalt returns a part of the key of an app's sign-ins. It changes when a site that is not limited
+// is marked as stolen, which ends them all. It is random, so the thief cannot prepare a record for it.
+func (s *State) SignInSalt(app string) string { return s.homes[app].SignInSalt }
 
 // leaveSite completes the removal of a site once its last node has left.
 func (s *State) leaveSite(n Node) *Refusal {

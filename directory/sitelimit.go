@@ -55,11 +55,7 @@ func (s *State) appForSite(site Site, name string) App {
 	if key, _, ok := s.SiteKey(name, siteKeyPrefix+site.Name); ok {
 		limited.Keys = []Key{{ID: key.ID, Secret: key.Secret}}
 	}
-	for _, d := range a.DeletedKeys {
-		if d.Leaked { // the site must end the devices that the key has invited
-			limited.DeletedKeys = append(limited.DeletedKeys, d)
-		}
-	}
+	limited.DeletedKeys = s.leakedKeys(name)
 	for _, h := range a.Hooks {
 		if h.Kind == Filter && !h.Stored {
 			limited.Hooks = append(limited.Hooks, h)

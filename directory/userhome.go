@@ -51,6 +51,8 @@ type appHomes struct {
 	// Lost has the sites whose groups may lack redirects, with the placement version of their lock-out.
 	Lost      map[string]uint64 `json:"lost,omitempty"`
 	InInboxes bool              `json:"in_inboxes,omitzero"`
+	// SignInSalt is that of the last SiteRemoval that applied to the app.
+	SignInSalt string `json:"sign_in_salt,omitzero"`
 }
 
 type homeRecord struct {
@@ -234,7 +236,7 @@ func (s *State) setAppHomes(app string, homes appHomes) {
 	}
 	all := map[string]appHomes{}
 	maps.Copy(all, s.homes)
-	if all[app] = homes; len(homes.Users)+len(homes.Delegations)+len(homes.Lost) == 0 && !homes.InInboxes {
+	if all[app] = homes; len(homes.Users)+len(homes.Delegations)+len(homes.Lost)+len(homes.SignInSalt) == 0 && !homes.InInboxes {
 		delete(all, app)
 	}
 	if s.homes = all; len(all) == 0 {

@@ -37,12 +37,22 @@ func (s *State) ForSite(name string) (view *State, ok bool) {
 	view.copyApps(s, site)
 	for _, n := range view.Nodes() {
 		if !s.IsSite(n.Region) { // an app needs a home, and no site may be that of the system app
-			view.apps[SystemApp] = App{Name: SystemApp, Homes: []string{n.Region}, Keys: site.operatorKeys()}
+			view.apps[SystemApp] = App{Name: SystemApp, Homes: []string{n.Region}, Keys: site.operatorKeys(), DeletedKeys: s.leakedKeys(SystemApp)}
 			break
 		}
 	}
 	view.index()
 	return view, true
+}
+
+// leakedKeys returns the keys whose invitations a site must end.
+func (s *State) leakedKeys(app string) (leaked []DeletedKey) {
+	for _, d := range s.apps[app].DeletedKeys {
+		if d.Leaked {
+			leaked = append(leaked, d)
+		}
+	}
+	return leaked
 }
 
 // copyRegions copies the nodes and groups of the site, of the ordinary regions, and of the sites

@@ -44,7 +44,8 @@ func (d *Door) checkUnknownTime(c jwtClaims) error {
 		entry, _ := d.issuerLeads.LoadOrStore(c.App, new(atomic.Int64))
 		lead, now := entry.(*atomic.Int64), d.cfg.Now()
 		raise(lead, int64(c.IssuedAt.Sub(now)))
-		if c.ExpiresAt.Add(d.clockSkew()).Sub(now) > time.Duration(lead.Load()) {
+		// A device gets its tokens with this node's time, and its sign-in is checked separately.
+		if c.SignIn != "" || c.ExpiresAt.Add(d.clockSkew()).Sub(now) > time.Duration(lead.Load()) {
 			return nil
 		}
 	}

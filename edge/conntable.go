@@ -116,7 +116,7 @@ func (d *Door) warnLimit(remote net.Addr, err error) {
 // bindSession attaches an authenticated session to the slot. It replaces and ends any connection
 // that has the session already, so that a client's own dead connections cannot lock it out.
 func (pl *connSlot) bindSession(s session) error {
-	s.Signer, s.IssuerKey = "", "" // a refresh may have changed them
+	s.Signer, s.IssuerKey, s.SignIn = "", "", "" // a refresh may have changed them
 	p := &pl.door.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()

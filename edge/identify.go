@@ -84,7 +84,7 @@ func (d *Door) SessionsOf(app, name string) int {
 func (d *Door) identity(c Claims, rooms grant.Rooms, k Key, app string) Identity {
 	id := Identity{
 		App: app, User: c.User, ActAs: c.ActAs == "*" && k.Lacks&grant.ActAs == 0, Operator: c.Role == Operator && app == d.cfg.SystemApp,
-		Lacks: k.Lacks, Rooms: rooms, IssuerKey: c.issuerKey.reference(),
+		Lacks: k.Lacks, Rooms: rooms, IssuerKey: c.issuerKey.reference(), SignIn: c.SignIn,
 	}
 	if d.cfg.Fingerprint != nil && len(k.Secret) > 0 {
 		id.Signer = d.cfg.Fingerprint(k.Secret)

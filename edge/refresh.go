@@ -16,7 +16,7 @@ func (d *Door) refresher(w *sessionWatch) func(token string) (Identity, time.Tim
 			return Identity{}, time.Time{}, "", err
 		}
 		was := c.Identity
-		was.Lacks, was.Rooms, was.Signer, was.IssuerKey = fresh.Lacks, fresh.Rooms, fresh.Signer, fresh.IssuerKey
+		was.Lacks, was.Rooms, was.Signer, was.IssuerKey, was.SignIn = fresh.Lacks, fresh.Rooms, fresh.Signer, fresh.IssuerKey, fresh.SignIn
 		if fresh.Identity != was {
 			return Identity{}, time.Time{}, "", wire.Errorf(wire.CodeForbidden, "the new token must be for the session's user %q and app %q, with the same role", c.User, c.App)
 		}

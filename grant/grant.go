@@ -29,6 +29,8 @@ type Subject struct {
 	// IssuerKey identifies the identity provider's key that signed its token, or is "" if none did.
 	// It is for edge.CheckIssuerKey.
 	IssuerKey string `json:"-"`
+	// SignIn is the ID of the signed-in device for which a node issued its token, or "".
+	SignIn string `json:"-"`
 }
 
 // Reader is whose rights count where the subject reads a room: a server's may read all.

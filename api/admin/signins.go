@@ -6,7 +6,7 @@ var (
 	// SignIns returns a user's devices and open invitations, oldest first.
 	SignIns = Define[SignInsArgs, []SignIn](Spec{Name: "signins", Permission: RoomRead})
 	// EndSignIn signs a device out or cancels an invitation, and reports whether it existed.
-	EndSignIn = Define[EndSignInArgs, bool](Spec{Name: "signins.end", Permission: RoomSend})
+	EndSignIn = Define[EndSignInArgs, bool](Spec{Name: "signins.end", Permission: RoomSend, Audit: AuditAllArgs})
 )
 
 // CreateInvitationArgs are the arguments of [CreateInvitation].

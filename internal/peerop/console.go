@@ -12,6 +12,8 @@ type ConsoleSession struct {
 	Role string `json:"role,omitempty"`
 	// Lacks are the scopes that the key of the link's creator did not have, as a grant.Scope.
 	Lacks uint8 `json:"lacks,omitzero"`
+	// Signer is the directory.Fingerprint of that key.
+	Signer string `json:"signer,omitempty"`
 	// OperatorKeys and AppKeys are fingerprints of the keys that existed when the link was created.
 	OperatorKeys []uint32 `json:"operator_keys"`
 	AppKeys      []uint32 `json:"app_keys,omitempty"`

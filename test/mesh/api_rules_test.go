@@ -273,7 +273,7 @@ func TestAPIDisconnects(t *testing.T) {
 		if err != nil || ended.Sessions != 0 {
 			t.Errorf("disconnected who is not there: %v, %v", ended, err)
 		}
-		for n := 0; err == nil && n < 200; n++ {
+		for n := 0; err == nil && n < 200; n++ { // a call across regions takes 0.5 s, in which half a call is refilled
 			_, err = shop.DisconnectUser(t.Context(), &apiv1.DisconnectUserRequest{User: "carol"})
 		}
 		refuses(t, "an app that does so all the time", err, "resource_exhausted/rate_limited")

@@ -167,19 +167,25 @@ func (d signInDesk) invitationByBackend(user string, seconds int) string {
 }
 
 func TestSignInsEnd(t *testing.T) {
-	inConsole(t, []string{"fra"}, func(t *testing.T, w *world, _ *words) {
+	inConsole(t, []string{"fra"}, func(t *testing.T, w *world, log *words) {
 		d := w.signInDesk(0)
 		d.calls("200", "", "ConfigurePush", `{"webpush":{"subject":"mailto:ops@example.com"}}`)
 		lost, kept := d.redeems(d.invitation(inviteeID, "")), d.redeems(d.invitation(inviteeID, ""))
 		d.calls("200", lost.Token, "RegisterPushDevice", `{"user":"USER","device":"sign-in-`+lost.id()+`","provider":"other","address":"x"}`)
+		d.calls("200", lost.Token, "RegisterPushDevice", `{"user":"USER","device":"any name","provider":"other","address":"y"}`)
 		d.calls("200.*true", kept.Token, "EndSignIn", `{"user":"USER","id":"`+lost.id()+`"}`)
 		d.asks("401", "token", lost.Secret)
+		d.matching(".*signins.end", log.String())
 		d.calls("401", lost.Token, "ListSignIns", `{"user":"USER"}`)
 		d.calls("200 {}", kept.Token, "ListPushDevices", `{"user":"USER"}`)
 
 		for _, end := range []func(){
 			func() { d.calls("200.*done", "", "DisconnectUser", `{"user":"USER"}`) },
-			func() { w.setSuspended(inviteeID, true); w.setSuspended(inviteeID, false) },
+			func() {
+				w.setSuspended(inviteeID, true)
+				d.asks("401.*suspended", "token", kept.Secret)
+				w.setSuspended(inviteeID, false)
+			},
 			func() { _, err := erase.User(t.Context(), operating{w}, "demo", inviteeID); ok(t, err) },
 		} {
 			device, unused := d.redeems(d.invitation(inviteeID, "")), d.invitation(inviteeID, "")
@@ -287,6 +293,7 @@ func signedInForSevenDays(_ *testing.T, w *homesWorld) {
 	cloud = w.signInDesk(viaCloud)
 	cloud.calls("200", "", "DisconnectUser", `{"user":"nobody"}`) // drops the expired revocations
 	cloud.asks("401", "token", leaver.Secret)
+	cloud.asks("503", "token", moved.Secret) // the copy is too old
 
 	w.net.Heal()
 	time.Sleep(time.Minute)

@@ -12,22 +12,28 @@ import (
 
 // Records returns one record of a user's inbox, or the whole collection if name is empty. The
 // events are decrypted and sorted by name.
-func (rt *Router) Records(ctx context.Context, app, user, collection, name string, linearizable bool) (records []room.Event, err error) {
+func (rt *Router) Records(ctx context.Context, app, user, collection, name string, linearizable bool) ([]room.Event, error) {
+	records, _, err := rt.RecordsWithPage(ctx, app, user, collection, name, linearizable)
+	return records, err
+}
+
+// RecordsWithPage is like Records, but also returns the last page that it read, if any.
+func (rt *Router) RecordsWithPage(ctx context.Context, app, user, collection, name string, linearizable bool) (records []room.Event, _ *wire.Page, _ error) {
 	if !rt.cfg.Cluster.Supports(directory.LevelConsumers) { // an older node would answer with the inbox's history
-		return nil, nil
+		return nil, nil, nil
 	}
 	selection := &wire.Records{Collection: collection, Name: name}
 	for {
 		page, err := rt.Read(ctx, room.ID{App: app, Room: room.InboxID(user)}, &wire.History{Records: selection, Linearizable: linearizable}, wire.PageBytes)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, e := range page.Events {
 			records = append(records, e.Room())
 			selection.After = e.Detail.GetSubject()
 		}
 		if !page.HasMore {
-			return records, nil
+			return records, page, nil
 		}
 	}
 }

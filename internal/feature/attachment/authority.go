@@ -46,6 +46,8 @@ type urlGrant struct {
 	Issuers []string `json:"i,omitempty"`
 	// IssuerKey identifies the provider's key that signed the user's token.
 	IssuerKey string `json:"k,omitzero"`
+	// SignIn identifies the device that had the user's token.
+	SignIn string `json:"d,omitzero"`
 }
 
 // grantCipher encrypts a urlGrant. Its steps fail only for other key sizes.
@@ -64,7 +66,7 @@ func (s *Service) appID(name string) string {
 
 // grantOf returns the files.Signed.Grant for a peer's URLs.
 func (s *Service) grantOf(p relay.Peer) string {
-	g := urlGrant{User: p.User, Backend: p.Reader() == "", Guest: p.Guest, Signer: p.Signer, IssuerKey: p.IssuerKey, Revoked: max(0, s.cfg.Revoked(p.App, p.User).UnixMilli())}
+	g := urlGrant{User: p.User, Backend: p.Reader() == "", Guest: p.Guest, Signer: p.Signer, IssuerKey: p.IssuerKey, SignIn: p.SignIn, Revoked: max(0, s.cfg.Revoked(p.App, p.User).UnixMilli())}
 	if app, _ := s.cfg.Cluster.State().App(p.App); g.Signer == "" && !g.Guest {
 		g.Issuers = issuerFingerprints(app)
 	}
@@ -116,6 +118,11 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 			return nil
 		}
 		*last = time.Now()
+	}
+	if g.SignIn != "" {
+		if ok, err := s.cfg.SignedIn(l.App, g.User, g.SignIn); !ok && err == nil { // as in checkMayRead
+			return errURLRevoked
+		}
 	}
 	switch {
 	case g.Backend:

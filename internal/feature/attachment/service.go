@@ -68,6 +68,8 @@ type Config struct {
 	Revoked func(app, user string) time.Time
 	// ErasedAfter is retention.Service.ErasedAfter.
 	ErasedAfter func(ctx context.Context, app, user string, since time.Time) bool
+	// SignedIn is signin.Service.SignedIn.
+	SignedIn func(app, user, id string) (bool, error)
 	// CheckIssuerKey is edge.CheckIssuerKey for the issuers of an app.
 	CheckIssuerKey func(app directory.App, reference string) error
 

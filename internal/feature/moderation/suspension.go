@@ -60,7 +60,8 @@ func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.SuspendUser
 	if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "suspending users"); err != nil {
 		return none, err
 	}
-	record := directory.NewSuspension(a.User, s.cfg.Cluster.Now().UnixMilli(), a.Undo)
+	at := max(s.cfg.Cluster.Now().UnixMilli(), s.cfg.Cluster.State().SignedOutAt(a.App, a.User)+1) // only a newer time ends sign-ins
+	record := directory.NewSuspension(a.User, at, a.Undo)
 	if err := s.change(ctx, p, directory.Suspensions{App: a.App, Users: []directory.Suspension{record}, Force: true}); err != nil {
 		return none, err
 	}

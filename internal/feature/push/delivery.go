@@ -49,6 +49,12 @@ func (s *Service) deliver(job delivery) (r report) {
 	defer s.origins.release(job.ticket)
 	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), job.ticket.key.app)
 	defer cancel()
+	if ended, err := s.signedOut(job.inbox.ID, job.device); ended || err != nil {
+		if ended {
+			s.removeGone(ctx, job.inbox.ID.App, ownerOf(job.inbox.ID), job.device)
+		}
+		return report{failed: true, ended: time.Now()}
+	}
 	for _, m := range job.messages {
 		<-m.ready
 		if m.empty || s.suspended(job.inbox.ID) {
@@ -166,12 +172,16 @@ func (s *Service) send(ctx context.Context, credentials provider.Credentials, d 
 		s.cfg.Failures.Record(failures.Push, n.App, d.Provider, "")
 		return result
 	case provider.Gone:
-		ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
-		defer cancel()
-		if err := s.remove(ctx, n.App, n.User, d); err != nil {
-			s.cfg.Log.Debug("cannot remove a push device that is gone", "app", n.App, "err", err)
-		}
+		s.removeGone(ctx, n.App, n.User, d)
 	}
 	s.cfg.Log.Debug("a push notification was not accepted", "app", n.App, "provider", d.Provider, "outcome", result.Outcome, "reason", result.Reason)
 	return result
+}
+
+func (s *Service) removeGone(ctx context.Context, app, user string, d device) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	if err := s.remove(ctx, app, user, d); err != nil {
+		s.cfg.Log.Debug("cannot remove a push device that is gone", "app", app, "err", err)
+	}
 }

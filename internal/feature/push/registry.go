@@ -77,6 +77,7 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 	if d.Device, err = provider.NewDevice(a.Registration, s.cfg.Cluster.Now().UTC()); err != nil {
 		return none, wire.Errorf(wire.CodeBadRequest, "cannot register device %q: %v", a.Device, err)
 	}
+	d.SignIn = p.SignIn
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	settings, err := s.enabledSettings(ctx, p.App)
@@ -197,9 +198,20 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.PushDevicesArg
 	}
 	devices, err := s.devices(ctx, p.App, user, settings.DeviceKey)
 	for _, d := range usable(devices) {
-		list.Devices = append(list.Devices, d.Describe(d.name))
+		if ended, _ := s.signedOut(inboxOf(p.App, user), d); !ended {
+			list.Devices = append(list.Devices, d.Describe(d.name))
+		}
 	}
 	return list, err
+}
+
+// signedOut reports whether the sign-in that registered a device has ended.
+func (s *Service) signedOut(inbox room.ID, d device) (bool, error) {
+	if d.SignIn == "" {
+		return false, nil
+	}
+	ok, err := s.cfg.SignedIn(inbox.App, ownerOf(inbox), d.SignIn)
+	return !ok && err == nil, err
 }
 
 // RemoveDevices removes all devices of a user whose sessions are revoked.
@@ -225,7 +237,11 @@ func (s *Service) OtherDevices(group uint32, inbox room.ID) (others []hook.Devic
 	decrypter := s.cfg.Keys.Decrypter(inbox)
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { devices = localDevices(r, decrypter.Decode, inbox, settings.DeviceKey) })
 	for _, d := range slices.DeleteFunc(devices, func(d device) bool { return d.Provider != provider.Other }) {
-		others = append(others, hook.Device{ID: d.name, Address: d.Address})
+		if ended, err := s.signedOut(inbox, d); err != nil {
+			return nil, err
+		} else if !ended {
+			others = append(others, hook.Device{ID: d.name, Address: d.Address})
+		}
 	}
 	return others, cmp.Or(err, decrypter.Err())
 }

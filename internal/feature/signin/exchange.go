@@ -15,6 +15,8 @@ import (
 const (
 	// deviceIdleLife is how long an unused device stays signed in.
 	deviceIdleLife = 90 * 24 * time.Hour
+	// copyLife is how long after a device's last recorded use a cut-off copy of its inbox admits it.
+	copyLife = 7 * 24 * time.Hour
 	// useInterval is how often the use of a device is written to its record.
 	useInterval = 24 * time.Hour
 	// loginRepeatWindow is how long the device of a single sign-on can repeat its first request.
@@ -25,6 +27,8 @@ const (
 
 // ErrEnded refuses a device for good.
 var ErrEnded = wire.Errorf(wire.CodeUnauthenticated, "this device was signed out: sign in again")
+
+var errSuspended = wire.Errorf(wire.CodeForbidden, "the user is suspended from this app")
 
 // The refusals of an invitation. The page tells them apart by their codes.
 var (
@@ -108,6 +112,9 @@ func (s *Service) writeUse(ctx context.Context, rec record) error {
 
 // exchange returns a token for a device secret.
 func (s *Service) exchange(ctx context.Context, c code) (string, error) {
+	if s.cfg.CheckUser(c.app, c.user) != nil {
+		return "", errSuspended
+	}
 	unlock, err := s.lock(ctx, c.ref)
 	if err != nil {
 		return "", err
@@ -157,14 +164,17 @@ func (s *Service) readDevice(ctx context.Context, c code) (rec record, readOnly 
 	err = retries.Do(ctx, func() (err error) {
 		if rec, err = s.readOne(ctx, c.ref, true); err != nil && s.cfg.Router.RoomCutOff(c.inbox()) {
 			rec, _ = s.readOne(ctx, c.ref, false)
-			if readOnly = matches(); readOnly { // a replica that lacks the device may only be behind
+			recent := s.cfg.Cluster.Clock.Latest().Sub(time.UnixMilli(rec.Used)) < copyLife
+			if readOnly = matches() && (recent || s.revoked(rec)); readOnly { // a replica that lacks the device may only be behind
 				return nil
 			}
 		}
 		return err
 	})
 	if err == nil && (!matches() || !s.valid(rec)) {
-		err = ErrEnded
+		if err = ErrEnded; !readOnly && matches() && s.revoked(rec) {
+			_ = s.remove(ctx, c.ref) // the directory does not keep the reason for ever
+		}
 	}
 	return rec, readOnly, err
 }

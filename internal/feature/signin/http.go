@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"strconv"
 	"strings"
 	"sync"
 	"unicode"
@@ -44,7 +45,7 @@ var (
 // makes a device give up.
 var statuses = map[*wire.Error]int{
 	errBadRequest: http.StatusBadRequest, errNoAction: http.StatusNotFound, errTooOften: http.StatusTooManyRequests,
-	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized,
+	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized, errSuspended: http.StatusUnauthorized,
 	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
 }
 
@@ -103,8 +104,11 @@ func (s *Service) admit(r *http.Request, secret string) (code, error) {
 		return code{}, err
 	}
 	c, genuine := s.parse(secret)
+	_, knownApp := s.cfg.Cluster.State().App(c.app)
 	switch from, _ := netip.ParseAddrPort(r.RemoteAddr); {
-	case genuine && s.bySecret.allow(secret):
+	case !knownApp && c.app != "" && s.cfg.Cluster.AtSite():
+		return c, wire.Errorf(wire.CodeUnavailable, "this site does not serve the app: use another node")
+	case genuine && s.bySecret.allow(secret+strconv.FormatBool(r.PathValue("action") == "end")): // a copy of the secret must not prevent its end
 		return c, nil
 	case !genuine && s.byAddress.allow(from.Addr().String()):
 		return c, errInvalid

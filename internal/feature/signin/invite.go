@@ -87,7 +87,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 	defer context.AfterFunc(request, cancel)()
 	c := code{ref{i.App, i.User, rand.Text()[:idLength]}, rand.Text()}
 	rec = record{
-		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1),
+		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: s.cfg.Cluster.Now().UnixMilli(), Seen: s.signedOutAt(c.ref),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),
 		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
 	}
@@ -96,11 +96,16 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 			return "", rec, err
 		}
 	}
+	if i.Home != "" { // a refused invitation must not move the user
+		if records, _, _ := s.read(ctx, ref{app: i.App, user: i.User}, false); s.full(records, rec) {
+			return "", rec, errFull
+		}
+	}
 	if err := patient.Do(ctx, func() error { return s.setHome(ctx, i) }); err != nil {
 		return "", rec, err
 	}
-	err = patient.Do(ctx, func() error {
-		if err := s.makeSpace(ctx, c.ref); err != nil {
+	err = patient.Do(ctx, func() (err error) {
+		if rec.Epoch, err = s.makeSpace(ctx, rec); err != nil {
 			return err
 		}
 		if err := s.write(ctx, rec); err != errChanged { // only an earlier attempt can have used the ID
@@ -147,15 +152,25 @@ func (s *Service) setHome(ctx context.Context, i Invitation) error {
 	return err
 }
 
+var errFull = wire.Errorf(wire.CodeTooMany, "the user has %d devices, which is the limit: sign one out first", room.MaxSignIns)
+
+// full reports whether next would displace a device. Only the user's own login may do that.
+func (s *Service) full(records []record, next record) bool {
+	return next.Provider == "" && len(records) >= room.MaxSignIns && !slices.ContainsFunc(records, func(rec record) bool { return rec.Used == 0 || !s.valid(rec) })
+}
+
 // makeSpace removes one sign-in of a user who is at the limit: one that has ended, or else the oldest
-// invitation, or else the device that has been idle longest.
-func (s *Service) makeSpace(ctx context.Context, next ref) error {
-	records, err := s.read(ctx, ref{app: next.app, user: next.user}, true)
-	if records = slices.DeleteFunc(records, func(rec record) bool { return rec.ref == next }); len(records) < room.MaxSignIns {
-		return err
+// invitation, or else the device that has been idle longest. It returns the inbox's epoch.
+func (s *Service) makeSpace(ctx context.Context, next record) (epoch uint64, _ error) {
+	records, epoch, err := s.read(ctx, ref{app: next.app, user: next.user}, true)
+	if records = slices.DeleteFunc(records, func(rec record) bool { return rec.ref == next.ref }); len(records) < room.MaxSignIns {
+		return epoch, err
+	}
+	if s.full(records, next) {
+		return epoch, errFull
 	}
 	if i := slices.IndexFunc(records, func(rec record) bool { return !s.valid(rec) }); i >= 0 {
-		return s.remove(ctx, records[i].ref)
+		return epoch, s.remove(ctx, records[i].ref)
 	}
-	return s.remove(ctx, slices.MinFunc(records, func(a, b record) int { return cmp.Compare(a.Used, b.Used) }).ref)
+	return epoch, s.remove(ctx, slices.MinFunc(records, func(a, b record) int { return cmp.Compare(a.Used, b.Used) }).ref)
 }

@@ -25,7 +25,7 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.SignInsArgs) (
 	if err != nil {
 		return nil, err
 	}
-	records, err := s.read(ctx, r, true)
+	records, _, err := s.read(ctx, r, true)
 	list := []admin.SignIn{}
 	for _, rec := range records {
 		if s.valid(rec) {
@@ -44,12 +44,17 @@ func (s *Service) end(ctx context.Context, p relay.Peer, a admin.EndSignInArgs) 
 	if r.id = a.ID; len(r.id) != idLength {
 		return false, wire.Errorf(wire.CodeBadRequest, "invalid sign-in ID %.40q: must have %d characters", a.ID, idLength)
 	}
+	if s.cfg.Router.RoomCutOff(r.inbox()) {
+		e := wire.AsError(s.errCutOff(r))
+		e.Message += ", or disconnect the user, which signs out all of their devices"
+		return false, e
+	}
 	return s.removeIf(ctx, r, func(record) bool { return true })
 }
 
 // removeIf removes the matching ones among the records that r selects. It creates no inbox.
 func (s *Service) removeIf(ctx context.Context, r ref, match func(record) bool) (found bool, _ error) {
-	records, err := s.read(ctx, r, true)
+	records, _, err := s.read(ctx, r, true)
 	errs := make([]error, len(records))
 	var removals sync.WaitGroup
 	for i, rec := range records {

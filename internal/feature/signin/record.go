@@ -28,40 +28,59 @@ type record struct {
 	Provider string `json:"provider,omitzero"` // encrypted with code.providerKey
 	// Undated means that Created may be too early, because the node doubted its time.
 	Undated bool `json:"undated,omitzero"`
+	// Seen is the result of signedOutAt at its creation. Any newer sign-out ends it, whatever the clocks say.
+	Seen int64 `json:"seen,omitzero"`
+	// Epoch is that of the inbox. A recovery with data loss ends the sign-in, because it may have lost a sign-out.
+	Epoch uint64 `json:"epoch"`
 
 	ref
 	version uint64 // the seq of its event; 0 if it is not stored
 }
 
-// read returns the records that r selects, oldest first.
-func (s *Service) read(ctx context.Context, r ref, linearizable bool) (records []record, _ error) {
+// read returns the records that r selects, oldest first, and the epoch of their inbox.
+func (s *Service) read(ctx context.Context, r ref, linearizable bool) (records []record, epoch uint64, _ error) {
 	if err := s.checkReady(); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
+	linearizable = linearizable || s.atRemovedSite(r)
 	if linearizable && s.cfg.Router.RoomCutOff(r.inbox()) {
-		return nil, s.errCutOff(r)
+		return nil, 0, s.errCutOff(r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	events, err := s.cfg.Router.Records(ctx, r.app, r.user, room.RecordSignIns, r.id, linearizable)
+	events, page, err := s.cfg.Router.RecordsWithPage(ctx, r.app, r.user, room.RecordSignIns, r.id, linearizable)
+	if page.GetBarred() {
+		return nil, 0, errNotOwnUser
+	}
 	for _, e := range events {
-		rec, err := s.decode(r, e)
+		rec, err := s.decode(r, e, page.Epoch)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		records = append(records, rec)
 	}
 	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.Created, b.Created) })
-	return records, err
+	return records, page.GetEpoch(), err
 }
 
-func (s *Service) decode(r ref, e room.Event) (record, error) {
+var errNotOwnUser = wire.Errorf(wire.CodeForbidden, "this limited site is not the user's home: use another node")
+
+// atRemovedSite reports whether an inbox is in a removed site's group, whose copy counts only once it has a leader.
+func (s *Service) atRemovedSite(r ref) bool {
+	site, _ := s.cfg.Cluster.State().SiteOfGroup(s.cfg.Router.LikelyGroup(r.inbox()))
+	return site.Removed != 0
+}
+
+// decode leaves a record of another key or epoch empty, which means that it has ended.
+func (s *Service) decode(r ref, e room.Event, epoch uint64) (record, error) {
 	rec := record{ref: ref{r.app, r.user, e.Detail.Subject}, version: e.Seq}
 	value, known := strings.CutPrefix(e.Content, recordVersion)
 	if !known && e.Content != "" {
 		return rec, wire.Errorf(wire.CodeNewerFormat, "a sign-in has the unknown format %.2q", e.Content)
 	}
-	decrypt(s.key(rec.ref, "record"), value, &rec) // a record of another key stays empty, and so has ended
+	if stored := rec; decrypt(s.recordKey(rec.ref), value, &stored) && stored.Epoch == epoch {
+		return stored, nil
+	}
 	return rec, nil
 }
 
@@ -75,7 +94,7 @@ func (s *Service) errCutOff(r ref) error {
 
 // readOne returns the zero record if there is none.
 func (s *Service) readOne(ctx context.Context, r ref, linearizable bool) (record, error) {
-	records, err := s.read(ctx, r, linearizable)
+	records, _, err := s.read(ctx, r, linearizable)
 	if len(records) == 0 {
 		return record{}, err
 	}
@@ -86,7 +105,7 @@ func (s *Service) readOne(ctx context.Context, r ref, linearizable bool) (record
 var errChanged = wire.Errorf(wire.CodeUnavailable, "the sign-in has just changed").After(cluster.RetryDelay)
 
 func (s *Service) write(ctx context.Context, rec record) error {
-	value := recordVersion + encrypt(s.key(rec.ref, "record"), rec)
+	value := recordVersion + encrypt(s.recordKey(rec.ref), rec)
 	_, err := s.cfg.Router.SendWait(ctx, room.PutRecord(rec.app, rec.user, room.RecordSignIns, rec.id, value).IfVersion(rec.version))
 	if wire.Code(err) == wire.CodeConflict {
 		return errChanged
@@ -97,7 +116,7 @@ func (s *Service) write(ctx context.Context, rec record) error {
 // pushPrefix and the ID of a sign-in name its push device.
 const pushPrefix = "sign-in-"
 
-// remove also ends the device's notifications, which show the text of messages.
+// remove also deletes the web chat's push device. Package push deletes others at their next notification.
 func (s *Service) remove(ctx context.Context, r ref) error {
 	if _, err := s.cfg.Router.SendWait(ctx, room.PutRecord(r.app, r.user, room.RecordDevices, pushPrefix+r.id, "")); err != nil {
 		return err
@@ -106,7 +125,7 @@ func (s *Service) remove(ctx context.Context, r ref) error {
 	return err
 }
 
-// signedOutAt returns the time up to which a user's sign-ins have ended, even if their records remain.
+// signedOutAt returns the time of a user's last sign-out, which counts even if the records remain.
 func (s *Service) signedOutAt(r ref) int64 {
 	return max(s.cfg.Cluster.State().SignedOutAt(r.app, r.user), s.cfg.Revoked(r.app, r.user).UnixMilli(), s.queuedSignOut(r))
 }
@@ -114,7 +133,7 @@ func (s *Service) signedOutAt(r ref) int64 {
 // revoked is also true for the zero record.
 func (s *Service) revoked(rec record) bool {
 	state := s.cfg.Cluster.State()
-	return rec.Created == 0 || rec.Created <= s.signedOutAt(rec.ref) || state.Leaked(rec.app, rec.Signer) || state.Leaked(directory.SystemApp, rec.Signer)
+	return rec.Created == 0 || rec.Seen < s.signedOutAt(rec.ref) || state.Leaked(rec.app, rec.Signer) || state.Leaked(directory.SystemApp, rec.Signer)
 }
 
 // valid reports whether a sign-in can be used. A clock that may have jumped ahead signs no device out.

@@ -48,6 +48,11 @@ func (s *Service) key(r ref, purpose string) []byte {
 	return derive(s.cfg.Keyring.ObjectNames(), "starling sign-in", purpose, r.app, app.ID, r.user, r.id)
 }
 
+// recordKey changes when a site of the app is stolen.
+func (s *Service) recordKey(r ref) []byte {
+	return s.key(r, "record"+s.cfg.Cluster.State().SignInSalt(r.app))
+}
+
 // checkReady returns an error until the results of key are right.
 func (s *Service) checkReady() error {
 	if c := s.cfg.Cluster; c.State().Version() == 0 || c.AtSite() && !s.cfg.Keyring.HasShare() {

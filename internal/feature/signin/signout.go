@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strconv"
@@ -18,6 +19,8 @@ import (
 const (
 	// signOutTimeout limits one attempt to remove a user's records.
 	signOutTimeout = 2 * time.Second
+	// lookupTimeout limits the time by which RevocationLife delays a revocation.
+	lookupTimeout = 250 * time.Millisecond
 	// signOutRetryDelay is the pause between two attempts.
 	signOutRetryDelay = 5 * time.Second
 )
@@ -28,9 +31,9 @@ func (s *Service) SignOutUser(ctx context.Context, app, user string) error {
 		return nil
 	}
 	r := ref{app: app, user: user}
-	at := max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(r))
-	if s.removeUpTo(ctx, r, math.MaxInt64) == nil {
-		return nil
+	at := cmp.Or(s.signedOutAt(r), s.cfg.Cluster.Now().UnixMilli())
+	if err := s.removeUpTo(ctx, r, math.MaxInt64); err == nil || err == errNotOwnUser {
+		return err
 	}
 	if err := s.cfg.Local.Update(localstore.SignOut.Key(app, user), func(string) (string, error) { return strconv.FormatInt(at, 10), nil }); err != nil {
 		return err
@@ -43,13 +46,17 @@ func (s *Service) SignOutUser(ctx context.Context, app, user string) error {
 }
 
 // RevocationLife returns how long the directory must keep a user's revocation for the sake of sign-ins.
-// It is 0 unless the inbox may be out of reach for long.
-func (s *Service) RevocationLife(app, user string) time.Duration {
-	c, inbox := s.cfg.Cluster, ref{app: app, user: user}.inbox()
-	if a, _ := c.State().App(app); !a.ChatPage || !c.Supports(directory.LevelDerivedLists) {
+// If the user may have any, it outlasts them, because the removal of their records can fail.
+func (s *Service) RevocationLife(ctx context.Context, app, user string) time.Duration {
+	c, r := s.cfg.Cluster, ref{app: app, user: user}
+	if app == directory.SystemApp || !c.Supports(directory.LevelDerivedLists) {
 		return 0
 	}
-	if c.RemoteSite(s.cfg.Router.LikelyGroup(inbox)) == "" && !s.cfg.Router.RoomCutOff(inbox) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	records, _, err := s.read(ctx, r, false)
+	unsure := err != nil || c.RemoteSite(s.cfg.Router.LikelyGroup(r.inbox())) != "" || s.cfg.Router.RoomCutOff(r.inbox())
+	if a, _ := c.State().App(app); len(records) == 0 && !(unsure && a.ChatPage) {
 		return 0
 	}
 	return deviceIdleLife + maxInvitationLife
@@ -58,7 +65,7 @@ func (s *Service) RevocationLife(app, user string) time.Duration {
 func (s *Service) removeUpTo(ctx context.Context, r ref, at int64) error {
 	ctx, cancel := context.WithTimeout(ctx, signOutTimeout)
 	defer cancel()
-	_, err := s.removeIf(ctx, r, func(rec record) bool { return rec.Created <= at })
+	_, err := s.removeIf(ctx, r, func(rec record) bool { return rec.Seen < at })
 	return err
 }
 

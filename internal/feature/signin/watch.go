@@ -16,8 +16,8 @@ import (
 const (
 	// watchDelay spares short API calls a subscription to the inbox.
 	watchDelay = 250 * time.Millisecond
-	// watchRetryDelay is the pause after a subscription has failed.
-	watchRetryDelay = time.Second
+	// watchRetryDelay is the pause after a subscription has failed. It doubles up to watchSlowestRetry.
+	watchRetryDelay, watchSlowestRetry = time.Second, 16 * time.Second
 )
 
 // SignedIn is edge.Config.SignedIn. A node that is cut off from all replicas of the inbox accepts a
@@ -32,24 +32,30 @@ func (s *Service) SignedIn(app, user, id string) (bool, error) {
 
 func (s *Service) signedIn(ctx context.Context, r ref) (bool, error) {
 	rec, err := s.readOne(ctx, r, false)
-	if err != nil && s.cfg.Router.RoomCutOff(r.inbox()) {
+	if err != nil && s.cfg.Router.RoomCutOff(r.inbox()) && !s.atRemovedSite(r) {
 		return true, nil
 	}
 	if rec.version == 0 { // the nearest replica may be behind
 		rec, err = s.readOne(ctx, r, true)
 	}
-	return !s.revoked(rec), err
+	return s.valid(rec), err
 }
 
 // Watch is edge.Config.WatchSignIn.
 func (s *Service) Watch(app, user, id string, ended func()) (stop func()) {
 	ctx, cancel := context.WithCancel(s.cfg.Tasks.Context())
 	s.cfg.Tasks.Go(func() {
-		for backoff.Sleep(ctx, watchDelay); ctx.Err() == nil; backoff.Sleep(ctx, watchRetryDelay) {
+		backoff.Sleep(ctx, watchDelay)
+		for failures := 0; ctx.Err() == nil; failures++ {
+			began := time.Now()
 			if s.awaitEnd(ctx, ref{app, user, id}) == nil {
 				ended()
 				return
 			}
+			if time.Since(began) > watchSlowestRetry {
+				failures = 0
+			}
+			backoff.Sleep(ctx, backoff.Jitter(backoff.Exponential(watchRetryDelay, watchSlowestRetry, failures)))
 		}
 	})
 	return cancel
@@ -73,7 +79,7 @@ func (s *Service) awaitEnd(ctx context.Context, r ref) error {
 		}
 		return errChanged
 	}
-	if rec, err := s.decode(r, page.Events[0].Room()); err != nil || s.revoked(rec) {
+	if rec, err := s.decode(r, page.Events[0].Room(), page.Epoch); err != nil || s.revoked(rec) {
 		return err
 	}
 	subscription, err := s.cfg.Hub.Follow(r.inbox(), page.HeadSeq)
@@ -96,10 +102,11 @@ func (r ref) isRemoval(event []byte) bool {
 	return err == nil && e.Detail != nil && e.Detail.Key == room.RecordSignIns && e.Detail.Subject == r.id && e.Content+e.Removed == ""
 }
 
-// directoryChanged has all watched sign-ins checked anew when a key is marked as leaked.
+// directoryChanged has all watched sign-ins checked anew when a key is marked as leaked or a site as stolen.
 func (s *Service) directoryChanged(a dirsync.Applied) {
 	for _, app := range a.New.Apps() {
-		if slices.ContainsFunc(app.DeletedKeys, func(k directory.DeletedKey) bool { return k.Leaked && !a.Old.Leaked(app.Name, k.Fingerprint) }) {
+		stolen := a.New.SignInSalt(app.Name) != a.Old.SignInSalt(app.Name)
+		if stolen || slices.ContainsFunc(app.DeletedKeys, func(k directory.DeletedKey) bool { return k.Leaked && !a.Old.Leaked(app.Name, k.Fingerprint) }) {
 			s.mu.Lock()
 			s.leak()
 			s.untilLeak, s.leak = context.WithCancel(context.Background())

@@ -117,8 +117,8 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 // revoke has all reachable nodes enforce a new revocation, and returns it with the number of sessions
 // that they closed.
 func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool) (r peerop.SessionRevocation, closed int) {
+	life := max(s.cfg.TokenLife, s.cfg.SignIns.RevocationLife(ctx, app, user))
 	now := s.cfg.Cluster.Clock.Latest()
-	life := max(s.cfg.TokenLife, s.cfg.SignIns.RevocationLife(app, user))
 	if app == directory.SystemApp {
 		life = max(life, systemRevocationLife)
 	}
@@ -133,6 +133,11 @@ func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool
 	}
 	if s.cfg.Cluster.AtSite() && s.cfg.LastIssued().After(now) { // the site's clock is slow
 		now = s.cfg.LastIssued()
+	}
+	// Only a newer revocation ends the sign-ins since the last one, whose node's clock may have been ahead.
+	next := time.UnixMilli(max(s.cfg.Cluster.State().SignedOutAt(app, user), s.Expelled(app, user).UnixMilli()) + 1)
+	if next.After(now) && next.Sub(now) < 2*edge.SiteClockSkew {
+		now = next
 	}
 	until := now.Add(life + 2*wire.ClockSkew)
 	r = peerop.SessionRevocation{Expelled: directory.Expel(app, user, now.UnixMilli(), until.UnixMilli()), ID: rand.Text(), By: by}

@@ -19,7 +19,7 @@ import (
 // identity returns the rights with which a session acts in an app, or in the cluster if app is empty.
 // Inside an app, operators and its administrators have the rights of its backend.
 func (c *Console) identity(s session, app string) (edge.Identity, error) {
-	id := edge.Identity{App: cmp.Or(app, s.App), User: userOf(s.Name), Lacks: grant.Scope(s.Lacks)}
+	id := edge.Identity{App: cmp.Or(app, s.App), User: userOf(s.Name), Lacks: grant.Scope(s.Lacks), Signer: s.Signer}
 	id.ActAs = id.Lacks&grant.ActAs == 0
 	switch {
 	case id.App == "":
@@ -69,6 +69,9 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 	if err := authorize(s, r.PathValue("service"), method, fields); err != nil {
 		c.audit(s, app, method, fields, err)
 		return err
+	}
+	if method != "CreateInvitation" { // other calls expect a key of their own app
+		s.Signer = ""
 	}
 	inner := r.Clone(r.Context())
 	inner.URL = &url.URL{Path: "/" + r.PathValue("service") + "/" + method}

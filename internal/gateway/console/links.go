@@ -75,7 +75,7 @@ func (c *Console) createLink(_ context.Context, p relay.Peer, a admin.ConsoleLin
 		return info, err
 	}
 	now := c.cfg.Cluster.Clock.Latest()
-	s := session{ID: rand.Text(), Name: a.Name, App: a.App, Role: a.Role, Lacks: uint8(p.Lacks), OperatorKeys: c.keysOf(directory.SystemApp), Created: now.UnixMilli()}
+	s := session{ID: rand.Text(), Name: a.Name, App: a.App, Role: a.Role, Lacks: uint8(p.Lacks), Signer: p.Signer, OperatorKeys: c.keysOf(directory.SystemApp), Created: now.UnixMilli()}
 	if err := c.checkRole(s); err != nil {
 		return info, err
 	}

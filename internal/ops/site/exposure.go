@@ -24,10 +24,12 @@ func (s *Service) exposures(state *directory.State, site directory.Site) []admin
 		data = append(data, admin.Exposure{App: name, What: "the rooms, inboxes and files at the site, and the other rooms and files that were read there"})
 		if site.Limited {
 			secrets = append(secrets, s.contentKeysOf(app)...)
+			secrets = append(secrets, signInsOf(app, "the devices of the site's users")...)
 			data = append(data, admin.Exposure{App: name, What: "its settings and profiles, and whatever the site's users could read"})
 			continue
 		}
 		secrets = append(secrets, s.secretsOf(app)...)
+		secrets = append(secrets, signInsOf(app, "all of the app's devices")...)
 		data = append(data, admin.Exposure{App: name, What: "its settings, profiles, bots, functions and knowledge bases"})
 	}
 	for _, name := range site.DeletedApps {
@@ -41,6 +43,13 @@ func (s *Service) exposures(state *directory.State, site directory.Site) []admin
 	return slices.Concat(secrets, []admin.Exposure{
 		{What: "the key of the site's web certificate", Action: "revoke the certificate, or remove the site's local CA from all devices"},
 	}, data, []admin.Exposure{{What: "the names and addresses of the cluster's nodes"}})
+}
+
+func signInsOf(app directory.App, ended string) []admin.Exposure {
+	if !app.ChatPage {
+		return nil
+	}
+	return []admin.Exposure{{App: app.Name, What: "the right to invite users, so " + ended + " are signed out", Action: "edge-node apps invite " + app.Name + " USER..."}}
 }
 
 func (s *Service) contentKeysOf(app directory.App) []admin.Exposure {

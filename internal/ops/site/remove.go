@@ -3,6 +3,7 @@ package site
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"slices"
 
 	"github.com/starling-im/starling/api/admin"
@@ -26,6 +27,9 @@ func (s *Service) remove(ctx context.Context, p relay.Peer, a admin.RemoveSiteAr
 	nodes := state.SiteNodes(site.Name)
 	removal := directory.SiteRemoval{
 		Name: site.Name, Successor: cmp.Or(a.Successor, site.Successor, regionOfCopy(state, site), s.cfg.Cluster.Region), Stolen: a.Stolen,
+	}
+	if a.Stolen && s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+		removal.SignInSalt = rand.Text()
 	}
 	if a.Force || a.Stolen || len(nodes) == 0 {
 		removal.At, nodes = s.cfg.Cluster.Now().UnixMilli(), nil

@@ -52,6 +52,8 @@ type Device struct {
 	Registered  time.Time `json:"registered"`
 	ThreadBadge bool      `json:"thread_badge,omitzero"`
 	Topic       string    `json:"topic,omitempty"`
+	// SignIn is the ID of the sign-in that registered the device, and with which it ends.
+	SignIn string `json:"sign_in,omitempty"`
 }
 
 // NewDevice returns the device that a client registers, or what is wrong with it.
