@@ -49,12 +49,14 @@ func newAppBackend(t *testing.T, data string) *appBackend {
 }
 
 // mint adds the app and a lifetime to the claims, and signs them.
-func (b *appBackend) mint(claims object) string {
+func (b *appBackend) mint(claims object) string { return b.mintFor(time.Hour, claims) }
+
+func (b *appBackend) mintFor(life time.Duration, claims object) string {
 	encode := func(part object) string {
 		text, _ := json.Marshal(part) // strings and numbers
 		return base64.RawURLEncoding.EncodeToString(text)
 	}
-	claims["app"], claims["iat"], claims["exp"] = b.app, time.Now().Unix(), time.Now().Add(time.Hour).Unix()
+	claims["app"], claims["iat"], claims["exp"] = b.app, time.Now().Unix(), time.Now().Add(life).Unix()
 	signed := encode(object{"alg": "HS256", "typ": "JWT", "kid": b.keyID}) + "." + encode(claims)
 	mac := hmac.New(sha256.New, []byte(b.secret))
 	mac.Write([]byte(signed))

@@ -1,8 +1,10 @@
 import { useEffect, useState } from 'preact/hooks'
+import { sessionStore } from './storage'
 
 /** Goes to the identity provider, which returns to this view of the page. */
 function start(): void {
   const route = location.hash.startsWith('#/') ? location.hash : '' // any other fragment may hold a secret
+  sessionStore.setItem('began login', 'true') // see invitationOf
   location.assign(`sso/start?return=${encodeURIComponent(new URL('.', location.href) + location.search + route)}`)
 }
 

@@ -134,11 +134,22 @@ function save(account: Account): void {
   if (sameUser(account, shared)) onDevice.write({ ...account, stay: shared?.stay })
 }
 
+/** Returns another user who would lose a device secret if this one signed in. */
+export const displacedUser = (user: string, app?: string): string | undefined =>
+  [inTab.read(), onDevice.read()].find((saved) => saved?.secret && !sameUser(saved, { user, app: app ?? saved.app }))?.user
+
+/** Adds the user's saved secret to the account of a token link, unless that secret has ended. */
+export async function withSavedSecret(account: Account): Promise<Account> {
+  const secret = [onDevice.read(), inTab.read()].find((saved) => sameUser(saved, account))?.secret
+  const usable = secret && (await exchangeSecret(secret).catch((error: StarlingError) => error.retryable))
+  return usable ? { ...account, secret } : account
+}
+
 /** Removes what another user has left in this tab or on the device. Call it when a link has been verified. */
 export async function replaceUser(next: Account): Promise<void> {
   const [own, shared] = [inTab.read(), onDevice.read()]
-  // Its secret is about to be overwritten.
-  if (shared?.secret && shared.secret !== next.secret) endSecret(shared.secret)
+  // These secrets are about to be overwritten.
+  for (const secret of new Set([own?.secret, shared?.secret])) if (secret && secret !== next.secret) void endSecret(secret)
   if (isVerified(own) && !sameUser(own, next)) await erase(own, false)
   if (!isVerified(shared) || sameUser(shared, next)) return
   onDevice.write()
@@ -186,7 +197,7 @@ async function leave(account: Account): Promise<void> {
   // This tab may have created a new cache while it was starting. Keep it if the user has signed in again since.
   if (!sameUser(account, onDevice.read())) await eraseMessages(account, true)
   await erase(account, false)
-  if (account.secret) endSecret(account.secret)
+  if (account.secret) await endSecret(account.secret)
   location.replace(location.pathname)
 }
 

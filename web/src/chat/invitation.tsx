@@ -1,12 +1,10 @@
 import { type ReactNode, useEffect, useState } from 'react'
 import { localStore } from '../storage'
 import type { Account } from './account'
-import { signInPath } from './secret'
+import { post } from './secret'
 import { SignIn } from './signin'
 import { say } from './words'
 
-/** How long a node may take, in milliseconds. */
-const timeout = 20_000
 const nonceKey = 'invitation nonce'
 
 const browsers = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrome|CriOS/, Safari: /Safari/ }
@@ -21,13 +19,30 @@ const refusals: Record<string, Refusal> = { conflict: 'invitation-used', token_e
 async function redeem(secret: string): Promise<Account | Refusal> {
   const nonce = localStore.getItem(nonceKey) || crypto.getRandomValues(new BigUint64Array(3)).join('-')
   localStore.setItem(nonceKey, nonce)
-  const body = JSON.stringify({ secret, nonce, device: deviceName() })
-  const response = await fetch(`${signInPath}redeem`, { method: 'POST', body, signal: AbortSignal.timeout(timeout) })
+  const response = await post('redeem', { secret, nonce, device: deviceName() })
   const answer = await response.json()
   if ([400, 401].includes(response.status)) return refusals[answer.code] ?? 'invitation-invalid'
   if (!response.ok) throw new Error(answer.message)
-  localStore.setItem(nonceKey, '')
   return answer
+}
+
+/** Call it once the device's secret is saved. */
+export const forgetNonce = (): void => localStore.setItem(nonceKey, '')
+
+/** Asks before a link, which anyone can send, signs this device's user out. */
+export function ConfirmSwitch({ from, to, onAnswer }: { from: string; to: string; onAnswer(confirmed: boolean): void }): ReactNode {
+  return (
+    <div className="starling starling-placeholder signin">
+      <h1>{say('This link is for another account')}</h1>
+      <p className="starling-hint">{say('It signs {} out on this device, and signs {} in. To go back, you may need a new invitation.', from, to)}</p>
+      <button className="starling-button" onClick={() => onAnswer(false)}>
+        {say('Keep my account')}
+      </button>
+      <button className="starling-link" onClick={() => onAnswer(true)}>
+        {say('Switch account')}
+      </button>
+    </div>
+  )
 }
 
 /** Waits for a click, so that a mail scanner that runs the page does not use the invitation up. */

@@ -8,11 +8,25 @@ import type { ReactElement } from 'react'
 import { language } from '../language'
 import { localStore } from '../storage'
 import { theme } from '../theme'
-import { type Account, cacheOptions, credentialsOf, eraseMessages, isVerified, remember, replaceUser, savedAccount, signIn, signOut, verify } from './account'
+import {
+  type Account,
+  cacheOptions,
+  credentialsOf,
+  displacedUser,
+  eraseMessages,
+  isVerified,
+  remember,
+  replaceUser,
+  savedAccount,
+  signIn,
+  signOut,
+  verify,
+  withSavedSecret,
+} from './account'
 import { App } from './app'
-import { Invitation } from './invitation'
+import { ConfirmSwitch, Invitation, forgetNonce } from './invitation'
 import { unsubscribe } from './notifications'
-import { invitationOf, signInId } from './secret'
+import { invitationOf, invitedUser, signInId } from './secret'
 import { connectOptions } from './servers'
 import { SignIn } from './signin'
 import './style.css'
@@ -22,11 +36,17 @@ const root = document.documentElement
 
 const clearFragment = () => history.replaceState(null, '', location.pathname + location.search)
 
+async function maySwitchTo(user: string, app?: string): Promise<boolean> {
+  const from = displacedUser(user, app)
+  return !from || new Promise((resolve) => show(<ConfirmSwitch from={from} to={user} onAnswer={resolve} />))
+}
+
 /** Waits until the user has accepted the invitation in the address, unless this device has done so before. */
 async function acceptInvitation(): Promise<Account | undefined> {
   const [invitation, own] = [invitationOf(location.hash), signInId(savedAccount()?.secret)]
   if (!invitation) return
   if (own && own === signInId(invitation.code)) return void clearFragment()
+  if (!(await maySwitchTo(invitedUser(invitation.code)))) return void clearFragment()
   return new Promise<Account>((resolve) => show(<Invitation {...invitation} onAccepted={resolve} />)).finally(clearFragment)
 }
 
@@ -38,7 +58,8 @@ async function start(): Promise<void> {
   show(<SignIn state="connecting" />)
   const options = await connectOptions(known.token)
   if (!linked && !savedAccount()) return show(<SignIn state="signed-out" />) // another tab has signed out meanwhile
-  const account = isVerified(known) ? known : await verify(known, options).finally(clearFragment)
+  const account = isVerified(known) ? known : await verify(known, options).then(withSavedSecret).finally(clearFragment)
+  if (linked && !invited && !(await maySwitchTo(account.user, account.app))) return start()
   if (linked) await replaceUser(account)
   const onRefused = async (error: unknown) => {
     // Drafts and unsent messages wait for the user's next sign-in.
@@ -46,7 +67,10 @@ async function start(): Promise<void> {
     refuse(error, () => signOutRefused(account, options))
   }
   const getToken = signIn(account)
-  if (invited) remember(!!invited.stay, false)
+  if (invited) {
+    remember(!!invited.stay, false)
+    forgetNonce()
+  }
   show(<App account={account} options={{ ...options, getToken }} onRefused={onRefused} />)
 }
 
@@ -58,10 +82,12 @@ async function signOutRefused(account: Account, options: Options): Promise<void>
   await signOut(account)
 }
 
+const causedBySuspension = (error: unknown): boolean => isSuspension(error) || (error instanceof Error && causedBySuspension(error.cause))
+
 /** A node's reason is written for operators, so it goes to the console. */
 function refuse(error: unknown, onSignOut?: () => void): void {
   console.warn(error)
-  show(<SignIn state={isSuspension(error) ? 'suspended' : 'refused'} onSignOut={onSignOut} />)
+  show(<SignIn state={causedBySuspension(error) ? 'suspended' : 'refused'} onSignOut={onSignOut} />)
 }
 
 // Release 0.2.0 stored the choices of the emoji picker under other keys.

@@ -1,21 +1,57 @@
 // The requests of a device that has a secret. docs/guide/sign-in.md describes them.
-import { fetchToken } from '@starling-im/client'
+import { StarlingError } from '@starling-im/client'
+import { sessionStore } from '../storage'
 
-export const signInPath = '/v1/sign-in/'
+/** How long a node may take, in milliseconds. */
+const timeouts = { redeem: 20_000, token: 10_000, end: 5000 }
 
 /** Returns the ID that an invitation shares with the device secret that it becomes. */
 export const signInId = (secret?: string): string | undefined => secret?.split('.')[3]
 
-const post = (secret: string) => ({ method: 'POST', body: JSON.stringify({ secret }) })
+/** Returns the user whom an invitation names. Only a node can verify that. */
+export function invitedUser(code: string): string {
+  try {
+    return new TextDecoder().decode(Uint8Array.from(atob(code.split('.')[2]!.replaceAll('-', '+').replaceAll('_', '/')), (c) => c.charCodeAt(0)))
+  } catch {
+    return ''
+  }
+}
 
-export const exchangeSecret = (secret: string): Promise<string> => fetchToken(`${signInPath}token`, post(secret))
+export const post = (action: keyof typeof timeouts, body: object): Promise<Response> =>
+  fetch(`/v1/sign-in/${action}`, { method: 'POST', body: JSON.stringify(body), keepalive: action === 'end', signal: AbortSignal.timeout(timeouts[action]) })
 
-/** The request outlives the page. If it fails, the device stays listed, but nobody has its secret. */
-export const endSecret = (secret: string): void => void fetch(`${signInPath}end`, { ...post(secret), keepalive: true }).catch(console.warn)
+/** Only a node's refusal is final, and its cause is the node's reason. */
+export async function exchangeSecret(secret: string): Promise<string> {
+  try {
+    const response = await post('token', { secret })
+    if (response.ok) return await response.text()
+    const { code, message } = await response.json()
+    if (response.status !== 401) throw new Error(message)
+    throw new StarlingError('unauthenticated', message, { retryable: false, cause: new StarlingError(code, message) })
+  } catch (error) {
+    throw error instanceof StarlingError ? error : new StarlingError('unavailable', String(error), { retryable: true })
+  }
+}
 
-/** Returns the invitation in a link. That of a single sign-on needs no click, because it has never been in a mail. */
+/** A failure is noted for the next page. A later retry would need the secret to stay on the device. */
+export async function endSecret(secret: string): Promise<void> {
+  const response = await post('end', { secret }).catch(() => undefined)
+  sessionStore.setItem('end failed', response?.ok || response?.status === 401 ? '' : 'true')
+}
+
+/** Returns a flag that the previous page has left in this tab, and clears it. */
+function takeFlag(key: string): boolean {
+  const set = !!sessionStore.getItem(key)
+  if (set) sessionStore.setItem(key, '')
+  return set
+}
+
+export const endFailed = takeFlag('end failed')
+const beganLogin = takeFlag('began login')
+
+/** Returns the invitation in a link. It needs no click if it completes a single sign-on that this tab has begun. */
 export function invitationOf(hash: string): { code: string; automatic: boolean } | undefined {
   const params = new URLSearchParams(hash.slice(1))
   const code = (params.get('login') ?? params.get('invite'))?.trim()
-  return code ? { code, automatic: params.has('login') } : undefined
+  return code ? { code, automatic: params.has('login') && beganLogin } : undefined
 }

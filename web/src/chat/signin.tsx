@@ -1,5 +1,6 @@
 import { type ReactNode, useState } from 'react'
 import { useSingleSignOn } from '../sso'
+import { endFailed } from './secret'
 import { say } from './words'
 
 const headings = {
@@ -48,6 +49,11 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
             : 'Open a new sign-in link, or paste it here. The person or service that invited you can give you one.',
         )}
       </p>
+      {state === 'signed-out' && endFailed && (
+        <p className="starling-problem" role="alert">
+          {say('The server did not confirm the sign-out. To be safe, remove this device in the settings on another device, or ask an administrator.')}
+        </p>
+      )}
       {state !== 'suspended' && (
         <form className="starling-inline" onSubmit={submit}>
           <input

@@ -23,6 +23,13 @@ export const say = speaker({
   'This invitation has already been used': '此邀请已被使用',
   'This invitation has expired': '此邀请已过期',
   'This invitation is incomplete or no longer valid': '此邀请不完整或已失效',
+  'This link is for another account': '此链接属于另一个账号',
+  'It signs {} out on this device, and signs {} in. To go back, you may need a new invitation.':
+    '它会在此设备上退出 {}，并登录 {}。如需换回，可能需要新的邀请。',
+  'Keep my account': '保留当前账号',
+  'Switch account': '切换账号',
+  'The server did not confirm the sign-out. To be safe, remove this device in the settings on another device, or ask an administrator.':
+    '服务器未确认退出。为安全起见，请在另一台设备的设置中移除此设备，或联系管理员。',
   'Other devices': '其他设备',
   'Unnamed device': '未命名设备',
   'Unused invitation': '未使用的邀请',
