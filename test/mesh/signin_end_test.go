@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
@@ -71,11 +72,15 @@ func TestSignedInAfterClockReset(t *testing.T) {
 		d := w.signInDesk(0)
 		device := d.redeems(d.invitation(inviteeID, ""))
 		w.stopAll()
-		time.Sleep(2 * oneDay)
+		time.Sleep(58 * time.Minute)
 		w.setClock(w.box, time.Until(time.Unix(600, 0)))
+		w.before = func(s *nodeSetup) { s.Config.Limits = starling.Production } // tokens last an hour
 		w.startEach()
-		w.sendThrough(w.box, w.room, "with the true time")
-		w.signInDesk(0).expectSignedIn(device)
+		d = w.signInDesk(0)
+		d.calls("200", tokenFor(w.t, w.key, time.Minute), "SendMessage", `{"room":"lobby","content":"with the true time"}`)
+		token := d.asks("200", "token", device.Secret)
+		time.Sleep(5 * time.Minute)
+		d.calls("200", token, "ListSignIns", `{"user":"USER"}`)
 	}, "single")
 }
 

@@ -16,7 +16,7 @@ import (
 const (
 	// watchDelay spares short API calls a subscription to the inbox.
 	watchDelay = 250 * time.Millisecond
-	// watchRetryDelay is the pause after a subscription has failed. It doubles up to watchSlowestRetry.
+	// watchRetryDelay is the pause after a subscription has failed. It doubles while the inbox is cut off.
 	watchRetryDelay, watchSlowestRetry = time.Second, 16 * time.Second
 )
 
@@ -45,17 +45,17 @@ func (s *Service) signedIn(ctx context.Context, r ref) (bool, error) {
 func (s *Service) Watch(app, user, id string, ended func()) (stop func()) {
 	ctx, cancel := context.WithCancel(s.cfg.Tasks.Context())
 	s.cfg.Tasks.Go(func() {
+		r := ref{app, user, id}
 		backoff.Sleep(ctx, watchDelay)
 		for failures := 0; ctx.Err() == nil; failures++ {
-			began := time.Now()
-			if s.awaitEnd(ctx, ref{app, user, id}) == nil {
+			if s.awaitEnd(ctx, r) == nil {
 				ended()
 				return
 			}
-			if time.Since(began) > watchSlowestRetry {
+			if !s.cfg.Router.RoomCutOff(r.inbox()) {
 				failures = 0
 			}
-			backoff.Sleep(ctx, backoff.Jitter(backoff.Exponential(watchRetryDelay, watchSlowestRetry, failures)))
+			backoff.Sleep(ctx, backoff.Exponential(watchRetryDelay, watchSlowestRetry, failures))
 		}
 	})
 	return cancel
