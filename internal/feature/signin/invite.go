@@ -87,7 +87,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 	defer context.AfterFunc(request, cancel)()
 	c := code{ref{i.App, i.User, rand.Text()[:idLength]}, rand.Text()}
 	rec = record{
-		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: s.cfg.Cluster.Now().UnixMilli(), Seen: s.signedOutAt(c.ref),
+		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1), Seen: s.signedOutAt(c.ref),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),
 		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
 	}
