@@ -136,7 +136,7 @@ func (a *assembly) buildFeatures() error {
 	}))
 	a.sso = sso.New(sso.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, SignIns: a.signIns, Log: a.log,
-		Transport: a.env.Transport, Outbound: a.outbound.Transport, Reserved: a.isBotOrGuest,
+		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest,
 	})
 	a.buildConversations()
 	a.router.SetPreSend(a.preSendSteps()...)
@@ -250,7 +250,8 @@ func (a *assembly) buildPush() {
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
-		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend, SignedIn: a.signedIn,
+		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
+		SignedIn: func(app, user, id string) (bool, error) { return a.signIns.MayNotify(app, user, id) },
 	})
 	add(a, a.push)
 }

@@ -8,7 +8,9 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 )
@@ -28,8 +30,24 @@ type oidcProvider struct {
 	// accounts has the claims of ID tokens by subject, and under "userinfo" those of that endpoint.
 	accounts map[string]oidcClaims
 	grants   map[string]url.Values
-	// failure, if not 0, is the status of all responses.
+	// failure, if not 0, is the status of all responses under the path failing.
 	failure int
+	failing string
+	// others serves all other hosts.
+	others http.RoundTripper
+}
+
+func (p *oidcProvider) RoundTrip(r *http.Request) (*http.Response, error) {
+	if p.others != nil && "https://"+r.URL.Host != oidcIssuer {
+		return p.others.RoundTrip(r)
+	}
+	response := httptest.NewRecorder()
+	p.ServeHTTP(response, r.Clone(r.Context()))
+	return response.Result(), nil
+}
+
+func (p *oidcProvider) fail(path string, status int) {
+	p.change(func() { p.failing, p.failure = path, status })
 }
 
 func (p *oidcProvider) change(f func()) {
@@ -67,7 +85,7 @@ func (p *oidcProvider) answer(r *http.Request) (int, any) {
 	p.Lock()
 	defer p.Unlock()
 	switch {
-	case p.failure != 0:
+	case p.failure != 0 && strings.HasPrefix(r.URL.Path, p.failing):
 		return p.failure, oidcClaims{"error": "failed", "error_description": oidcSecret}
 	case r.URL.Path == "/token":
 		return p.token(r)

@@ -26,6 +26,7 @@ func TestSSORefusals(t *testing.T) {
 		for _, address := range []string{"https://other.test" + ssoChat, "//other.test" + ssoChat, "https://chat.test@other.test" + ssoChat, ssoOrigin + "/chat/other/", "%"} {
 			w.shows(0, 403, ssoChat+"sso/start?return="+url.QueryEscape(address), "the return address")
 		}
+		ok(t, operatorAt{w.world, "fra-1"}.putBot("helper", "key"))
 		good := realmRoles("staff")
 		good["email"], good["email_verified"] = "Ana@Example.com", true
 		for want, change := range map[string]oidcClaims{
@@ -38,6 +39,7 @@ func TestSSORefusals(t *testing.T) {
 			"no verified email address": {"email_verified": nil, "userinfo": oidcClaims{"email_verified": true}},
 			"may not use this chat":     realmRoles("staffer"),
 			"invalid user ID":           {"email": strings.Repeat("a", 300)},
+			`"helper" is reserved`:      {"email": "helper"},
 			`"console:a" is reserved`:   {"email": "console:a"},
 			`"starling/a" is reserved`:  {"email": "starling/a"},
 		} {

@@ -43,7 +43,7 @@ func withSSO(t *testing.T, regions []string, test func(*testing.T, *ssoWorld)) {
 		w.before = func(s *nodeSetup) {
 			s.ReadClocks = func() (time.Time, time.Time) { return now(), now() }
 			if s.Env.Transport = llmtest.Transport(http.NotFoundHandler()); s.Config.Region != "plant" {
-				s.Env.Transport = llmtest.Transport(&w.provider)
+				s.Env.Transport = &w.provider
 				s.Config.Apps = append(s.Config.Apps, openApp(edge.Key{ID: "operator-1", App: directory.SystemApp, Secret: []byte(strings.Repeat("s", 32))}))
 			}
 		}

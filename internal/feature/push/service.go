@@ -56,7 +56,7 @@ type Config struct {
 
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
 	CheckAddress func(ctx context.Context, url string) error
-	// SignedIn is signin.Service.SignedIn.
+	// SignedIn is signin.Service.MayNotify.
 	SignedIn func(app, user, id string) (bool, error)
 	// AdmitSend is usage.Meter.AdmitSend.
 	AdmitSend func(id room.ID, user string) (done func(error), err error)

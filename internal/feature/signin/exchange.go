@@ -17,6 +17,8 @@ const (
 	deviceIdleLife = 90 * 24 * time.Hour
 	// copyLife is how long after a device's last recorded use a cut-off copy of its inbox admits it.
 	copyLife = 7 * 24 * time.Hour
+	// loginPushLife is how long an unused device of a single sign-on gets notifications. It covers a long weekend.
+	loginPushLife = 4 * 24 * time.Hour
 	// useInterval is how often the use of a device is written to its record.
 	useInterval = 24 * time.Hour
 	// loginRepeatWindow is how long the device of a single sign-on can repeat its first request.
@@ -65,7 +67,7 @@ type Exchange struct {
 }
 
 // ConfirmWith sets the function that approves each Exchange, one at a time for a device on this node.
-// Its result is stored. ErrEnded signs the device out, and after any other error the device retries.
+// ErrEnded signs the device out, and after any other error the device retries. A result with a State is stored.
 // Call it before the node runs.
 func (s *Service) ConfirmWith(confirm func(context.Context, Exchange) (Provider, error)) {
 	s.confirm = confirm
@@ -107,6 +109,9 @@ func (s *Service) redeem(ctx context.Context, invitation code, nonce, name strin
 func (s *Service) writeUse(ctx context.Context, rec record) error {
 	now := s.cfg.Cluster.Now()
 	rec.Used, rec.Expires = now.UnixMilli(), now.Add(deviceIdleLife).UnixMilli()
+	if rec.Provider != "" { // MayNotify uses this clock, which also counts an unconfirmed downtime
+		rec.Used = s.cfg.Cluster.Clock.Latest().UnixMilli()
+	}
 	return s.write(ctx, rec)
 }
 
@@ -139,6 +144,10 @@ func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 	case isEnded(err):
 		_ = s.remove(ctx, c.ref) // otherwise the provider refuses the next exchange too
 	case err != nil:
+		if state, tooLarge := p.encrypt(c); p.State != "" && p != was && tooLarge == nil {
+			rec.Provider = state
+			_ = s.write(ctx, rec) // the device retries anyway
+		}
 	case p != was:
 		if rec.Provider, err = p.encrypt(c); err == nil {
 			err = s.writeUse(ctx, rec)

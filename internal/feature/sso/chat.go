@@ -30,7 +30,13 @@ func (s *Service) ServeChat(w http.ResponseWriter, r *http.Request, app, step st
 		if err != nil {
 			return "", err
 		}
-		code, err := s.cfg.SignIns.Invite(ctx, signin.Invitation{App: app, User: login.User, Home: login.Home, Life: handOverTimeout, Provider: new(stored(login))})
+		invitation := signin.Invitation{App: app, User: login.User, Home: login.Home, Life: handOverTimeout, Provider: new(stored(login))}
+		code, err := s.cfg.SignIns.Invite(ctx, invitation)
+		if err != nil && login.Home != "" {
+			s.cfg.Log.Info("cannot sign a user in with the claimed home; trying without it", "app", app, "err", err)
+			invitation.Home = ""
+			code, err = s.cfg.SignIns.Invite(ctx, invitation)
+		}
 		if view != "" {
 			view = "?room=" + url.QueryEscape(view)
 		}
@@ -54,7 +60,11 @@ func (s *Service) finishChatLogin(ctx context.Context, _ relay.Peer, a peerop.Lo
 	if err != nil {
 		return none, err
 	}
-	login, err := s.admit(p, c, refreshToken)
+	user, err := c.user(p.UserClaim)
+	if err != nil {
+		return none, err
+	}
+	login, err := s.admit(p, c, user, refreshToken)
 	if err != nil {
 		return none, err
 	}
@@ -62,9 +72,8 @@ func (s *Service) finishChatLogin(ctx context.Context, _ relay.Peer, a peerop.Lo
 }
 
 // admit returns the login for fresh claims, if the settings allow the user in.
-func (s *Service) admit(p *provider, c claims, refreshToken string) (peerop.Login, error) {
-	user, err := c.user(p.UserClaim)
-	if err == nil && len(p.Allow) > 0 && !slices.ContainsFunc(p.Allow, c.match) {
+func (s *Service) admit(p *provider, c claims, user, refreshToken string) (_ peerop.Login, err error) {
+	if len(p.Allow) > 0 && !slices.ContainsFunc(p.Allow, c.match) {
 		err = refused("the account %.140q may not use this chat: ask its administrator for access", user)
 	}
 	return peerop.Login{

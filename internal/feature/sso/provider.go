@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
@@ -30,8 +31,12 @@ type provider struct {
 	logins   chan struct{}
 }
 
-func (s *Service) newProvider(_ string, d settings) *provider {
-	p := &provider{settings: d, client: s.clientFor(d.Issuer), logins: make(chan struct{}, maxConcurrentLogins)}
+func (s *Service) newProvider(app string, d settings) *provider {
+	issuer := d.Issuer
+	if !s.cfg.Cluster.AtSite() { // a site cannot check the approval
+		issuer = s.approvedIssuer(app, &d)
+	}
+	p := &provider{settings: d, client: s.clientFor(issuer), logins: make(chan struct{}, maxConcurrentLogins)}
 	p.remote = d.Endpoints.NewProvider(oidc.ClientContext(context.Background(), p.client))
 	p.verifier = p.remote.Verifier(&oidc.Config{ClientID: d.ClientID, Now: s.cfg.Cluster.Clock.Latest})
 	return p
@@ -96,8 +101,11 @@ func (p *provider) redeem(ctx context.Context, a peerop.LoginArgs) (_ claims, re
 	if c.text("nonce") != derive(a, "nonce") {
 		return nil, "", refused("the ID token has the wrong nonce: it belongs to another sign-in")
 	}
-	return c, token.RefreshToken, p.complete(ctx, token, c)
+	return c, token.RefreshToken, p.complete(ctx, token, c, p.UserClaim)
 }
+
+// userRefusals are the error codes that concern one user.
+var userRefusals = []string{"invalid_grant", "access_denied", "interaction_required", "login_required", "consent_required"}
 
 // tokenError describes an error of the token endpoint without its body, which may repeat secrets.
 // The code is forbidden only if the provider has refused the user, and not the client or all requests.
@@ -109,8 +117,8 @@ func tokenError(err error) error {
 	switch status, code := answer.Response.StatusCode, answer.ErrorCode; {
 	case code == "invalid_client" || code == "unauthorized_client" || status == http.StatusUnauthorized && code != "invalid_grant":
 		return wire.Errorf(wire.CodeUnavailable, "the identity provider refuses the client ID or the client secret (%.40q)", code)
-	case status > http.StatusForbidden || code == "" || code == "temporarily_unavailable" || code == "server_error":
-		return wire.Errorf(wire.CodeUnavailable, "the identity provider has failed with HTTP status %d", status)
+	case status > http.StatusForbidden || !slices.Contains(userRefusals, code):
+		return wire.Errorf(wire.CodeUnavailable, "the identity provider has failed with HTTP status %d (%.40q)", status, code)
 	default:
 		return refused("the identity provider has refused the sign-in (%.40q)", code)
 	}
@@ -128,6 +136,8 @@ func (p *provider) verify(ctx context.Context, token *oauth2.Token) (c claims, _
 		err = id.Claims(&c)
 	}
 	switch party := c.text("azp"); {
+	case err != nil && strings.Contains(err.Error(), "fetching keys"): // the error quotes the response
+		return nil, wire.Errorf(wire.CodeUnavailable, "cannot read the identity provider's keys from %s", p.Endpoints.JWKSURL)
 	case err != nil:
 		return nil, refused("the ID token is invalid: %.300s", err.Error())
 	case id.Subject == "":
@@ -139,17 +149,23 @@ func (p *provider) verify(ctx context.Context, token *oauth2.Token) (c claims, _
 }
 
 // complete adds the claims of the UserInfo endpoint if c lacks one that the settings name.
-func (p *provider) complete(ctx context.Context, token *oauth2.Token, c claims) error {
-	wanted := []string{p.UserClaim, p.NameClaim, p.HomeClaim}
+// It fails only if that endpoint is down and c lacks a required claim or one that a rule names.
+func (p *provider) complete(ctx context.Context, token *oauth2.Token, c claims, required ...string) error {
 	for _, m := range p.matches() {
-		wanted = append(wanted, m.Claim)
+		required = append(required, m.Claim)
 	}
-	if p.Endpoints.UserInfoURL == "" || !slices.ContainsFunc(wanted, func(name string) bool { return name != "" && c.text(name) == "" }) {
+	missing := func(name string) bool { return name != "" && c.text(name) == "" }
+	needed := slices.ContainsFunc(required, missing)
+	if p.Endpoints.UserInfoURL == "" || !needed && !slices.ContainsFunc([]string{p.UserClaim, p.NameClaim, p.HomeClaim}, missing) {
 		return nil
 	}
 	var more claims
 	info, err := p.remote.UserInfo(ctx, oauth2.StaticTokenSource(token))
 	if err != nil || info.Subject != c.text("sub") || info.Claims(&more) != nil { // the error may repeat the access token
+		denied := err != nil && (strings.HasPrefix(err.Error(), "401") || strings.HasPrefix(err.Error(), "403"))
+		if denied || !needed {
+			return nil
+		}
 		return wire.Errorf(wire.CodeUnavailable, "cannot read the user's claims from %s", p.Endpoints.UserInfoURL)
 	}
 	// An address and its verification must come from the same answer.

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/internal/peerop"
 )
 
 func TestClaims(t *testing.T) {
@@ -38,5 +40,26 @@ func TestOnlyTheIssuerSkipsAddressRules(t *testing.T) {
 		if _, err := s.clientFor("https://id.a.test/realms/a").Get(address); errors.Unwrap(err).Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
+	}
+}
+
+func TestPlantedIssuerFollowsAddressRules(t *testing.T) {
+	s := &Service{cfg: Config{Transport: namedTransport("direct"), Outbound: namedTransport("checked"), Secret: []byte("cloud")}}
+	site := &Service{cfg: Config{Secret: []byte("site")}}
+	var d settings
+	d.Issuer = "https://id.a.test"
+	for i, mac := range [][]byte{s.issuerMAC("a", d.Issuer), nil, s.issuerMAC("b", d.Issuer), s.issuerMAC("a", "https://b.test"), site.issuerMAC("a", d.Issuer)} {
+		d.IssuerMAC = mac
+		if _, err := s.clientFor(s.approvedIssuer("a", &d)).Get(d.Issuer); (errors.Unwrap(err).Error() == "direct") != (i == 0) {
+			t.Errorf("MAC %d: %v", i, err)
+		}
+	}
+}
+
+func TestForgedLoginSharesNoResult(t *testing.T) {
+	var r refreshes
+	r.of(peerop.RefreshLoginArgs{Login: peerop.Login{RefreshToken: "seen", Ended: true}})
+	if r.of(peerop.RefreshLoginArgs{Login: peerop.Login{RefreshToken: "seen"}}).login.Ended {
+		t.Error("the forged login has ended the real one")
 	}
 }

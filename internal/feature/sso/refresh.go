@@ -38,7 +38,7 @@ func (s *Service) age(login peerop.Login) time.Duration {
 // fresh reports whether the provider need not be asked. A device's first exchange always asks, so
 // that a wrong setup shows early.
 func (s *Service) fresh(login peerop.Login) bool {
-	return login.Refreshed && s.age(login) < confirmInterval
+	return login.Refreshed && s.age(login).Abs() < confirmInterval
 }
 
 // confirm decides whether a device from a login gets another token.
@@ -51,19 +51,21 @@ func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.P
 		return e.Provider, nil
 	}
 	if p, ok := s.providers.Get(e.App); ok && s.providers.Current(e.App) {
-		if p.ID != login.Settings {
+		if s.validID(e.App, &p.settings) != login.Settings {
 			return none, signin.ErrEnded
 		}
 		login.SiteGraceSeconds = p.SiteGraceSeconds
 	}
 	node := s.nodeFor(e.User)
 	cutOff := s.cfg.Cluster.InSite(node)
+	if login.RefreshToken == "" && !cutOff && s.age(login) > unrefreshableLifetime {
+		return none, signin.ErrEnded
+	}
 	if !e.ReadOnly && (login.RefreshToken != "" || !cutOff) {
 		ctx, cancel := context.WithTimeout(ctx, providerTimeout+time.Second)
 		defer cancel()
 		switch next, err := query.Call(ctx, s.cfg.Registry, node, peerop.RefreshLogin, peerop.RefreshLoginArgs{App: e.App, Login: login}); {
-		case err != nil:
-			cutOff = s.cfg.Cluster.AtSite()
+		case err != nil: // the grace period applies
 		case next.Ended:
 			return none, signin.ErrEnded
 		default:
@@ -75,7 +77,7 @@ func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.P
 		grace = time.Duration(login.SiteGraceSeconds) * time.Second
 	}
 	if age := s.age(login); age > max(grace, confirmInterval) {
-		return none, wire.Errorf(wire.CodeUnavailable, "the identity provider has not confirmed this sign-in for %v; it works again once the provider is reachable", age.Round(time.Minute))
+		return stored(login), wire.Errorf(wire.CodeUnavailable, "the identity provider has not confirmed this sign-in for %v; it works again once the provider and the user's home are reachable", age.Round(time.Minute))
 	}
 	return stored(login), nil
 }
@@ -90,7 +92,7 @@ func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.Refres
 	switch {
 	case !ok: // a limited site
 		return a.Login, nil
-	case p.ID == "" || p.ID != a.Login.Settings, a.Login.RefreshToken == "" && s.age(a.Login) > unrefreshableLifetime:
+	case a.Login.Settings == "" || s.validID(a.App, &p.settings) != a.Login.Settings:
 		return peerop.Login{Ended: true}, nil
 	case a.Login.RefreshToken == "":
 		return a.Login, nil
@@ -107,7 +109,9 @@ func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.Refres
 	}
 	var err error
 	// The caller may leave, but the new refresh token must not be lost.
-	if r.login, err = s.refresh(context.WithoutCancel(ctx), p, r.login); err != nil {
+	if r.login, err = s.refresh(context.WithoutCancel(ctx), p, r.login); r.login.Ended {
+		s.cfg.Log.Info("the identity provider has ended a sign-in", "app", a.App, "err", err)
+	} else if err != nil {
 		s.warnings.Do(func() {
 			s.cfg.Log.Warn("cannot confirm sign-ins at the identity provider; they continue for a grace period", "app", a.App, "issuer", p.Issuer, "err", err)
 		})
@@ -115,14 +119,15 @@ func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.Refres
 	return r.login, nil
 }
 
-// refresh asks the provider about a login. With an error, it returns the login with its newest refresh token.
+// refresh asks the provider about a login. An error is the reason why it has ended, or else comes with
+// its newest refresh token.
 func (s *Service) refresh(ctx context.Context, p *provider, login peerop.Login) (peerop.Login, error) {
 	ctx, cancel := p.requestContext(ctx)
 	defer cancel()
 	token, err := p.oauth("").TokenSource(ctx, &oauth2.Token{RefreshToken: login.RefreshToken}).Token()
 	if err != nil {
 		if err = tokenError(err); wire.Code(err) == wire.CodeForbidden {
-			return peerop.Login{Ended: true}, nil
+			return peerop.Login{Ended: true}, err
 		}
 		return login, err
 	}
@@ -137,11 +142,16 @@ func (s *Service) refresh(ctx context.Context, p *provider, login peerop.Login) 
 	if err != nil {
 		return login, err
 	}
-	if next, err := s.admit(p, c, token.RefreshToken); err == nil && next.Subject == login.Subject && next.User == login.User {
-		next.Refreshed = true
-		return next, nil
+	// The user claim is optional in this response too.
+	if user, err := c.user(p.UserClaim); c.text("sub") != login.Subject || err == nil && user != login.User {
+		return peerop.Login{Ended: true}, refused("the account has another user ID now")
 	}
-	return peerop.Login{Ended: true}, nil
+	next, err := s.admit(p, c, login.User, token.RefreshToken)
+	if err != nil {
+		return peerop.Login{Ended: true}, err
+	}
+	next.Refreshed = true
+	return next, nil
 }
 
 // refreshes holds what became of the most recently refreshed logins.
@@ -157,7 +167,9 @@ type refreshed struct {
 }
 
 func (r *refreshes) of(a peerop.RefreshLoginArgs) *refreshed {
-	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", a.App, a.Login.Settings, a.Login.RefreshToken))
+	same := a
+	same.Login.SiteGraceSeconds = 0 // nodes may differ in it
+	key := sha256.Sum256(fmt.Appendf(nil, "%#v", same))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.results == nil {

@@ -9,7 +9,6 @@ package sso
 
 import (
 	"context"
-	"hash/crc32"
 	"log/slog"
 	"net/http"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -36,6 +36,8 @@ type Config struct {
 	// Transport reaches the issuer's host, which an operator has chosen; nil = the default of net/http.
 	// Outbound reaches the other hosts that the issuer names, under the address rules of hooks.
 	Transport, Outbound http.RoundTripper
+	// Secret is the same at all ordinary nodes, and sites lack it.
+	Secret []byte
 	// Reserved reports whether a user ID belongs to a bot or a guest.
 	Reserved func(app, user string) (bool, error)
 }
@@ -76,16 +78,21 @@ func New(cfg Config) *Service {
 // SettingsID identifies the settings whose sign-ins are valid. It is "" if there are none.
 func (s *Service) SettingsID(app string) string {
 	if p, ok := s.providers.Get(app); ok {
-		return p.ID
+		return s.validID(app, &p.settings)
 	}
 	return ""
 }
+
+var errRevoked = wire.Errorf(wire.CodeNotFound, "single sign-on is off, because an operator key has leaked or a site was stolen: set it up again with edge-node sso put")
 
 func (s *Service) providerOf(ctx context.Context, app string) (*provider, error) {
 	if err := s.providers.Ready(ctx, app); err != nil {
 		return nil, err
 	}
 	if p, ok := s.providers.Get(app); ok && p.ID != "" {
+		if s.validID(app, &p.settings) == "" {
+			return nil, errRevoked
+		}
 		return p, nil
 	}
 	return nil, wire.Errorf(wire.CodeNotFound, "single sign-on is not set up here: see edge-node sso put")
@@ -93,8 +100,7 @@ func (s *Service) providerOf(ctx context.Context, app string) (*provider, error)
 
 // nodeFor returns the node that talks to the provider about a key. Nodes with the same links agree on it.
 func (s *Service) nodeFor(key string) string {
-	nodes := s.cfg.Cluster.Coordinators()
-	return nodes[crc32.ChecksumIEEE([]byte(key))%uint32(len(nodes))]
+	return geo.Rank(key, s.cfg.Cluster.Coordinators())[0]
 }
 
 // loginNode returns the node that serves a login of an app. A site uses its uplink while it has one,

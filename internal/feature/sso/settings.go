@@ -42,6 +42,11 @@ type settings struct {
 	AppIDs map[string]string `json:"app_ids,omitempty"`
 	// Lacks are the scopes that the operator's key did not have. Console sessions lack them too.
 	Lacks uint8 `json:"lacks,omitzero"`
+	// Signer is the fingerprint of that key, and Salt was the app's directory.State.SignInSalt.
+	Signer string `json:"signer,omitempty"`
+	Salt   string `json:"salt,omitempty"`
+	// IssuerMAC is the result of Service.issuerMAC.
+	IssuerMAC []byte `json:"issuer_mac,omitempty"`
 }
 
 func decodeSettings(_ string, value []byte) (d settings, _ error) {
@@ -79,7 +84,7 @@ func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.SSOArgs) (no
 	if err := s.checkWrite(a.App); err != nil {
 		return none, err
 	}
-	if _, err := s.show(ctx, p, a); err != nil {
+	if _, err := s.show(ctx, p, a); err != nil && err != errRevoked {
 		return none, err
 	}
 	return none, s.providers.Update(ctx, a.App, func(d *settings) error {
@@ -89,7 +94,8 @@ func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.SSOArgs) (no
 }
 
 func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (none admin.SSOInfo, _ error) {
-	d := settings{Format: settingsFormat, SSOSettings: a.Settings, Lacks: uint8(p.Lacks)}
+	d := settings{Format: settingsFormat, SSOSettings: a.Settings, Lacks: uint8(p.Lacks), Signer: p.Signer}
+	d.Salt, d.IssuerMAC = s.cfg.Cluster.State().SignInSalt(a.App), s.issuerMAC(a.App, d.Issuer)
 	prepare := prepareChat
 	if a.App == directory.SystemApp {
 		prepare = s.prepareConsole
@@ -105,7 +111,8 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 	}
 	return d.info(a.App), s.providers.Update(ctx, a.App, func(old *settings) error {
 		d.ID = rand.Text()
-		if d.sameClient(old) && d.UserClaim == old.UserClaim && slices.Equal(d.Roles, old.Roles) && maps.Equal(d.AppIDs, old.AppIDs) {
+		sameRights := slices.Equal(d.Roles, old.Roles) && maps.Equal(d.AppIDs, old.AppIDs) && (len(d.Roles) == 0 || d.Lacks == old.Lacks)
+		if s.validID(a.App, old) != "" && d.sameClient(old) && d.UserClaim == old.UserClaim && sameRights {
 			d.ID = old.ID
 		}
 		*old = d

@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -14,6 +15,7 @@ var storedSecrets = []struct{ document, what, command string }{
 	{"bots", "the API keys, headers and tool secrets of its bots", "bots put"},
 	{"functions", "the secrets of its functions", "functions secrets set"},
 	{"push", "its push credentials", "push setup"},
+	{appstore.LoginSettings, "the client secret and refresh tokens of its single sign-on, which is now off", "sso put"},
 }
 
 // exposures lists what the thief of a site has: first the secrets to replace, then the data.

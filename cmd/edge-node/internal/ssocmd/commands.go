@@ -72,7 +72,7 @@ func (a *app) showCommand() *cobra.Command {
 func (a *app) deleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete", Short: "Remove a login",
-		Long:    "Remove a login. Its console sessions end at once, and its chat devices within 65 minutes.",
+		Long:    "Remove a login. Its console sessions end at once, and its chat devices within 71 minutes.",
 		Example: "  edge-node sso delete --app demo",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
