@@ -23,6 +23,13 @@ func TestSSORefusals(t *testing.T) {
 		w.shows(0, 200, ssoChat+"sso/offered", "false")
 		w.shows(0, 404, ssoChat+"sso/start", "not set up")
 		w.configure("demo", admin.SSOSettings{UserClaim: "email", Allow: []admin.SSOMatch{ssoStaff}})
+		for want, partial := range map[string]admin.SSOSettings{"every account": {UserClaim: "email"}, "new IDs": {Allow: []admin.SSOMatch{ssoStaff}}} {
+			args := ssoClient("demo", partial)
+			args.Settings.Issuer += "/.well-known/openid-configuration"
+			if _, err := operateOn(w.world, "fra-1", admin.PutSSO, args); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("replacing the login with %+v: %v, want %q", partial, err, want)
+			}
+		}
 		for _, address := range []string{"https://other.test" + ssoChat, "//other.test" + ssoChat, "https://chat.test@other.test" + ssoChat, ssoOrigin + "/chat/other/", "%"} {
 			w.shows(0, 403, ssoChat+"sso/start?return="+url.QueryEscape(address), "the return address")
 		}

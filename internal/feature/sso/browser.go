@@ -83,6 +83,9 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request, app, step string
 	}
 	if err != nil {
 		s.cfg.Log.Debug("a single sign-on has failed", "app", app, "err", err)
+		if wire.Code(err) == wire.CodeUnavailable {
+			s.warnings.Do(func() { s.cfg.Log.Warn("single sign-on is unavailable", "app", app, "err", err) })
+		}
 		writeFailure(w, app, wire.AsError(err))
 		return
 	}

@@ -110,6 +110,9 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 		return none, err
 	}
 	return d.info(a.App), s.providers.Update(ctx, a.App, func(old *settings) error {
+		if err := d.checkReplaces(old); err != nil && a.App != directory.SystemApp {
+			return err
+		}
 		d.ID = rand.Text()
 		sameRights := slices.Equal(d.Roles, old.Roles) && maps.Equal(d.AppIDs, old.AppIDs) && (len(d.Roles) == 0 || d.Lacks == old.Lacks)
 		if s.validID(a.App, old) != "" && d.sameClient(old) && d.UserClaim == old.UserClaim && sameRights {
@@ -118,6 +121,17 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 		*old = d
 		return nil
 	})
+}
+
+// checkReplaces refuses what a forgotten flag would do to a chat's login.
+func (d *settings) checkReplaces(old *settings) error {
+	switch {
+	case len(old.Allow) > 0 && len(d.Allow) == 0:
+		return wire.Errorf(wire.CodeConflict, "without its allow rules, the login would admit every account: repeat them, or delete the login first")
+	case old.UserClaim != "" && old.UserClaim != d.UserClaim:
+		return wire.Errorf(wire.CodeConflict, "the user claim %.100q would give all users new IDs: keep %q, or delete the login first", d.UserClaim, old.UserClaim)
+	}
+	return nil
 }
 
 func (s *Service) checkWrite(app string) error {
@@ -146,6 +160,7 @@ func invalid(format string, args ...any) error {
 
 // prepareClient checks and completes the settings that all logins have.
 func prepareClient(d *settings) error {
+	d.Issuer = strings.TrimSuffix(d.Issuer, "/.well-known/openid-configuration")
 	u, err := url.Parse(d.Issuer)
 	switch {
 	case err != nil || u.Host == "" || u.User != nil || u.RawQuery != "",
