@@ -31,6 +31,7 @@ type forwarder struct {
 	writeClient, writeNode func(p []byte, to netip.AddrPort)
 	owners                 atomic.Pointer[owners]
 	paths                  returnPaths
+	diverter               *diverter // set by socket
 	buffers                sync.Pool // of *[]byte
 }
 

@@ -17,7 +17,7 @@ type forwarding struct {
 func (f *forwarder) socket() net.PacketConn {
 	s := f.m.cfg.Conn
 	f.writeClient = func(p []byte, to netip.AddrPort) { _, _ = s.WriteTo(p, net.UDPAddrFromAddrPort(to)) }
-	f.writeNode = f.writeClient
+	f.writeNode, f.diverter = f.writeClient, newDiverter(f.m.cfg)
 	if udp, ok := s.(*net.UDPConn); ok {
 		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), writer: newPacketWriter(udp), f: f}
 	}
@@ -63,6 +63,9 @@ func (f *forwarder) read(s net.PacketConn, p []byte) (int, net.Addr, error) {
 			return n, from, err
 		}
 		was := addrPort(from)
+		if f.diverter.takes(p[:n], nil, was) {
+			continue
+		}
 		n, now := f.inbound(p[:n], was)
 		if now != was {
 			from = net.UDPAddrFromAddrPort(now)
@@ -104,6 +107,9 @@ func (s *forwardingUDP) ReadBatch(all []ipv4.Message, flags int) (int, error) {
 // inbound passes m to the forwarder, and reports whether the packet is for this node.
 func (s *forwardingUDP) inbound(m *ipv4.Message) bool {
 	was := addrPort(m.Addr)
+	if s.f.diverter.takes(m.Buffers[0][:m.N], m.OOB[:m.NN], was) {
+		return false
+	}
 	n, from := s.f.inbound(m.Buffers[0][:m.N], was)
 	if from != was {
 		m.Addr = net.UDPAddrFromAddrPort(from)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,10 @@ type Config struct {
 	// Conn is the UDP socket shared by clients, links and gossip. The caller closes it after Run
 	// returns.
 	Conn net.PacketConn
+	// Divert, if set, sees each packet from Conn first, and returns true if it belongs to another
+	// protocol. It must not block, or keep packet or replier. It may keep the result of replier, which
+	// sends to from, from the address that the packet arrived at, and reports whether it could.
+	Divert func(packet []byte, from netip.AddrPort, replier func() func([]byte) bool) bool
 	// Credentials hold the node's certificate, which names it with a SPIFFE ID, and the roots that
 	// verify peers. Mesh.Renew replaces the certificate.
 	Credentials identity.Credentials

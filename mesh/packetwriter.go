@@ -30,3 +30,12 @@ func (w *packetWriter) write(p, oob []byte, to netip.AddrPort) (n, oobn int, err
 	}
 	return w.conn.WriteMsgUDPAddrPort(p, oob, to)
 }
+
+// offer reports whether it sent p. Where the fast path applies, it does not wait for buffer space.
+func (w *packetWriter) offer(p, oob []byte, to netip.AddrPort) bool {
+	if hasFastPath && to.Addr().Zone() == "" {
+		return w.fast.trySend(p, oob, to)
+	}
+	_, _, err := w.conn.WriteMsgUDPAddrPort(p, oob, to)
+	return err == nil
+}

@@ -11,6 +11,8 @@ import (
 	"unsafe"
 )
 
+const hasFastPath = true
+
 // fastPath calls sendmsg directly. Package net lets one goroutine at a time write to a socket, so
 // every connection, and every link to another node, would queue behind the others.
 type fastPath struct {

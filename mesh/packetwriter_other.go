@@ -13,3 +13,5 @@ type fastPath struct{}
 func (*fastPath) init(*net.UDPConn) {}
 
 func (*fastPath) trySend(_, _ []byte, _ netip.AddrPort) bool { return false }
+
+const hasFastPath = false

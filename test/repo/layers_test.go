@@ -178,6 +178,9 @@ var importers = map[string][]string{
 	"github.com/gabriel-vasile/mimetype":     {"files"},
 	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
 	"code.dny.dev/ssrf":                      {"hook"},
+	"github.com/pion/turn/v5":                {"internal/feature/call"},
+	"github.com/pion/stun/v4":                {"internal/feature/call"},
+	"github.com/pion/logging":                {"internal/feature/call"},
 	"github.com/evanw/esbuild":               {"internal/feature/function/jsbundle"},
 	"github.com/tetratelabs/wazero":          {"internal/feature/function/sandbox"},
 	"github.com/nlnwa/whatwg-url":            {"internal/feature/function/sandbox"},

@@ -60,6 +60,8 @@ type Config struct {
 	Listener, AdminListener net.Listener
 	// PlainListener serves HTTP without TLS to a proxy that terminates TLS. It may be nil.
 	PlainListener net.Listener
+	// ServeTURN, if set, serves the TURN connections of Listener: turnrelay.Relay.ServeConn.
+	ServeTURN func(c net.Conn, authenticated func())
 	// TrustedProxies may state the addresses of their clients.
 	TrustedProxies realip.Proxies
 	// MaxConnections and ConnectionsPerAddress are connlimit.Config's Max and PerAddress.

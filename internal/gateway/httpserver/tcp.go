@@ -61,7 +61,7 @@ func (s *Server) serveTCP(ctx context.Context) {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
-	if err := server.ServeTLS(edge.EagerListener(s.limiter.Listener(s.cfg.Listener)), "", ""); err != nil && ctx.Err() == nil {
+	if err := server.ServeTLS(edge.EagerListener(s.tcpListener()), "", ""); err != nil && ctx.Err() == nil {
 		s.cfg.Log.Error("the HTTP port failed", "err", err)
 	}
 }
