@@ -32,6 +32,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/call"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -133,6 +134,7 @@ type assembly struct {
 	retention   *retention.Service
 	forwards    *forward.Service
 	blocks      *block.Service
+	calls       *call.Service
 	push        *push.Service
 	pushSender  *provider.Sender
 	profiles    *profile.Service

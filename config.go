@@ -30,6 +30,8 @@ type Config struct {
 	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; the node redirects clients to these addresses, not to other nodes"`
+	// CallAddress is written only if set, because older releases refuse the key.
+	CallAddress string `koanf:"call_address,omitempty" help:"host:port at which the audio and video of calls reach this node, over UDP and TCP; default: its address in peers"`
 	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
 	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are trusted, such as 10.0.0.0/24"`
 	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
@@ -153,6 +155,8 @@ type App struct {
 	Guests bool `koanf:"guests" help:"let clients without a token connect, with the outsider role"`
 	// ChatPage needs feature level 2. It is written only if set, because older releases refuse the key.
 	ChatPage bool `koanf:"chat_page,omitempty" help:"serve the chat page for this app at /chat/NAME/ on every node"`
+	// Calls needs feature level 4, and is also written only if set.
+	Calls bool `koanf:"calls,omitempty" help:"let the app's users make voice and video calls"`
 }
 
 // AppKey signs tokens of an app; the secret is base64 of at least 32 bytes.
@@ -280,6 +284,7 @@ func (c Config) firstDirectory() directory.Init {
 	}
 	for _, a := range c.Apps {
 		app := directory.App{Name: a.Name, Open: a.Open, Homes: a.Homes, Settings: directory.Settings{Guests: a.Guests, ChatPage: a.ChatPage}}
+		app.Calls = a.Calls && c.maxLevel() >= directory.LevelDerivedLists
 		if len(app.Homes) == 0 {
 			app.Homes = c.regions()
 		}
@@ -321,6 +326,13 @@ func (c Config) tokenLife() time.Duration {
 		return 24 * time.Hour
 	}
 	return wire.TokenLife
+}
+
+func (c Config) callAddress() string { return cmp.Or(c.CallAddress, c.addr()) }
+
+// lacksCallAddress reports whether clients come through a proxy, and calls have no way around it.
+func (c Config) lacksCallAddress() bool {
+	return c.CallAddress == "" && len(c.AdvertiseClients)+len(c.TrustedProxies) > 0
 }
 
 // hookProxy returns the proxy for hooks, or nil.

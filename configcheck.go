@@ -32,6 +32,7 @@ func (c Config) Check() error {
 		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q: must contain only letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
 		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q: must be host:port", c.Listen)},
 		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has an invalid entry: each must be host:port"},
+		{c.CallAddress != "" && badAddr(c.CallAddress), "call_address", fmt.Sprintf("is %q: must be host:port", c.CallAddress)},
 		{c.ListenHTTP != "" && badAddr(c.ListenHTTP), "listen_http", fmt.Sprintf("is %q: must be host:port", c.ListenHTTP)},
 		{c.ListenHTTP != "" && len(c.TrustedProxies) == 0, "listen_http", "requires trusted_proxies: set the address of the proxy, such as 127.0.0.1"},
 		{c.ConnectionsPerAddress < 0, "connections_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ConnectionsPerAddress)},

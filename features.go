@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/call"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -126,9 +127,10 @@ func (a *assembly) buildFeatures() error {
 	}))
 	a.buildPush()
 	a.buildSignIns()
+	a.buildCalls()
 	a.tenants = add(a, tenant.New(tenant.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push, SignIns: a.signIns,
-		TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport,
+		TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport, SetTURN: a.calls.SetTURN,
 		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
 		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
 		LastIssued: func() time.Time { return a.door.LastIssued() },
@@ -154,6 +156,17 @@ func (a *assembly) buildSignIns() {
 		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, CheckUser: a.moderation.CheckUser,
 		Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 	}))
+}
+
+func (a *assembly) buildCalls() {
+	a.calls = add(a, call.New(call.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Store: a.store, Tasks: &a.tasks, Log: a.log,
+		Usage: a.usage, Address: a.cfg.callAddress(), WatchSignIn: a.signIns.Watch,
+		OfflineError:   func() error { return a.peers.OfflineError(wire.CodeUnavailable) },
+		Revoked:        func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
+		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
+	}))
+	add(a, a.calls.Relay())
 }
 
 func (a *assembly) isBotOrGuest(app, user string) (bool, error) {

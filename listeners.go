@@ -73,7 +73,7 @@ func (a *assembly) buildListeners() error {
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs, Waiting: a.catchUp.Waiting, SignIn: a.signIns,
-		ServeLogin: a.sso.ServeChat,
+		ServeLogin: a.sso.ServeChat, ServeTURN: a.calls.Relay().ServeConn,
 	}))
 	return nil
 }
@@ -101,7 +101,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 		a.conn = wanem.Wrap(a.conn, cfg.Region, peers)
 	}
 	a.mesh, err = mesh.New(mesh.Config{
-		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn,
+		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn, Divert: a.calls.Relay().ServePacket,
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
 		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll, AwaitSite: a.cluster.AwaitRelease, LastRun: pki.LastRun(cfg.Data),
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",

@@ -260,7 +260,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
 		Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
-		Refusals: a.refusals,
+		Refusals: a.refusals, NoCallAddress: a.cfg.lacksCallAddress(),
 		LoadAnomalies: func() (list []peerop.Anomaly) {
 			for _, x := range a.predict.Anomalies() {
 				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})

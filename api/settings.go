@@ -33,7 +33,7 @@ func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A)
 			UserStreams: i.Quota.UserStreams, UserUploadBytes: i.Quota.UserUploadBytes, UserTokens: i.Quota.UserTokens,
 			UserFunctionSeconds: i.Quota.UserFunctionSeconds, UserSearches: i.Quota.UserSearches, UserInvitations: i.Quota.UserInvitations},
 		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage, StreamUnchecked: &i.StreamUnchecked,
-			UserSearch: &userSearch, LockProfiles: &i.LockProfiles, IgnoreProfileClaims: &i.IgnoreProfileClaims, LinkPreviews: &i.LinkPreviews},
+			UserSearch: &userSearch, LockProfiles: &i.LockProfiles, IgnoreProfileClaims: &i.IgnoreProfileClaims, LinkPreviews: &i.LinkPreviews, Calls: &i.Calls, TurnUrls: &i.TURNURLs},
 	}, nil
 }
 
@@ -42,7 +42,7 @@ func (service) GetApp(ctx context.Context, r *apiv1.GetAppRequest) (*apiv1.App, 
 }
 
 func (service) UpdateApp(ctx context.Context, r *apiv1.UpdateAppRequest) (*apiv1.App, error) {
-	if r.Settings == nil && r.Quota == nil {
+	if r.Settings == nil && r.Quota == nil && r.TurnSecret == nil {
 		return nil, wire.Errorf(wire.CodeBadRequest, "settings or quota is required")
 	}
 	args := admin.SetAppArgs{ID: rand.Text(), App: r.App}
@@ -54,6 +54,9 @@ func (service) UpdateApp(ctx context.Context, r *apiv1.UpdateAppRequest) (*apiv1
 		args.Settings = append(args.Settings, strings.TrimSuffix(string(f.Name()), "_s")+"="+value)
 		return true
 	})
+	if r.TurnSecret != nil {
+		args.Settings = append(args.Settings, "turn_secret="+*r.TurnSecret)
+	}
 	if r.Quota != nil {
 		for fields, i := r.Quota.ProtoReflect().Descriptor().Fields(), 0; i < fields.Len(); i++ {
 			args.Settings = append(args.Settings, fmt.Sprintf("%s=%d", fields.Get(i).Name(), r.Quota.ProtoReflect().Get(fields.Get(i)).Uint()))
@@ -75,5 +78,6 @@ func (service) GetUsage(ctx context.Context, r *apiv1.GetUsageRequest) (*apiv1.U
 		Messages: i.Messages, Deliveries: i.Deliveries, BytesOut: i.BytesOut, PeakConnections: i.PeakConnections, ConnectionS: uint64(i.ConnectionHours * 3600),
 		ApiCalls: i.APICalls, HookCalls: i.HookCalls, StoredEvents: i.StoredEvents, StoredBytes: i.StoredBytes, FileBytes: i.FileBytes,
 		InputTokens: i.InputTokens, OutputTokens: i.OutputTokens, FunctionCalls: i.FunctionCalls, FunctionSteps: i.FunctionSteps, FunctionMibMs: i.FunctionMiBMs,
+		CallBytes: i.CallBytes,
 	}, nil
 }

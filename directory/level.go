@@ -41,7 +41,7 @@ func (c Change) Level() Level {
 	switch d := documentOf(c); {
 	case c.PutSite.Limited, c.SetHomes.InInboxes, d.Op == opSuspend:
 		return LevelDerivedLists
-	case c.SetApp.LinkPreviews, c.PutApp.LinkPreviews, c.ReplaceApp.App.LinkPreviews:
+	case c.SetApp.needsLevel4(), c.PutApp.needsLevel4(), c.ReplaceApp.App.needsLevel4():
 		return LevelDerivedLists
 	case d.V >= 8:
 		return LevelLifecycle
@@ -50,6 +50,8 @@ func (c Change) Level() Level {
 	}
 	return LevelInitial
 }
+
+func (s Settings) needsLevel4() bool { return s.LinkPreviews || s.Calls || s.TURNURLs != "" }
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.

@@ -52,6 +52,10 @@ type Settings struct {
 	Restoring string `json:"restoring,omitzero"`
 	// LinkPreviews lets nodes fetch the pages that messages link to. It needs feature level 4.
 	LinkPreviews bool `json:"link_previews,omitzero"`
+	// Calls lets users make voice and video calls. It needs feature level 4.
+	Calls bool `json:"calls,omitzero"`
+	// TURNURLs names an external relay for calls, separated by commas. It needs feature level 4.
+	TURNURLs string `json:"turn_urls,omitzero"`
 }
 
 // Quota limits an app's use of resources across the cluster. A zero field means no limit.

@@ -209,6 +209,9 @@ func (c Command) Validate() error {
 	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.Kind == Record || c.Kind == ThreadUpdate || c.updatesLastSeen() {
 		return refuse(CodeBadRequest, "clients cannot send %v", c.Kind)
 	}
+	if c.Detail.CallState(c.Kind) != "" {
+		return refuse(CodeBadRequest, "the %v event has a field that its kind does not allow", c.Kind)
+	}
 	if c.erases() {
 		return refuse(CodeBadRequest, "%v has a field that is reserved for user erasure: clients cannot set it", c.Kind)
 	}

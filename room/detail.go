@@ -221,8 +221,8 @@ func bits(all ...field) (set uint32) {
 
 // fieldRules has an entry for each kind that creates an event.
 var fieldRules = [...]fieldRule{
-	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward)}, Action: {optional: messageFields | bits(fieldForward)}, Join: {optional: bits(fieldVisibility)}, Leave: {optional: bits(fieldSubject)}, Create: {},
-	Edit:    {required: bits(fieldTarget), optional: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata)},
+	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward, fieldKey)}, Action: {optional: messageFields | bits(fieldForward)}, Join: {optional: bits(fieldVisibility)}, Leave: {optional: bits(fieldSubject)}, Create: {},
+	Edit:    {required: bits(fieldTarget), optional: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata, fieldKey)},
 	Recall:  {required: bits(fieldTarget), optional: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
 	React:   {required: bits(fieldTarget, fieldKey), optional: bits(fieldUndo)},
 	Pin:     {required: bits(fieldTarget), optional: bits(fieldUndo)},

@@ -24,6 +24,7 @@ func (m *Machine) updateIndexes(s Store, id ID, e *Event) {
 		s.Set(appendDueKey(due, id, e.Seq), nil)
 	}
 	indexStream(s, id, e)
+	indexCall(s, id, e)
 	switch {
 	case e.Kind == FollowThread: // see indexFollowers
 	case e.Kind == Set:
@@ -110,6 +111,9 @@ func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 		m.strip(s, id, edit)
 	}
 	m.strip(s, id, seq)
+	if e.Detail.CallState(e.Kind) != "" {
+		unindexCall(s, id, seq)
+	}
 	if e.Detail.stream() != nil {
 		unindexStream(s, id, seq)
 	}

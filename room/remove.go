@@ -10,7 +10,7 @@ import (
 // roomTables are the tables to clear when a room is removed. Events come last, so a room without
 // events has no other data left.
 var roomTables = []byte{
-	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tableDeviceSlot, tableNewest, tableInboxBacklog, tableWebhookBacklog, tableBacklog, tableStream,
+	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tableDeviceSlot, tableNewest, tableInboxBacklog, tableWebhookBacklog, tableBacklog, tableStream, tableCall,
 	tableRecord, tableMemberMetadata, tableFollower, tableThreadUser, tableReply, tableThreadState, tableThreadList, tableThreadCounts, tableEvent,
 }
 

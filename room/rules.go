@@ -9,6 +9,9 @@ import "strings"
 // applyRules checks c and applies it to s. ts is the time that the event will have. The result is
 // the user whose membership state has changed; its User is empty if there is none.
 func (s *State) applyRules(c *Command, ts int64, f Facts) (Person, *Refusal) {
+	if r := c.checkCallStart(f); r != nil {
+		return Person{}, r
+	}
 	if s.Access == 0 {
 		if person, r := s.create(c); r != nil || c.Kind != Later && c.Kind != Ban {
 			return person, r
@@ -343,6 +346,8 @@ func (s *State) changeMessage(me *actor) *Refusal {
 	case r != nil:
 	case me.Kind == Edit && e.Detail.origin() != "":
 		r = refuse(CodeForbidden, "message %d was forwarded and cannot be edited", d.Target)
+	case me.Kind == Edit && (d.Key != "" || e.Detail.CallState(e.Kind) != ""):
+		r = me.continuesCall(&e)
 	case d.Stream.IsEnd(): // neither the edit window nor the limit of edits may keep a stream open
 		r = me.continuesStream(&e)
 	case me.Kind == Edit:

@@ -22,7 +22,7 @@ type SetAppArgs struct {
 	// limit), keep_messages=NUMBER, guests=yes|no, stream_unchecked=yes|no, devices=any|kind|one,
 	// reserved_rooms=PATTERN,... and origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no and
 	// the quotas (see QuotaField). Settings that are not listed keep their values.
-	Settings []string `arg:"max=32"`
+	Settings []string `arg:"max=48"`
 }
 
 // AppInfo describes an app and its settings.
@@ -61,6 +61,9 @@ type AppInfo struct {
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
 	// LinkPreviews reports whether nodes fetch previews of the links in messages.
 	LinkPreviews bool `json:"link_previews,omitzero"`
+	// Calls reports whether users can call each other, and TURNURLs names an external relay for that.
+	Calls    bool   `json:"calls,omitzero"`
+	TURNURLs string `json:"turn_urls,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 	// Restoring names the backup of an unfinished restore; see directory.Settings.

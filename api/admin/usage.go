@@ -40,6 +40,8 @@ type UsageInfo struct {
 	FunctionCalls uint64 `json:"function_calls"`
 	FunctionSteps uint64 `json:"function_steps"`
 	FunctionMiBMs uint64 `json:"function_mib_ms"`
+	// CallBytes is the audio and video that nodes have relayed.
+	CallBytes uint64 `json:"call_bytes"`
 }
 
 // The names of the daily quotas of functions.

@@ -10094,7 +10094,12 @@ type AppSettings struct {
 	IgnoreProfileClaims *bool `protobuf:"varint,14,opt,name=ignore_profile_claims,json=ignoreProfileClaims,proto3,oneof" json:"ignore_profile_claims,omitempty"`
 	// Nodes fetch the pages that messages link to, so that clients can show
 	// previews. Needs feature level 4.
-	LinkPreviews  *bool `protobuf:"varint,15,opt,name=link_previews,json=linkPreviews,proto3,oneof" json:"link_previews,omitempty"`
+	LinkPreviews *bool `protobuf:"varint,15,opt,name=link_previews,json=linkPreviews,proto3,oneof" json:"link_previews,omitempty"`
+	// Users can make voice and video calls. Needs feature level 4.
+	Calls *bool `protobuf:"varint,16,opt,name=calls,proto3,oneof" json:"calls,omitempty"`
+	// The URLs of a TURN server that relays calls instead of the nodes, separated
+	// by commas.
+	TurnUrls      *string `protobuf:"bytes,17,opt,name=turn_urls,json=turnUrls,proto3,oneof" json:"turn_urls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10232,6 +10237,20 @@ func (x *AppSettings) GetLinkPreviews() bool {
 		return *x.LinkPreviews
 	}
 	return false
+}
+
+func (x *AppSettings) GetCalls() bool {
+	if x != nil && x.Calls != nil {
+		return *x.Calls
+	}
+	return false
+}
+
+func (x *AppSettings) GetTurnUrls() string {
+	if x != nil && x.TurnUrls != nil {
+		return *x.TurnUrls
+	}
+	return ""
 }
 
 // Quota limits an app's resource use. 0 means unlimited, or the default in the
@@ -10465,7 +10484,9 @@ type UpdateAppRequest struct {
 	App      string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Settings *AppSettings           `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
 	// Replaces the whole quota. Operators only.
-	Quota         *Quota `protobuf:"bytes,3,opt,name=quota,proto3" json:"quota,omitempty"`
+	Quota *Quota `protobuf:"bytes,3,opt,name=quota,proto3" json:"quota,omitempty"`
+	// The shared secret of the server in turn_urls. It cannot be read back.
+	TurnSecret    *string `protobuf:"bytes,4,opt,name=turn_secret,json=turnSecret,proto3,oneof" json:"turn_secret,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10519,6 +10540,13 @@ func (x *UpdateAppRequest) GetQuota() *Quota {
 		return x.Quota
 	}
 	return nil
+}
+
+func (x *UpdateAppRequest) GetTurnSecret() string {
+	if x != nil && x.TurnSecret != nil {
+		return *x.TurnSecret
+	}
+	return ""
 }
 
 // GetUsageRequest selects an app and a period.
@@ -10611,6 +10639,8 @@ type Usage struct {
 	FunctionSteps uint64 `protobuf:"varint,14,opt,name=function_steps,json=functionSteps,proto3" json:"function_steps,omitempty"`
 	// The memory of functions multiplied by their duration, in MiB-milliseconds.
 	FunctionMibMs uint64 `protobuf:"varint,15,opt,name=function_mib_ms,json=functionMibMs,proto3" json:"function_mib_ms,omitempty"`
+	// The audio and video that nodes have relayed.
+	CallBytes     uint64 `protobuf:"varint,16,opt,name=call_bytes,json=callBytes,proto3" json:"call_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10746,6 +10776,13 @@ func (x *Usage) GetFunctionSteps() uint64 {
 func (x *Usage) GetFunctionMibMs() uint64 {
 	if x != nil {
 		return x.FunctionMibMs
+	}
+	return 0
+}
+
+func (x *Usage) GetCallBytes() uint64 {
+	if x != nil {
+		return x.CallBytes
 	}
 	return 0
 }
@@ -13758,7 +13795,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x9f\x06\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xf4\x06\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -13777,7 +13814,9 @@ const file_api_proto_rawDesc = "" +
 	"userSearch\x88\x01\x01\x12(\n" +
 	"\rlock_profiles\x18\r \x01(\bH\fR\flockProfiles\x88\x01\x01\x127\n" +
 	"\x15ignore_profile_claims\x18\x0e \x01(\bH\rR\x13ignoreProfileClaims\x88\x01\x01\x12(\n" +
-	"\rlink_previews\x18\x0f \x01(\bH\x0eR\flinkPreviews\x88\x01\x01B\t\n" +
+	"\rlink_previews\x18\x0f \x01(\bH\x0eR\flinkPreviews\x88\x01\x01\x12\x19\n" +
+	"\x05calls\x18\x10 \x01(\bH\x0fR\x05calls\x88\x01\x01\x12 \n" +
+	"\tturn_urls\x18\x11 \x01(\tH\x10R\bturnUrls\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -13795,7 +13834,10 @@ const file_api_proto_rawDesc = "" +
 	"\f_user_searchB\x10\n" +
 	"\x0e_lock_profilesB\x18\n" +
 	"\x16_ignore_profile_claimsB\x10\n" +
-	"\x0e_link_previews\"\xa5\x04\n" +
+	"\x0e_link_previewsB\b\n" +
+	"\x06_callsB\f\n" +
+	"\n" +
+	"_turn_urls\"\xa5\x04\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +
@@ -13816,15 +13858,18 @@ const file_api_proto_rawDesc = "" +
 	"\ruser_searches\x18\x0f \x01(\x04R\fuserSearches\x12)\n" +
 	"\x10user_invitations\x18\x10 \x01(\x04R\x0fuserInvitations\"!\n" +
 	"\rGetAppRequest\x12\x10\n" +
-	"\x03app\x18\x01 \x01(\tR\x03app\"\x8c\x01\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\"\xc2\x01\n" +
 	"\x10UpdateAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x03 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x87\x01\n" +
+	"\x05quota\x18\x03 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\x12$\n" +
+	"\vturn_secret\x18\x04 \x01(\tH\x00R\n" +
+	"turnSecret\x88\x01\x01B\x0e\n" +
+	"\f_turn_secret\"\x87\x01\n" +
 	"\x0fGetUsageRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x120\n" +
 	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
-	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\x8f\x04\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xae\x04\n" +
 	"\x05Usage\x12\x1a\n" +
 	"\bmessages\x18\x01 \x01(\x04R\bmessages\x12\x1e\n" +
 	"\n" +
@@ -13845,7 +13890,9 @@ const file_api_proto_rawDesc = "" +
 	"\routput_tokens\x18\f \x01(\x04R\foutputTokens\x12%\n" +
 	"\x0efunction_calls\x18\r \x01(\x04R\rfunctionCalls\x12%\n" +
 	"\x0efunction_steps\x18\x0e \x01(\x04R\rfunctionSteps\x12&\n" +
-	"\x0ffunction_mib_ms\x18\x0f \x01(\x04R\rfunctionMibMs\"0\n" +
+	"\x0ffunction_mib_ms\x18\x0f \x01(\x04R\rfunctionMibMs\x12\x1d\n" +
+	"\n" +
+	"call_bytes\x18\x10 \x01(\x04R\tcallBytes\"0\n" +
 	"\x0fListAppsRequest\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x01 \x01(\tR\tpageToken\"d\n" +
@@ -14659,6 +14706,7 @@ func file_api_proto_init() {
 	file_api_proto_msgTypes[86].OneofWrappers = []any{}
 	file_api_proto_msgTypes[87].OneofWrappers = []any{}
 	file_api_proto_msgTypes[128].OneofWrappers = []any{}
+	file_api_proto_msgTypes[131].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

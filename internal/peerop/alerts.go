@@ -51,6 +51,8 @@ type NoticeMessage struct {
 	// have made follow the thread.
 	OnlyInThread bool     `json:"only_in_thread,omitzero"`
 	Involved     []string `json:"involved,omitempty"`
+	// Call is the state that Event has given the message, if that is a call.
+	Call string `json:"call,omitzero"`
 	// Event has sent, completed or deleted the message at TS, in Unix milliseconds.
 	Event uint64 `json:"event"`
 	TS    int64  `json:"ts"`

@@ -22,6 +22,8 @@ type HealthReport struct {
 	UnconfirmedTime time.Time `json:"unconfirmed_time,omitzero"`
 	// Signs lists the regions whose certificates the node signs.
 	Signs []string `json:"signs,omitempty"`
+	// NoCallAddress is set if clients reach the node through a proxy, and it has no call_address.
+	NoCallAddress bool `json:"no_call_address,omitzero"`
 	// ContentKeys lists the IDs of the node's active content keys, by app.
 	ContentKeys map[string][]string `json:"content_keys,omitempty"`
 	// Settings holds the settings that should be equal on all nodes.

@@ -25,6 +25,7 @@ const (
 	UsageFunctionCalls
 	UsageFunctionSteps
 	UsageFunctionMiBMs
+	UsageCallBytes
 	usageCounters
 )
 

@@ -18,6 +18,7 @@ import (
 var guides = map[string]func(*testing.T, *document){
 	"docs/guide/ai.md":              tryAI,
 	"docs/guide/blocking.md":        blockUsers,
+	"docs/guide/calls.md":           func(*testing.T, *document) {}, // no commands
 	"docs/guide/homes.md":           func(*testing.T, *document) {}, // no commands
 	"docs/guide/bots.md":            configureBots,
 	"docs/guide/api-examples.md":    makeCalls,

@@ -153,6 +153,8 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{id, app, name}
 		} else if what == "rooms.reactions" {
 			args = []string{name, "1"}
+		} else if what == "calls.sync" {
+			args = []string{name, `{"action":"get"}`}
 		} else if what == "messages.link-preview" {
 			args = []string{name, "1", "https://news.test/"}
 		} else if what == "rooms.show" || what == "rooms.readers" || what == "permissions" {
@@ -360,7 +362,7 @@ func TestSessionsGoByTheTable(t *testing.T) {
 					switch {
 					case slices.Contains([]grant.Action{"Ping", "Unfollow", "ReadStream", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
 						on.Room = ""
-					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:messages.link-preview", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:messages.link-preview", "Query:calls.sync", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
 						on = room.ID{}
 					}
 					want := grant.Authorize(s, action, on)

@@ -45,6 +45,8 @@ type appSettings struct {
 	LockProfiles        *bool   `tfsdk:"lock_profiles" json:"lockProfiles,omitempty"`
 	IgnoreProfileClaims *bool   `tfsdk:"ignore_profile_claims" json:"ignoreProfileClaims,omitempty"`
 	LinkPreviews        *bool   `tfsdk:"link_previews" json:"linkPreviews,omitempty"`
+	Calls               *bool   `tfsdk:"calls" json:"calls,omitempty"`
+	TURNURLs            *string `tfsdk:"turn_urls" json:"turnUrls,omitempty"`
 }
 
 // quotas are the fields of the API's Quota.
@@ -67,7 +69,7 @@ func newApp() resource.Resource {
 			"open": off, "edit_s": zero, "recall_s": types.Int64Value(120), "keep_s": zero, "keep_messages": zero, "guests": off,
 			"devices": types.StringValue("any"), "sealed": off, "origins": empty, "reserved_rooms": empty, "chat_page": off,
 			"stream_unchecked": off, "user_search": types.StringValue("auto"), "lock_profiles": off, "ignore_profile_claims": off,
-			"link_previews": off,
+			"link_previews": off, "calls": off, "turn_urls": empty,
 		},
 		schema: schema.Schema{
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
@@ -90,6 +92,8 @@ func newApp() resource.Resource {
 				"lock_profiles":         yes("Prevents users from changing their own profiles."),
 				"ignore_profile_claims": yes("Does not copy the name and picture claims of tokens into profiles."),
 				"link_previews":         yes("Lets nodes fetch the pages that messages link to, for previews."),
+				"calls":                 yes("Lets users make voice and video calls."),
+				"turn_urls":             text("The URLs of an external TURN server for calls, separated by commas. Set its secret with `edge-node apps set`."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
 					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",

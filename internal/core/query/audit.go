@@ -101,6 +101,9 @@ func auditedArgs(rule admin.Audit, args []string) string {
 				arg += " " + u.Host
 			}
 		}
+		if strings.HasPrefix(arg, "turn_secret=") {
+			arg = "turn_secret"
+		}
 		shown = append(shown, strings.Fields(arg)...)
 	}
 	return strings.Join(shown, " ")

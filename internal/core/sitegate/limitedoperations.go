@@ -105,6 +105,7 @@ func init() {
 
 func limitUsers() {
 	limitOp(peerop.MemberRooms, ownUser[peerop.MemberRoomsArgs]("User"), anyArgs)
+	limitOp(peerop.SyncCall, ownUser[peerop.SyncCallArgs]("User"), anyArgs)
 	limitOp(peerop.ListedRooms, ownUser[peerop.ListedRoomsArgs]("User"), anyArgs)
 	limitOp(peerop.SearchInbox, ownUser[peerop.SearchInboxArgs]("User"), anyArgs)
 	limitOp(peerop.ApproveToolCall, ownUser[peerop.ApproveToolCallArgs]("User"), nil)

@@ -16,6 +16,7 @@ var rules = byName(appRules, usageRules, membershipRules, operatorRules)
 // appRules serve the features of the site's apps.
 var appRules = []rule{
 	ofApp(peerop.Blocked, bothWays),
+	ofApp(peerop.SyncCall, bothWays),
 	ofApp(peerop.MemberRooms, bothWays),
 	ofApp(peerop.ListedRooms, bothWays),
 	ofApp(peerop.DeriveEntries, bothWays),

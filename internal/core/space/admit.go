@@ -46,7 +46,7 @@ func addsContent(c *room.Command) bool {
 		return true
 	case room.NodesOnly(c.ID.Room):
 		return len(c.Content) > maxBookkeepingBytes
-	case c.Detail != nil && c.Detail.Stream.IsEnd():
+	case c.Detail != nil && c.Detail.Stream.IsEnd(), c.Kind == room.Edit && c.Detail.CallState(c.Kind) != "":
 		return false
 	case c.Kind == room.Later: // a cancellation has no content
 		return c.Content != ""

@@ -85,7 +85,7 @@ func (s *Service) check(ctx context.Context, f *deploy.Function, c room.Command)
 	case verdict.Action == "reject":
 		return "", wire.Errorf(wire.CodeRejected, "%s", cmp.Or(cut(verdict.Reason, maxReasonBytes), "the app rejected this message"))
 	case verdict.Action == "rewrite" && verdict.Content != nil:
-		if c.Detail != nil && c.Detail.Stream.IsOpen() { // it has no text yet
+		if c.Detail != nil && c.Detail.Stream.IsOpen() || c.Detail.CallState(c.Kind) != "" { // it has no text from its user
 			return c.Content, nil
 		}
 		c.Content, c.Rank = *verdict.Content, room.Owner // only the content is new, and a forward has its author by now

@@ -38,6 +38,7 @@ type alert struct {
 	overlay *overlay  // nil for a thread, and below feature level 4
 	changed time.Time // TS on the monotonic clock
 	open    bool      // the consumer's cursor has not passed it
+	call    string    // as in peerop.NoticeMessage, for the newest message
 	done    map[string]bool
 	held    map[string]time.Time // by device, when its provider accepts a repeat of this change
 
@@ -87,7 +88,7 @@ func (all alerts) update(changes []change, now, wall time.Time) {
 			a.restart(c, now.Add(-age))
 		}
 		a.AlertChange, a.open = c.AlertChange, true
-		if a.clear = len(c.Alerts) == 0 || c.Quiet(wall.UnixMilli()); a.clear {
+		if a.clear = len(c.Alerts) == 0 || c.Quiet(wall.UnixMilli()); a.clear || a.call != "" {
 			a.waitsFor, a.deadline = 0, time.Time{}
 		}
 	}

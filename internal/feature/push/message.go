@@ -53,6 +53,7 @@ func (s *Service) startMessage(st *inboxState, settings setup.Settings, a *alert
 		close(m.ready)
 		return m
 	}
+	m.notification.Call, m.notification.Lifetime = callOf(a)
 	s.cfg.Tasks.Go(func() {
 		defer close(m.ready)
 		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), composeTimeout)
@@ -60,6 +61,20 @@ func (s *Service) startMessage(st *inboxState, settings setup.Settings, a *alert
 		s.compose(ctx, inbox, s.privacy(ctx, settings, inbox, m.Room), m)
 	})
 	return m
+}
+
+// RingTime is how long a call rings.
+const RingTime = 45 * time.Second
+
+// callOf returns the fields of a notification about a call. A late ring is an ordinary message.
+func callOf(a *alert) (state string, lifetime time.Duration) {
+	switch left := RingTime - time.Since(a.changed); {
+	case a.call == room.CallStarted && left >= time.Second:
+		return "ringing", left
+	case a.call == room.CallMissed:
+		return a.call, 0
+	}
+	return "", 0
 }
 
 // unchanged reports whether an inbox is known to be as it was when a message's entry was read.
@@ -94,6 +109,9 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 		}
 		if m.replace && m.thread != 0 { // a thread does not list its deleted replies
 			n.Seq = m.Head
+		}
+		if seq != m.LastAlert() {
+			n.Call, n.Lifetime = "", 0
 		}
 		s.describe(ctx, privacy, m, &e)
 		return

@@ -84,7 +84,7 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 		}
 	}
 	for _, m := range n.messages {
-		if m.Event > o.head && !listed(o.alerts(), m.Seq) {
+		if m.Event > o.head && (m.Call != "" || !listed(o.alerts(), m.Seq)) {
 			last, raised = m, append(raised, m.Seq)
 			if n.mentionedBy(m) {
 				o.mentions = newest(append(o.mentions, m.Seq))

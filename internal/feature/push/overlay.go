@@ -146,6 +146,9 @@ func (st *inboxState) overlayChanges() (changes []change) {
 			}
 		}
 		a.overlay, a.shown = o.overlay, a.shown || o.shown
+		if a.call = ""; o.last.Seq == c.LastAlert() && !c.removal {
+			a.call = o.last.Call
+		}
 		changes = append(changes, c)
 	}
 	return changes

@@ -49,6 +49,8 @@ type Config struct {
 	Push *push.Service
 	// SignIns ends the device secrets of such a user.
 	SignIns *signin.Service
+	// SetTURN is call.Service.SetTURN.
+	SetTURN func(ctx context.Context, app, urls string, secret *string) error
 }
 
 // Service serves the operations on apps and authenticates their clients.

@@ -41,7 +41,7 @@ func appInfo(a directory.App) admin.AppInfo {
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
 		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
 		UserSearch: a.UserSearch, LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
-		LinkPreviews: a.LinkPreviews,
+		LinkPreviews: a.LinkPreviews, Calls: a.Calls, TURNURLs: a.TURNURLs,
 	}
 }
 
@@ -55,13 +55,21 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 		return nil, err
 	}
 	settings := app.Settings
+	var turnSecret *string
 	for _, setting := range a.Settings {
-		if err := applySetting(&settings, setting); err != nil {
+		if secret, ok := strings.CutPrefix(setting, "turn_secret="); ok {
+			turnSecret = &secret
+		} else if err := applySetting(&settings, setting); err != nil {
 			return nil, err
 		}
 	}
 	if settings.ChatPage && a.App == directory.SystemApp {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the system app %q cannot have a chat page", a.App)
+	}
+	if turnSecret != nil || settings.TURNURLs != app.TURNURLs {
+		if err := s.cfg.SetTURN(ctx, a.App, settings.TURNURLs, turnSecret); err != nil {
+			return nil, err
+		}
 	}
 	if settings != app.Settings { // they are equal when a request is repeated
 		change := directory.Change{SetApp: directory.AppSettings{App: a.App, Settings: settings, Was: app.Settings}}
@@ -115,6 +123,10 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.IgnoreProfileClaims = value == "yes"
 	case name == "link_previews" && isBool:
 		s.LinkPreviews = value == "yes"
+	case name == "calls" && isBool:
+		s.Calls = value == "yes"
+	case name == "turn_urls":
+		s.TURNURLs = value
 	case name == "user_search" && value == admin.UserSearchAuto:
 		s.UserSearch = ""
 	case name == "user_search":
@@ -132,7 +144,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}
 	return nil
 }

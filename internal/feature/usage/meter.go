@@ -132,6 +132,15 @@ func (m *Meter) CountAPICall(app string) { m.account(app).apiCalls.Add(1) }
 // CountHookCall counts one request to a hook of an app.
 func (m *Meter) CountHookCall(app string) { m.account(app).hookCalls.Add(1) }
 
+// CountCallBytes counts media that this node has relayed.
+func (m *Meter) CountCallBytes(app string, n int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.cfg.Cluster.State().Deleted(app) {
+		m.days.add(m.today(app), peerop.UsageCounters{peerop.UsageCallBytes: uint64(n)})
+	}
+}
+
 // ThrottleChange counts a directory change by an app's server, and refuses it if
 // the app has made too many.
 func (m *Meter) ThrottleChange(app string) error {

@@ -151,6 +151,7 @@ func sumByApp(records map[peerop.UsageKey]peerop.UsageCounters, since, after str
 		sum.OutputTokens += c[peerop.UsageOutputTokens]
 		sum.FunctionCalls += c[peerop.UsageFunctionCalls]
 		sum.FunctionSteps += c[peerop.UsageFunctionSteps]
+		sum.CallBytes += c[peerop.UsageCallBytes]
 		sum.FunctionMiBMs += c[peerop.UsageFunctionMiBMs]
 		sum.ConnectionHours += time.Duration(c[peerop.UsageConnectedMs] * uint64(time.Millisecond)).Hours()
 		sum.PeakConnections = max(sum.PeakConnections, c[peerop.UsagePeak])

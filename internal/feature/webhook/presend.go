@@ -95,7 +95,7 @@ func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Co
 			return c, err
 		}
 	}
-	if c.Detail != nil && c.Detail.Stream.IsOpen() { // it has no text to rewrite yet
+	if c.Detail != nil && c.Detail.Stream.IsOpen() || c.Detail.CallState(c.Kind) != "" { // it has no text from its user
 		c.Content = ""
 	}
 	return c, nil

@@ -42,6 +42,7 @@ var catalog = []kind{
 	{"clock_skew", runbooks + "StarlingClockOff.md", false},
 	{"clock_unconfirmed", runbooks + "StarlingClockOff.md", false},
 	{"certificate_expiring", runbooks + "StarlingCertificateEnds.md", false},
+	{"call_address_missing", guide + "calls-do-not-connect", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
 	{"content_key_missing", guide + "missing-content-keys", false},
 	{"memory_low", runbooks + "StarlingMemoryShort.md", false},
@@ -77,7 +78,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	unconfirmedClocks,
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
-	missingKeys, stolenKeys, unfinishedRestores, failingWork, differentSettings, mixedVersions, anomalies,
+	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket, failedBucketProbes,
 }
 

@@ -53,6 +53,7 @@ type app struct {
 	name          string
 	sealed        bool     // it requires encryption at rest
 	disabledHooks []string // those that answered 410 Gone
+	relaysCalls   bool     // through the nodes
 	restoring     string   // the backup of an unfinished restore
 	stolenKeys    []string // the valid keys that a stolen site had
 }
@@ -72,7 +73,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 		c.groups = append(c.groups, group{g.ID, string(cluster.Policy(g).Survive), replicas.Voters, replicas.Learners})
 	}
 	for _, a := range cluster.State().Apps() {
-		entry := app{name: a.Name, sealed: a.Sealed, restoring: a.Restoring, stolenKeys: cluster.State().StolenKeys(a.Name)}
+		entry := app{name: a.Name, sealed: a.Sealed, restoring: a.Restoring, relaysCalls: a.Calls && a.TURNURLs == "", stolenKeys: cluster.State().StolenKeys(a.Name)}
 		for _, h := range a.Hooks {
 			if h.Disabled {
 				entry.disabledHooks = append(entry.disabledHooks, h.Name)

@@ -49,7 +49,7 @@ func (s *Service) report() peerop.HealthReport {
 	now := s.cfg.Cluster.Clock.Status()
 	r := peerop.HealthReport{
 		Clock: now.System, Disk: s.history.disk(), Links: s.links(), Certificates: s.cfg.Certificates(), Signs: s.cfg.Signs(),
-		ContentKeys: map[string][]string{}, Settings: s.cfg.Settings, Proxied: s.cfg.Proxied,
+		ContentKeys: map[string][]string{}, Settings: s.cfg.Settings, Proxied: s.cfg.Proxied, NoCallAddress: s.cfg.NoCallAddress,
 		LowMemory: s.cfg.LowMemory != nil && s.cfg.LowMemory(), Anomalies: s.anomalies(),
 		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(),
 	}

@@ -60,6 +60,21 @@ func unfinishedRestores(c *snapshot) (findings []admin.Finding) {
 	return findings
 }
 
+// unreachableRelays finds nodes behind a proxy that must relay calls.
+func unreachableRelays(c *snapshot) (findings []admin.Finding) {
+	for _, n := range c.reporting() {
+		if i := slices.IndexFunc(c.apps, func(a app) bool { return n.report.NoCallAddress && a.relaysCalls && c.serves(n, a.name) }); i >= 0 {
+			findings = append(findings, admin.Finding{
+				Code: "call_address_missing", Severity: admin.SeverityWarning, Subject: "node " + n.ID, Command: command("apps show", c.apps[i].name),
+				Summary:  fmt.Sprintf("Calls through %s may not connect.", n.ID),
+				Evidence: []string{fmt.Sprintf("app %s has calls, and the node is behind a proxy or load balancer", c.apps[i].name)},
+				Cause:    "Both users must reach the same node. Set its call_address, or give the app an external TURN server.",
+			})
+		}
+	}
+	return findings
+}
+
 // failureKinds holds the command and the cause for each kind of peerop.Failure.
 var failureKinds = map[string]struct{ command, cause string }{
 	failures.Webhook:  {"webhooks list", "The app's backend is down or refuses the requests, or nodes may not call it. Webhook events wait and are retried."},

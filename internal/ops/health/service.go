@@ -29,6 +29,8 @@ type Config struct {
 	Settings map[string]string
 	// Proxied is set if the node's links use a proxy.
 	Proxied bool
+	// NoCallAddress is as in the node's report.
+	NoCallAddress bool
 	// ShiftLeaders is the setting shift_leaders.
 	ShiftLeaders bool
 	// QuickRelease is testhook.Hooks.QuickShiftRelease.

@@ -60,6 +60,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(events, func(e room.Event) bool { return e.Detail.CallState(e.Kind) != "" }) {
+		if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "restoring calls"); err != nil {
+			return err
+		}
+	}
 	for i := range events {
 		e := &events[i]
 		e.DropSignIn(id) // no backup can know whether it has ended since

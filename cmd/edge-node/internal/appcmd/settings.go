@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -72,8 +73,8 @@ or "auto", which means users in an open app and the backend in any other.
 the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
-	var edit, recall, keep, devices, origins, reserved, userSearch string
-	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims, linkPreviews bool
+	var edit, recall, keep, devices, origins, reserved, userSearch, turnURLs, turnSecretFile string
+	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims, linkPreviews, calls bool
 	var messages uint32
 	cmd := &cobra.Command{
 		Use: "set APP", Short: "Change app settings",
@@ -98,14 +99,21 @@ func (a *app) appsSetCommand() *cobra.Command {
 				{"chat-page", "chat_page=" + yesNo(chatPage)}, {"reserved-rooms", "reserved_rooms=" + reserved},
 				{"stream-unchecked", "stream_unchecked=" + yesNo(streamUnchecked)}, {"user-search", "user_search=" + userSearch},
 				{"lock-profiles", "lock_profiles=" + yesNo(lockProfiles)}, {"ignore-profile-claims", "ignore_profile_claims=" + yesNo(ignoreClaims)},
-				{"link-previews", "link_previews=" + yesNo(linkPreviews)},
+				{"link-previews", "link_previews=" + yesNo(linkPreviews)}, {"calls", "calls=" + yesNo(calls)}, {"turn-urls", "turn_urls=" + turnURLs},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
 				}
 			}
+			if cmd.Flags().Changed("turn-secret-file") {
+				secret, err := textfile.Read(turnSecretFile)
+				if err != nil {
+					return fmt.Errorf("cannot read --turn-secret-file: %w", err)
+				}
+				settings = append(settings, "turn_secret="+strings.TrimSpace(string(secret)))
+			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews, --calls, --turn-urls or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -129,6 +137,9 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&lockProfiles, "lock-profiles", false, "forbid users to change their own profiles")
 	cmd.Flags().BoolVar(&ignoreClaims, "ignore-profile-claims", false, "do not copy the name and picture claims of tokens into profiles")
 	cmd.Flags().BoolVar(&linkPreviews, "link-previews", false, "let nodes fetch the pages that messages link to, and show previews of them")
+	cmd.Flags().BoolVar(&calls, "calls", false, "let users make voice and video calls")
+	cmd.Flags().StringVar(&turnURLs, "turn-urls", "", "relay calls through this TURN server instead of the nodes, such as turn:turn.example.org:3478")
+	cmd.Flags().StringVar(&turnSecretFile, "turn-secret-file", "", "file with the shared secret of that server")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
 	return cmd
@@ -204,12 +215,12 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS RESERVED", func(i starling.AppInfo) []any {
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS RESERVED", func(i starling.AppInfo) []any {
 		if i.Restoring != "" {
 			a.Warn("the restore of backup " + cli.Printable(i.Restoring) + " is unfinished: the app's bots, functions and scheduled messages wait")
 		}
 		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked),
-			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), yesNo(i.LinkPreviews), cli.Printable(i.ReservedRooms)}
+			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), yesNo(i.LinkPreviews), yesNo(i.Calls), cli.Printable(i.ReservedRooms)}
 	})
 }
 

@@ -20,7 +20,7 @@ import (
 )
 
 const usageColumns = "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES INPUT_TOKENS OUTPUT_TOKENS " +
-	"FUNCTION_CALLS FUNCTION_STEPS FUNCTION_MIB_MS"
+	"FUNCTION_CALLS FUNCTION_STEPS FUNCTION_MIB_MS CALL_BYTES"
 
 func (a *app) appsUsageCommand() *cobra.Command {
 	var (
@@ -86,7 +86,7 @@ func usageRow(u admin.UsageInfo) []any {
 	hours := strconv.FormatFloat(math.Round(u.ConnectionHours*100)/100, 'f', -1, 64)
 	return []any{
 		u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, hours, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes,
-		u.InputTokens, u.OutputTokens, u.FunctionCalls, u.FunctionSteps, u.FunctionMiBMs,
+		u.InputTokens, u.OutputTokens, u.FunctionCalls, u.FunctionSteps, u.FunctionMiBMs, u.CallBytes,
 	}
 }
 

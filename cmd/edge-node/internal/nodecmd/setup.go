@@ -196,12 +196,12 @@ func (o *setupOptions) create(data string) (setupResult, error) {
 	cluster.customize = func(cfg *starling.Config) error {
 		secret := rand.Text() + rand.Text() // text, because JWT libraries take the secret as a string
 		cfg.Apps = append(cfg.Apps, starling.App{
-			Name: o.app, ChatPage: o.chat, Homes: cfg.Regions,
+			Name: o.app, ChatPage: o.chat, Calls: o.chat, Homes: cfg.Regions,
 			Keys: []starling.AppKey{{ID: result.KeyID, Secret: base64.StdEncoding.EncodeToString([]byte(secret))}},
 		})
 		cfg.ContentKeys = o.contentKeys
 		if cluster.addr != public {
-			cfg.AdvertiseClients = []string{public}
+			cfg.AdvertiseClients, cfg.CallAddress = []string{public}, public
 		}
 		env := fmt.Appendf(nil, "CHAT_URL=%s\nCHAT_APP=%s\nCHAT_KEY_ID=%s\nCHAT_KEY_SECRET=%s\n", result.URL, o.app, result.KeyID, secret)
 		return errors.Join(o.certificate.install(cfg, o.domain), home.WriteFile(filepath.Join(cfg.Data, appEnvFile), env))

@@ -89,7 +89,7 @@ func (b builder) addEvents(upto uint64) {
 		switch d := e.Detail; {
 		case rings(&e):
 			b.addMessage(&e, &e)
-		case d.Stream.IsEnd() && d.Stream.State != room.StreamCancelled && e.Removed == "":
+		case d.Stream.IsEnd() && d.Stream.State != room.StreamCancelled && e.Removed == "", d.CallState(e.Kind) == room.CallMissed:
 			for _, opened := range b.events(d.Target-1, d.Target) {
 				if !opened.Detail.Silent {
 					b.addMessage(&opened, &e)
@@ -108,6 +108,7 @@ func (b builder) addEvents(upto uint64) {
 // displace mentions of everyone.
 func (b builder) addMessage(e, by *room.Event) {
 	m := messageOf(e, by)
+	m.Call = by.Detail.CallState(by.Kind)
 	if b.members > room.CalledMembers {
 		m.Everyone = by.Detail.Everyone
 	}

@@ -70,7 +70,7 @@ func newAPS(n Notification) aps {
 // apnsHeaders returns the headers that depend on the notification. A clearing push has the
 // type alert too, because one of the type background may not set the badge.
 func apnsHeaders(n Notification, now time.Time) map[string]string {
-	h := map[string]string{"apns-push-type": "alert", "apns-priority": "10", "apns-expiration": strconv.FormatInt(now.Add(TTL).Unix(), 10)}
+	h := map[string]string{"apns-push-type": "alert", "apns-priority": "10", "apns-expiration": strconv.FormatInt(now.Add(n.ttl()).Unix(), 10)}
 	if n.Clear {
 		h["apns-priority"] = "5"
 	}

@@ -42,7 +42,7 @@ func fcmMessage(n Notification, now time.Time) []byte {
 	}
 	return encodeJSON(map[string]any{
 		"data":    data,
-		"android": map[string]string{"priority": priority, "ttl": fmt.Sprintf("%.0fs", TTL.Seconds())},
+		"android": map[string]string{"priority": priority, "ttl": fmt.Sprintf("%.0fs", n.ttl().Seconds())},
 		"apns":    map[string]any{"headers": apnsHeaders(n, now), "payload": map[string]any{"aps": newAPS(n)}},
 	})
 }

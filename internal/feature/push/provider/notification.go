@@ -2,6 +2,7 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -50,11 +51,17 @@ type Notification struct {
 	Thread uint64 `json:"thread,omitzero"`
 	// Invitation reports that the sender has invited the user to the room.
 	Invitation bool `json:"invitation,omitzero"`
+	// Call is ringing or missed if the message is such a call.
+	Call string `json:"call,omitzero"`
+	// Lifetime replaces TTL, unless it is 0.
+	Lifetime time.Duration `json:"-"`
 }
+
+func (n Notification) ttl() time.Duration { return cmp.Or(n.Lifetime, TTL) }
 
 // optionalFields returns the fields that the payloads of APNs and FCM have only if they are set.
 func (n Notification) optionalFields() map[string]any {
-	fields := map[string]any{"sender_name": n.SenderName, "room_title": n.RoomTitle, "thread": n.Thread, "invitation": n.Invitation}
+	fields := map[string]any{"sender_name": n.SenderName, "room_title": n.RoomTitle, "thread": n.Thread, "invitation": n.Invitation, "call": n.Call}
 	maps.DeleteFunc(fields, func(_ string, value any) bool { return reflect.ValueOf(value).IsZero() })
 	return fields
 }

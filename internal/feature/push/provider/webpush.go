@@ -39,7 +39,7 @@ func (s *Sender) sendWebPush(ctx context.Context, v *VAPID, d Device, n Notifica
 	header.Set("Authorization", "vapid t="+signed+", k="+v.PublicKey)
 	header.Set("Content-Encoding", "aes128gcm")
 	header.Set("Content-Type", "application/octet-stream")
-	header.Set("TTL", strconv.Itoa(int(TTL.Seconds())))
+	header.Set("TTL", strconv.Itoa(int(n.ttl().Seconds())))
 	header.Set("Urgency", "high")
 	if n.Clear || n.Quiet {
 		header.Set("Urgency", "normal")

@@ -1231,13 +1231,15 @@ class AppService:
         app: str = "",
         settings: pb.AppSettings | Mapping[str, Any] | None = None,
         quota: pb.Quota | Mapping[str, Any] | None = None,
+        turn_secret: str | None = None,
     ) -> pb.App:
         """Updates an app's settings. Omitted settings are unchanged.
 
         Args:
             quota: Replaces the whole quota. Operators only.
+            turn_secret: The shared secret of the server in turn_urls. It cannot be read back.
         """
-        return self._transport.call(Method("starling.api.v1.AppService/UpdateApp", pb.App, "once"), _build(pb.UpdateAppRequest, app=app, settings=settings, quota=quota))
+        return self._transport.call(Method("starling.api.v1.AppService/UpdateApp", pb.App, "once"), _build(pb.UpdateAppRequest, app=app, settings=settings, quota=quota, turn_secret=turn_secret))
 
     def get_usage(
         self,
@@ -4297,13 +4299,15 @@ class AsyncAppService:
         app: str = "",
         settings: pb.AppSettings | Mapping[str, Any] | None = None,
         quota: pb.Quota | Mapping[str, Any] | None = None,
+        turn_secret: str | None = None,
     ) -> pb.App:
         """Updates an app's settings. Omitted settings are unchanged.
 
         Args:
             quota: Replaces the whole quota. Operators only.
+            turn_secret: The shared secret of the server in turn_urls. It cannot be read back.
         """
-        return await self._transport.call(Method("starling.api.v1.AppService/UpdateApp", pb.App, "once"), _build(pb.UpdateAppRequest, app=app, settings=settings, quota=quota))
+        return await self._transport.call(Method("starling.api.v1.AppService/UpdateApp", pb.App, "once"), _build(pb.UpdateAppRequest, app=app, settings=settings, quota=quota, turn_secret=turn_secret))
 
     async def get_usage(
         self,

@@ -1,0 +1,173 @@
+package call
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/feature/call/turnrelay"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+type legID struct {
+	callID
+	user, device string
+}
+
+func legOf(a peerop.SyncCallArgs) legID {
+	return legID{callID{roomOf(a), a.Request.Seq}, a.User, a.Request.Device}
+}
+
+// A leg is one device's part in a call, on a node to which it has connected. It outlasts the
+// session, so that media continues during a reconnect, and a revocation still stops it.
+type leg struct {
+	relays []admin.CallRelay // as in peerop.SyncCallArgs
+	by     atomic.Pointer[credential]
+}
+
+// credential describes the token of a request.
+type credential struct {
+	relay.Peer
+	revoked time.Time // the user's last revocation before the request
+	used    time.Time
+}
+
+// renewLeg returns the relays of a request's leg, or nil if it has none.
+func (s *Service) renewLeg(a peerop.SyncCallArgs, by credential) []admin.CallRelay {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.legs[legOf(a)]
+	if l == nil {
+		return nil
+	}
+	by.revoked = l.by.Load().revoked
+	l.by.Store(&by)
+	return l.relays
+}
+
+// openLeg creates a leg unless it exists, and returns its relays.
+func (s *Service) openLeg(a peerop.SyncCallArgs, by credential) ([]admin.CallRelay, error) {
+	id, l := legOf(a), &leg{relays: s.externalRelays(a.App)}
+	l.by.Store(&by)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if existing := s.legs[id]; existing != nil {
+		return existing.relays, nil
+	}
+	if len(s.legs) >= maxCalls {
+		return nil, errFull
+	}
+	release, err := s.holdCall(a)
+	if err != nil {
+		return nil, err
+	}
+	if s.legs[id] = l; l.relays == nil {
+		l.relays = s.issueGrants(id.callID)
+	}
+	a.Request = admin.CallRequest{Seq: id.seq, Device: id.device}
+	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), a.App)
+	s.cfg.Tasks.Go(func() {
+		defer cancel()
+		s.awaitEnd(ctx, a)
+	})
+	s.cfg.Tasks.Go(func() {
+		revoked := s.awaitRevocation(ctx, id.ID, l)
+		cancel()
+		s.closeLeg(id, l)
+		if release(); revoked {
+			s.hangUp(a)
+		}
+	})
+	return l.relays, nil
+}
+
+// awaitEnd returns when the call has ended, or its leader has been unreachable for idleTimeout.
+func (s *Service) awaitEnd(ctx context.Context, a peerop.SyncCallArgs) {
+	a.Request.Action, a.Request.Device = actionGet, ""
+	for heard := time.Now(); ctx.Err() == nil && time.Since(heard) < idleTimeout; {
+		switch status, err := s.forward(ctx, a); {
+		case err == nil && isOpen(status.Call.State):
+			heard, a.Request.Version = time.Now(), status.Version
+		case err == nil, wire.Code(err) == wire.CodeNotFound, wire.Code(err) == wire.CodeForbidden:
+			return
+		default:
+			backoff.Sleep(ctx, checkInterval)
+		}
+	}
+}
+
+// awaitRevocation returns true once a leg has lost its authority, or false when ctx ends.
+func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool {
+	var signedOut atomic.Bool
+	signIn, stop := "", func() {}
+	defer func() { stop() }()
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, checkInterval) {
+		by := l.by.Load()
+		if by.SignIn != "" && by.SignIn != signIn {
+			stop()
+			signIn, stop = by.SignIn, s.cfg.WatchSignIn(by.App, by.User, by.SignIn, func() { signedOut.Store(true) })
+		}
+		if signedOut.Load() || s.checkAllowed(id) != nil || s.cfg.Revoked(by.App, by.User).After(by.revoked) {
+			return true
+		}
+		// A device that has left for another node may have a newer key there.
+		if time.Since(by.used) < idleTimeout && !s.hasKey(by.Peer) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasKey reports whether the app still has the key that signed a token.
+func (s *Service) hasKey(p relay.Peer) bool {
+	state := s.cfg.Cluster.State()
+	app, _ := state.App(p.App)
+	if p.IssuerKey != "" {
+		err := s.cfg.CheckIssuerKey(app, p.IssuerKey)
+		return err == nil || wire.Code(err) == wire.CodeOverloaded // the node is fetching the issuer's keys
+	}
+	return p.Signer == "" || app.HasSecret(p.Signer) || directory.App{Keys: state.SiteKeys(p.App)}.HasSecret(p.Signer)
+}
+
+// issueGrants returns new credentials of this node's relay for both users. s.mu is held.
+func (s *Service) issueGrants(id callID) (relays []admin.CallRelay) {
+	urls := []string{"turn:" + s.cfg.Address + "?transport=udp", "turn:" + s.cfg.Address + "?transport=tcp"}
+	for _, user := range room.Parties(id.Room) {
+		r := admin.CallRelay{Node: s.cfg.Cluster.Node, URLs: urls, Username: rand.Text(), Credential: rand.Text()}
+		s.grants[r.Username] = turnrelay.Grant{Password: r.Credential, App: id.App, Call: fmt.Sprint(id.seq, " ", id.Room), User: user}
+		relays = append(relays, r)
+	}
+	return relays
+}
+
+func (s *Service) closeLeg(id legID, l *leg) {
+	s.mu.Lock()
+	delete(s.legs, id)
+	for _, r := range l.relays {
+		delete(s.grants, r.Username)
+	}
+	s.mu.Unlock()
+	s.relay.Close(func(g turnrelay.Grant) bool {
+		return g.Password == l.relays[0].Credential || g.Password == l.relays[1].Credential
+	})
+}
+
+// authorize is turnrelay.Config.Authorize.
+func (s *Service) authorize(_ context.Context, username string) (turnrelay.Grant, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g, ok := s.grants[username]
+	if !ok {
+		return g, errors.New("the username belongs to no open call")
+	}
+	return g, nil
+}

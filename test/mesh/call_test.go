@@ -1,0 +1,298 @@
+package mesh_test
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/pion/turn/v5"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+func inCallWorld(t *testing.T, regions []string, test func(*testing.T, *pushWorld)) {
+	inPushWorld(t, regions, nil, func(t *testing.T, w *pushWorld) {
+		w.enableCalls()
+		test(t, w)
+	})
+}
+
+// callPair connects two users, to the first and to the last node.
+func (w *pushWorld) callPair(user, other string) (from, to *callDevice) {
+	return w.callDevice(w.dialForTest(user, 0), user, other), w.callDevice(w.dialForTest(other, len(w.peers)-1), user, other)
+}
+
+func (d *callDevice) another() *callDevice {
+	return &callDevice{world: d.world, session: d.session, room: d.room, id: rand.Text()}
+}
+
+func TestCallRaces(t *testing.T) {
+	inCallWorld(t, []string{"fra", "iad"}, func(t *testing.T, w *pushWorld) {
+		alice, bob := w.callPair(inviteeID, trollID)
+		var both sync.WaitGroup
+		var got [2]admin.CallStatus
+		race := func(r admin.CallRequest, devices ...*callDevice) {
+			for i, d := range devices {
+				both.Go(func() { got[i], _ = d.try(r) })
+			}
+			both.Wait()
+		}
+		bob.session = w.dialForTest(trollID, 0) // so that both requests arrive together
+		race(admin.CallRequest{Action: "start"}, alice, bob)
+		if got[0].Call.Seq != 1 || got[1].Call.Seq != 1 || got[0].Side == got[1].Side {
+			t.Fatalf("two starts gave %+v", got)
+		}
+		alice.do("start", 0, "active "+got[0].Side)
+		_, err := alice.another().try(admin.CallRequest{Action: "start"})
+		w.expectCode("a second call", err, wire.CodeConflict)
+		bob.do("end", 1, "ended "+got[1].Side)
+		bob.do("get", 0, "")
+
+		alice = alice.another()
+		seq := alice.do("start", 0, "ringing caller").Call.Seq
+		alice.another().do("answer", seq, "ringing")
+		race(admin.CallRequest{Action: "answer", Seq: seq}, bob.another(), bob.another())
+		if got[0].Side+got[1].Side != "callee" || got[0].Call != got[1].Call {
+			t.Errorf("two answers gave %+v", got)
+		}
+		if late := bob.another().do("end", seq, "active"); late.Relays != nil {
+			t.Errorf("another device got %+v", late)
+		}
+		alice.do("end", seq, "ended caller")
+		bob.do("end", alice.another().do("start", 0, "ringing caller").Call.Seq, "declined")
+	})
+}
+
+func TestCallRefusals(t *testing.T) {
+	inCallWorld(t, onePushNode, func(t *testing.T, w *pushWorld) {
+		alice, _ := w.callPair("alice", "bob")
+		own := say(t, alice.session, client.Message{Room: alice.room, Type: "call", Content: "the app's own type"})
+		edit := client.Message{Room: alice.room, Kind: client.KindEdit, Content: "edited", Detail: &client.Detail{Target: own}}
+		say(t, alice.session, edit)
+		edit.Detail = &client.Detail{Target: alice.do("start", 0, "ringing caller").Call.Seq}
+		_, err := alice.session.Publish(t.Context(), edit)
+		w.expectCode("an edit of a call", err, wire.CodeForbidden)
+		if (room.Command{ID: room.ID{App: "demo", Room: alice.room}, User: "alice", ClientMsgID: "1", Kind: room.Message, Detail: &room.Detail{Key: room.CallStarted}}).Validate() == nil {
+			t.Error("a client may send a call's message")
+		}
+		for r, code := range map[admin.CallRequest]string{
+			{Action: "dial"}: wire.CodeBadRequest, {Action: "wait"}: wire.CodeBadRequest, {Action: "start", Device: "a/b"}: wire.CodeBadRequest,
+			{Action: "answer", Seq: own}: wire.CodeNotFound, {Action: "start", Signal: strings.Repeat("x", 25<<10)}: wire.CodeTooLarge,
+		} {
+			_, err := alice.try(r)
+			w.expectCode(r.Action, err, code)
+		}
+		start := func(other string) error {
+			_, err := w.callDevice(alice.session, "alice", other).try(admin.CallRequest{Action: "start"})
+			return err
+		}
+		w.expectCode("a call to oneself", start("alice"), wire.CodeBadRequest)
+		_, err = admin.Block.Call(t.Context(), w.connect("carol"), admin.BlockArgs{Other: "alice"})
+		ok(t, err)
+		w.expectCode("a blocked caller", start("carol"), wire.CodeForbidden)
+		w.setProfileSetting("calls=no")
+		w.expectCode("calls turned off", start("dave"), wire.CodeForbidden)
+	})
+}
+
+func TestCallUserLimits(t *testing.T) {
+	inPushWorld(t, onePushNode, func(w *pushWorld) {
+		w.before = func(n *nodeSetup) { n.Env.Transport, n.Config.Limits = w.providers, "production" }
+	}, func(t *testing.T, w *pushWorld) {
+		w.enableCalls()
+		for user, limit := range map[string]int{"stays": 4, "hangs-up": 20} {
+			c := w.connect(user)
+			for i := range limit {
+				d := w.callDevice(c, user, fmt.Sprint("user", i))
+				if d.do("start", 0, "ringing caller"); user == "hangs-up" {
+					d.do("end", 0, "missed caller")
+				}
+				time.Sleep(time.Second)
+			}
+			_, err := w.callDevice(c, user, "last").try(admin.CallRequest{Action: "start"})
+			w.expectCode(user, err, wire.CodeTooMany)
+		}
+	})
+}
+
+func TestCallRingsByPush(t *testing.T) {
+	inCallWorld(t, onePushNode, func(t *testing.T, w *pushWorld) {
+		alice, bob := w.callPair("alice", "bob")
+		phone := w.device("bob", "webpush")
+		for round := 1; round <= 2; round++ { // in a new room, and in a listed one
+			alice = alice.another()
+			alice.follow(alice.do("start", 0, "ringing caller").Call.Seq)
+			w.expect("a ring", time.Second, phone, fmt.Sprintf("alice: Voice call (%d)", round))
+			w.expect("while it rings", 43*time.Second, phone)
+			w.expect("no answer", 6*time.Second, phone, fmt.Sprintf("alice: Missed voice call (%d)", round))
+			bob.do("answer", alice.seq, "missed")
+		}
+		for i, p := range w.providers.Received(phone) {
+			if got := p.Call + " " + p.Header.Get("TTL"); !strings.HasPrefix(got, []string{"ringing 4", "missed 86400"}[i%2]) {
+				t.Errorf("notification %d: %s", i, got)
+			}
+		}
+		w.mute("bob", alice.room)
+		alice.another().do("start", 0, "ringing caller")
+		w.expect("muted", time.Minute, phone)
+	})
+}
+
+func TestCallEndsWithItsAuthority(t *testing.T) {
+	inCallWorld(t, []string{"fra", "iad"}, func(t *testing.T, w *pushWorld) {
+		must := func(_ any, err error) { t.Helper(); ok(t, err) }
+		change := func(c directory.Change) { ok(t, w.first().Change(t.Context(), rand.Text(), c)) }
+		key := edge.Key{App: "demo", ID: "second", Secret: []byte(rand.Text() + rand.Text())}
+		change(directory.Change{PutKey: directory.AppKey{App: "demo", Key: directory.Key{ID: key.ID, Secret: key.Secret}}})
+		desk := w.signInDesk(1)
+		signedIn := desk.redeems(desk.invitation(inviteeID, ""))
+		var from, to *callDevice
+		for _, c := range []struct {
+			callee string
+			end    func()
+		}{
+			{"blocks", func() { must(admin.Block.Call(t.Context(), to.session, admin.BlockArgs{Other: "alice"})) }},
+			{"suspended", func() { w.setSuspended("suspended", true) }},
+			{"disconnected", func() {
+				must(admin.DisconnectUser.Call(t.Context(), w.server, admin.ConnectionsArgs{User: "disconnected"}))
+			}},
+			{"erased", func() { desk.calls("200", "", "EraseUser", `{"user":"erased"}`) }},
+			{inviteeID, func() { desk.calls("200", "", "EndSignIn", `{"user":"USER","id":"`+signedIn.id()+`"}`) }},
+			{"message-deleted", func() {
+				say(t, from.session, client.Message{Room: from.room, Kind: client.KindRecall, Detail: &client.Detail{Target: from.seq}})
+			}},
+			{"room-deleted", func() { w.as("alice", client.Message{Room: from.room, Kind: client.KindDelete}) }},
+			{"silent", func() { _ = to.session.Close(); time.Sleep(30 * time.Second) }},
+			{"key-deleted", func() {
+				_ = to.session.Close() // leaving first must not help
+				change(directory.Change{DeleteKey: directory.AppKey{App: "demo", Key: directory.Key{ID: key.ID}}})
+			}},
+			{"app-deleted", func() {
+				must(admin.DeleteApp.Call(t.Context(), operating{w.world}, admin.DeleteAppArgs{ID: "1", App: "demo"}))
+			}},
+		} {
+			from, to = w.callPair("alice", c.callee)
+			if c.callee == "key-deleted" || c.callee == inviteeID {
+				to.session = w.dialWith(func(cfg *client.Config) {
+					if c.callee == inviteeID {
+						cfg.Token = func(context.Context) (string, error) { return signedIn.Token, nil }
+					}
+				}, key, c.callee, 1)
+				w.clients = append(w.clients, to.session)
+			}
+			media := connectCall(from, to)
+			c.end()
+			media.expectStop(c.callee)
+			if state := from.status.Load().Call.State; state != "ended" && c.callee != "app-deleted" {
+				t.Errorf("%s: the caller sees the state %s", c.callee, state)
+			}
+		}
+	})
+}
+
+func TestCallSurvivesMoveAndCrash(t *testing.T) {
+	inCallWorld(t, []string{"fra", "iad", "sin"}, func(t *testing.T, w *pushWorld) {
+		alice, bob := w.callPair("alice", "bob")
+		alice.session = w.connect("alice")
+		media, other := connectCall(alice, bob), connectCall(w.callPair("alice", "carol"))
+		other.ends[0] = media.ends[0]
+		other.expectFlow("between two calls", false)
+		w.moveDemoRoom(alice.room, "iad")
+		w.moveDemoRoom(alice.room, "fra")
+		time.Sleep(40 * time.Second)
+		media.expectFlow("after a move", true)
+		used, err := pushCall(w, pushBackend, admin.Usage, admin.UsageArgs{Since: time.Now().UTC().Format(time.DateOnly)})
+		if ok(t, err); used[0].CallBytes == 0 {
+			t.Error("the media does not count as usage")
+		}
+		w.kill("fra-1", 0) // the relay, and the room's leader
+		time.Sleep(9 * time.Second)
+		openMedia(alice, bob)
+	})
+}
+
+func TestCallEndsAfterRestore(t *testing.T) {
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	inCallWorld(t, onePushNode, func(t *testing.T, w *pushWorld) {
+		alice, bob := w.callPair("alice", "bob")
+		bob.do("answer", alice.do("start", 0, "ringing caller").Call.Seq, "active callee")
+		m, err := archive.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+		ok(t, err)
+		w.replace()
+		time.Sleep(10 * time.Second)
+		_, err = archive.Restore(t.Context(), operated{w.first()}, m, backup.RestoreOptions{})
+		ok(t, err)
+		time.Sleep(45 * time.Second)
+		if got := w.first().ContentsOf(t, room.ID{App: "demo", Room: alice.room}); !slices.Contains(got, "Voice call, 0:00") {
+			t.Errorf("the room has %q", got)
+		}
+	})
+}
+
+func TestCallWithExternalRelay(t *testing.T) {
+	var logs syncBuffer
+	inPushWorld(t, onePushNode, func(w *pushWorld) { w.log = slog.NewTextHandler(&logs, nil) }, func(t *testing.T, w *pushWorld) {
+		w.enableCalls()
+		_, err := w.first().Operate(t.Context(), "apps.set", "1", "demo", "turn_urls=https://turn.test")
+		w.expectCode("an invalid URL", err, wire.CodeBadRequest)
+		shown, err := w.first().Operate(t.Context(), "apps.set", "2", "demo", "turn_urls=turns:turn.test:443", "turn_secret=north-wind")
+		if ok(t, err); strings.Contains(string(shown)+logs.take(), "north-wind") {
+			t.Error("the secret is shown or logged")
+		}
+		alice, bob := w.callPair("alice", "bob")
+		r := bob.do("answer", alice.do("start", 0, "ringing caller").Call.Seq, "active callee").Relays[0]
+		if _, key, valid := turn.LongTermTURNRESTAuthHandler("north-wind", nil)(&turn.RequestAttributes{Username: r.Username}); !valid ||
+			!slices.Equal(key, turn.GenerateAuthKey(r.Username, "", r.Credential)) || r.URLs[0] != "turns:turn.test:443" {
+			t.Errorf("a TURN server would refuse %+v", r)
+		}
+	})
+}
+
+func TestCallAtSite(t *testing.T) {
+	test := func(w *homesWorld, atSite func(user string) *client.Client) {
+		w.enableCalls()
+		kai, pia, ole := w.signIn(viaCloud, edge.Claims{User: "kai"}), atSite("pia"), atSite("ole")
+		w.awaitHome("pia", "plant")
+		w.awaitHome("ole", "plant")
+		inCloud, onBoard := w.callDevice(kai, "kai", "pia"), w.callDevice(pia, "kai", "pia")
+		media := connectCall(onBoard, inCloud)
+		inCloud.do("end", inCloud.seq, "ended callee")
+		media.expectStop("across the uplink")
+		w.cutSite("plant")
+		time.Sleep(time.Minute)
+		connectCall(w.callDevice(pia, "pia", "ole"), w.callDevice(ole, "pia", "ole"))
+		for _, d := range []*callDevice{inCloud, onBoard} {
+			w.expectSiteOffline("a call across the cut", func(context.Context) error {
+				_, err := d.another().try(admin.CallRequest{Action: "start"})
+				return err
+			})
+		}
+		w.net.Heal()
+		time.Sleep(20 * time.Second)
+		inCloud.do("get", 0, "")
+	}
+	t.Run("ordinary", func(t *testing.T) {
+		withHomesWorld(t, nil, func(_ *testing.T, w *homesWorld) {
+			test(w, func(user string) *client.Client { return w.signIn(viaBox, edge.Claims{User: user, Home: "plant"}) })
+		})
+	})
+	t.Run("limited", func(t *testing.T) {
+		withLimitedSite(t, func(_ *testing.T, w *limitedWorld) {
+			test(w.homesWorld, func(user string) *client.Client { return w.signInAt(viaBox, user) })
+			w.expectNoRefusals()
+		})
+	})
+}

@@ -1,0 +1,148 @@
+package mesh_test
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pion/turn/v5"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+)
+
+func (w *world) enableCalls() {
+	w.awaitDirectory("feature level 4", func(s *directory.State) bool { return s.Level() >= directory.LevelDerivedLists })
+	w.awaitProfiles()
+	w.setProfileSetting("calls=yes")
+	time.Sleep(2 * time.Second)
+}
+
+// A callDevice is one device in one call.
+type callDevice struct {
+	*world
+	session  *client.Client
+	room, id string
+	seq      uint64
+	status   atomic.Pointer[admin.CallStatus] // from follow
+}
+
+func (w *world) callDevice(c *client.Client, user, other string) *callDevice {
+	return &callDevice{world: w, session: c, room: client.DirectRoom(user, other), id: rand.Text()}
+}
+
+func (d *callDevice) try(r admin.CallRequest) (admin.CallStatus, error) {
+	ctx, cancel := context.WithTimeout(d.t.Context(), 5*time.Second)
+	defer cancel()
+	r.Device = cmp.Or(r.Device, d.id)
+	return admin.SyncCall.Call(ctx, d.session, admin.SyncCallArgs{Room: d.room, Request: r})
+}
+
+// do makes a request, and checks the call's state and the device's side.
+func (d *callDevice) do(action string, seq uint64, want string) admin.CallStatus {
+	d.t.Helper()
+	s, err := d.try(admin.CallRequest{Action: action, Seq: seq})
+	if got := strings.TrimSpace(s.Call.State + " " + s.Side); got != want || err != nil {
+		d.t.Errorf("%s %d: got %q, %v, want %q", action, seq, got, err, want)
+	}
+	return s
+}
+
+// follow sends heartbeats, and the device's ID as its signal, until the call or the session ends.
+func (d *callDevice) follow(seq uint64) {
+	d.seq = seq
+	d.status.Store(new(admin.CallStatus))
+	var loop sync.WaitGroup
+	d.t.Cleanup(loop.Wait)
+	loop.Go(func() {
+		for d.t.Context().Err() == nil {
+			s, err := d.try(admin.CallRequest{Action: "wait", Seq: seq, Version: d.status.Load().Version, Signal: d.id, SignalID: 1})
+			if err != nil {
+				time.Sleep(250 * time.Millisecond)
+			} else if d.status.Store(&s); s.Call.State != "ringing" && s.Call.State != "active" {
+				return
+			}
+		}
+	})
+}
+
+// connectCall returns the media of a new call, through the caller's node.
+func connectCall(from, to *callDevice) *callMedia {
+	from.t.Helper()
+	from.follow(from.do("start", 0, "ringing caller").Call.Seq)
+	to.do("answer", from.seq, "active callee")
+	to.follow(from.seq)
+	time.Sleep(time.Second)
+	return openMedia(from, to)
+}
+
+// callMedia is a pair of allocations in one relay.
+type callMedia struct {
+	*world
+	relays [2]admin.CallRelay
+	ends   [2]net.PacketConn
+}
+
+func openMedia(from, to *callDevice) *callMedia {
+	from.t.Helper()
+	m, devices := &callMedia{world: from.world}, []*callDevice{from, to}
+	for i, d := range devices {
+		s := d.status.Load()
+		if len(s.Relays) == 0 || s.Signal != devices[1-i].id {
+			m.t.Fatalf("a device lacks a relay or the other's signal: %+v", s)
+		}
+		end, err := m.allocate(s.Relays[0])
+		ok(m.t, err)
+		m.relays[i], m.ends[i] = s.Relays[0], end
+	}
+	m.expectFlow("at first", true)
+	return m
+}
+
+func (w *world) allocate(r admin.CallRelay) (net.PacketConn, error) {
+	w.next++
+	socket := w.net.Conn(fmt.Sprintf("10.0.%d.%d:9100", w.peerIndex(r.Node), 10+w.next))
+	address := strings.TrimSuffix(strings.TrimPrefix(r.URLs[0], "turn:"), "?transport=udp")
+	c, err := turn.NewClient(&turn.ClientConfig{TURNServerAddr: address, Conn: socket, Username: r.Username, Password: r.Credential})
+	ok(w.t, err)
+	ok(w.t, c.Listen())
+	end, err := c.Allocate()
+	w.t.Cleanup(func() {
+		if err == nil {
+			_ = end.Close()
+		}
+		c.Close()
+		_ = socket.Close()
+	})
+	return end, err
+}
+
+func (m *callMedia) expectFlow(when string, want bool) {
+	m.t.Helper()
+	text, buffer := rand.Text(), make([]byte, 100)
+	_, _ = m.ends[1].WriteTo([]byte("permit"), m.ends[0].LocalAddr())
+	_, _ = m.ends[0].WriteTo([]byte(text), m.ends[1].LocalAddr())
+	ok(m.t, m.ends[1].SetReadDeadline(time.Now().Add(time.Second)))
+	if n, _, _ := m.ends[1].ReadFrom(buffer); (string(buffer[:n]) == text) != want {
+		m.t.Errorf("%s: media flows: %v, want %v", when, !want, want)
+	}
+}
+
+// expectStop checks that media ends within 2 s, and that the credentials end with it.
+func (m *callMedia) expectStop(when string) {
+	m.t.Helper()
+	time.Sleep(2 * time.Second)
+	m.expectFlow(when, false)
+	for _, r := range m.relays {
+		if _, err := m.allocate(r); err == nil {
+			m.t.Errorf("%s: the old credentials still allocate", when)
+		}
+	}
+}
