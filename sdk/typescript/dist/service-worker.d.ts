@@ -23,6 +23,8 @@ export interface PushPayload {
     thread?: number;
     /** The sender has invited the user to the room. `body` says so in English. */
     invitation?: boolean;
+    /** The message is a call. While it rings, its notification stays on the screen. */
+    call?: 'ringing' | 'missed';
 }
 /** Options for {@link handlePush}. */
 export interface PushHandlerOptions {

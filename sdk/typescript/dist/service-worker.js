@@ -7,6 +7,8 @@ async function readOwner(scope) {
 }
 
 // src/service-worker.ts
+var ringVibration = [800, 400, 800, 400, 800];
+var ringTimeout = 45e3;
 var worker = globalThis;
 function handlePush(options = {}) {
   let last = Promise.resolve();
@@ -41,9 +43,12 @@ async function isForOwner({ app, user }) {
 async function show(pushed, { accept = isForOwner, notification }) {
   if (!await accept(pushed)) return;
   const { registration } = worker;
-  const shown = (await registration.getNotifications()).filter((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user);
+  const all = await registration.getNotifications();
+  for (const old of all) if (old.data?.ringsUntil < Date.now()) old.close();
+  const shown = all.filter((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user);
   const before = shown[shown.length - 1]?.data.starling;
-  const payload = before && before.seq > pushed.seq && !pushed.quiet && !pushed.clear ? before : pushed;
+  const late = before && (before.seq > pushed.seq || before.seq === pushed.seq && before.call === "missed");
+  const payload = late && !pushed.quiet && !pushed.clear ? before : pushed;
   if (payload === pushed) void navigator.setAppBadge?.(pushed.badge).catch(() => {
   });
   for (const old of shown) old.close();
@@ -51,7 +56,8 @@ async function show(pushed, { accept = isForOwner, notification }) {
   const { title = payload.title || "New message", ...custom } = notification?.(payload) ?? {};
   const renotify = !!payload.tag && !payload.quiet && (!before || payload.seq > before.seq || !payload.room);
   const silent = payload.quiet || before && !renotify || null;
-  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, silent, data: { starling: payload } });
+  const ringing = payload.call === "ringing" && { requireInteraction: true, ...!silent && { vibrate: ringVibration } };
+  await registration.showNotification(title, { body: payload.body, ...ringing, ...custom, tag: payload.tag, renotify, silent, data: { starling: payload, ...ringing && { ringsUntil: Date.now() + ringTimeout } } });
 }
 async function open(payload, { url }) {
   const { room, seq, thread } = payload;

@@ -25,6 +25,8 @@ export interface PushPayload {
   thread?: number
   /** The sender has invited the user to the room. `body` says so in English. */
   invitation?: boolean
+  /** The message is a call. While it rings, its notification stays on the screen. */
+  call?: 'ringing' | 'missed'
 }
 
 /** Options for {@link handlePush}. */
@@ -52,6 +54,11 @@ interface WorkerEvent {
   notification: Notification
   waitUntil(work: Promise<unknown>): void
 }
+
+/** The lengths of a ring's vibrations and pauses, in milliseconds. */
+const ringVibration = [800, 400, 800, 400, 800]
+/** How long a call rings, in milliseconds. */
+const ringTimeout = 45_000
 
 const worker = globalThis as unknown as WorkerScope
 
@@ -96,17 +103,21 @@ async function isForOwner({ app, user }: PushPayload): Promise<boolean> {
 async function show(pushed: PushPayload, { accept = isForOwner, notification }: PushHandlerOptions): Promise<void> {
   if (!await accept(pushed)) return
   const { registration } = worker
-  const shown = (await registration.getNotifications()).filter((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user)
+  const all = await registration.getNotifications()
+  for (const old of all) if (old.data?.ringsUntil < Date.now()) old.close() // the push that ends a ring can be lost
+  const shown = all.filter((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user)
   const before: PushPayload | undefined = shown[shown.length - 1]?.data.starling
   // Browsers penalize a push that shows nothing, so a late one shows the newer notification again, without an alert.
-  const payload = before && before.seq > pushed.seq && !pushed.quiet && !pushed.clear ? before : pushed
+  const late = before && (before.seq > pushed.seq || (before.seq === pushed.seq && before.call === 'missed'))
+  const payload = late && !pushed.quiet && !pushed.clear ? before : pushed
   if (payload === pushed) void navigator.setAppBadge?.(pushed.badge).catch(() => {})
   for (const old of shown) old.close() // Safari on iOS does not replace a notification by its tag
   if (payload.clear) return
   const { title = payload.title || 'New message', ...custom } = notification?.(payload) ?? {}
   const renotify = !!payload.tag && !payload.quiet && (!before || payload.seq > before.seq || !payload.room)
   const silent = payload.quiet || (before && !renotify) || null
-  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, silent, data: { starling: payload } } as NotificationOptions)
+  const ringing = payload.call === 'ringing' && { requireInteraction: true, ...(!silent && { vibrate: ringVibration }) }
+  await registration.showNotification(title, { body: payload.body, ...ringing, ...custom, tag: payload.tag, renotify, silent, data: { starling: payload, ...(ringing && { ringsUntil: Date.now() + ringTimeout }) } } as NotificationOptions)
 }
 
 async function open(payload: PushPayload, { url }: PushHandlerOptions): Promise<unknown> {

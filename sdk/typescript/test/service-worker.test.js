@@ -56,3 +56,19 @@ test('a click opens the room, in a page within the scope if there is one', async
   pages.push({ url: `${scope}?room=lobby`, focus: record('focus'), postMessage: record('message') })
   assert.deepEqual(await dispatch('notificationclick', click), [['message', { type: 'starling-notification-click', room: 'a&b', seq: 7 }], ['focus']])
 })
+
+test('a ring stays on the screen until the call is missed, even if its push comes again', async () => {
+  assert.deepEqual((await push({ seq: 8, call: 'ringing', body: 'Voice call' })).at(-1), ['alert', 'Bob', 'Voice call'])
+  assert.equal(shown.get('tag').requireInteraction, true)
+  await push({ seq: 8, call: 'missed', body: 'Missed voice call' }, { seq: 8, call: 'ringing', body: 'Voice call' })
+  assert.deepEqual([shown.get('tag').body, shown.get('tag').requireInteraction], ['Missed voice call', undefined])
+})
+
+test('any push removes a ring that has expired', async (t) => {
+  await push({ seq: 9, call: 'ringing' }, { seq: 1, tag: 'other' })
+  assert.ok(shown.has('tag'))
+  const later = Date.now() + 46_000
+  t.mock.method(Date, 'now', () => later)
+  await push({ seq: 2, tag: 'other' })
+  assert.ok(!shown.has('tag'))
+})

@@ -1290,6 +1290,10 @@ export interface AppSettings {
     ignoreProfileClaims?: boolean;
     /** Nodes fetch the pages that messages link to, so that clients can show previews. Needs feature level 4. */
     linkPreviews?: boolean;
+    /** Users can make voice and video calls. Needs feature level 4. */
+    calls?: boolean;
+    /** The URLs of a TURN server that relays calls instead of the nodes, separated by commas. */
+    turnUrls?: string;
 }
 /** Quota limits an app's resource use. 0 means unlimited, or the default in the fields that limit one user, or the guests at one address. */
 export interface Quota {
@@ -1334,6 +1338,8 @@ export interface UpdateAppRequest {
     settings?: AppSettings;
     /** Replaces the whole quota. Operators only. */
     quota?: Quota;
+    /** The shared secret of the server in turn_urls. It cannot be read back. */
+    turnSecret?: string;
 }
 /** GetUsageRequest selects an app and a period. */
 export interface GetUsageRequest {
@@ -1368,6 +1374,8 @@ export interface Usage {
     functionSteps: number;
     /** The memory of functions multiplied by their duration, in MiB-milliseconds. */
     functionMibMs: number;
+    /** The audio and video that nodes have relayed. */
+    callBytes: number;
 }
 /** ListAppsRequest requests a page of apps. */
 export interface ListAppsRequest {

@@ -1,0 +1,24 @@
+import type { Client, Conversation, RoomEvent } from './starling.js';
+/** The stored state of a call. */
+export interface CallRecord {
+    state: 'ringing' | 'active' | 'declined' | 'missed' | 'ended';
+    /** The caller started with the camera. */
+    video?: boolean;
+    duration_s?: number;
+}
+/** A call that rings for the user. Pass it to `receiveCall` of `@starling-im/client/calls`. */
+export interface IncomingCall {
+    room: string;
+    seq: number;
+    caller: string;
+    video?: boolean;
+}
+/** Whether the app has calls. It is false for a guest, and with a node of an older release. */
+export declare const callsEnabled: (client: Client, signal?: AbortSignal) => Promise<boolean>;
+/** Returns the call that a message records. Only nodes can write such a message. */
+export declare const callOf: ({ type, key, metadata }: RoomEvent) => CallRecord | undefined;
+/**
+ * Returns a function to call with the conversation list and its changes. It reports each ringing call once, unless its
+ * room is muted. With `now`, the node's time in milliseconds, it makes no requests for old messages.
+ */
+export declare function detectCalls(client: Client, onRing: (call: IncomingCall) => void): (conversations: readonly Conversation[], now?: number) => void;
