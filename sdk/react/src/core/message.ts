@@ -1,4 +1,5 @@
 import type { FileInfo, Fold, Outgoing, RoomEvent, StarlingError } from '@starling-im/client'
+import { callOf } from '@starling-im/client/incoming-calls'
 import type { QueuedMessage } from '@starling-im/client/uploads'
 import { printable } from './text.js'
 
@@ -59,7 +60,7 @@ export function toMessage(
     time: event.time,
     status: !outgoing || outgoing.state === 'committed' ? 'sent' : outgoing.state,
     ...(outgoing?.error && { error: outgoing.error }),
-    edited: (event.fold?.versions ?? 0) > 0,
+    edited: (event.fold?.versions ?? 0) > 0 && !callOf(event),
     deleted: event.removed || (event.fold?.gone ?? false),
     reactions: event.fold?.reactions ?? [],
     replies: event.fold?.replies ?? 0,

@@ -1,4 +1,5 @@
 import type { Kind, RoomEvent } from '@starling-im/client'
+import { callLabels } from './calls-en.js'
 import { shellLabels } from './shell-en.js'
 
 /** The texts that the type `Labels` requires. Add new ones to `defaultLabels`, so that existing translations still compile. */
@@ -59,6 +60,7 @@ export const defaultLabels = {
   ...requiredLabels,
   historyOffline: 'Any earlier messages appear when the site reconnects.',
   ...shellLabels,
+  ...callLabels,
   cancel: 'Cancel',
   close: 'Close',
   save: 'Save',

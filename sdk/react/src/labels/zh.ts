@@ -1,3 +1,4 @@
+import { chineseCallLabels } from './calls-zh.js'
 import type { AllLabels } from './en.js'
 import { chineseShellLabels } from './shell-zh.js'
 
@@ -6,6 +7,7 @@ const roles: Record<string, string> = { member: '成员', moderator: '协管员'
 /** The texts of the components in Simplified Chinese. */
 export const chineseLabels: AllLabels = {
   ...chineseShellLabels,
+  ...chineseCallLabels,
   locale: 'zh',
   conversations: '会话',
   noConversations: '还没有会话',

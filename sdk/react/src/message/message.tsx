@@ -1,4 +1,6 @@
+import { callOf } from '@starling-im/client/incoming-calls'
 import { type ReactNode, useContext, useId, useState } from 'react'
+import { CallSummary } from '../calls/summary.js'
 import { Avatar } from '../components/avatar.js'
 import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
@@ -101,6 +103,7 @@ function Bubble({ message, quoted, read, latestAnswer }: MessageProps): ReactNod
   const { messageTypes = {} } = useContext(ComponentsContext)
   const Custom = Object.hasOwn(messageTypes, event.type) ? messageTypes[event.type] : undefined
   const underQuestion = event.stream && event.replyTo === seq - 1
+  const [call, me] = [callOf(event), useClient()?.user]
   const content = event.stream ? <Answer {...{ message, quoted, latestAnswer }} /> : text && <MessageText message={message} text={text} />
   return (
     <div className="starling-bubble" data-streaming={event.stream?.state === 'open'}>
@@ -109,7 +112,7 @@ function Bubble({ message, quoted, read, latestAnswer }: MessageProps): ReactNod
       <Boundary resetKey={message} fallback={<em>{labels.unreadable}</em>}>
         {!!message.uploads?.length && <QueuedFiles files={message.uploads} failed={!!message.error} />}
         {!Custom && message.attachments.length > 0 && <Attachments message={message} />}
-        {Custom ? <Custom message={message} /> : content}
+        {Custom ? <Custom message={message} /> : call ? <CallSummary call={call} own={message.user === me} /> : content}
         {!Custom && <FirstLinkPreview message={message} />}
       </Boundary>
       <MessageStatus message={message} read={read} />

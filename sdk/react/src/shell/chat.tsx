@@ -1,5 +1,6 @@
 import type { Conversation } from '@starling-im/client'
 import { type ReactNode, useCallback, useEffect, useMemo, useRef, useState } from 'react'
+import { CallProvider } from '../calls/provider.js'
 import { ConnectionBanner } from '../components/connection.js'
 import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
@@ -38,7 +39,13 @@ export function Chat({ components, labels, theme, dir, draftStorage, ...props }:
   const { identity, signedOut } = useSession()
   return (
     <UIProvider {...{ components, labels, theme, dir, draftStorage }}>
-      {signedOut ? <ConnectionBanner /> : <Panes key={identity} {...props} />}
+      {signedOut ? (
+        <ConnectionBanner />
+      ) : (
+        <CallProvider key={identity}>
+          <Panes {...props} />
+        </CallProvider>
+      )}
     </UIProvider>
   )
 }

@@ -1,5 +1,6 @@
 'use client'
 
+export { CallButtons, CallProvider } from '../calls/provider.js'
 export { ConversationSummary, type ConversationSummaryProps } from '../components/conversation-list.js'
 export { IconButton } from '../components/icon.js'
 export { FormDialog } from '../ui/dialog.js'

@@ -1,5 +1,6 @@
 import type { Conversation, Mark } from '@starling-im/client'
 import { type ReactNode, useContext, useEffect, useMemo, useState } from 'react'
+import { CallButtons } from '../calls/provider.js'
 import { useBlockItem } from '../components/block.js'
 import { Composer } from '../components/composer.js'
 import { ConnectionBanner } from '../components/connection.js'
@@ -119,7 +120,7 @@ function Header({ room, headingLevel, onePane, onOpen, onSearch, onToggle }: Roo
     { icon: 'pin', label: labels.pinnedMessages, run: () => onToggle('pins') },
     { icon: 'people', label: labels.members, run: () => onToggle('members') },
   ]
-  const overflow = onePane ? tools.splice(1) : []
+  const overflow = onePane ? tools.splice(otherUser ? 0 : 1) : []
   return (
     <RoomHeader
       room={room}
@@ -130,6 +131,7 @@ function Header({ room, headingLevel, onePane, onOpen, onSearch, onToggle }: Roo
       onBack={() => onOpen()}
     >
       <span className="starling-inline">
+        {otherUser && <CallButtons room={room} />}
         {tools.map(({ icon, label, run }) => (
           <IconButton key={icon} icon={icon} label={label} onClick={run} />
         ))}

@@ -1,0 +1,100 @@
+import type { Client } from '@starling-im/client'
+import type { Call } from '@starling-im/client/calls'
+import { callsEnabled, detectCalls } from '@starling-im/client/incoming-calls'
+import { createContext, type ReactNode, useContext, useEffect, useMemo } from 'react'
+import { IconButton } from '../components/icon.js'
+import { useLabels } from '../components/labels.js'
+import { otherUser } from '../core/inbox.js'
+import { Cell, combined } from '../core/store.js'
+import { useBlocks } from '../hooks/blocks.js'
+import { useConversations } from '../hooks/conversations.js'
+import { usePermissions } from '../hooks/permissions.js'
+import { useClient } from '../hooks/provider.js'
+import { SharedStores, useSharedStore } from '../hooks/shared.js'
+import { useStable } from '../ui/effects.js'
+import { useOverlays } from '../ui/overlays.js'
+
+type CallModule = typeof import('./calls.js')
+
+export interface CallsState {
+  enabled?: boolean
+  module?: CallModule
+  calls: readonly Call[]
+}
+
+const noCalls: CallsState = { calls: [] }
+
+const stores = new SharedStores<Cell<CallsState>, []>(noCalls, (client) => {
+  const [store, abort] = [new Cell(noCalls), new AbortController()]
+  const load = async () => store.update({ enabled: await callsEnabled(client, abort.signal) })
+  if (client.state === 'connected') void load()
+  const stop = () => {
+    abort.abort()
+    for (const call of store.state.calls) call.close()
+  }
+  return [store, combined(stop, client.on('node', load))]
+})
+
+const StartContext = createContext<((room: string, video: boolean) => void) | undefined>(undefined)
+
+/** Rings for incoming calls and shows the current one, whose code it loads on demand. It must be inside a `UIProvider`. `Chat` has one. */
+export function CallProvider({ children }: { children?: ReactNode }): ReactNode {
+  const client = useClient()
+  const labels = useLabels()
+  const { toast } = useOverlays()
+  const { conversations } = useConversations()
+  const { enabled, module, calls } = useSharedStore(stores, client)
+  const withModule = useStable(
+    async (owner: Client | undefined, run: (module: CallModule, store: Cell<CallsState>, client: Client) => void) => {
+      const module = await import('./calls.js').catch(() => toast(labels.callNotLoaded))
+      const store = stores.peek(owner) // by now, the user may have signed out
+      if (!module || !store || !owner) return
+      store.update({ module, enabled: true })
+      run(module, store, owner)
+    },
+  )
+  const detect = useMemo(
+    () => client && detectCalls(client, (incoming) => withModule(client, ({ ring }, ...to) => ring(...to, incoming))),
+    [client, withModule],
+  )
+  const { clockAhead } = usePermissions()
+  useEffect(() => {
+    // Calls may have been turned on since this client connected.
+    detect?.(
+      conversations.filter(({ last }) => enabled || last?.type === 'starling.call'),
+      Date.now() - clockAhead,
+    )
+  }, [detect, conversations, enabled, clockAhead])
+  const start = useMemo(
+    () => (room: string, video: boolean) => withModule(client, ({ dial }, ...from) => dial(...from, room, video)),
+    [client, withModule],
+  )
+  const store = stores.peek(client)
+  return (
+    <StartContext.Provider value={enabled ? start : undefined}>
+      {module && store && <module.CallPanels store={store} calls={calls} />}
+      {children}
+    </StartContext.Provider>
+  )
+}
+
+/** Buttons for a voice and a video call. They appear in a direct room below a `CallProvider`, if the app has calls. */
+export function CallButtons({ room }: { room: string }): ReactNode {
+  const labels = useLabels()
+  const client = useClient()
+  const start = useContext(StartContext)
+  const { blocked } = useBlocks()
+  const { send } = usePermissions(room)
+  const busy = useSharedStore(stores, client).calls.some(isJoined)
+  const other = client && otherUser(client.user, room)
+  if (!start || !send || !other || other === client.user || blocked.has(other)) return null
+  return (
+    <>
+      <IconButton icon="call" label={labels.voiceCall} aria-disabled={busy} onClick={() => start(room, false)} />
+      <IconButton icon="camera" label={labels.videoCall} aria-disabled={busy} onClick={() => start(room, true)} />
+    </>
+  )
+}
+
+/** Whether the user has started or answered a call that has not ended. */
+export const isJoined = ({ state }: Call): boolean => state.phase !== 'incoming' && state.phase !== 'ended'
