@@ -69,6 +69,9 @@ func TestFirstLoadSize(t *testing.T) {
 	for _, name := range append(strings.Split(core[1], `","`), "sw.js") {
 		w, _ := gzip.NewWriterLevel(&compressed, gzip.BestCompression)
 		response := get(chat, "/"+name)
+		if strings.Contains(response.Body.String(), "RTCPeerConnection") {
+			t.Errorf("%q has the code of calls, which must load on demand", name)
+		}
 		if _, err := response.Body.WriteTo(w); errors.Join(err, w.Close()) != nil || response.Code != http.StatusOK {
 			t.Fatalf("%q: status %d, %v", name, response.Code, err)
 		}

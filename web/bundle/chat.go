@@ -15,8 +15,8 @@ import (
 // chatPattern matches the chat's files other than the page and the worker. Nodes serve them by that prefix.
 const chatPattern = "app*"
 
-// onDemand matches the files without which the chat works offline: the highlighter and the emoji of each language.
-var onDemand = regexp.MustCompile(`^app-(highlight|en|zh)-`)
+// onDemand matches the files without which the chat works offline: calls, the highlighter and the emoji of each language.
+var onDemand = regexp.MustCompile(`^app-(calls|highlight|en|zh)-`)
 
 // removeChat deletes the chat's files from the folder out, because the names of chunks change with their content.
 func removeChat(out string) error {

@@ -35,6 +35,8 @@ var aliases = map[string]string{
 	"@starling-im/client/link-previews":  "../sdk/typescript/dist/link-previews.js",
 	"@starling-im/client/conversations":  "../sdk/typescript/dist/conversations.js",
 	"@starling-im/client/cache":          "../sdk/typescript/dist/cache.js",
+	"@starling-im/client/calls":          "../sdk/typescript/dist/calls.js",
+	"@starling-im/client/incoming-calls": "../sdk/typescript/dist/incoming-calls.js",
 	"@starling-im/react":                 "../sdk/react/src/index.ts",
 	"react":                              "preact/compat",
 	"preact":                             "preact",

@@ -39,6 +39,7 @@ function fieldsOf(now: AppSettings) {
     guests: checkbox('Allow guests', { value: now.guests, hint: 'Clients without a token can connect.' }),
     streamUnchecked: checkbox('Show streamed text before it is checked', { value: now.streamUnchecked, hint: 'A pre-send hook checks only the final text.' }),
     linkPreviews: checkbox('Show link previews', { value: now.linkPreviews, hint: 'Nodes fetch the pages that messages link to.' }),
+    calls: checkbox('Allow voice and video calls', { value: now.calls, hint: 'Nodes relay the calls in direct conversations.' }),
     chatPage: checkbox('Serve the chat page', {
       value: now.chatPage,
       disabled: !isOperator(),

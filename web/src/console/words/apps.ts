@@ -139,6 +139,8 @@ export const apps = {
   'Allow guests': '允许访客',
   'Show link previews': '显示链接预览',
   'Nodes fetch the pages that messages link to.': '节点会抓取消息中链接的网页。',
+  'Allow voice and video calls': '允许语音和视频通话',
+  'Nodes relay the calls in direct conversations.': '节点会中继私聊中的通话。',
   'Clients without a token can connect.': '没有令牌的客户端也可以连接。',
   'Show streamed text before it is checked': '在检查之前显示流式文本',
   'A pre-send hook checks only the final text.': '发送前钩子只检查最终文本。',
