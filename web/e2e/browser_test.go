@@ -20,6 +20,7 @@ var endChromium = func() {}
 
 func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (context.Context, error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.ExecPath("chromium"), chromedp.Flag("lang", "en-GB"),
+		chromedp.Flag("use-fake-device-for-media-stream", "fps=5,device-count=2"), chromedp.Flag("use-fake-ui-for-media-stream", true),
 		chromedp.Flag("host-resolver-rules", "MAP *.com ~NOTFOUND, MAP *.org ~NOTFOUND")) // no background traffic
 	ctx, _ = chromedp.NewExecAllocator(ctx, append(options, more...)...)
 	ctx, _ = chromedp.NewContext(ctx)
@@ -40,6 +41,12 @@ func browse(t *testing.T, name, link string, more ...chromedp.ExecAllocatorOptio
 	if err != nil {
 		t.Fatal(err)
 	}
+	return browseIn(browser, t, name, link)
+}
+
+// browseIn opens a page with its own storage in a running Chromium.
+func browseIn(browser context.Context, t *testing.T, name, link string) *tab {
+	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
 	return navigate(ctx, t, name, link)

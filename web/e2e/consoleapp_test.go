@@ -10,6 +10,7 @@ import (
 func (c console) configuresApp() {
 	c.visit("apps/shop/settings")
 	c.fill("Seconds to edit a message", "900", "Seconds to retain messages", "86400")
+	c.until("allows calls", `() => { const box = [...document.querySelectorAll("label")].find((l) => l.innerText.includes("video calls"))?.control; box?.click(); return !!box }`)
 	c.push("Save")
 	c.sees("Shorten the retention of shop?")
 	c.submit("Save")
@@ -24,7 +25,7 @@ func (c console) configuresApp() {
 	c.inspect("quotas")
 	app := c.call("", "AppService/GetApp", object{"app": "shop"})
 	settings, quota := app["settings"].(object), app["quota"].(object)
-	if settings["editS"] != 900.0 || settings["keepS"] != 86400.0 || quota["stored"] != "5000" || quota["connections"] != "5000" {
+	if settings["editS"] != 900.0 || settings["calls"] != true || settings["keepS"] != 86400.0 || quota["stored"] != "5000" || quota["connections"] != "5000" {
 		c.t.Errorf("the app is %v", app)
 	}
 

@@ -42,6 +42,9 @@ user_pref("dom.push.connection.enabled", false);
 user_pref("browser.newtabpage.enabled", false);
 user_pref("dom.ipc.processPrelaunch.enabled", false);
 user_pref("intl.accept_languages", "en-GB");
+user_pref("media.navigator.streams.fake", true);
+user_pref("media.navigator.permission.disabled", true);
+user_pref("media.navigator.video.default_fps", 5);
 // A mouse, which a machine without a display lacks.
 user_pref("ui.primaryPointerCapabilities", 6);
 user_pref("ui.allPointerCapabilities", 6);

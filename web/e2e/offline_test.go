@@ -24,10 +24,16 @@ func startCloudAndSite(t *testing.T) cloudAndSite {
 	if _, err := exec.LookPath("chromium"); err != nil {
 		t.Skip("needs Debian's package chromium")
 	}
+	return startCloudAndSiteAt(t, "fra", func() string { return freeAddress(t) })
+}
+
+// startCloudAndSiteAt takes the cloud's address and then the site's from nextAddress.
+func startCloudAndSiteAt(t *testing.T, regions string, nextAddress func() string) cloudAndSite {
+	t.Helper()
 	m, home := &mesh{env: os.Environ()}, t.TempDir()
 	fra, plant := filepath.Join(home, "fra"), filepath.Join(home, "plant")
-	cloudAddr := freeAddress(t)
-	m.run(t, "cluster", "init", fra, "--regions", "fra", "--app", "works", "--listen", cloudAddr)
+	cloudAddr := nextAddress()
+	m.run(t, "cluster", "init", fra, "--regions", regions, "--app", "works", "--listen", cloudAddr)
 	file, _ := program() // built by run
 	cloud := exec.Command(file, "run", "--data", fra, "--groups-per-region", "1")
 	serve(t, cloud, "feature_level=")
@@ -35,7 +41,7 @@ func startCloudAndSite(t *testing.T) cloudAndSite {
 	if token == nil {
 		t.Fatal("sites add printed no token")
 	}
-	addr := freeAddress(t)
+	addr := nextAddress()
 	box := exec.Command(file, "sites", "join", "--data", plant, "--token", string(token[1]), "--listen", addr, "--advertise", addr)
 	serve(t, box, "listens on")
 	return cloudAndSite{m, fra, plant, cloudAddr, cloud, box}
