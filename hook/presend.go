@@ -157,6 +157,9 @@ func (a *Asker) parseVerdict(h directory.Hook, c *room.Command, b []byte) (reply
 		if reply.Content == nil {
 			return reply, errors.New("the response has the action rewrite but no content")
 		}
+		if c.Detail.CallState(c.Kind) != "" { // the node writes a call's text
+			return verdict{}, nil
+		}
 		rewritten := *c
 		rewritten.Rank = room.Owner // only the content is new, and a forward has its author by now
 		if c.Detail == nil || !c.Detail.Stream.IsOpen() {

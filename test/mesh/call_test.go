@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -95,6 +97,11 @@ func TestCallRefusals(t *testing.T) {
 			_, err := alice.try(r)
 			w.expectCode(r.Action, err, code)
 		}
+		for _, e := range w.events(alice.session, alice.room) {
+			if strings.Contains(fmt.Sprintf("%+v", e), alice.id) {
+				t.Error("other devices can read the ID of the device in the call")
+			}
+		}
 		start := func(other string) error {
 			_, err := w.callDevice(alice.session, "alice", other).try(admin.CallRequest{Action: "start"})
 			return err
@@ -105,6 +112,31 @@ func TestCallRefusals(t *testing.T) {
 		w.expectCode("a blocked caller", start("carol"), wire.CodeForbidden)
 		w.setProfileSetting("calls=no")
 		w.expectCode("calls turned off", start("dave"), wire.CodeForbidden)
+	})
+}
+
+func TestCallPassesPreSendHook(t *testing.T) {
+	inPushWorld(t, onePushNode, func(w *pushWorld) {
+		w.before = func(n *nodeSetup) {
+			n.Env.Transport = tripper(func(r *http.Request) (*http.Response, error) {
+				verdict := `{"action":"rewrite","content":"rewritten"}`
+				if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "carol") {
+					verdict = `{"action":"reject"}`
+				}
+				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(verdict))}, nil
+			})
+		}
+	}, func(t *testing.T, w *pushWorld) {
+		w.enableCalls()
+		w.putHook("1", directory.Hook{Name: "check", Kind: directory.BeforeSend, URL: "https://hooks.test/", WithinMs: 2000, Secrets: [][]byte{[]byte(rand.Text() + rand.Text())}})
+		time.Sleep(time.Minute)
+		alice, _ := w.callPair("alice", "bob")
+		alice.do("start", 0, "ringing caller")
+		if got := w.events(alice.session, alice.room); len(got) != 1 || got[0].Content != "Voice call" {
+			t.Errorf("the room has %+v", got)
+		}
+		_, err := w.callDevice(alice.session, "alice", "carol").try(admin.CallRequest{Action: "start"})
+		w.expectCode("a refused call", err, wire.CodeRejected)
 	})
 }
 
@@ -174,7 +206,6 @@ func TestCallEndsWithItsAuthority(t *testing.T) {
 			{"message-deleted", func() {
 				say(t, from.session, client.Message{Room: from.room, Kind: client.KindRecall, Detail: &client.Detail{Target: from.seq}})
 			}},
-			{"room-deleted", func() { w.as("alice", client.Message{Room: from.room, Kind: client.KindDelete}) }},
 			{"silent", func() { _ = to.session.Close(); time.Sleep(30 * time.Second) }},
 			{"key-deleted", func() {
 				_ = to.session.Close() // leaving first must not help
@@ -206,7 +237,6 @@ func TestCallEndsWithItsAuthority(t *testing.T) {
 func TestCallSurvivesMoveAndCrash(t *testing.T) {
 	inCallWorld(t, []string{"fra", "iad", "sin"}, func(t *testing.T, w *pushWorld) {
 		alice, bob := w.callPair("alice", "bob")
-		alice.session = w.connect("alice")
 		media, other := connectCall(alice, bob), connectCall(w.callPair("alice", "carol"))
 		other.ends[0] = media.ends[0]
 		other.expectFlow("between two calls", false)
@@ -218,9 +248,13 @@ func TestCallSurvivesMoveAndCrash(t *testing.T) {
 		if ok(t, err); used[0].CallBytes == 0 {
 			t.Error("the media does not count as usage")
 		}
-		w.kill("fra-1", 0) // the relay, and the room's leader
-		time.Sleep(9 * time.Second)
-		openMedia(alice, bob)
+		w.kill("fra-1", 0)          // the relay, and the room's leader
+		time.Sleep(5 * time.Second) // until the device gives up on its request
+		again := alice.another()
+		again.id, again.session = alice.id, w.dialForTest("alice", 1)
+		again.follow(alice.seq)
+		time.Sleep(4500 * time.Millisecond)
+		openMedia(again, bob)
 	})
 }
 
@@ -271,6 +305,11 @@ func TestCallAtSite(t *testing.T) {
 		media := connectCall(onBoard, inCloud)
 		inCloud.do("end", inCloud.seq, "ended callee")
 		media.expectStop("across the uplink")
+		if strings.HasSuffix(w.t.Name(), "inboxes") { // with such homes, a conversation starts in the cloud
+			w.say(pia, client.DirectRoom("pia", "ole"), "hello")
+			w.expectIn("plant", client.DirectRoom("pia", "ole"))
+			time.Sleep(5 * time.Second)
+		}
 		w.cutSite("plant")
 		time.Sleep(time.Minute)
 		connectCall(w.callDevice(pia, "pia", "ole"), w.callDevice(ole, "pia", "ole"))

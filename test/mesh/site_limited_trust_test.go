@@ -154,6 +154,8 @@ func (w *limitedTrust) tryFrames(node string, target targetRoom) {
 }
 
 func (w *limitedTrust) tryCommands(node string, target targetRoom) {
+	call := room.Command{ID: target.ID, User: "pia", ClientMsgID: "x", Kind: room.Message, Detail: &room.Detail{Key: room.CallStarted}}
+	w.refuses(node, "the message of a call", proposalFrame(target.group, call.Append(nil)))
 	for kind := range room.Reseal + 1 {
 		for _, c := range []room.Command{{User: "u"}, {User: "pia", Rank: room.Owner}} {
 			c.ID, c.Kind, c.ClientMsgID = target.ID, kind, "x"

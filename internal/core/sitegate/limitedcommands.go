@@ -58,6 +58,8 @@ func (l *limit) checkAuthor(c *room.Command, reserved func(room.ID) bool) error 
 		if c.Kind != room.Message || (c.User != reportsUser || c.Content != "") && !l.actsAs(app, c.User) {
 			return l.verdict(false)
 		}
+	case d.CallState(c.Kind) != "": // only the room's leader writes calls
+		return l.verdict(false)
 	case c.Rank != 0, d.Imported(), c.Kind == room.Set && d.Key == room.SettingHold, // these need a backend
 		reserved(c.ID) && (c.Kind == room.Create || c.Kind == room.Delete), !l.actsAs(app, c.User):
 		return l.verdict(false)

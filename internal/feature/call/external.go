@@ -3,7 +3,6 @@ package call
 import (
 	"context"
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha1"
 	"encoding/base64"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -46,18 +46,18 @@ func (s *Service) SetTURN(ctx context.Context, app, urls string, secret *string)
 // externalRelays returns credentials of the app's TURN server for both users, or nil if this node
 // must relay. A site always does, because its uplink may fail. The format is that of
 // draft-uberti-behave-turn-rest.
-func (s *Service) externalRelays(name string) (relays []admin.CallRelay) {
-	app, _ := s.cfg.Cluster.State().App(name)
+func (s *Service) externalRelays(id room.ID) (relays []admin.CallRelay) {
+	app, _ := s.cfg.Cluster.State().App(id.App)
 	if app.TURNURLs == "" || s.cfg.Cluster.AtSite() {
 		return nil
 	}
-	secret, _, err := s.cfg.Store.Get(name, secretName)
+	secret, _, err := s.cfg.Store.Get(id.App, secretName)
 	if err != nil {
-		s.cfg.Log.Warn("cannot read the secret of the app's TURN server; this node relays the call instead", "app", name, "err", err)
+		s.cfg.Log.Warn("cannot read the secret of the app's TURN server; this node relays the call instead", "app", id.App, "err", err)
 		return nil
 	}
-	for range 2 {
-		username := fmt.Sprint(s.cfg.Cluster.Now().Add(externalLife).Unix(), ":", rand.Text())
+	for _, user := range room.Parties(id.Room) { // a stable name lets the server limit each user
+		username := fmt.Sprint(s.cfg.Cluster.Now().Add(externalLife).Unix(), ":", hashOf(id.App+"/"+user))
 		mac := hmac.New(sha1.New, secret)
 		mac.Write([]byte(username))
 		relays = append(relays, admin.CallRelay{URLs: strings.Split(app.TURNURLs, ","), Username: username, Credential: base64.StdEncoding.EncodeToString(mac.Sum(nil))})

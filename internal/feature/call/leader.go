@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
@@ -18,8 +19,8 @@ import (
 const maxAttempts = 3
 
 // syncHere handles peerop.SyncCall.
-func (s *Service) syncHere(ctx context.Context, _ relay.Peer, a peerop.SyncCallArgs) (none admin.CallStatus, _ error) {
-	if err := validate(a); err != nil {
+func (s *Service) syncHere(ctx context.Context, p relay.Peer, a peerop.SyncCallArgs) (none admin.CallStatus, _ error) {
+	if err := cmp.Or(validate(a), s.checkRelays(p.Node, a.Relay)); err != nil {
 		return none, err
 	}
 	id := callID{roomOf(a), a.Request.Seq}
@@ -43,6 +44,20 @@ func (s *Service) syncHere(ctx context.Context, _ relay.Peer, a peerop.SyncCallA
 			return none, err
 		}
 	}
+}
+
+// maxRelayBytes limits the texts of one relay.
+const maxRelayBytes = 2048
+
+// checkRelays refuses relays that a node cannot have issued. The node may belong to a site.
+func (s *Service) checkRelays(node string, relays []admin.CallRelay) error {
+	for _, r := range relays {
+		own := r.Node == node || r.Node == "" && !s.cfg.Cluster.InSite(node)
+		if !own || len(r.URLs) > maxURLs || len(strings.Join(r.URLs, "")+r.Username+r.Credential) > maxRelayBytes {
+			return wire.Errorf(wire.CodeBadRequest, "node %s has offered an invalid relay", node)
+		}
+	}
+	return nil
 }
 
 // groupOf returns the group of a call. A new leader first catches up, so that no state goes back.
@@ -71,6 +86,9 @@ func (s *Service) act(ctx context.Context, m message, a peerop.SyncCallArgs) (se
 		}
 		return s.start(ctx, a)
 	case rung && (r.Action == actionStart || r.Action == actionAnswer):
+		if m.blocked || s.checkAllowed(m.id) != nil {
+			return 0, errBarred
+		}
 		err = s.change(ctx, m, room.CallActive, r.Device, now)
 	case r.Action == actionStart && !inCall:
 		err = wire.Errorf(wire.CodeConflict, "these users already have a call on another device")
@@ -100,7 +118,7 @@ func (s *Service) checkStart(m message) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.exchanges) >= maxCalls {
+	if isFull(s.exchanges, m.id.App) {
 		return errFull
 	}
 	return nil

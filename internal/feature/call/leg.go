@@ -30,6 +30,7 @@ func legOf(a peerop.SyncCallArgs) legID {
 // A leg is one device's part in a call, on a node to which it has connected. It outlasts the
 // session, so that media continues during a reconnect, and a revocation still stops it.
 type leg struct {
+	cancel context.CancelFunc
 	relays []admin.CallRelay // as in peerop.SyncCallArgs
 	by     atomic.Pointer[credential]
 }
@@ -37,7 +38,7 @@ type leg struct {
 // credential describes the token of a request.
 type credential struct {
 	relay.Peer
-	revoked time.Time // the user's last revocation before the request
+	revoked time.Time // lastRevocation before the request
 	used    time.Time
 }
 
@@ -56,14 +57,14 @@ func (s *Service) renewLeg(a peerop.SyncCallArgs, by credential) []admin.CallRel
 
 // openLeg creates a leg unless it exists, and returns its relays.
 func (s *Service) openLeg(a peerop.SyncCallArgs, by credential) ([]admin.CallRelay, error) {
-	id, l := legOf(a), &leg{relays: s.externalRelays(a.App)}
+	id, l := legOf(a), &leg{relays: s.externalRelays(roomOf(a))}
 	l.by.Store(&by)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if existing := s.legs[id]; existing != nil {
 		return existing.relays, nil
 	}
-	if len(s.legs) >= maxCalls {
+	if isFull(s.legs, a.App) {
 		return nil, errFull
 	}
 	release, err := s.holdCall(a)
@@ -75,6 +76,7 @@ func (s *Service) openLeg(a peerop.SyncCallArgs, by credential) ([]admin.CallRel
 	}
 	a.Request = admin.CallRequest{Seq: id.seq, Device: id.device}
 	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), a.App)
+	l.cancel = cancel
 	s.cfg.Tasks.Go(func() {
 		defer cancel()
 		s.awaitEnd(ctx, a)
@@ -82,7 +84,7 @@ func (s *Service) openLeg(a peerop.SyncCallArgs, by credential) ([]admin.CallRel
 	s.cfg.Tasks.Go(func() {
 		revoked := s.awaitRevocation(ctx, id.ID, l)
 		cancel()
-		s.closeLeg(id, l)
+		s.closeLeg(id, l, revoked)
 		if release(); revoked {
 			s.hangUp(a)
 		}
@@ -116,7 +118,7 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 			stop()
 			signIn, stop = by.SignIn, s.cfg.WatchSignIn(by.App, by.User, by.SignIn, func() { signedOut.Store(true) })
 		}
-		if signedOut.Load() || s.checkAllowed(id) != nil || s.cfg.Revoked(by.App, by.User).After(by.revoked) {
+		if signedOut.Load() || s.checkAllowed(id) != nil || s.lastRevocation(id).After(by.revoked) {
 			return true
 		}
 		// A device that has left for another node may have a newer key there.
@@ -125,6 +127,16 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 		}
 	}
 	return false
+}
+
+// lastRevocation returns when the sessions of either user were last revoked.
+func (s *Service) lastRevocation(id room.ID) (last time.Time) {
+	for _, user := range room.Parties(id.Room) {
+		if at := s.cfg.Revoked(id.App, user); at.After(last) {
+			last = at
+		}
+	}
+	return last
 }
 
 // hasKey reports whether the app still has the key that signed a token.
@@ -149,9 +161,16 @@ func (s *Service) issueGrants(id callID) (relays []admin.CallRelay) {
 	return relays
 }
 
-func (s *Service) closeLeg(id legID, l *leg) {
+// closeLeg drops a leg. After a revocation it also ends the call's other legs here, without waiting
+// for the leader, because each has credentials for both users.
+func (s *Service) closeLeg(id legID, l *leg, revoked bool) {
 	s.mu.Lock()
 	delete(s.legs, id)
+	for otherID, other := range s.legs {
+		if revoked && otherID.callID == id.callID {
+			other.cancel()
+		}
+	}
 	for _, r := range l.relays {
 		delete(s.grants, r.Username)
 	}

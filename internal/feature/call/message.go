@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -35,7 +37,8 @@ type message struct {
 	id    room.ID
 	group uint32
 	since time.Time // when the state began
-	// devices come from the client_msg_id of the start and of the answer, which no filter changes.
+	// devices are hashes, since an ID admits to the call and all devices read its events. They
+	// come from the client_msg_id of the start and of the answer, which no filter changes.
 	devices    [2]string
 	blocked    bool
 	hiddenFrom []string // users whose ID belonged to an erased user at the time
@@ -43,12 +46,17 @@ type message struct {
 
 func isOpen(state string) bool { return state == ringing || state == room.CallActive }
 
+func hashOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return base64.RawURLEncoding.EncodeToString(sum[:16])
+}
+
 func (m message) sideOf(user, device string) int {
 	side := callee
 	if user == m.Caller {
 		side = caller
 	}
-	if device == "" || device != m.devices[side] {
+	if device == "" || hashOf(device) != m.devices[side] {
 		return outsider
 	}
 	return side
@@ -125,7 +133,7 @@ func (s *Service) publish(ctx context.Context, c room.Command, info admin.CallIn
 // start stores a call with the user's own rights, so a pre-send hook can refuse it.
 func (s *Service) start(ctx context.Context, a peerop.SyncCallArgs) (seq uint64, _ error) {
 	ack, err := s.publish(ctx, room.Command{
-		ID: roomOf(a), User: a.User, ClientMsgID: "call/" + a.Request.Device, Kind: room.Message, Type: messageType, Detail: &room.Detail{Key: room.CallStarted},
+		ID: roomOf(a), User: a.User, ClientMsgID: "call/" + hashOf(a.Request.Device), Kind: room.Message, Type: messageType, Detail: &room.Detail{Key: room.CallStarted},
 	}, admin.CallInfo{State: ringing, Video: a.Request.Video})
 	return ack.GetSeq(), err
 }
@@ -138,7 +146,7 @@ func (s *Service) change(ctx context.Context, m message, state, device string, a
 		info.DurationS = max(0, int64(at.Sub(m.since).Seconds()))
 	}
 	_, err := s.publish(ctx, room.Command{
-		ID: m.id, User: m.Caller, ClientMsgID: rand.Text() + "/" + device, Kind: room.Edit, Rank: room.Owner, Detail: &room.Detail{Target: m.Seq, Key: state},
+		ID: m.id, User: m.Caller, ClientMsgID: rand.Text() + "/" + hashOf(device), Kind: room.Edit, Rank: room.Owner, Detail: &room.Detail{Target: m.Seq, Key: state},
 	}, info)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -59,7 +60,7 @@ func (s *Service) sync(ctx context.Context, p relay.Peer, args admin.SyncCallArg
 		}
 		defer func() { settle(err) }()
 	}
-	by := credential{p, s.cfg.Revoked(p.App, p.User), time.Now()}
+	by := credential{p, s.lastRevocation(roomOf(a)), time.Now()}
 	if a.Relay = s.renewLeg(a, by); a.Relay == nil && a.Request.Action == actionWait {
 		// A device that has just reconnected needs this node's relay without waiting for a change.
 		a.Request.Version = ""
@@ -70,7 +71,9 @@ func (s *Service) sync(ctx context.Context, p relay.Peer, args admin.SyncCallArg
 	if status.Side != "" {
 		a.Request.Seq, a.Request.Action = status.Call.Seq, actionWait
 		if a.Relay, err = s.openLeg(a, by); err != nil {
-			s.hangUp(a)
+			if !wire.AsError(err).Retryable {
+				s.hangUp(a)
+			}
 			return admin.CallStatus{}, err
 		}
 	} else if a.Request.Action != actionWait || status.Version != args.Request.Version {
@@ -129,16 +132,48 @@ func (s *Service) forward(ctx context.Context, a peerop.SyncCallArgs) (status ad
 		defer cancel()
 	}
 	status, err = router.UnlessSiteOffline(ctx, rt, loc.Group, func(ctx context.Context) (admin.CallStatus, error) {
-		return query.CallLeader(ctx, s.cfg.Registry, loc.Group, peerop.SyncCall, a)
+		return s.callLeader(ctx, loc.Group, a)
 	})
 	switch {
 	case err == nil || wire.AsError(err).OfflineSite != "":
 	case ctx.Err() != nil:
 		err = errRetry
 	case wire.AsError(err).Retryable:
-		_ = s.readHead(ctx, id) // if the room has moved, the next request goes to its new group
+		s.cfg.Tasks.Go(func() {
+			ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), cluster.RequestTimeout)
+			defer cancel()
+			_ = s.readHead(ctx, id) // if the room has moved, a later request goes to its new group
+		})
 	}
 	return status, err
+}
+
+// callLeader lets a request run to its deadline even if ctx is cancelled, which is usual for a long
+// poll. query.CallLeader would take that for a silent leader.
+func (s *Service) callLeader(ctx context.Context, group uint32, a peerop.SyncCallArgs) (admin.CallStatus, error) {
+	leader, _ := s.cfg.Replicas.Leader(group)
+	var status admin.CallStatus
+	done := make(chan error, 1)
+	s.cfg.Tasks.Go(func() {
+		deadline, _ := ctx.Deadline()
+		detached, cancel := context.WithDeadline(s.cfg.Tasks.Context(), cmp.Or(deadline, time.Now().Add(idleTimeout)))
+		defer cancel()
+		var err error
+		status, err = query.CallLeader(detached, s.cfg.Registry, group, peerop.SyncCall, a)
+		done <- err
+	})
+	for tick := time.Tick(checkInterval); ; {
+		select {
+		case err := <-done:
+			return status, err
+		case <-ctx.Done():
+			return admin.CallStatus{}, errRetry
+		case <-tick: // a dead leader never answers
+			if now, _ := s.cfg.Replicas.Leader(group); now != leader {
+				return admin.CallStatus{}, errRetry
+			}
+		}
+	}
 }
 
 // readHead returns once the room's leader has applied all that is committed.

@@ -45,8 +45,8 @@ const (
 	scanInterval = 10 * time.Second
 
 	maxSignalBytes = 24 << 10
-	// maxCalls limits the calls that a node leads, and separately its legs.
-	maxCalls = 2048
+	// maxCalls and maxAppCalls limit the calls that a node leads, and separately its legs.
+	maxCalls, maxAppCalls = 2048, 1024
 	// maxUserCalls and maxUserStarts (per minute) apply on each node.
 	maxUserCalls, maxUserStarts = 4, 20
 )
@@ -89,6 +89,22 @@ type Service struct {
 type callID struct {
 	room.ID
 	seq uint64
+}
+
+func (id callID) app() string { return id.App }
+
+// isFull reports whether a table of calls has no room for another of an app.
+func isFull[K interface {
+	comparable
+	app() string
+}, V any](table map[K]V, app string) bool {
+	n := 0
+	for id := range table {
+		if id.app() == app {
+			n++
+		}
+	}
+	return len(table) >= maxCalls || n >= maxAppCalls
 }
 
 // New returns a Service, and registers its operations.
@@ -140,7 +156,7 @@ func (s *Service) checkAllowed(id room.ID) error {
 
 var (
 	errBarred = wire.Errorf(wire.CodeForbidden, "these users cannot call each other")
-	errFull   = wire.Errorf(wire.CodeOverloaded, "the node has %d calls, which is the limit", maxCalls).After(time.Second)
+	errFull   = wire.Errorf(wire.CodeOverloaded, "the node has reached its limit of %d calls, or %d of one app", maxCalls, maxAppCalls).After(time.Second)
 	errRetry  = wire.Errorf(wire.CodeUnavailable, "the call's leader or state is changing; retry").After(checkInterval)
 )
 

@@ -66,14 +66,19 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 	if settings.ChatPage && a.App == directory.SystemApp {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the system app %q cannot have a chat page", a.App)
 	}
-	if turnSecret != nil || settings.TURNURLs != app.TURNURLs {
-		if err := s.cfg.SetTURN(ctx, a.App, settings.TURNURLs, turnSecret); err != nil {
+	if settings.TURNURLs != app.TURNURLs {
+		if err := s.cfg.SetTURN(ctx, a.App, settings.TURNURLs, nil); err != nil {
 			return nil, err
 		}
 	}
 	if settings != app.Settings { // they are equal when a request is repeated
 		change := directory.Change{SetApp: directory.AppSettings{App: a.App, Settings: settings, Was: app.Settings}}
 		if err := s.cfg.Directory.Change(ctx, a.ID, query.CallerName(p), change); err != nil {
+			return nil, err
+		}
+	}
+	if turnSecret != nil { // last, so that a refused change keeps the old server's secret
+		if err := s.cfg.SetTURN(ctx, a.App, settings.TURNURLs, turnSecret); err != nil {
 			return nil, err
 		}
 	}

@@ -87,6 +87,7 @@ func owed(hooks []directory.Hook, c *room.Command) bool {
 
 // callPreSend passes a command through the app's functions, and then through pre-send hooks in order.
 func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Command, err error) {
+	original := c.Content
 	if c, err = s.cfg.Functions.BeforeSend(s.cfg.Tasks.Context(), c); err != nil {
 		return c, err
 	}
@@ -96,7 +97,7 @@ func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Co
 		}
 	}
 	if c.Detail != nil && c.Detail.Stream.IsOpen() || c.Detail.CallState(c.Kind) != "" { // it has no text from its user
-		c.Content = ""
+		c.Content = original
 	}
 	return c, nil
 }

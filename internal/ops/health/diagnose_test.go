@@ -182,7 +182,7 @@ var diagnoses = []struct {
 	{"an unconfirmed time", "critical clock_unconfirmed: node a", func(c *snapshot) { c.node("a").report.UnconfirmedTime = c.now.Add(-8 * day) }},
 	{"no key anywhere", "critical content_key_missing: app shop", func(c *snapshot) { c.apps[0].sealed = true }},
 	{"the key of a stolen site", "critical key_stolen: app shop", func(c *snapshot) { c.apps[0].stolenKeys = []string{"shop-1"} }},
-	{"calls behind a proxy", "warning call_address_missing: node fra-1", func(c *snapshot) {
+	{"calls behind a proxy", "warning call_address_missing: node a", func(c *snapshot) {
 		c.apps[0].relaysCalls, c.nodes[0].report.NoCallAddress = true, true
 	}},
 	{"an interrupted restore", "warning restore_unfinished: app shop", func(c *snapshot) { c.apps[0].restoring = "20260131T120000.000Z" }},

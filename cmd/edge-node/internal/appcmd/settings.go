@@ -105,12 +105,9 @@ func (a *app) appsSetCommand() *cobra.Command {
 					settings = append(settings, f.arg)
 				}
 			}
-			if cmd.Flags().Changed("turn-secret-file") {
-				secret, err := textfile.Read(turnSecretFile)
-				if err != nil {
-					return fmt.Errorf("cannot read --turn-secret-file: %w", err)
-				}
-				settings = append(settings, "turn_secret="+strings.TrimSpace(string(secret)))
+			settings, err := withTURNSecret(settings, turnSecretFile)
+			if err != nil {
+				return err
 			}
 			if len(settings) == 0 {
 				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews, --calls, --turn-urls or --sealed")
@@ -143,6 +140,18 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
 	return cmd
+}
+
+// withTURNSecret adds the secret in a file to settings, unless file is "".
+func withTURNSecret(settings []string, file string) ([]string, error) {
+	if file == "" {
+		return settings, nil
+	}
+	secret, err := textfile.Read(file)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read --turn-secret-file: %w", err)
+	}
+	return append(settings, "turn_secret="+strings.TrimSpace(string(secret))), nil
 }
 
 // forever is the flag value for no time limit, which the cluster stores as 0.
