@@ -5,6 +5,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -28,8 +29,7 @@ var failovers = []failover{
 	{"three regions", []string{"--wan", "--restart-after", "8s"}},
 }
 
-// trials is how often each is measured.
-const trials = 50
+var trials = flag.Int("trials", 50, "leaders that TestFailover kills in each cluster, with STARLING_FAILOVER")
 
 // TestFailover measures how long a user waits for the next ack when the process
 // of a leader is killed: one who is connected to another node, and sends one
@@ -50,9 +50,9 @@ func TestFailover(t *testing.T) {
 	for _, f := range failovers {
 		file := filepath.Join(folder, "failover, "+f.name+".jsonl")
 		took := readTrials(t, file)
-		if len(took) < trials {
+		if len(took) < *trials {
 			j := judgedMesh(t, f.args...)
-			for len(took) < trials {
+			for len(took) < *trials {
 				d := j.failover(len(took))
 				appendTrial(t, file, d)
 				t.Logf("%s: %v", f.name, d)
