@@ -44,6 +44,9 @@ func TestResponsesCannotActForTheOrigin(t *testing.T) {
 func TestAVisitorsCredentialsAreRemoved(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header = http.Header{"Cookie": {"a"}, "X-Forwarded-Access-Token": {"b"}, "Authorization": {"Basic c"}}
+	for _, name := range []string{"Remote-User", "X-Authentik-Jwt", "X-MS-Client-Principal"} {
+		r.Header.Set(name, "d")
+	}
 	if got := requestOf(r, nil).Headers; !maps.Equal(got, map[string]string{"authorization": "Basic c"}) {
 		t.Errorf("a server's request has %v", got)
 	}

@@ -36,6 +36,7 @@ var (
 	// user in, identifies a visitor to this origin. A link must not hand them to an app.
 	ambientHeaders = []string{
 		"cookie", "proxy-", "referer", "forwarded", "x-forwarded-", "x-real-ip", "x-auth-request-", "cf-access-", "x-amzn-oidc-", "x-goog-iap-", "x-ms-token-",
+		"x-ms-client-principal", "remote-", "x-authentik-",
 	}
 	// allowedHeaders affect only their own response. Many others act on the whole origin, as Set-Cookie
 	// and Alt-Svc do, or on a proxy, as X-Accel-Redirect does.
