@@ -68,6 +68,20 @@ func (r *optionsRoom) owners() (users []string) {
 	return users
 }
 
+func TestIneffectivePermissionsAreRefused(t *testing.T) {
+	r := newOptionsRoom(t)
+	for _, kind := range []string{"action", "edit", "leave"} {
+		set := Command{Kind: Set, Content: "admin", Detail: &Detail{Key: settingNeeds + kind}}
+		r.must("ann", set) // as in the log of an older release
+		set.Options = Derived
+		if refusal := r.try("ann", set).Refusal; refusal == nil || refusal.Code != CodeBadRequest {
+			t.Errorf("needs.%s: got %v, want %s", kind, refusal, CodeBadRequest)
+		}
+		set.Content = ""
+		r.must("ann", set)
+	}
+}
+
 func TestEditKeepsMentions(t *testing.T) {
 	r := newOptionsRoom(t)
 	seq := r.must("bea", Command{Kind: Message, Content: "plese", Detail: &Detail{Mentions: []string{"cid"}, Everyone: Member}}).Seq

@@ -84,6 +84,9 @@ func (s *State) set(me *actor) *Refusal {
 		if !ok || role == 0 && me.Content != "" || role == Banned {
 			return refuse(CodeBadRequest, "invalid setting %s = %q: use needs.KIND with a role, such as needs.invite = admin", d.Key, me.Content)
 		}
+		if role != 0 && me.Options&Derived != 0 && (k == Action || k == Edit || k == Leave) {
+			return refuse(CodeBadRequest, "the setting %s would have no effect: needs.message covers actions and edits, and every member can leave", d.Key)
+		}
 		if role > me.effectiveRole {
 			return refuse(CodeForbidden, "%s has the role %v and cannot require the role %v", me.User, me.effectiveRole, role)
 		}

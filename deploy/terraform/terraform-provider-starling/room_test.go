@@ -106,6 +106,7 @@ func TestRoomRulesMatchCluster(t *testing.T) {
 		"slow_s": {"86400", "86401", "-1"}, "keep_s": {"4294967295", "4294967296", "1h"}, "keep_messages": {"5", "five"}, "hold": {"case 7"},
 		"title": {strings.Repeat("x", maxSettingBytes), strings.Repeat("x", maxSettingBytes+1)}, strings.Repeat("n", maxNameBytes+1): {"x"},
 		"needs.pin": {"outsider", "invited", "member", "moderator", "admin", "owner", "banned", "mod"}, "needs.create": {"admin"}, "needs.delete": {"admin"},
+		"needs.action": {"admin"}, "needs.edit": {"admin"}, "needs.leave": {"admin"},
 	}
 	for _, p := range permissions {
 		values["needs."+p] = append(values["needs."+p], "admin")

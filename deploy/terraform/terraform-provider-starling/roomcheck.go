@@ -24,7 +24,7 @@ const historySetting = "history_visibility"
 
 // permissions are the words that may follow "needs." in the name of a setting.
 var permissions = []string{
-	"read", "everyone", "message", "action", "join", "leave", "edit", "recall", "react", "pin", "invite", "kick", "ban", "mute", "appoint", "set",
+	"read", "everyone", "message", "join", "recall", "react", "pin", "invite", "kick", "ban", "mute", "appoint", "set",
 }
 
 func checkRoom(ctx context.Context, m *mesh, is, was *room) error {
