@@ -44,7 +44,7 @@ func (d *Drainer) checkLeave(node directory.Node) error {
 	var reasons []string
 	state := d.cluster.State()
 	if state.Paused() {
-		reasons = append(reasons, "replica moves are paused (edge-node groups reconcile resume)")
+		reasons = append(reasons, "replica moves are paused (edge-node groups resume)")
 	}
 	remaining := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n directory.Node) bool {
 		return n.ID == node.ID || n.Leaving || state.IsRevoked(n.ID)

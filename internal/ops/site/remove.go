@@ -54,7 +54,7 @@ func (s *Service) remove(ctx context.Context, p relay.Peer, a admin.RemoveSiteAr
 // checkHandOver returns why a site cannot start to hand over all of its data.
 func (s *Service) checkHandOver(state *directory.State, site directory.Site) error {
 	if state.Paused() {
-		return wire.Errorf(wire.CodeConflict, "replica moves are paused: run edge-node groups reconcile resume")
+		return wire.Errorf(wire.CodeConflict, "replica moves are paused: run edge-node groups resume")
 	}
 	if removing(state, site) {
 		return nil
