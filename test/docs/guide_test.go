@@ -48,6 +48,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/operate.md":         operate,
 	"docs/guide/run-a-node.md":      runANode,
 	"docs/guide/sites.md":           addASite,
+	"docs/guide/sso.md":             func(*testing.T, *document) {}, // see TestKeycloak in web/e2e
 	"docs/guide/sizing.md":          measureSize,
 	"docs/guide/search.md":          searchMessages,
 	"docs/guide/sdks.md":            func(*testing.T, *document) {}, // no commands; the CI step of each SDK installs its package
