@@ -99,6 +99,11 @@ times as much in the other. What is compared are the deliveries of another app, 
 		`As tenants, and nothing is refused.`,
 		harmOptions{rounds: 9, clients: 500, others: 20, rate: 2, seconds: 8}, beginTenants(false),
 	},
+	{
+		"calls", "The node relays audio calls, beside a room",
+		`The --clients are in audio calls of two. Compares the acks of --others sessions, which send --rate messages/s in all.`,
+		harmOptions{rounds: 3, clients: 100, others: 20, rate: 500, seconds: 5}, beginCalls,
+	},
 }
 
 func harmCommand() *cobra.Command {
@@ -110,18 +115,18 @@ Nodes, clients and speakers share this machine. Clients over WebSocket on TLS; m
 		Example: "  go run . harm stalled\n  go run . harm death --rounds 1 --clients 2000 --json",
 	}
 	for _, h := range harms {
-		cmd.AddCommand(h.command())
+		cmd.AddCommand(h.command("harm " + h.name))
 	}
 	return cmd
 }
 
-func (h harm) command() *cobra.Command {
+func (h harm) command(path string) *cobra.Command {
 	o := h.usual
 	if o.protocol == "" {
 		o.protocol = talk.StarlingWS
 	}
 	cmd := &cobra.Command{
-		Use: h.name, Short: h.short, Long: h.short + ".\n" + h.long, Example: "  go run . harm " + h.name + " --rounds 3", Args: cobra.NoArgs,
+		Use: h.name, Short: h.short, Long: h.short + ".\n" + h.long, Example: "  go run . " + path + " --rounds 3", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(); err != nil {
 				return err
