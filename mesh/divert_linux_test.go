@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/netip"
 	"testing"
-	"time"
 
 	"github.com/quic-go/quic-go"
 )
@@ -33,12 +32,12 @@ func TestDivertedPacketsAreAnsweredFromTheirDestination(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer client.Close()
+		for _, packet := range []string{"\x00first", "\x00through the raw reader"} {
+			_, _ = client.Write([]byte(packet))
+			expectPacket(t, client, packet)
+		}
 		_, _ = client.Write([]byte("\x00diverted"))
 		_, _ = client.Write([]byte("\x01kept"))
-		_ = client.SetReadDeadline(time.Now().Add(20 * time.Second))
-		if n, err := client.Read(p); string(p[:n]) != "\x00diverted" {
-			t.Fatalf("%s: reply %q, %v", network, p[:n], err)
-		}
 		if n, _, err := transport.ReadNonQUICPacket(t.Context(), p); string(p[:n]) != "\x01kept" {
 			t.Errorf("%s: QUIC received %q, %v", network, p[:n], err)
 		}

@@ -19,7 +19,7 @@ func (f *forwarder) socket() net.PacketConn {
 	f.writeClient = func(p []byte, to netip.AddrPort) { _, _ = s.WriteTo(p, net.UDPAddrFromAddrPort(to)) }
 	f.writeNode, f.diverter = f.writeClient, newDiverter(f.m.cfg)
 	if udp, ok := s.(*net.UDPConn); ok {
-		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), writer: newPacketWriter(udp), f: f}
+		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), raw: newRawReader(udp), writer: newPacketWriter(udp), f: f}
 	}
 	return &forwarding{s, f}
 }
@@ -79,15 +79,20 @@ func (f *forwarder) read(s net.PacketConn, p []byte) (int, net.Addr, error) {
 // forwardingUDP is like forwarding for a real UDP socket, and preserves quic-go's batched I/O.
 type forwardingUDP struct {
 	*net.UDPConn
-	batches *ipv4.PacketConn
+	batches batchReader
+	raw     batchReader // used after a batch without a packet for QUIC, as during calls
 	writer  *packetWriter
 	f       *forwarder
 }
 
+type batchReader interface {
+	ReadBatch(all []ipv4.Message, flags int) (int, error)
+}
+
 // ReadBatch is quic-go's read path, except on Windows.
 func (s *forwardingUDP) ReadBatch(all []ipv4.Message, flags int) (int, error) {
-	for {
-		n, err := s.batches.ReadBatch(all, flags)
+	for reader := s.batches; ; reader = s.raw {
+		n, err := reader.ReadBatch(all, flags)
 		if err != nil {
 			return n, err
 		}
