@@ -45,32 +45,34 @@ func network(addr netip.AddrPort) netip.Prefix {
 	return prefix
 }
 
-// receiveRequest queues a request. If the queue is full, it drops one from UDP and waits with one
-// from TCP, which the client would not repeat.
+// receiveRequest passes a request to pion. Only one from TCP waits for its turn.
 func (r *Relay) receiveRequest(packet []byte, from source, send sendFunc) {
 	r.mu.Lock()
 	c := r.allocations[from]
 	r.mu.Unlock()
-	queue := r.anonymous
-	if c != nil {
-		if queue = r.authorized; !c.requests.Allow() {
-			return
-		}
-	}
 	req := request{bytes.Clone(packet), from, send, c}
-	if from.stream != nil {
-		r.enqueue(queue, req)
-		return
+	switch {
+	case from.stream != nil && from.stream.requests.Allow():
+		r.handOver(req)
+	case from.stream != nil:
+		from.abandon()
+	case c == nil:
+		offer(r.anonymous, req)
+	case c.requests.Allow():
+		offer(r.authorized, req)
 	}
+}
+
+func offer[T any](queue chan<- T, v T) {
 	select {
-	case queue <- req:
+	case queue <- v:
 	default:
 	}
 }
 
-func (r *Relay) enqueue(queue chan<- request, req request) {
+func (r *Relay) handOver(req request) {
 	select {
-	case queue <- req:
+	case r.waiting <- req:
 	case <-r.ctx.Done():
 	}
 }
@@ -98,6 +100,7 @@ func (r *Relay) admit(req request) bool {
 	}
 	if len(r.pending) >= maxPending || neighbors >= maxPendingPerNetwork {
 		r.stats.RefusedLimit++
+		req.from.abandon()
 		return true
 	}
 	req.client = r.newClient(req.from, req.send)
@@ -116,9 +119,10 @@ func (r *Relay) authorize(req request, username, realm string) {
 		req.client.grant, req.client.key = grant, turn.GenerateAuthKey(username, realm, grant.Password)
 	} else if errors.Is(err, ErrRetry) || ctx.Err() != nil {
 		r.endPending(req.client)
+		req.from.abandon()
 		return
 	}
-	r.enqueue(r.authorized, req)
+	r.handOver(req)
 }
 
 func (r *Relay) endPending(c *client) {

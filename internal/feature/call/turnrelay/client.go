@@ -14,7 +14,7 @@ const (
 	firstPort, portCount = 16384, 49152
 	// maxPeers limits the permissions of an allocation, and also its channels.
 	maxPeers = 128
-	// requestRate and requestBurst limit the requests of an allocation, per second.
+	// requestRate and requestBurst limit the requests of an allocation or TCP connection, per second.
 	requestRate, requestBurst = 20, 128
 )
 
@@ -22,6 +22,14 @@ const (
 type source struct {
 	addr   netip.AddrPort
 	stream *stream // nil for UDP
+}
+
+// abandon follows a request that gets no answer. A UDP client repeats it. A TCP client would wait in
+// vain, so its connection ends.
+func (s source) abandon() {
+	if s.stream != nil {
+		s.stream.cancel()
+	}
 }
 
 // sendFunc sends a packet to one client, or returns false. It neither waits nor keeps the packet.
@@ -86,6 +94,7 @@ func (c *client) allocate() bool {
 	}
 	delete(r.pending, c.from)
 	r.allocations[c.from], r.ports[c.relayed.Port()], r.users[c.user()] = c, c, append(r.users[c.user()], c)
+	r.apps[c.grant.App]++
 	c.announce(true)
 	return true
 }
@@ -102,6 +111,9 @@ func (c *client) remove() {
 	if len(r.users[c.user()]) == 0 {
 		delete(r.users, c.user())
 	}
+	if r.apps[c.grant.App]--; r.apps[c.grant.App] == 0 {
+		delete(r.apps, c.grant.App)
+	}
 	close(c.closed)
 	c.collectUsage()
 	c.announce(false)
@@ -112,10 +124,7 @@ func (c *client) announce(allocated bool) {
 	if c.from.stream != nil {
 		c.from.stream.setAllocated(allocated)
 	}
-	select {
-	case c.relay.changed <- struct{}{}:
-	default:
-	}
+	offer(c.relay.changed, struct{}{})
 }
 
 func (c *client) collectUsage() {

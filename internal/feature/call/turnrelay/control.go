@@ -53,13 +53,13 @@ func (s *control) ReadFrom(p []byte) (int, net.Addr, error) {
 		case <-r.ctx.Done():
 			return 0, nil, net.ErrClosed
 		case s.current = <-r.authorized:
-			if messageType(s.current.packet) != bindingRequest {
-				return copy(p, s.current.packet), s.current.client.alias, nil
-			}
+		case s.current = <-r.waiting:
 		case s.current = <-r.anonymous:
-			if r.admit(s.current) {
-				continue
-			}
+		}
+		if c := s.current.client; c != nil && messageType(s.current.packet) != bindingRequest {
+			return copy(p, s.current.packet), c.alias, nil
+		} else if r.admit(s.current) {
+			continue
 		}
 		return copy(p, s.current.packet), net.UDPAddrFromAddrPort(s.current.from.addr), nil
 	}
@@ -113,7 +113,8 @@ func (s *control) withinLimits(string, string, net.Addr) bool {
 	r := s.relay
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.allocations) >= MaxAllocations || len(r.users[s.current.client.user()]) >= MaxUserAllocations {
+	c := s.current.client
+	if len(r.allocations) >= MaxAllocations || r.apps[c.grant.App] >= MaxAppAllocations || len(r.users[c.user()]) >= MaxUserAllocations {
 		r.stats.RefusedLimit++
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -149,6 +150,14 @@ func (d *device) read() []byte {
 	_ = d.conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	n, _, _ := d.conn.ReadFrom(p)
 	return p[:n]
+}
+
+func (d *device) closedWithin(limit time.Duration) bool {
+	err := d.conn.SetReadDeadline(time.Now().Add(limit))
+	for err == nil {
+		_, _, err = d.conn.ReadFrom(make([]byte, 2048))
+	}
+	return !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 func (d *device) signed(method stun.Method, attributes ...stun.Setter) []byte {

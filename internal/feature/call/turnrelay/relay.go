@@ -20,6 +20,8 @@ import (
 const (
 	// MaxAllocations limits the allocations of a node.
 	MaxAllocations = 4096
+	// MaxAppAllocations limits those of one app, so that it cannot lock the others out.
+	MaxAppAllocations = MaxAllocations * 3 / 4
 	// MaxUserAllocations limits those of one user. A browser takes one for each network interface
 	// and transport, and new ones when it restarts ICE.
 	MaxUserAllocations = 32
@@ -34,8 +36,8 @@ const (
 // such an address. Browsers would refuse loopback and link-local addresses.
 var relayedNetwork = netip.MustParsePrefix("198.18.0.0/15")
 
-// ErrRetry marks a temporary failure of Config.Authorize. The request gets no answer, so the client
-// repeats it.
+// ErrRetry marks a temporary failure of Config.Authorize. The request gets no answer, so a UDP client
+// repeats it. A TCP connection is closed.
 var ErrRetry = errors.New("the credentials cannot be checked now")
 
 // Grant is what a TURN username stands for. Allocations with equal App and Call reach each other.
@@ -71,7 +73,8 @@ type Relay struct {
 	cancel         context.CancelFunc
 	authorizations sync.WaitGroup
 	// Separate queues keep a flood of anonymous requests from displacing those of calls.
-	anonymous, authorized chan request
+	anonymous, authorized chan request  // from UDP; dropped when full
+	waiting               chan request  // from TCP and from authorizations, whose senders take turns
 	changed               chan struct{} // an allocation was added or removed
 
 	mu          sync.Mutex
@@ -79,8 +82,9 @@ type Relay struct {
 	allocations map[source]*client
 	ports       map[uint16]*client
 	users       map[appUser][]*client
+	apps        map[string]int   // allocations
 	serial      int              // of the last client
-	usage       map[string]int64 // unreported bytes of closed allocations, by app
+	usage       map[string]int64 // bytes for the next report, by app
 	stats       Stats
 }
 
@@ -93,7 +97,7 @@ func New(cfg Config) *Relay {
 		cfg: cfg, ip: netip.AddrFrom4([4]byte{base[0], base[1] | sum[0]&1, sum[1], 1 + sum[2]%254}), secret: []byte(rand.Text()),
 		anonymous: make(chan request, maxQueuedRequests), authorized: make(chan request, maxQueuedRequests), changed: make(chan struct{}, 1),
 		pending: map[source]*client{}, allocations: map[source]*client{}, ports: map[uint16]*client{},
-		users: map[appUser][]*client{}, usage: map[string]int64{},
+		users: map[appUser][]*client{}, apps: map[string]int{}, usage: map[string]int64{}, waiting: make(chan request),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
@@ -117,19 +121,26 @@ func (r *Relay) Run(ctx context.Context) error {
 			return nil
 		case <-r.changed:
 		case <-due:
+			due = nil
+			r.collectUsage()
 		}
-		if due = nil; r.reportUsage() {
+		if r.reportUsage() && due == nil {
 			due = time.After(usageInterval)
 		}
+	}
+}
+
+func (r *Relay) collectUsage() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range r.allocations {
+		c.collectUsage()
 	}
 }
 
 // reportUsage calls Config.Usage, and reports whether there are allocations.
 func (r *Relay) reportUsage() bool {
 	r.mu.Lock()
-	for _, c := range r.allocations {
-		c.collectUsage()
-	}
 	usage, active := r.usage, len(r.allocations) > 0
 	r.usage = map[string]int64{}
 	r.mu.Unlock()

@@ -3,7 +3,6 @@ package turnrelay
 import (
 	"bytes"
 	"errors"
-	"io"
 	"net"
 	"net/netip"
 	"strings"
@@ -122,6 +121,10 @@ func TestSlowAuthorization(t *testing.T) {
 		check(t, "before the verdict", carol.allocate(), noAnswer)
 		check(t, "another call", f.join("app/1/alice").reaches(f.join("app/1/bob")), true)
 		verdict <- ErrRetry
+		if f.transport == "tcp" {
+			check(t, "closed connection", carol.closedWithin(time.Second), true)
+			carol = f.dial(carol.username)
+		}
 		check(t, "after a temporary failure", carol.allocate(), noAnswer)
 		f.Close(func(g Grant) bool { return g.Call == "2" })
 		verdict <- nil
@@ -158,10 +161,10 @@ func TestStalledTCPClient(t *testing.T) {
 
 func TestConnectionWithoutAllocationIsClosed(t *testing.T) {
 	over(t, "tcp", func(t *testing.T, f *fixture) {
-		conn := f.dial("app/1/alice").conn
-		_ = conn.SetReadDeadline(time.Now().Add(2 * allocateTimeout))
-		_, _, err := conn.ReadFrom(make([]byte, 100))
-		check(t, "read", err, io.EOF)
+		check(t, "silent", f.dial("app/1/alice").closedWithin(2*allocateTimeout), true)
+		flood := f.dial("app/1/alice")
+		flood.write(bytes.Repeat(firstRequest(), 2*requestBurst))
+		check(t, "flooding", flood.closedWithin(time.Second), true)
 	})
 }
 
@@ -172,6 +175,10 @@ func TestAllocationLimits(t *testing.T) {
 		}
 		check(t, "user's limit", f.dial("app/2/alice").allocate(), stun.CodeAllocQuotaReached)
 		f.join("other/1/alice")
+		f.mu.Lock()
+		f.apps["other"] += MaxAppAllocations - 1
+		f.mu.Unlock()
+		check(t, "app's limit", f.dial("other/1/bob").allocate(), stun.CodeAllocQuotaReached)
 		f.mu.Lock()
 		for port := uint16(1); len(f.allocations) < MaxAllocations; port++ {
 			from := source{addr: netip.AddrPortFrom(netip.IPv6Loopback(), port)}

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -22,6 +24,8 @@ const (
 type stream struct {
 	conn          net.Conn
 	authenticated func()
+	cancel        context.CancelFunc // closes conn
+	requests      *rate.Limiter
 	queue         chan []byte
 	closed        bool // guarded by Relay.mu
 }
@@ -29,10 +33,13 @@ type stream struct {
 // ServeConn serves TURN on a TCP connection until it ends, and closes it. It calls authenticated,
 // which must not block, when the client gets an allocation.
 func (r *Relay) ServeConn(conn net.Conn, authenticated func()) {
-	s := &stream{conn: conn, authenticated: authenticated, queue: make(chan []byte, maxQueuedPackets)}
+	ctx, cancel := context.WithCancel(r.ctx)
+	s := &stream{
+		conn: conn, authenticated: authenticated, cancel: cancel,
+		requests: rate.NewLimiter(requestRate, requestBurst), queue: make(chan []byte, maxQueuedPackets),
+	}
 	from := source{addrPort(conn.RemoteAddr()), s}
 	s.setAllocated(false)
-	ctx, cancel := context.WithCancel(r.ctx)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	var writer sync.WaitGroup
 	writer.Go(func() { s.write(ctx) })
