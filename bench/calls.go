@@ -80,12 +80,18 @@ func (n *callNode) call(ctx context.Context, user int) (*callDevice, error) {
 	return d, d.sync("start")
 }
 
+// heartbeatInterval is how long the node holds a wait. Calls start spread over it, because real ones
+// do not send their heartbeats at the same instant.
+const heartbeatInterval = 2 * time.Second
+
 // withCalls runs measure while all users are in calls, and then ends the calls.
 func (n *callNode) withCalls(ctx context.Context, measure func(*audio) ([]figure, error)) (_ []figure, err error) {
 	connected, disconnect := context.WithCancel(ctx)
 	defer disconnect()
 	all := make([]*callDevice, len(n.users))
+	began, gap := time.Now(), heartbeatInterval/time.Duration(len(all))
 	for i := range all {
+		_ = pause(ctx, time.Until(began.Add(time.Duration(i)*gap)))
 		if all[i], err = n.call(connected, i); err != nil {
 			return nil, err
 		}
@@ -105,6 +111,7 @@ func (n *callNode) withCalls(ctx context.Context, measure func(*audio) ([]figure
 		}
 		credentials[i] = d.state.Relays[0]
 		devices.Go(func() {
+			_ = pause(ctx, time.Duration(i)*gap)
 			for ctx.Err() == nil && failures[i] == nil {
 				failures[i] = d.sync("wait")
 			}
