@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -62,8 +63,34 @@ func newAuditRecord(by, what, on string, err error) *auditRecord {
 	record := &auditRecord{by, what, on, "done", time.Now()}
 	if err != nil {
 		record.result = wire.AsError(err).Code
+		if what == admin.SetApp.Name {
+			record.on = withoutValues(on)
+		}
 	}
 	return record
+}
+
+// withoutValues reduces the arguments of admin.SetApp to the ID, the app and the settings' names.
+func withoutValues(args string) string {
+	var shown []string
+	for i, word := range strings.Fields(args) {
+		if i >= 2 {
+			word = SettingName(word)
+		}
+		shown = append(shown, word)
+	}
+	return strings.Join(shown, " ")
+}
+
+var settingPattern = regexp.MustCompile(`^([A-Za-z_-]{1,32})=[^=]`)
+
+// SettingName returns the name in NAME=VALUE, or "?". No more of a refused setting may be shown,
+// because it can be a secret with a mistyped name.
+func SettingName(setting string) string {
+	if match := settingPattern.FindStringSubmatch(setting); match != nil {
+		return match[1]
+	}
+	return "?"
 }
 
 func (r *Registry) write(a *auditRecord) {
