@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
 
@@ -35,10 +37,10 @@ type change struct {
 // alert is the delivery state of the latest change to one conversation's alerts.
 type alert struct {
 	room.AlertChange
-	overlay *overlay  // nil for a thread, and below feature level 4
-	changed time.Time // TS on the monotonic clock
-	open    bool      // the consumer's cursor has not passed it
-	call    string    // as in peerop.NoticeMessage, for the newest message
+	overlay *overlay             // nil for a thread, and below feature level 4
+	changed time.Time            // TS on the monotonic clock
+	open    bool                 // the consumer's cursor has not passed it
+	call    peerop.NoticeMessage // as in overlay
 	done    map[string]bool
 	held    map[string]time.Time // by device, when its provider accepts a repeat of this change
 
@@ -88,7 +90,7 @@ func (all alerts) update(changes []change, now, wall time.Time) {
 			a.restart(c, now.Add(-age))
 		}
 		a.AlertChange, a.open = c.AlertChange, true
-		if a.clear = len(c.Alerts) == 0 || c.Quiet(wall.UnixMilli()); a.clear || a.call != "" {
+		if a.clear = len(c.Alerts) == 0 || c.Quiet(wall.UnixMilli()); a.clear || a.call.Seq != 0 {
 			a.waitsFor, a.deadline = 0, time.Time{}
 		}
 	}
@@ -124,7 +126,8 @@ func (a *alert) waiting(now time.Time) bool { return a.open && now.Before(a.dead
 
 // owed reports whether a device has yet to receive the change.
 func (a *alert) owed(d device, now time.Time) bool {
-	if a.clear && !(a.shown && d.AcceptsClear()) {
+	showsRing := a.overlay != nil && a.overlay.rung && d.Provider == provider.WebPush
+	if a.clear && !(a.shown && (d.AcceptsClear() || showsRing)) {
 		return false
 	}
 	return a.open && !a.done[d.name] && now.Sub(a.changed) < maxAge
@@ -183,6 +186,9 @@ func (all alerts) sending(due []*alert) {
 	for _, a := range due {
 		if a.waitsFor = 0; a.overlay != nil {
 			a.overlay.sent = a.LastAlert()
+			if !a.clear {
+				a.overlay.rung = a.call.Call == room.CallStarted
+			}
 		}
 	}
 	for _, a := range all {

@@ -107,6 +107,9 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 		return result, false
 	}
 	d := job.device
+	if n.Clear && !d.AcceptsClear() { // a browser's ring stays until something replaces it
+		n.Clear, n.Quiet, n.Title, n.Body = false, true, "Call", "No longer ringing"
+	}
 	result = outcome{s.send(ctx, job.credentials, d, n), n.Badge, derived && len(unread.Rooms) == 0}
 	s.origins.record(job.ticket, result.ServerDown, time.Now())
 	switch {

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -26,11 +27,12 @@ const composeTimeout = 3 * time.Second
 // message is the notification of one change, for all devices that are due for it.
 type message struct {
 	room.Conversation
-	overlay *overlay // as in alert
-	thread  uint64   // as in room.AlertChange
-	replace bool     // it follows the deletion of a later message
-	changes uint32   // as in activeOverlay
-	blocks  bool     // as in records
+	overlay *overlay             // as in alert
+	thread  uint64               // as in room.AlertChange
+	replace bool                 // it follows the deletion of a later message
+	changes uint32               // as in activeOverlay
+	blocks  bool                 // as in records
+	call    peerop.NoticeMessage // as in overlay
 
 	ready        chan struct{} // closed when the fields below are set
 	notification provider.Notification
@@ -53,7 +55,7 @@ func (s *Service) startMessage(st *inboxState, settings setup.Settings, a *alert
 		close(m.ready)
 		return m
 	}
-	m.notification.Call, m.notification.Lifetime = callOf(a)
+	m.call = a.call
 	s.cfg.Tasks.Go(func() {
 		defer close(m.ready)
 		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), composeTimeout)
@@ -66,15 +68,13 @@ func (s *Service) startMessage(st *inboxState, settings setup.Settings, a *alert
 // RingTime is how long a call rings.
 const RingTime = 45 * time.Second
 
-// callOf returns the fields of a notification about a call. A late ring is an ordinary message.
-func callOf(a *alert) (state string, lifetime time.Duration) {
-	switch left := RingTime - time.Since(a.changed); {
-	case a.call == room.CallStarted && left >= time.Second:
-		return "ringing", left
-	case a.call == room.CallMissed:
-		return a.call, 0
+// ringLeft returns how much longer a call rings, or 0. A late ring is an ordinary message.
+func ringLeft(call peerop.NoticeMessage, wall time.Time) time.Duration {
+	left := RingTime - max(0, wall.Sub(time.UnixMilli(call.TS)))
+	if call.Call != room.CallStarted || left < time.Second {
+		return 0
 	}
-	return "", 0
+	return left
 }
 
 // unchanged reports whether an inbox is known to be as it was when a message's entry was read.
@@ -86,7 +86,11 @@ func (s *Service) unchanged(inbox room.ID, m *message) bool {
 func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy string, m *message) {
 	n := &m.notification
 	n.Invitation = m.Role == room.Invited
-	for _, seq := range slices.Backward(m.Alerts) {
+	candidates, left := m.Alerts, ringLeft(m.call, s.cfg.Cluster.Now())
+	if left > 0 { // later messages must not replace a ring
+		candidates = append(slices.Clone(candidates), m.call.Seq)
+	}
+	for _, seq := range slices.Backward(candidates) {
 		var e room.Event
 		if m.Last.Seq == seq {
 			e.User = m.Last.User
@@ -110,8 +114,10 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 		if m.replace && m.thread != 0 { // a thread does not list its deleted replies
 			n.Seq = m.Head
 		}
-		if seq != m.LastAlert() {
-			n.Call, n.Lifetime = "", 0
+		if seq == m.call.Seq && left > 0 {
+			n.Call, n.Lifetime = "ringing", left
+		} else if seq == m.call.Seq && m.call.Call == room.CallMissed {
+			n.Call = room.CallMissed
 		}
 		s.describe(ctx, privacy, m, &e)
 		return

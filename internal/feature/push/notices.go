@@ -83,9 +83,16 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 			firstDeletion = min(cmp.Or(firstDeletion, m.Event), m.Event)
 		}
 	}
+	ringEnds := o.call.Call == room.CallStarted && slices.Contains(o.deleted, o.call.Seq)
+	if ringEnds || len(n.messages) > 0 && n.head > o.head && ringLeft(o.call, wall) == 0 {
+		o.call = peerop.NoticeMessage{}
+	}
 	for _, m := range n.messages {
 		if m.Event > o.head && (m.Call != "" || !listed(o.alerts(), m.Seq)) {
 			last, raised = m, append(raised, m.Seq)
+			if m.Call != "" {
+				o.call = m
+			}
 			if n.mentionedBy(m) {
 				o.mentions = newest(append(o.mentions, m.Seq))
 			}
@@ -101,7 +108,7 @@ func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time)
 	}
 	showsDeleted := deleted.Seq != 0 && st.active[c.Room] == nil && o.sent < lastOf(alerts) && slices.Contains(o.deleted, o.sent)
 	o.head, o.deleted, o.shown = max(o.head, n.head), newest(o.deleted), o.shown || inDoubt
-	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt || showsDeleted)
+	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt || showsDeleted || ringEnds)
 	if deleted.Seq != 0 && !c.Quiet(deleted.TS) { // no other push may follow, or its badge may lack the deletion
 		inbox.lowered, inbox.unread = cmp.Or(inbox.lowered, inbox.head+1), nil
 		inbox.recount.counted = inbox.recount.counted || a == nil && (o.shown || o.unsure && n.wanted)

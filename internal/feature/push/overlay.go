@@ -29,6 +29,9 @@ type overlay struct {
 	shown  bool // as in alert
 	// sent is the message in the last notification, or 0. Quiet hours keep newer alerts from replacing it.
 	sent uint64
+	// call is a ringing call, or one that was missed in the last notice with messages.
+	call peerop.NoticeMessage
+	rung bool // the last notification was a ring, and is not yet cleared
 }
 
 type overlayView struct {
@@ -146,8 +149,8 @@ func (st *inboxState) overlayChanges() (changes []change) {
 			}
 		}
 		a.overlay, a.shown = o.overlay, a.shown || o.shown
-		if a.call = ""; o.last.Seq == c.LastAlert() && !c.removal {
-			a.call = o.last.Call
+		if a.call = o.call; !listed(c.Alerts, o.call.Seq) || c.removal && o.call.Call != room.CallStarted {
+			a.call = peerop.NoticeMessage{}
 		}
 		changes = append(changes, c)
 	}

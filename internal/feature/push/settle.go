@@ -21,6 +21,7 @@ func (s *Service) settle(st *inboxState, inbox *snapshot, result *consumer.Resul
 	for name, o := range st.active {
 		a := st.alerts[name]
 		if o.shown = a.shown; !slices.ContainsFunc(inbox.devices, func(d device) bool { return a.owed(d, now) }) {
+			o.rung = o.rung && !a.clear
 			delete(st.active, name)
 			delete(st.alerts, name)
 			continue

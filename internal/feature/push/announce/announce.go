@@ -76,7 +76,7 @@ func Register(cfg Config) {
 
 func (a *announcer) wants(app directory.App, c *room.Command) bool {
 	matters := c.Kind <= room.Action && mayRing(c.Detail) || c.Kind == room.Recall || c.Kind == room.Expire || c.Detail != nil && c.Detail.Stream.IsEnd() ||
-		c.Detail.CallState(c.Kind) == room.CallMissed
+		c.Detail.CallState(c.Kind) == room.CallMissed || respondsToCall(c.Kind, c.Detail)
 	return matters && a.cfg.Lists.Enabled() && !room.NodesOnly(c.ID.Room) && a.cfg.Enabled(app)
 }
 

@@ -95,7 +95,7 @@ func (b builder) addEvents(upto uint64) {
 					b.addMessage(&opened, &e)
 				}
 			}
-		case e.Kind == room.Recall && !d.Undo && d.Key == "":
+		case e.Kind == room.Recall && !d.Undo && d.Key == "", respondsToCall(e.Kind, d):
 			b.addDeleted(&e, d.Target-1)
 		case e.Kind == room.Expire:
 			b.addDeleted(&e, max(d.Target-1, e.Seq-min(e.Seq, recentEvents)))
@@ -168,6 +168,12 @@ func messageOf(e, by *room.Event) peerop.NoticeMessage {
 // rings reports whether an event is a message that can alert members who follow no thread.
 func rings(e *room.Event) bool {
 	return e.Kind <= room.Action && e.Removed == "" && mayRing(e.Detail)
+}
+
+// respondsToCall reports an answer or a decline, which withdraws the call's alert as a deletion does.
+func respondsToCall(k room.Kind, d *room.Detail) bool {
+	state := d.CallState(k)
+	return state == room.CallActive || state == room.CallDeclined
 }
 
 func mayRing(d *room.Detail) bool {
