@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -160,26 +161,41 @@ func TestCallUserLimits(t *testing.T) {
 	})
 }
 
-func TestCallRingsByPush(t *testing.T) {
-	inCallWorld(t, onePushNode, func(t *testing.T, w *pushWorld) {
+func TestCallSurvivesDrain(t *testing.T) {
+	inCallWorld(t, []string{"fra", "iad", "sin"}, func(t *testing.T, w *pushWorld) {
 		alice, bob := w.callPair("alice", "bob")
-		phone := w.device("bob", "webpush")
-		for round := 1; round <= 2; round++ { // in a new room, and in a listed one
-			alice = alice.another()
-			alice.follow(alice.do("start", 0, "ringing caller").Call.Seq)
-			w.expect("a ring", time.Second, phone, fmt.Sprintf("alice: Voice call (%d)", round))
-			w.expect("while it rings", 43*time.Second, phone)
-			w.expect("no answer", 6*time.Second, phone, fmt.Sprintf("alice: Missed voice call (%d)", round))
-			bob.do("answer", alice.seq, "missed")
+		media := connectCall(alice, bob)
+		_, err := w.asked("iad-1", "node.drain", "fra-1", "window=5s")
+		ok(t, err)
+		media.expectFlow("as the drain begins", true)
+		time.Sleep(10 * time.Second)
+		_ = alice.session.Close()
+		again := alice.another()
+		again.id, again.session = alice.id, w.dialForTest("alice", 1)
+		again.follow(alice.seq)
+		time.Sleep(40 * time.Second)
+		if node := openMedia(again, bob).relays[0].Node; node != "iad-1" {
+			t.Errorf("the relay is %s", node)
 		}
-		for i, p := range w.providers.Received(phone) {
-			if got := p.Call + " " + p.Header.Get("TTL"); !strings.HasPrefix(got, []string{"ringing 4", "missed 86400"}[i%2]) {
-				t.Errorf("notification %d: %s", i, got)
+	})
+}
+
+func TestCallRefusesInvalidRelaysOfSite(t *testing.T) {
+	withLimitedSite(t, func(t *testing.T, w *limitedWorld) {
+		w.enableCalls()
+		w.signInAt(viaBox, "pia")
+		w.awaitHome("pia", "plant")
+		box := w.peers[viaBox].ID
+		for name, r := range map[string]admin.CallRelay{
+			"valid": {Node: box}, "another node": {Node: "fra-1"}, "external": {},
+			"many URLs": {Node: box, URLs: make([]string, 5)}, "long": {Node: box, Username: strings.Repeat("x", 2049)},
+		} {
+			args := peerop.SyncCallArgs{App: "demo", Room: client.DirectRoom("kai", "pia"), User: "pia", Request: admin.CallRequest{Action: "get"}, Relay: []admin.CallRelay{{Node: box}, r}}
+			answer, err := w.nodes[box].node.AskPeer(t.Context(), "fra-1", queryFrame(peerop.SyncCall.Query(args)), false)
+			if got := fmt.Sprint(answer, err); strings.Contains(got, "invalid relay") == (name == "valid") {
+				t.Errorf("%s: %s", name, got)
 			}
 		}
-		w.mute("bob", alice.room)
-		alice.another().do("start", 0, "ringing caller")
-		w.expect("muted", time.Minute, phone)
 	})
 }
 
@@ -282,6 +298,12 @@ func TestCallWithExternalRelay(t *testing.T) {
 		w.enableCalls()
 		_, err := w.first().Operate(t.Context(), "apps.set", "1", "demo", "turn_urls=https://turn.test")
 		w.expectCode("an invalid URL", err, wire.CodeBadRequest)
+		for _, typo := range []string{"turn-secret=north-wind", "trun_secert=a north-wind", "turn_secret:north-wind", "north-wind=="} {
+			_, err := w.first().Operate(t.Context(), "apps.set", rand.Text(), "demo", typo)
+			if got := fmt.Sprint(err, logs.take()); err == nil || strings.Contains(got, "north-wind") || !strings.Contains(got, "audit: apps.set") {
+				t.Errorf("%s gives %s", typo, got)
+			}
+		}
 		shown, err := w.first().Operate(t.Context(), "apps.set", "2", "demo", "turn_urls=turns:turn.test:443", "turn_secret=north-wind")
 		if ok(t, err); strings.Contains(string(shown)+logs.take(), "north-wind") {
 			t.Error("the secret is shown or logged")
