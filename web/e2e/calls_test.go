@@ -90,6 +90,7 @@ func TestCallInDevCluster(t *testing.T) {
 		if !strings.Contains(relay, n.QUIC[strings.LastIndex(n.QUIC, ":"):]+"?") {
 			continue
 		}
+		t.Log("alice is at", alice.valueOf(`document.querySelector(".badge").innerText`))
 		m.signal(t, n.PID, syscall.SIGKILL)
 		killed := time.Now()
 		for _, p := range []*tab{alice, bob} {
