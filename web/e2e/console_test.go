@@ -152,7 +152,7 @@ func (c console) switchTo(button, language string) {
 
 func (c console) endsSession() {
 	c.cli("console", "revoke", "maria")
-	c.push("Refresh")
+	c.script("refreshes, unless the page has noticed by itself", `[...document.querySelectorAll("button")].find((b) => (b.ariaLabel ?? b.textContent) === "Refresh")?.click()`)
 	c.sees("Your session has ended")
 	c.misses("support")
 
