@@ -102,7 +102,7 @@ func (s *Service) supervise(id callID, x *exchange) {
 	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), id.App)
 	defer cancel()
 	expected := x.created // since when the callee's device must send heartbeats
-	for ; ctx.Err() == nil; backoff.Sleep(ctx, checkInterval) {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, superviseInterval) {
 		m, err := s.load(x.group, id)
 		if err != nil || !isOpen(m.State) {
 			return

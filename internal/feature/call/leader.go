@@ -128,7 +128,9 @@ func (s *Service) checkStart(m message) error {
 func (s *Service) await(ctx context.Context, group uint32, id callID, a peerop.SyncCallArgs) (admin.CallStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
-	var x *exchange
+	s.mu.Lock()
+	x, received := s.exchanges[id], false
+	s.mu.Unlock()
 	var changed <-chan struct{}
 	for {
 		if x != nil { // before the read, so that no change is missed
@@ -150,8 +152,11 @@ func (s *Service) await(ctx context.Context, group uint32, id callID, a peerop.S
 				return status, err
 			}
 			id.seq = m.Seq
-			s.receive(x, side, a)
 			continue
+		}
+		if !received {
+			received = true
+			s.receive(x, side, a)
 		}
 		if s.describe(x, side, a, &status); status.Version != a.Request.Version || ctx.Err() != nil {
 			return status, nil
@@ -159,6 +164,7 @@ func (s *Service) await(ctx context.Context, group uint32, id callID, a peerop.S
 		select {
 		case <-changed:
 		case <-ctx.Done():
+			return status, nil
 		}
 	}
 }

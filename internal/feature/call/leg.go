@@ -112,7 +112,7 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 	var signedOut atomic.Bool
 	signIn, stop := "", func() {}
 	defer func() { stop() }()
-	for ; ctx.Err() == nil; backoff.Sleep(ctx, checkInterval) {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, untilNextCheck()) {
 		by := l.by.Load()
 		if by.SignIn != "" && by.SignIn != signIn {
 			stop()
@@ -127,6 +127,12 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 		}
 	}
 	return false
+}
+
+// untilNextCheck lets all legs share one wake-up of the process, which costs more than their checks.
+func untilNextCheck() time.Duration {
+	now := time.Now()
+	return checkInterval - now.Sub(now.Truncate(checkInterval))
 }
 
 // lastRevocation returns when the sessions of either user were last revoked.

@@ -41,6 +41,8 @@ const (
 	idleTimeout = 30 * time.Second
 	// checkInterval is how often an open call is checked for a reason to end.
 	checkInterval = 250 * time.Millisecond
+	// superviseInterval is the same for the leader, whose check reads the room.
+	superviseInterval = 750 * time.Millisecond
 	// scanInterval is how often a leader looks for open calls that no device has asked about.
 	scanInterval = 10 * time.Second
 
