@@ -87,10 +87,13 @@ func TestSSOAfterTheftAndRestore(t *testing.T) {
 		w.renew(0, 200, w.login(0, "ana", staff))
 		w.shows(0, 403, w.authorize(0, ssoChat, "ben", nil), "may not use this chat")
 
+		w.consoleOperate("apps.set", "turn", "demo", "turn_urls=turn:turn.test", "turn_secret=north-wind")
 		w.addSite("plant", 1, "demo")
 		removed, err := operateOn(w.world, "fra-1", admin.RemoveSite, admin.RemoveSiteArgs{Site: "plant", Stolen: true})
-		if !strings.Contains(fmt.Sprint(removed.Exposed), "sso put") {
-			t.Errorf("the client secret is not in %v: %v", removed.Exposed, err)
+		for _, remedy := range []string{"sso put", "--turn-secret-file"} {
+			if !strings.Contains(fmt.Sprint(removed.Exposed), remedy) {
+				t.Errorf("%q is not in %v: %v", remedy, removed.Exposed, err)
+			}
 		}
 		w.shows(0, 404, ssoChat+"sso/start", "is off")
 		w.configure("demo", settings)

@@ -13,6 +13,7 @@ import (
 // storedSecrets lists the documents of an app's store that hold credentials.
 var storedSecrets = []struct{ document, what, command string }{
 	{"bots", "the API keys, headers and tool secrets of its bots", "bots put"},
+	{"calls/turn-secret", "the secret of its TURN server", "apps set --turn-secret-file"},
 	{"functions", "the secrets of its functions", "functions secrets set"},
 	{"push", "its push credentials", "push setup"},
 	{appstore.LoginSettings, "the client secret and refresh tokens of its single sign-on, which is now off", "sso put"},
