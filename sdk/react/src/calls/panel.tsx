@@ -100,7 +100,7 @@ function Controls({ call, state }: Props): ReactNode {
   const disabled = state.phase === 'starting'
   const toggle = (source: 'camera' | 'screen', label: string) => (
     <IconButton
-      icon={source}
+      icon={source === 'camera' && video !== source ? 'cameraOff' : source}
       {...{ label, disabled }}
       aria-pressed={video === source}
       onClick={() => call.setVideo(video === source ? undefined : source)}
