@@ -5,6 +5,7 @@ decimals: 6
 messages: 1.00 per million
 deliveries: 0.05 per million
 egress: 0.09 per GB
+call_media: 0.09 per GB
 connection_time: 0.08 per million minutes
 peak_connections: 0
 api_calls: 0.40 per million

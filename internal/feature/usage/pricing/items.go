@@ -70,6 +70,7 @@ var items = []item{
 	{"function_calls", count, func(u usage) *big.Rat { return whole(u.FunctionCalls) }},
 	{"function_steps", count, func(u usage) *big.Rat { return whole(u.FunctionSteps) }},
 	{"function_memory", memoryTime, func(u usage) *big.Rat { return times(whole(u.FunctionMiBMs), whole(1<<20)) }},
+	{"call_media", volume, func(u usage) *big.Rat { return whole(u.CallBytes) }},
 }
 
 func whole(n uint64) *big.Rat { return new(big.Rat).SetUint64(n) }
