@@ -148,10 +148,8 @@ func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id 
 		switch {
 		case e.Code == wire.CodeNotLeader:
 			rt.cfg.Replicas.SetLeaderHint(group, e.Node)
-		case h.Linearizable && attempt.Err() != nil:
+		case h.Linearizable && (attempt.Err() != nil || !rt.cfg.Peers.Connected(node)): // or every retry would ask the same dead voter
 			rt.cfg.Replicas.SeekLeader(ctx, group)
-		case h.Linearizable && rt.cfg.Peers.Link(node) == nil: // or every retry would ask the same dead voter
-			rt.cfg.Replicas.SetLeaderHint(group, "")
 		}
 		return nil, e
 	}
