@@ -13,6 +13,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,12 +57,15 @@ func (w *world) backend(key edge.Key, claims edge.Claims, i int, options ...conn
 	}
 	w.t.Cleanup(wires.CloseIdleConnections)
 	b := &backend{url: "https://" + identity.ServerName("sim")}
+	var responses sync.Mutex
 	b.http = &http.Client{Transport: tripper(func(r *http.Request) (*http.Response, error) {
 		if r.Header.Get("Authorization") == "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 		}
 		answer, err := wires.RoundTrip(r)
 		if err == nil {
+			responses.Lock()
+			defer responses.Unlock()
 			b.said = answer.Header
 		}
 		return answer, err

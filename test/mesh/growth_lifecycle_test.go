@@ -45,9 +45,13 @@ func (w *growingRegion) fill() {
 func (w *growingRegion) empty() {
 	w.stopAll()
 	all := w.peers
+	w.lists.Lock()
 	w.peers = all[:founders]
+	w.lists.Unlock()
 	w.replace()
+	w.lists.Lock()
 	w.peers = all
+	w.lists.Unlock()
 	time.Sleep(5 * time.Second)
 }
 

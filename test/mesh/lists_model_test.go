@@ -210,7 +210,8 @@ func (l *listModel) change(r *listedRoom, user string, m *listedMessage) {
 	case op < 7:
 		l.as("", client.Message{Room: r.name, Kind: client.KindRecall, Detail: &client.Detail{Target: m.seq}})
 		m.deleted = true
-	case m.author != "host":
+	case m.author == "host", !r.members[m.author].in:
+	case !r.hidesHistory || m.seq > r.members[m.author].joined: // an author who has rejoined cannot see it
 		m.text, m.mentions = m.text+"+", []string{user}[:op%2]
 		l.as(m.author, client.Message{Room: r.name, Kind: client.KindEdit, Content: m.text, Detail: &client.Detail{Target: m.seq, Mentions: m.mentions}})
 	}
