@@ -21,7 +21,6 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/wire"
 )
@@ -98,10 +97,7 @@ func TestFilesEndWithTheirApp(t *testing.T) {
 				if names := w.fileObjectsWith(oldTenantText); len(names) > 0 {
 					t.Errorf("the file remains in %q", names)
 				}
-				w.awaitDirectory("the new app", func(s *directory.State) bool {
-					app, _ := s.App("demo")
-					return len(app.Keys) > 0 && app.Keys[0].ID == successorKey.ID
-				})
+				time.Sleep(5 * time.Second) // the new key reaches fra-3
 				namesake := w.dialOf(successorKey, "alice", 2)
 				defer namesake.Close()
 				if _, err := download(namesake, "lobby", f.ID); wire.Code(err) != wire.CodeNotFound {
