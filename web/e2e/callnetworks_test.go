@@ -81,6 +81,9 @@ func TestCallsBetweenNetworks(t *testing.T) {
 			link := strings.Fields(string(m.run(t, "apps", "chat-link", "works", who.id, "--url", fmt.Sprint("https://", nodeHost, ":", ports[i]), "--data", data)))[0]
 			p := browseIn(browsers[i], t, who.name, strings.Replace(link, "#", "?room="+url.QueryEscape(direct(people[0], people[1]))+"#", 1))
 			p.waitFor(`[aria-label="Video call"]`)
+			if data == m.plant {
+				m.awaitHome(t, who.id)
+			}
 			tabs = append(tabs, p.observeMedia())
 		}
 		return tabs[0], tabs[1]
@@ -101,6 +104,7 @@ func TestCallsBetweenNetworks(t *testing.T) {
 	t.Run("cut-off site", func(t *testing.T) {
 		filterInput(t, "")
 		a, b := meet(t, m.plant, plant, plant)
+		m.awaitReadyForCut(t)
 		for _, node := range []*exec.Cmd{m.cloud, second} {
 			m.signal(t, node.Process.Pid, syscall.SIGSTOP)
 			defer m.signal(t, node.Process.Pid, syscall.SIGCONT)

@@ -4,11 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"os/exec"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -117,12 +115,7 @@ func TestInvitationAtRestartedOfflineSite(t *testing.T) {
 	p.expireToken()
 	quit()
 
-	ready := regexp.MustCompile(`ready for a cut +yes`)
-	for end := time.Now().Add(time.Minute); !ready.Match(m.run(t, "sites", "show", "plant", "--data", m.fra)); {
-		if time.Now().After(end) {
-			t.Fatal("the site is not ready for a cut")
-		}
-	}
+	m.awaitReadyForCut(t)
 	for _, node := range []*exec.Cmd{m.cloud, m.box} {
 		_ = node.Process.Kill()
 		_ = node.Wait()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -47,6 +48,30 @@ func startCloudAndSiteAt(t *testing.T, regions string, nextAddress func() string
 	return cloudAndSite{m, fra, plant, cloudAddr, cloud, box}
 }
 
+// awaitOutput repeats a command until its output matches a regular expression.
+func (m *mesh) awaitOutput(t *testing.T, pattern string, args ...string) {
+	t.Helper()
+	want, end := regexp.MustCompile(pattern), time.Now().Add(within)
+	for poll := time.Tick(200 * time.Millisecond); ; <-poll {
+		if out := m.run(t, args...); want.Match(out) {
+			return
+		} else if time.Now().After(end) {
+			t.Fatalf("%q printed %q, want %s", args, out, pattern)
+		}
+	}
+}
+
+// awaitHome waits until the site is a user's home. A node applies a token's home in the background.
+func (m cloudAndSite) awaitHome(t *testing.T, user string) {
+	t.Helper()
+	m.awaitOutput(t, `plant \(ready\)`, "users", "home", user, "--app", "works", "--data", m.plant)
+}
+
+func (m cloudAndSite) awaitReadyForCut(t *testing.T) {
+	t.Helper()
+	m.awaitOutput(t, `ready for a cut +yes`, "sites", "show", "plant", "--data", m.fra)
+}
+
 func TestOfflineSite(t *testing.T) {
 	t.Parallel()
 	m := startCloudAndSite(t)
@@ -65,6 +90,7 @@ func TestOfflineSite(t *testing.T) {
 		pia.shows(".starling-room", "hello in "+room)
 	}
 	m.run(t, "messages", "send", "archive", "never read here", "--as", "kai", "--app", "works", "--data", fra)
+	m.awaitHome(t, "pia")
 
 	m.signal(t, cloud.Process.Pid, syscall.SIGSTOP)
 	defer m.signal(t, cloud.Process.Pid, syscall.SIGCONT)

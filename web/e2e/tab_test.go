@@ -29,7 +29,7 @@ func (p *tab) drive(what string, step func(context.Context, driver) error) {
 	if err := p.attempt(step); err != nil {
 		var text string
 		_ = p.attempt(func(ctx context.Context, d driver) error { return d.evaluate(ctx, `document.body.innerText`, &text) })
-		p.t.Errorf("%s: %s: %v\nthe page says:\n%s", p.name, what, err, text)
+		p.t.Errorf("%s: %s: %v\nthe page says: %q", p.name, what, err, text)
 		p.capture("failed-" + filepath.Base(p.t.Name()) + ".png")
 		p.t.FailNow()
 	}
