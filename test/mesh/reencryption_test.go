@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/seal"
 	"github.com/starling-im/starling/wire"
@@ -210,5 +211,11 @@ func TestReencryptionCoversFilesAndCopies(t *testing.T) {
 		expectRemaining("is in use too")
 		w.stop(plantBox)
 		expectRemaining(plantBox + ":cannot be checked")
+
+		ok(t, w.first().Change(t.Context(), "revoke", directory.Change{RevokeNode: plantBox}))
+		nodes, err := admin.ReencryptNodes.Call(t.Context(), operating{w}, admin.ReencryptNodesArgs{App: "demo"})
+		if err != nil || len(nodes) != 1 || nodes[0].Node != "fra-1" {
+			t.Errorf("after a revocation, the nodes to check are %+v, %v; want only fra-1", nodes, err)
+		}
 	})
 }

@@ -51,6 +51,7 @@ func (s *Service) reencryptNodes(ctx context.Context, _ relay.Peer, a admin.Reen
 	}
 	slices.Sort(nodes)
 	nodes = s.cfg.Cluster.Serving(slices.Compact(nodes), a.App)
+	nodes = slices.DeleteFunc(nodes, s.cfg.Cluster.State().IsRevoked) // they stay listed, and never answer
 	results := make([]admin.ReencryptedNode, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
