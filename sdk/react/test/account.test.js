@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { useDraft } from '@starling-im/react'
 import * as hooks from '@starling-im/react/hooks'
 import { createRoom, fresh, startCluster, startProxy } from './cluster.js'
 import { renderHooks, texts } from './render.js'
@@ -111,3 +112,17 @@ for (const cached of [false, true]) {
     await first.view.until((v) => texts(v).includes('still here'))
   })
 }
+
+test('signing out deletes the draft of a custom composer without a UIProvider', async (t) => {
+  const useComposer = () => {
+    const [{ text }, draft] = useDraft('team')
+    return { text, draft, ...hooks.useConnection(), signOut: hooks.useSignOut() }
+  }
+  const view = renderHooks(t, cluster, { user: fresh('alice') }, useComposer)
+  const { draft, signOut } = await view.until((v) => v.state === 'connected')
+  draft.setText('secret')
+  await signOut()
+  const { retry } = await view.until((v) => v.reason === 'signedOut')
+  retry()
+  assert.equal((await view.until((v) => v.state === 'connected')).text, '')
+})

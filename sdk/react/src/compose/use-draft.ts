@@ -2,6 +2,7 @@ import { useContext, useMemo, useSyncExternalStore } from 'react'
 import { useSession } from '../hooks/provider.js'
 import { useBeforePaint } from '../ui/effects.js'
 import { DraftStorageContext } from '../ui/provider.js'
+import { useSignOutCleanup } from '../ui/sign-out.js'
 import { tryStorage } from '../ui/storage.js'
 import { type Draft, type DraftState, draftOf, emptyDraft } from './drafts.js'
 
@@ -25,6 +26,7 @@ function useDraftStore<T>(room: string, thread: number, select: (state: DraftSta
 /** Returns the draft of a room or a thread, for a composer. While one is mounted, the list offers Reply and Edit and accepts dropped files. */
 export function useDraft(room: string, thread = 0): [state: DraftState, draft: Draft] {
   const [draft, state, storage] = useDraftStore(room, thread, (state) => state)
+  useSignOutCleanup() // a UIProvider, if there is one, covers its own storage
   useBeforePaint(() => draft.mount(storage), [draft, storage])
   return [state, draft]
 }
