@@ -34,6 +34,9 @@ services:
     command: [run, --init, "fra,iad,sin", --advertise, "fra-1:7400"]
     environment:
       <<: *environment
+      # Clients use the published ports, because service names resolve only inside the containers.
+      STARLING_ADVERTISE_CLIENTS: "127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402"
+      STARLING_CALL_ADDRESS: "127.0.0.1:7400"
       STARLING_NO_APP: ${STARLING_NO_APP:-false}
       # With a new volume, fra-1 needs a token to join. It does not create a second cluster.
       STARLING_INIT_MARKER: /run/starling/created
@@ -52,12 +55,20 @@ services:
   iad-1:
     <<: *starling
     command: [run, --join, "fra-1:7400", --token-file, /run/starling/iad, --advertise, "iad-1:7400"]
+    environment:
+      <<: *environment
+      STARLING_ADVERTISE_CLIENTS: "127.0.0.1:7401,127.0.0.1:7400,127.0.0.1:7402"
+      STARLING_CALL_ADDRESS: "127.0.0.1:7401"
     ports: ["127.0.0.1:7401:7400/tcp", "127.0.0.1:7401:7400/udp"]
     volumes: ["iad-1:/var/lib/starling", "tokens:/run/starling:ro"]
 
   sin-1:
     <<: *starling
     command: [run, --join, "fra-1:7400", --token-file, /run/starling/sin, --advertise, "sin-1:7400"]
+    environment:
+      <<: *environment
+      STARLING_ADVERTISE_CLIENTS: "127.0.0.1:7402,127.0.0.1:7400,127.0.0.1:7401"
+      STARLING_CALL_ADDRESS: "127.0.0.1:7402"
     ports: ["127.0.0.1:7402:7400/tcp", "127.0.0.1:7402:7400/udp"]
     volumes: ["sin-1:/var/lib/starling", "tokens:/run/starling:ro"]
 

@@ -136,6 +136,38 @@ func TestCompose(t *testing.T) {
 	}
 }
 
+// TestComposeAddresses checks that nodes give clients the published ports, their own first.
+func TestComposeAddresses(t *testing.T) {
+	options, err := cli.NewProjectOptions([]string{"compose.yaml"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	project, err := options.LoadProject(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	published := map[string]string{}
+	for name, s := range project.Services {
+		if s.Command[0] == "run" {
+			published[name] = s.Ports[0].HostIP + ":" + s.Ports[0].Published
+		}
+	}
+	all := slices.Sorted(maps.Values(published))
+	for name, own := range published {
+		env := project.Services[name].Environment.ToMapping()
+		addrs := strings.Split(env["STARLING_ADVERTISE_CLIENTS"], ",")
+		if addrs[0] != own || !slices.Equal(slices.Sorted(slices.Values(addrs)), all) {
+			t.Errorf("%s advertises %q, want %q with %s first", name, addrs, all, own)
+		}
+		if got := env["STARLING_CALL_ADDRESS"]; got != own {
+			t.Errorf("%s has the call address %q, want %s", name, got, own)
+		}
+		if env["STARLING_MAX_FEATURE_LEVEL"] == "" {
+			t.Errorf("%s lacks the shared environment", name)
+		}
+	}
+}
+
 // TestDockerfile checks that the Dockerfile's image runs like that of a release.
 func TestDockerfile(t *testing.T) {
 	text, err := os.ReadFile("../../Dockerfile")
