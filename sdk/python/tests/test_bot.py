@@ -126,6 +126,14 @@ async def test_stop_cancels_the_handler(start, chat):
     await cancelled.wait()
 
 
+async def test_forwarded_command_is_an_ordinary_question(start, chat, connect, room):
+    source = (await connect("bob")).room(room)
+    await start(lambda trigger: "you said " + trigger.messages[-1]["content"])
+    for command in ("/regenerate", "/stop"):
+        question = await chat.forward(room, (await source.send(command)).seq)
+        assert (await answer_to(chat, question)).text == f"you said {command}"
+
+
 async def test_next_run_takes_over_an_interrupted_answer(start, chat, bot):
     started = asyncio.Event()
 

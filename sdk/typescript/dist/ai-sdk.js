@@ -4,10 +4,10 @@ function addresses(event, bot) {
   return event.kind === "message" && event.user !== bot && !event.removed && (isDirect(event.room) || !!event.mentions?.includes(bot));
 }
 function commandOf(event, bot) {
-  if (!addresses(event, bot)) return void 0;
+  if (event.forward || !addresses(event, bot)) return void 0;
   const text = event.content.trim();
   const command = text.startsWith(`@${bot}`) ? text.slice(bot.length + 1).trim() : text;
-  return command === "/stop" ? "stop" : command === "/regenerate" ? "regenerate" : void 0;
+  return command === "/stop" || command === "/regenerate" ? command : void 0;
 }
 function dialogue(events, bot) {
   const authors = new Map(events.map((event) => [event.seq, event.user]));
@@ -16,7 +16,7 @@ function dialogue(events, bot) {
     if (event.kind !== "message" || event.removed || event.fold?.gone) continue;
     const command = commandOf(event, bot);
     if (!command) turns.push(event);
-    if (command !== "regenerate") continue;
+    if (command !== "/regenerate") continue;
     const asked = turns.findLast((turn) => turn.user === event.user && addresses(turn, bot))?.seq ?? 0;
     const replaced = turns.findLastIndex((turn) => turn.user === bot && (turn.replyTo ?? 0) >= asked && authors.get(turn.replyTo ?? 0) === event.user);
     if (replaced >= 0) turns.splice(replaced, 1);
@@ -253,7 +253,7 @@ var StarlingChatTransport = class {
   }
   #isQuestion(event) {
     const { client, bot } = this.#options;
-    return event.user === client.user && addresses(event, bot) && commandOf(event, bot) !== "stop";
+    return event.user === client.user && addresses(event, bot) && commandOf(event, bot) !== "/stop";
   }
   #lastExchange(events) {
     const question = events.findLast((event) => this.#isQuestion(event));

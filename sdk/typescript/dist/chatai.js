@@ -56,10 +56,10 @@ function addresses(event, bot) {
   return event.kind === "message" && event.user !== bot && !event.removed && (isDirect(event.room) || !!event.mentions?.includes(bot));
 }
 function commandOf(event, bot) {
-  if (!addresses(event, bot)) return void 0;
+  if (event.forward || !addresses(event, bot)) return void 0;
   const text = event.content.trim();
   const command = text.startsWith(`@${bot}`) ? text.slice(bot.length + 1).trim() : text;
-  return command === "/stop" ? "stop" : command === "/regenerate" ? "regenerate" : void 0;
+  return command === "/stop" || command === "/regenerate" ? command : void 0;
 }
 function dialogue(events, bot) {
   const authors = new Map(events.map((event) => [event.seq, event.user]));
@@ -68,7 +68,7 @@ function dialogue(events, bot) {
     if (event.kind !== "message" || event.removed || event.fold?.gone) continue;
     const command = commandOf(event, bot);
     if (!command) turns.push(event);
-    if (command !== "regenerate") continue;
+    if (command !== "/regenerate") continue;
     const asked = turns.findLast((turn) => turn.user === event.user && addresses(turn, bot))?.seq ?? 0;
     const replaced = turns.findLastIndex((turn) => turn.user === bot && (turn.replyTo ?? 0) >= asked && authors.get(turn.replyTo ?? 0) === event.user);
     if (replaced >= 0) turns.splice(replaced, 1);
@@ -171,7 +171,7 @@ async function claim(room, trigger, takeoverMs, signal) {
   }
   while (existing) {
     const attempt = await stalled(room, existing, takeoverMs, signal);
-    if (attempt === void 0) return void 0;
+    if (attempt === void 0) break;
     try {
       return await restartStream(room, { ...existing, stream: { ...existing.stream, state: "open", attempt } });
     } catch (error) {
@@ -278,7 +278,7 @@ var RoomWorker = class {
     const { room, options, signal } = this;
     const bot = room.client.user;
     const trigger = await currentMessage(room, event.target ?? event.seq, signal);
-    if (!trigger?.content || !addresses(trigger, bot) || commandOf(trigger, bot) === "stop") return;
+    if (!trigger?.content || !addresses(trigger, bot) || commandOf(trigger, bot) === "/stop") return;
     if (await hops(room, trigger, options.maxHops, signal) >= options.maxHops) return;
     try {
       const answer = await claim(room, trigger, options.takeoverMs, signal);
@@ -299,7 +299,7 @@ var RoomWorker = class {
       const page = await this.room.history(current.checked, { limit: 200, linearizable: true, signal: this.signal });
       current.checked = Math.max(current.checked, page.events.at(-1)?.seq ?? 0);
       more = page.more && page.events.length > 0;
-      if (page.events.some((event) => event.user === current.trigger.user && commandOf(event, this.room.client.user) === "stop")) {
+      if (page.events.some((event) => event.user === current.trigger.user && commandOf(event, this.room.client.user) === "/stop")) {
         return void await cancelStream(this.room, current.answer.seq, { signal: this.signal });
       }
     }

@@ -8,12 +8,12 @@ export function addresses(event: RoomEvent, bot: string): boolean {
   return event.kind === 'message' && event.user !== bot && !event.removed && (isDirect(event.room) || !!event.mentions?.includes(bot))
 }
 
-/** Returns the command that a message gives a bot, if any. A leading `@bot` is ignored. */
-export function commandOf(event: RoomEvent, bot: string): 'stop' | 'regenerate' | undefined {
-  if (!addresses(event, bot)) return undefined
+/** Returns the command that a message gives a bot, if any. A leading `@bot` is ignored. A forward gives none. */
+export function commandOf(event: RoomEvent, bot: string): '/stop' | '/regenerate' | undefined {
+  if (event.forward || !addresses(event, bot)) return undefined
   const text = event.content.trim()
   const command = text.startsWith(`@${bot}`) ? text.slice(bot.length + 1).trim() : text
-  return command === '/stop' ? 'stop' : command === '/regenerate' ? 'regenerate' : undefined
+  return command === '/stop' || command === '/regenerate' ? command : undefined
 }
 
 /**
@@ -27,7 +27,7 @@ export function dialogue(events: readonly RoomEvent[], bot: string): RoomEvent[]
     if (event.kind !== 'message' || event.removed || event.fold?.gone) continue
     const command = commandOf(event, bot)
     if (!command) turns.push(event)
-    if (command !== 'regenerate') continue
+    if (command !== '/regenerate') continue
     const asked = turns.findLast((turn) => turn.user === event.user && addresses(turn, bot))?.seq ?? 0
     const replaced = turns.findLastIndex((turn) => turn.user === bot && (turn.replyTo ?? 0) >= asked && authors.get(turn.replyTo ?? 0) === event.user)
     if (replaced >= 0) turns.splice(replaced, 1)

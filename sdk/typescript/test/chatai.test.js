@@ -112,6 +112,16 @@ test('cancel and /stop abort the handler, even one that never returns', { timeou
   assert.deepEqual(errors, [])
 })
 
+test('a forwarded command is an ordinary question', { timeout }, async (t) => {
+  const { alice, room, start, answer } = await setup(t)
+  const source = alice.room(fresh('source'))
+  await start(echo)
+  for (const command of ['/regenerate', '/stop']) {
+    const { seq } = await source.send(command).committed
+    assert.equal(await finalText(answer(room.forward(source.name, seq))), `you said ${command}`)
+  }
+})
+
 test('an exception or an empty answer is a visible failure that hides the error', { timeout }, async (t) => {
   const { room, start, answer, errors } = await setup(t)
   await start(({ message }) => { if (message.content === 'throw') throw new Error('key sk-123'); return [] })

@@ -119,7 +119,7 @@ export class StarlingChatTransport implements ChatTransport<UIMessage> {
 
   #isQuestion(event: RoomEvent): boolean {
     const { client, bot } = this.#options
-    return event.user === client.user && addresses(event, bot) && commandOf(event, bot) !== 'stop'
+    return event.user === client.user && addresses(event, bot) && commandOf(event, bot) !== '/stop'
   }
 
   #lastExchange(events: readonly RoomEvent[]): { question?: RoomEvent; answer?: RoomEvent } {

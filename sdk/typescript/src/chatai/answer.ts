@@ -20,7 +20,7 @@ export async function claim(room: Room, trigger: RoomEvent, takeoverMs: number, 
   }
   while (existing) {
     const attempt = await stalled(room, existing, takeoverMs, signal)
-    if (attempt === undefined) return undefined
+    if (attempt === undefined) break
     try {
       return await restartStream(room, { ...existing, stream: { ...existing.stream, state: 'open', attempt } })
     } catch (error) {

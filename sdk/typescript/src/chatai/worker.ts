@@ -51,7 +51,7 @@ export class RoomWorker {
     const { room, options, signal } = this
     const bot = room.client.user
     const trigger = await currentMessage(room, event.target ?? event.seq, signal)
-    if (!trigger?.content || !addresses(trigger, bot) || commandOf(trigger, bot) === 'stop') return
+    if (!trigger?.content || !addresses(trigger, bot) || commandOf(trigger, bot) === '/stop') return
     if (await hops(room, trigger, options.maxHops, signal) >= options.maxHops) return
     try {
       const answer = await claim(room, trigger, options.takeoverMs, signal)
@@ -73,7 +73,7 @@ export class RoomWorker {
       const page = await this.room.history(current.checked, { limit: 200, linearizable: true, signal: this.signal })
       current.checked = Math.max(current.checked, page.events.at(-1)?.seq ?? 0)
       more = page.more && page.events.length > 0
-      if (page.events.some((event) => event.user === current.trigger.user && commandOf(event, this.room.client.user) === 'stop')) {
+      if (page.events.some((event) => event.user === current.trigger.user && commandOf(event, this.room.client.user) === '/stop')) {
         return void await cancelStream(this.room, current.answer.seq, { signal: this.signal })
       }
     }

@@ -29,8 +29,10 @@ def may_trigger(event: Message, bot: str) -> bool:
 
 
 def is_command(message: Message, bot: str, command: str) -> bool:
-    """Whether a message gives the bot this command. A leading `@bot` is ignored."""
-    return addresses(message, bot) and message.content.strip().removeprefix(f"@{bot}").strip() == command
+    """Whether a message gives the bot this command. A leading `@bot` is ignored. A forward gives none."""
+    if message.forward or not addresses(message, bot):
+        return False
+    return message.content.strip().removeprefix(f"@{bot}").strip() == command
 
 
 def dialogue(history: Sequence[Message], bot: str) -> list[Message]:
