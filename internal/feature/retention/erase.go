@@ -33,8 +33,12 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 			return admin.ErasedInfo{}, err
 		}
 	}
+	var newRoomEpoch uint64
+	if err := s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) { newRoomEpoch = room.Epoch(r, room.ID{}) }); err != nil {
+		return admin.ErasedInfo{}, err
+	}
 	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error {
-		if a.OnlyRestored && info.State.Epoch <= 1 { // its old timestamps may come from a later import
+		if a.OnlyRestored && !mayBeRestored(info.State, newRoomEpoch-1) { // its old timestamps may come from a later import
 			return nil
 		}
 		return e.eraseRoom(ctx, info)
@@ -44,6 +48,13 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 	}
 	e.result.After = next
 	return e.result, err
+}
+
+// mayBeRestored reports whether a room may come from a backup, which raises its epoch. The stored epoch
+// is relative to the group's, so a move into a recovered group changes it too, but not their sum.
+// A room that has left a recovered group cannot be distinguished from a restored one.
+func mayBeRestored(s room.State, groupEpoch uint64) bool {
+	return s.Epoch != 1 && s.Epoch+groupEpoch > 1
 }
 
 // checkErasable refuses system users, whose messages are records such as the erasure and audit logs.

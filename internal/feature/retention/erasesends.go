@@ -156,9 +156,15 @@ func (s *Service) eraseSends(ctx context.Context, sender sendID, ids map[string]
 	return err
 }
 
+// hasErasableContent is false for room rules, which outlast the user who set them.
+func hasErasableContent(e *room.Event) bool {
+	isRule := e.Kind == room.Set && (room.IsRule(e.Detail.Key) || e.Detail.Key == room.SettingNotify)
+	return e.Removed == "" && e.Kind != room.Create && !isRule
+}
+
 // eraseEvent deletes the content of one event.
 func (s *Service) eraseEvent(ctx context.Context, id room.ID, e *room.Event) error {
-	if e.Removed != "" || e.Kind == room.Create || e.Kind == room.Set && room.IsRule(e.Detail.Key) {
+	if !hasErasableContent(e) {
 		return nil
 	}
 	c := room.Command{

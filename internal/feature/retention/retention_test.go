@@ -122,3 +122,30 @@ func TestRestoreDuringLastPassKeepsErasureOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveIntoRecoveredGroupIsNoRestore(t *testing.T) {
+	const earlier, recovered, later = 1000, 2000, 3000
+	for name, c := range map[string]struct {
+		epoch, groupEpoch uint64 // epoch is the one that clients see
+		want              bool
+	}{
+		"ordinary":                        {1, 0, false},
+		"created in a recovered group":    {1 + recovered, recovered, false},
+		"moved into a recovered group":    {1, recovered, false},
+		"restored":                        {later, 0, true},
+		"restored into a recovered group": {later, recovered, true},
+		"restored, then moved into one":   {earlier, recovered, true},
+	} {
+		if got := mayBeRestored(room.State{Epoch: c.epoch - c.groupEpoch}, c.groupEpoch); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestErasingSiteSendsKeepsRoomRules(t *testing.T) {
+	for key, want := range map[string]bool{"title": true, room.SettingKeep: false, room.SettingNotify: false} {
+		if got := hasErasableContent(&room.Event{Kind: room.Set, Detail: &room.Detail{Key: key}}); got != want {
+			t.Errorf("%s is erased: %v, want %v", key, got, want)
+		}
+	}
+}
