@@ -166,3 +166,26 @@ func TestGroupIsBarred(t *testing.T) {
 		t.Errorf("%+v, %v", m, err)
 	}
 }
+
+// Ciphertext makes a backup and its increments incomplete, unless its app no longer exists.
+func TestCiphertextIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, a := newFake("demo"), Open(blob.Folder(t.TempDir()), nil)
+		send := func(app string, mark byte) {
+			id, text := room.ID{App: app, Room: "lobby"}, room.Marked(mark, "0123456789abcde\xff", "text")
+			delete(f.rooms, id)
+			f.room(id).apply(room.Command{ID: id, User: "alice", ClientMsgID: "1", Kind: room.Message, Content: text, Access: room.Open}, f.now)
+		}
+		expect := func(what string, o CreateOptions, lacks int) {
+			if m := create(t, a, f, o); m.Events != 2 || len(m.Lacks) != lacks {
+				t.Errorf("%s has %d events and lacks %q", what, m.Events, m.Lacks)
+			}
+		}
+		send("deleted", room.SealedMark)
+		send("demo", room.SealedMark)
+		expect("a backup without the key", CreateOptions{}, 1)
+		send("demo", room.OpenedMark)
+		expect("its increment", CreateOptions{}, 1)
+		expect("a full backup with the key", CreateOptions{Full: true}, 0)
+	})
+}

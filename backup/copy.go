@@ -41,13 +41,14 @@ type creation struct {
 	stale       []StaleGroup
 	fromReplica bool // copyLeaderless is running
 
-	stateMu  sync.Mutex // guards the fields below
-	archived map[room.ID]archivedRoom
-	partial  map[room.ID]room.State // Epoch and Head of partly copied rooms
-	moved    map[room.ID]uint32     // destination groups of rooms that moved
-	skipped  map[uint32]string      // why each group was not copied; "" if it is barred
-	totals   Progress
-	salted   bool // some copied event needs saltedFormat
+	stateMu    sync.Mutex // guards the fields below
+	archived   map[room.ID]archivedRoom
+	partial    map[room.ID]room.State // Epoch and Head of partly copied rooms
+	moved      map[room.ID]uint32     // destination groups of rooms that moved
+	skipped    map[uint32]string      // why each group was not copied; "" if it is barred
+	totals     Progress
+	salted     bool            // some copied event needs saltedFormat
+	ciphertext map[string]bool // by app: some copied event is still encrypted
 }
 
 // copyAll copies all groups, and then recopies those into which a room has moved. A moving room can

@@ -73,7 +73,7 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	if n := len(all); n > 0 && all[n-1].Encrypted && a.key == nil {
 		return nil, fmt.Errorf("%w: the new backup would be unencrypted; give the key, or start a new archive", ErrNoKey)
 	}
-	c := &creation{mesh: mesh, CreateOptions: o, archived: map[room.ID]archivedRoom{}, partial: map[room.ID]room.State{}, moved: map[room.ID]uint32{}, skipped: map[uint32]string{}}
+	c := &creation{mesh: mesh, CreateOptions: o, archived: map[room.ID]archivedRoom{}, partial: map[room.ID]room.State{}, moved: map[room.ID]uint32{}, skipped: map[uint32]string{}, ciphertext: map[string]bool{}}
 	if c.caller, err = callerOf(ctx, mesh); err != nil {
 		return nil, err
 	}
@@ -100,6 +100,9 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	m.Restricted = slices.Contains(slices.Collect(maps.Values(c.skipped)), "")
 	if err := c.saveApps(ctx, m); err != nil {
 		return nil, err
+	}
+	if c.needsContentKeys(baseOf(all, m)) {
+		m.Lacks = append(m.Lacks, lacksPlaintext)
 	}
 	for _, k := range c.archived {
 		if k.state.Head > 0 { // 0 if the room has never been copied completely
@@ -131,6 +134,7 @@ func (c *creation) reportProgress(parts []*wire.Part) {
 	for _, p := range parts {
 		c.totals.add(p)
 		c.salted = c.salted || slices.ContainsFunc(p.Events, wire.EventSalted)
+		c.ciphertext[p.App] = c.ciphertext[p.App] || slices.ContainsFunc(p.Events, hasCiphertext)
 	}
 	if c.Progress != nil {
 		c.Progress(c.totals)

@@ -34,7 +34,7 @@ type Manifest struct {
 	// New counts the data that this backup copied, excluding data inherited from earlier backups.
 	New Progress `json:"new"`
 	// Lacks describes the groups and rooms that could not be copied. For those, the backup has only
-	// the data inherited from earlier backups.
+	// the data inherited from earlier backups. It also reports messages that were copied as ciphertext.
 	Lacks []string `json:"lacks,omitempty"`
 	// Apps is the object that holds the apps' directory entries, as JSON.
 	Apps Object `json:"apps"`

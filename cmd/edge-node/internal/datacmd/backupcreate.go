@@ -158,7 +158,7 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	}
 	if len(i.Lacks) > 0 {
 		err = fmt.Errorf("backup %s is incomplete; missing: %s", i.Name, strings.Join(i.Lacks, "; "))
-	} else if f.App == "" {
+	} else if f.App == "" { // even if it is restricted: residency rules may allow no archive of all rooms
 		a.recordBackup(ctx, mesh)
 	}
 	return m, err
