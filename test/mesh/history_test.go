@@ -13,6 +13,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -235,5 +236,36 @@ func TestGroupsAreClosedInACut(t *testing.T) {
 		}
 		s.heal()
 		s.end()
+	})
+}
+
+// A node that reaches no replica does not answer a read by time with earlier cached events.
+func TestCachedTailDoesNotIgnoreTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin", "gru")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		defer w.stopAll()
+		alice := w.dial("alice", 0)
+		defer alice.Close()
+		say(t, alice, client.Message{Room: "lobby", Content: "first"})
+		time.Sleep(2 * time.Second)
+		i := slices.IndexFunc(w.peers, func(p starling.Peer) bool { return len(w.nodes[p.ID].node.Holds("demo", "lobby")) == 0 })
+		bob := w.dial("bob", i)
+		defer bob.Close()
+		w.followed(bob, "lobby", 1)
+		say(t, alice, client.Message{Room: "lobby", Content: "second"})
+		time.Sleep(2 * time.Second)
+		w.cutOffNode(w.peers[i].ID)
+		time.Sleep(30 * time.Second)
+		router, id := w.nodes[w.peers[i].ID].node.parts.Router, room.ID{App: "demo", Room: "lobby"}
+		if page, err := router.ReadOrCached(t.Context(), id, &wire.History{AfterSeq: 1}, wire.PageBytes); len(page.GetEvents()) != 1 {
+			t.Errorf("by seq: %v, %v", page, err)
+		}
+		if page, err := router.ReadOrCached(t.Context(), id, &wire.History{AfterSeq: 1, FromMs: time.Now().UnixMilli()}, wire.PageBytes); err == nil {
+			t.Errorf("by time: %v", page)
+		}
 	})
 }

@@ -59,7 +59,7 @@ func (rt *Router) ReadOrCached(ctx context.Context, id room.ID, h *wire.History,
 	if err == nil && page.Barred { // indistinguishable from a room that does not exist
 		return &wire.Page{Epoch: page.Epoch, AgeMs: page.AgeMs}, nil
 	}
-	if err == nil || h.Linearizable || h.Folded || h.Records != nil || !wire.AsError(err).Retryable || ctx.Err() != nil {
+	if err == nil || h.Linearizable || h.Folded || h.FromMs > 0 || h.Records != nil || !wire.AsError(err).Retryable || ctx.Err() != nil {
 		return page, err
 	}
 	after := h.AfterSeq
