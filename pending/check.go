@@ -33,7 +33,7 @@ func (q *Queue) Check() error {
 
 // check verifies the room queue's invariants and returns the usage of its persisted sends.
 func (l *roomQueue) check() (persisted usage, err error) {
-	open, users, calls, bytes := 0, map[string]int{}, 0, 0
+	open, withID, users, calls, bytes := 0, 0, map[string]int{}, 0, 0
 	for i, s := range l.sends {
 		if s == nil {
 			continue
@@ -42,7 +42,10 @@ func (l *roomQueue) check() (persisted usage, err error) {
 			return persisted, fmt.Errorf("the send at queue position %d records the position %d, or another queue", l.first+uint64(i), s.pos)
 		}
 		open++
-		user, _ := s.name()
+		user, id := s.name()
+		if id != "" {
+			withID++
+		}
 		users[user]++
 		if s.number > 0 {
 			persisted = persisted.plus(1, s.size)
@@ -55,8 +58,8 @@ func (l *roomQueue) check() (persisted usage, err error) {
 	switch {
 	case open == 0 || l.sends[0] == nil:
 		return persisted, fmt.Errorf("the queue has %d unfinished sends, but its first send is already finished", open)
-	case open != len(l.byKey) || len(users) != len(l.users):
-		return persisted, fmt.Errorf("the queue has %d sends from %d users, but its index has %d sends from %d users", open, len(users), len(l.byKey), len(l.users))
+	case withID != len(l.byKey) || len(users) != len(l.users):
+		return persisted, fmt.Errorf("the queue has %d sends from %d users, but its index has %d sends from %d users", withID, len(users), len(l.byKey), len(l.users))
 	case persisted.sends != l.persisted || calls != l.calls || bytes != l.bytes:
 		return persisted, fmt.Errorf("the queue has %d stored sends and %d sends in progress with %d bytes, but the counters are %d, %d and %d", persisted.sends, calls, bytes, l.persisted, l.calls, l.bytes)
 	case l.next < l.first || l.next > l.end() || l.nextPersist < l.first || l.nextPersist > l.end():

@@ -142,7 +142,14 @@ func (q *Queue) finish(s *send, ack *wire.Ack, err *wire.Error) {
 		q.counts.refused++
 		user, id := s.name()
 		q.cfg.Log.Warn("a pending send was refused", "app", l.id.App, "room", l.id.Room, "user", user, "client_msg_id", id, "err", err)
-		q.storeRejection(s, err, later)
+		if id != "" {
+			q.storeRejection(s, err, later)
+			return
+		}
+		q.enqueueWrite(write{remove: s.number}) // no retry could be matched with the rejection
+		if later != nil {
+			q.afterUnlock(func() { later(nil, err) })
+		}
 	}
 }
 
@@ -284,7 +291,7 @@ func (q *Queue) load() error {
 			q.rooms[c.ID] = l
 		}
 		s := &send{
-			key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: q.payload(&c),
+			key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: c.Payload(),
 			since: since, number: q.last, stored: true,
 			maybeCommitted: true, // attempts are not recorded, and any of them may have outlived the process
 		}

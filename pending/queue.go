@@ -3,7 +3,6 @@ package pending
 import (
 	"cmp"
 	"context"
-	"hash/maphash"
 	"log/slog"
 	"sync"
 	"time"
@@ -67,7 +66,6 @@ func (c storedCaller) Unrestricted() bool { return bool(c) }
 // rejected yet. It is safe for concurrent use. Call Open, then Run.
 type Queue struct {
 	cfg  Config
-	seed maphash.Seed
 	wake chan struct{} // holds a token when there is something to write
 	work sync.WaitGroup
 
@@ -99,7 +97,7 @@ func Open(cfg Config) (*Queue, error) {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	q := &Queue{
-		cfg: cfg, seed: maphash.MakeSeed(), wake: make(chan struct{}, 1),
+		cfg: cfg, wake: make(chan struct{}, 1),
 		rooms: make(map[room.ID]*roomQueue), apps: make(map[string]usage), rejections: newRejections(),
 		watchers: make(map[room.ID]map[*watcher]bool), direct: make(map[party]map[*roomQueue]bool),
 	}
@@ -163,10 +161,10 @@ func (q *Queue) unlock() {
 //
 // Repeating a pending send does not queue it twice: the new callbacks replace the old ones, and get
 // the ack and the final result. Reusing its client_msg_id with different content fails with
-// wire.CodeConflict.
+// wire.CodeConflict. A send without a client_msg_id is never a repetition.
 func (q *Queue) Accept(c room.Command, done func(*wire.Ack, error), later func(*wire.Ack, error) bool) {
 	s := &send{
-		key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: q.payload(&c),
+		key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: c.Payload(),
 		since: time.Now(), command: &c, done: done, later: later,
 	}
 	q.mu.Lock()
@@ -229,17 +227,3 @@ func (q *Queue) Holds(id room.ID, user string) bool {
 }
 
 func (q *Queue) afterUnlock(f func()) { q.callbacks = append(q.callbacks, f) }
-
-func (q *Queue) payload(c *room.Command) uint64 {
-	var h maphash.Hash
-	h.SetSeed(q.seed)
-	_ = h.WriteByte(byte(c.Kind))
-	_, _ = h.WriteString(c.Type)
-	_ = h.WriteByte(0) // separator; no type contains a zero byte
-	_, _ = h.WriteString(c.Content)
-	if d := c.Detail; d != nil { // both are JSON, so they need no separator
-		_, _ = h.WriteString(d.Metadata)
-		_, _ = h.WriteString(d.Attachments)
-	}
-	return h.Sum64()
-}

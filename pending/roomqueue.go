@@ -12,12 +12,12 @@ import (
 // until all calls in flight have returned, then restarts from its first send.
 type roomQueue struct {
 	id     room.ID
-	sends  []*send // nil entries are finished
-	first  uint64  // position of sends[0]
-	next   uint64  // position of the next send to publish
-	byKey  map[string]*send
-	users  map[string]int // number of queued sends per user
-	newest time.Time      // arrival of the last send
+	sends  []*send          // nil entries are finished
+	first  uint64           // position of sends[0]
+	next   uint64           // position of the next send to publish
+	byKey  map[string]*send // the sends that have a client_msg_id
+	users  map[string]int   // number of queued sends per user
+	newest time.Time        // arrival of the last send
 
 	nextPersist  uint64 // position of the first unpersisted send
 	persisted    int    // sends on disk or being written
@@ -36,11 +36,11 @@ type roomQueue struct {
 // A send is a message that is neither committed nor rejected yet.
 type send struct {
 	queue          *roomQueue
-	pos            uint64 // position in queue
-	key            string // userLen and client_msg_id
-	userLen        int    // length of the user prefix of key
-	size           int    // see commandSize
-	payload        uint64 // content hash, to detect a reused client_msg_id
+	pos            uint64                // position in queue
+	key            string                // userLen and client_msg_id
+	userLen        int                   // length of the user prefix of key
+	size           int                   // see commandSize
+	payload        [room.PrintBytes]byte // content hash, to detect a reused client_msg_id
 	since          time.Time
 	command        *room.Command // nil if it must be read from the store
 	number         uint64        // record number; 0 if there is no record
@@ -74,8 +74,10 @@ func (l *roomQueue) at(pos uint64) *send { return l.sends[pos-l.first] }
 func (l *roomQueue) push(s *send) {
 	s.queue, s.pos, l.newest = l, l.end(), s.since
 	l.sends = append(l.sends, s)
-	l.byKey[s.key] = s
-	user, _ := s.name()
+	user, id := s.name()
+	if id != "" {
+		l.byKey[s.key] = s
+	}
 	l.users[user]++
 }
 
