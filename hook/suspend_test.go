@@ -173,7 +173,7 @@ func TestTooLargeBatchIsSplit(t *testing.T) {
 	r := &receiver{}
 	deliverTo(t, r, true, func(c *Courier, _ *store) {
 		time.Sleep(2 * time.Second)
-		if failure := c.Stats("a")[0].Failure; !strings.Contains(failure, "replay --from 2") {
+		if failure := c.Stats("a")[0].Failure; !strings.Contains(failure, "replay a crm --room ROOM --from 2") {
 			t.Errorf("a single event that is too large fails with %q", failure)
 		}
 		r.accept(100)

@@ -4,8 +4,11 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -241,5 +244,39 @@ func TestSecretsOfHooks(t *testing.T) {
 			t.Errorf("it is deleted: %s, %v", answer, err)
 		}
 		w.stopAll()
+	})
+}
+
+// tooLargeEndpoint refuses every request with status 413.
+type tooLargeEndpoint struct{ calls atomic.Int32 }
+
+func (e *tooLargeEndpoint) RoundTrip(*http.Request) (*http.Response, error) {
+	e.calls.Add(1)
+	response := httptest.NewRecorder()
+	response.WriteHeader(http.StatusRequestEntityTooLarge)
+	return response.Result(), nil
+}
+
+func TestReplaySkipsTheLastEvent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, endpoint := newWorld(t, "fra"), &tooLargeEndpoint{}
+		w.before = func(n *nodeSetup) { n.Env.Transport = endpoint }
+		w.start("fra-1")
+		defer w.stopAll()
+		alice := w.dial("alice", 0)
+		defer alice.Close()
+		w.putHook("1", directory.Hook{Name: "crm", Kind: directory.Webhook, URL: "https://example.com/crm", Secrets: [][]byte{[]byte("0123456789abcdef0123456789abcdef")}, Since: 1})
+		say(t, alice, client.Message{Room: "lobby", Content: "large"})
+		time.Sleep(2 * time.Second)
+		for i, from := range []string{fmt.Sprint("ms=", time.Now().UnixMilli()), "seq=2"} {
+			_, err := w.hook("hooks.replay", "demo", "crm", from, "lobby")
+			ok(t, err)
+			endpoint.calls.Store(0)
+			time.Sleep(time.Minute << (3 * i))
+			if calls := endpoint.calls.Load(); (calls == 0) != (from == "seq=2") {
+				t.Errorf("%d more calls after a replay from %s", calls, from)
+			}
+		}
 	})
 }

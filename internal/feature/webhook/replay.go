@@ -115,7 +115,7 @@ func (s *Service) replayAtLeader(ctx context.Context, _ relay.Peer, a peerop.Rep
 		return info, err
 	case !exists:
 		return info, wire.Errorf(wire.CodeNotFound, "room %q does not exist", a.Room)
-	case from > state.Head:
+	case isTime && from > state.Head, from > state.Head+1: // the seq after the head skips the last event
 		return info, nil
 	}
 	return admin.ReplayInfo{Rooms: 1}, s.dispatcher.Replay(ctx, loc.Group, id, a.Name, max(from, 1)-1)
