@@ -99,7 +99,8 @@ func (r *record) apply(u admin.ProfileUpdate) error {
 	return nil
 }
 
-// merge takes the claims of a token, unless a newer token has been seen. An absent claim changes nothing.
+// merge takes the claims of a token, unless a newer token has changed them. An absent claim changes nothing.
+// Unchanged claims do not advance Issued, because that would cost a write for every token.
 func (c *claims) merge(token claims) {
 	next := *c
 	if token.Name != "" {

@@ -64,7 +64,8 @@ func (s *Service) mayEdit(p relay.Peer, user string) error {
 	return s.edits.admit(p)
 }
 
-// filter applies the app's filters to the name and the values of an update.
+// filter applies the app's filters to the name and the fields of an update. It rejects a key instead
+// of masking it, which would name another field.
 func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 	if u.Name != nil {
 		if *u.Name, err = s.cfg.Webhooks.Filter(app, *u.Name); err != nil {
@@ -72,6 +73,14 @@ func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 		}
 	}
 	for key, value := range u.Fields {
+		if value == "" { // any field can be removed
+			continue
+		}
+		if masked, err := s.cfg.Webhooks.Filter(app, key); err != nil {
+			return err
+		} else if masked != key {
+			return wire.Errorf(wire.CodeRejected, "the profile field name %q contains a word or link that the app's filter blocks", key)
+		}
 		if u.Fields[key], err = s.cfg.Webhooks.Filter(app, value); err != nil {
 			return err
 		}
