@@ -51,3 +51,23 @@ func TestFunctionsObeyResidency(t *testing.T) {
 		expectFunctionError(t, err, wire.CodeRegion, "must not pass")
 	})
 }
+
+// A function that only handles HTTP requests also gets its state next to a moved room in advance.
+func TestFetchStateFollowsItsRoom(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newFunctionWorld(t, "fra", "iad", "lhr")
+		defer w.close()
+		w.deploy("f", `export default { fetch() { return new Response('ok') } }`)
+		w.post(w.user("alice", 0), client.Message{Room: "lobby", Content: "hello"})
+		region := "iad"
+		if w.leaderOf("lobby") == "iad-1" {
+			region = "fra"
+		}
+		w.moveDemoRoom("lobby", region)
+		time.Sleep(time.Minute)
+		if state, parent := w.groupsOf(room.Companion("lobby")), w.groupsOf("lobby"); !slices.Equal(state, parent) {
+			t.Errorf("the state is in the groups %v, and its room in %v", state, parent)
+		}
+	})
+}

@@ -181,7 +181,7 @@ func (s *Service) placeCompanions(ctx context.Context, group uint32, app string)
 // mayHaveState reports whether some function has a trigger in a room that can have effects.
 func (s *Service) mayHaveState(id room.ID) bool {
 	return slices.ContainsFunc(s.cfg.Deployed.Functions(id.App), func(f *deploy.Function) bool {
-		return f.Covers(id.Room) && (f.HandlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool)) ||
+		return f.Covers(id.Room) && (f.HandlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool) || f.Has(admin.ExportFetch)) ||
 			slices.ContainsFunc(f.Schedules, func(spec admin.FunctionSchedule) bool { return spec.Room == id.Room })
 	})
 }
