@@ -115,3 +115,23 @@ func TestInlineJSON(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestHistoryIsNotStoredInAnyJSONLayout(t *testing.T) {
+	const indented = "{\n  \"messages\": [\"text\"]\n}"
+	for _, c := range []struct {
+		name, result string
+		stored       bool
+	}{
+		{"chat_read_history", `{"messages":["text"]}`, false},
+		{"chat_read_history", indented, false},
+		{"chat_read_history", ` [ {"content":"text"} ]`, false},
+		{strings.Repeat("x", maxCallNameBytes), indented, false},
+		{"chat_read_history", "[forbidden] not a member", true},
+		{"stock", indented, true},
+	} {
+		data := record{Tools: []callRecord{{Name: c.name, Status: statusDone, Result: c.result}}}.encode()
+		if got := decodeRecord(data).Tools[0].Result; (got == c.result) != c.stored {
+			t.Errorf("%s: %q is stored as %q", c.name, c.result, got)
+		}
+	}
+}

@@ -51,12 +51,18 @@ const resultNotStored = "The messages that this call read are not stored."
 // toolset.RoomURL, or from a node's /mcp under any URL.
 var messageTool = regexp.MustCompile(`_(read_history|search_messages|list_conversations|get_room)$`)
 
+// A result may have been cut, so only its start shows whether it is JSON.
+var (
+	jsonStart        = regexp.MustCompile(`^\s*[{\[][\s{\[]*"`)
+	messageListStart = regexp.MustCompile(`^\s*\{\s*"messages"\s*:\s*\[`)
+)
+
 // quotesMessages reports whether the result is a copy of messages, which would outlive their deletion.
 func (c *callRecord) quotesMessages() bool {
-	if len(c.Name) >= maxCallNameBytes && strings.HasPrefix(c.Result, `{"messages":[`) { // the name was shortened
+	if len(c.Name) >= maxCallNameBytes && messageListStart.MatchString(c.Result) { // the name was shortened
 		return true
 	}
-	return messageTool.MatchString(c.Name) && strings.HasPrefix(c.Result, `{"`)
+	return messageTool.MatchString(c.Name) && jsonStart.MatchString(c.Result)
 }
 
 // DropHistory removes from a decrypted event of an answer the messages that release 0.2.0 stored as
