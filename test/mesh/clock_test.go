@@ -313,3 +313,12 @@ func TestClockInDoubtEndsASecretsGrace(t *testing.T) {
 		}
 	}, "single")
 }
+
+func TestClockDisputedByTheOnlySource(t *testing.T) {
+	withClocks(t, func(w *clockWorld) {
+		w.setClock("fra-1", 2*oneDay)
+		w.nodes["fra-1"].node.Clock().ConfirmSystem()
+		w.reboot(0)
+		w.expectConfirmed(false)
+	}, "site")
+}

@@ -67,6 +67,13 @@ func (s *Source) AwaitsWitness() bool {
 	return !s.confirmed && s.acceptableAlone() && s.monotonic.Before(s.waitUntil)
 }
 
+// Disputed reports whether the time is unconfirmed because a single node claims a very different one.
+func (s *Source) Disputed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.disputed != 0
+}
+
 // acceptableAlone reports whether the system clock needs no witness: it is near the node's time, or was
 // set back soon after a first start, whose time came from the same clock.
 func (s *Source) acceptableAlone() bool {

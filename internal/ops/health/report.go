@@ -66,7 +66,7 @@ func (s *Service) report() peerop.HealthReport {
 		}
 	}
 	r.Duplicates, r.Refusals = s.duplicates(), s.observeRefusals()
-	if now.Doubtful() {
+	if now.Doubtful() || s.cfg.Cluster.Clock.Disputed() {
 		r.UnconfirmedTime = now.Time
 	}
 	ring := s.cfg.Keys.Ring()
