@@ -35,7 +35,7 @@ type Config struct {
 	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
 	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are trusted, such as 10.0.0.0/24"`
 	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
-	ConnectionsPerAddress int      `koanf:"connections_per_address" help:"maximum unauthenticated connections from one client address; 0 = 256"`
+	ConnectionsPerAddress int      `koanf:"connections_per_address" help:"maximum unauthenticated connections from one client address; 0 = 256, or fewer if the open-file limit is below 4096"`
 	GuestsPerAddress      int      `koanf:"guests_per_address" help:"maximum guest sessions from one client address; 0 = 256"`
 	ConnectRatePerAddress int      `koanf:"connect_rate_per_address" help:"maximum new sessions per second from one client address; 0 = 1000"`
 	Data                  string   `koanf:"data" help:"data folder of this node"`
@@ -71,13 +71,13 @@ type Config struct {
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.
 	ContentKeys     string `koanf:"content_keys" help:"file with the keys that encrypt message content at rest; reloaded every minute"`
-	ContentKeysFrom string `koanf:"content_keys_from" help:"command, with arguments, that prints the content keys, for example from a key management service; replaces content_keys"`
+	ContentKeysFrom string `koanf:"content_keys_from" help:"command, with arguments, that prints the content keys, for example from a key management service; cannot be combined with content_keys"`
 	// HookNetworks are for backends that are not on the public internet.
-	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: the data folders of each room's replicas"`
+	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of all rooms except those of sites; default: the data folders of each room's replicas"`
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
-	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks, bots and push notifications may call, such as 10.0.0.0/8"`
+	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks, bots, functions, knowledge bases and push notifications may call, such as 10.0.0.0/8"`
 	// HookProxy is for networks that allow outbound requests only through a proxy.
-	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots, push notifications and link previews; the address rules still apply"`
+	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots, functions, knowledge bases, push notifications and link previews; the address rules still apply"`
 	// LinkPreviewNetworks is separate from HookNetworks, because any user can choose the URL of a preview.
 	LinkPreviewNetworks []string `koanf:"link_preview_networks,omitempty" help:"private networks whose pages get link previews, such as 10.1.2.0/24; users can then read their titles, descriptions and images"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
@@ -94,14 +94,14 @@ type Config struct {
 	// Costs are of links of this node; those that are not named are free.
 	Costs    []Cost `koanf:"costs" help:"price per GB on this node's links: to, price"`
 	Traces   string `koanf:"traces" help:"http[s]://host:port of an OpenTelemetry collector for sampled message traces; default: $OTEL_EXPORTER_OTLP_ENDPOINT, if set"`
-	Limits   string `koanf:"limits" help:"production, or bench (rate limits off, memory limits on)"`
+	Limits   string `koanf:"limits" help:"production, or bench (no rate limits on sends, signals and queries; tokens last up to 24h)"`
 	WAN      bool   `koanf:"wan" help:"delay packets to other regions by their measured round-trip times; for tests on one machine"`
 	LogLevel string `koanf:"log_level" help:"debug, info, warn or error"`
 	NoSync   bool   `koanf:"no_sync" help:"skip fsync; acknowledged messages can be lost"`
 	// MaxFeatureLevel keeps a rollback possible during an upgrade; see docs/reference/feature-levels.md.
 	MaxFeatureLevel int `koanf:"max_feature_level" help:"highest feature level that this node advertises; holds the cluster at that level so that a rollback stays possible; 0 = no limit"`
 	// FilesRegion is checked against the residency rules of rooms.
-	FilesRegion string `koanf:"files_region" help:"region of the bucket in files, as named in placement rules; rooms whose rule excludes it keep their attachments on nodes"`
+	FilesRegion string `koanf:"files_region" help:"region of the bucket in files, as named in placement rules; rooms whose rule excludes it keep their attachments on nodes; if unset, all rooms with a residency rule do"`
 }
 
 // Peer is a node of the mesh as the configuration names it.

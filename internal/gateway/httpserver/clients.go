@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	metricConnections = metric.New("http_connections", "Open TCP connections, except those of WebSocket and SSE sessions.")
+	metricConnections = metric.New("http_connections", "Open HTTP connections over TCP, except those of WebSocket and SSE sessions.")
 	metricLimit       = metric.New("http_connections_limit", "Limit of those connections.")
 	metricRefused     = metric.New("http_connections_refused_total", "TCP connections and proxied requests refused at a limit.", "reason")
 	metricEvicted     = metric.New("http_connections_evicted_total", "Idle TCP connections closed to make room for new ones.")

@@ -13,7 +13,7 @@ import (
 
 var (
 	metricInfo                  = metric.New("info", "Node identity and version, as labels; always 1.", "node", "region", "version")
-	metricReady                 = metric.New("ready", "1 if the node accepts clients.")
+	metricReady                 = metric.New("ready", "1 if the node has the directory and is not draining.")
 	metricDraining              = metric.New("draining", "1 if the node is draining.")
 	metricSessionUnsentMaxBytes = metric.New("session_unsent_max_bytes", "Largest number of bytes ever queued for one client.")
 	metricTailBytes             = metric.New("tail_bytes", "Memory used by the cache of recent events of subscribed rooms.")

@@ -69,7 +69,7 @@ change never creates two rooms with the same ID.
 If a region has none, the command fails and shows the "edge-node groups add" command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
 group.
 
-Nodes in regions that may not store a room redirect its clients to another region. With
+Nodes in regions that may not store a room refuse its clients with the error "region". With
 --transit, these nodes serve the room, and its content passes through their memory.`,
 		Example: `  edge-node apps rules put demo 'eu/*' fra,ams
   edge-node apps rules put demo eu/secret fra --first

@@ -68,7 +68,7 @@ func (a *app) deployCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&spec.Hosts, "allow-host", nil, "let ctx.fetch call this HOST, HOST:PORT or *.DOMAIN; repeatable (default: none)")
-	flags.StringArrayVar(&spec.Rooms, "room-prefix", nil, "run only for rooms whose names start with this; repeatable (default: all rooms)")
+	flags.StringArrayVar(&spec.Rooms, "room-prefix", nil, "run only for rooms whose names start with this, except on a schedule; repeatable (default: all rooms)")
 	flags.BoolVar(&spec.FailClosed, "fail-closed", false, "reject a send if beforeSend fails (default: allow it)")
 	flags.StringArrayVar(&secrets, "secret-file", nil, `set a secret together with the code, as SECRET=FILE; "-" is standard input; repeatable`)
 	flags.BoolVar(&watch, "watch", false, "deploy again after each change, and print the log")
