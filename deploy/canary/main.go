@@ -75,7 +75,7 @@ func main() {
 // run brings the release to all regions, if the first one does well with it.
 func (r *rollout) run(ctx context.Context, regions []string) outcome {
 	first := regions[0]
-	before, err := r.prometheus.look(ctx, first, r.window)
+	before, err := r.prometheus.look(ctx, first, r.window, r.window)
 	if err == nil && before.Nodes == 0 {
 		err = fmt.Errorf("no node of region %s found in the Prometheus job %q", first, r.prometheus.job)
 	}
@@ -118,11 +118,12 @@ func (r *rollout) command(text, region string) error {
 // patience is how many windows a region may take until enough was seen.
 const patience = 3
 
-// watch returns nil once the region has done well for a window, with as many nodes as before. It begins
-// with the first tick: what people met while nodes were replaced is not the release's doing.
+// watch returns nil once the region has done well for a window, with as many nodes as before. SLOs count
+// from the first tick, because replacing nodes causes errors with any release. Crashes count from the start.
 func (r *rollout) watch(ctx context.Context, region string, nodes int) (last *look, err error) {
 	again := time.NewTicker(r.window / 10)
 	defer again.Stop()
+	deployed := time.Now()
 	var began time.Time
 	for {
 		select {
@@ -135,7 +136,7 @@ func (r *rollout) watch(ctx context.Context, region string, nodes int) (last *lo
 			continue
 		}
 		since := time.Since(began).Round(time.Second)
-		now, err := r.prometheus.look(ctx, region, since)
+		now, err := r.prometheus.look(ctx, region, since, time.Since(deployed))
 		if err == nil {
 			last = now
 			fmt.Fprintf(os.Stderr, "%s after %v: %v\n", region, since, now)

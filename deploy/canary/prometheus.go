@@ -16,8 +16,8 @@ import (
 // prometheus watches the mesh that it calls job.
 type prometheus struct{ url, job string }
 
-// look returns how a region and the others were until now.
-func (p *prometheus) look(ctx context.Context, region string, since time.Duration) (*look, error) {
+// look returns how a region and the others were until now. It counts crashes over crashesSince.
+func (p *prometheus) look(ctx context.Context, region string, since, crashesSince time.Duration) (*look, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	within := fmt.Sprintf("[%ds]", int(since.Seconds()))
@@ -33,9 +33,7 @@ func (p *prometheus) look(ctx context.Context, region string, since time.Duratio
 	}
 	here := fmt.Sprintf("job=%q,instance=~%q", p.job, strings.Join(addresses, "|"))
 	others := strings.Replace(here, "=~", "!~", 1)
-	// A node has no start time if its systemd unit sets ProcSubset=pid. A restart also resets its CPU time.
-	crashes, err1 := p.value(ctx, "sum(changes(process_start_time_seconds{"+here+"}"+within+")"+
-		" or resets(process_cpu_seconds_total{"+here+"}"+within+"))")
+	crashes, err1 := p.value(ctx, crashQuery(here, crashesSince))
 	sends, err2 := p.value(ctx, "sum(increase(starling_sends_ended_total{"+here+"}"+within+"))"+
 		" + sum(increase(starling_sends_refused_total{"+here+`,code=~"overloaded|internal"}`+within+"))")
 	l := &look{Nodes: len(nodes), Crashes: crashes, Sends: sends}
@@ -55,6 +53,22 @@ func (p *prometheus) look(ctx context.Context, region string, since time.Duratio
 		l.Objectives = append(l.Objectives, objective{r.name, region, rest})
 	}
 	return l, nil
+}
+
+// crashQuery counts the recent restarts of some nodes. It rounds since down, to exclude the deployment's restart.
+func crashQuery(nodes string, since time.Duration) string {
+	const (
+		start   = "process_start_time_seconds{%[1]s}"
+		clock   = "starling_clock_seconds{%[1]s}"
+		changes = "changes(" + start + "[%[2]ds])"
+		// The age of a process does not depend on how far the node's clock is off.
+		age = clock + " - " + start + " + time() - timestamp(" + clock + ")"
+		// Only its age shows a restart before the first scrape. A node that was added later does not count.
+		young = "((" + age + " < bool %[2]d) and last_over_time(" + start + "[5m] offset %[2]ds))"
+		// A node has no start time if its systemd unit sets ProcSubset=pid. A restart also resets its CPU time.
+		resets = "resets(process_cpu_seconds_total{%[1]s}[%[2]ds])"
+	)
+	return fmt.Sprintf("sum("+changes+" > 0 or "+young+" or "+changes+" or "+resets+")", nodes, int(since.Seconds()))
 }
 
 // rule is an objective as Prometheus records it for a whole mesh: what goes wrong in a second, and what may.

@@ -46,7 +46,7 @@ func TestLook(t *testing.T) {
 		seen("fra-2", "192.0.2.2:7443", 20*second)
 		seen("iad-1", "192.0.2.3:7443", 0)
 	}
-	l, err := started(t, of.String()).look(t.Context(), "fra", time.Minute)
+	l, err := started(t, of.String()).look(t.Context(), "fra", time.Minute, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,8 +82,40 @@ func TestCrashes(t *testing.T) {
 	}
 	p := started(t, series.String())
 	for region, want := range map[string]float64{"fra": 0, "iad": 1, "sin": 1} {
-		if l, err := p.look(t.Context(), region, 2*time.Minute); err != nil || l.Crashes != want {
+		if l, err := p.look(t.Context(), region, 2*time.Minute, 2*time.Minute); err != nil || l.Crashes != want {
 			t.Errorf("%s: got %+v, %v; want %v crashes", region, l, err, want)
+		}
+	}
+}
+
+// A restart between the deployment and the next scrape is a crash, even if the node's clock is off.
+func TestCrashBeforeFirstScrape(t *testing.T) {
+	// Times are seconds after the deployment. Scrapes are at -30, 30 and 90.
+	nodes := map[string]struct{ start, skew, firstScrape, want int64 }{
+		"healthy":       {-1, 0, -30, 0},
+		"healthy-ahead": {-1, 100, -30, 0},
+		"added":         {25, 0, 30, 0},
+		"crashed":       {25, 0, -30, 1},
+		"crashed-slow":  {25, -100, -30, 1},
+		"crashed-later": {50, 0, -30, 1},
+	}
+	deployed := time.Now().Unix() - 120
+	var series strings.Builder
+	for name, n := range nodes {
+		for at := n.firstScrape; at < 120; at += 60 {
+			start := n.start
+			if at < start {
+				start = -1000
+			}
+			fmt.Fprintf(&series, "process_start_time_seconds{instance=%q} %d %d\n", name, deployed+n.skew+start, deployed+at)
+			fmt.Fprintf(&series, "starling_clock_seconds{instance=%q} %d %d\n", name, deployed+n.skew+at, deployed+at)
+		}
+	}
+	p := started(t, series.String())
+	for name, n := range nodes {
+		query := crashQuery(fmt.Sprintf("instance=%q", name), time.Since(time.Unix(deployed, 0)))
+		if got, err := p.value(t.Context(), query); err != nil || got != float64(n.want) {
+			t.Errorf("%s: got %v, %v; want %d crashes", name, got, err, n.want)
 		}
 	}
 }
