@@ -208,7 +208,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is low on memory"
-          description: "The node uses {{ $value | humanizePercentage }} of its memory limit. At the limit, it rejects new clients."
+          description: "The node uses {{ $value | humanizePercentage }} of its memory limit. It rejects new clients while its live heap exceeds 60% of the limit."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingMemoryShort.md
       - alert: StarlingClockOff
         expr: abs(starling_clock_seconds - timestamp(starling_clock_seconds)) > 1
