@@ -75,7 +75,7 @@ func newApp() resource.Resource {
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
 			Attributes: map[string]schema.Attribute{
 				"name":                  required("Unique in the cluster."),
-				"homes":                 names("The home regions of the app's rooms. Defaults to all regions. Cannot be changed."),
+				"homes":                 names("The home regions of the app's rooms. Defaults to all regions that have nodes, except sites. Cannot be changed."),
 				"open":                  yes("Creates rooms automatically on the first message. Cannot be changed."),
 				"edit_s":                number("How long after sending a user can edit a message, in seconds. 0 means unlimited."),
 				"recall_s":              number("How long after sending a user can delete a message, in seconds. Defaults to 120. 0 means unlimited."),
@@ -85,7 +85,7 @@ func newApp() resource.Resource {
 				"devices":               text("The device limit per user: `any`, one of each `kind`, or `one`."),
 				"sealed":                yes("Requires encryption at rest: nodes without the app's content key reject its messages."),
 				"origins":               text("The allowed web origins, separated by commas. Empty means all."),
-				"reserved_rooms":        text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas."),
+				"reserved_rooms":        text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas. Direct conversations are exempt."),
 				"chat_page":             yes("Serves the chat page for the app on every node."),
 				"stream_unchecked":      yes("Shows streamed messages as they grow, before a pre-send hook has checked them."),
 				"user_search":           text("Who may list and search users: `users`, `backend`, or `auto`, which means `users` in an open app and `backend` in any other."),
@@ -96,7 +96,7 @@ func newApp() resource.Resource {
 				"turn_urls":             text("The URLs of an external TURN server for calls, separated by commas. Set its secret with `edge-node apps set`."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
-					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",
+					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited, but a file is at most 5 GiB. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",
 				},
 			},
 		},

@@ -123,9 +123,9 @@ func botAttributes() map[string]schema.Attribute {
 			"system":      optional("Replaces the bot's system prompt."),
 			"temperature": temperature,
 		}),
-		"tools": byName("The HTTP endpoints and MCP servers that the model may call, by name.", attributes{
-			"url":         required("The endpoint URL."),
-			"type":        optional("`http` (the default) or `mcp`."),
+		"tools": byName("The HTTP endpoints, MCP servers and functions that the model may call, by name.", attributes{
+			"url":         optional("The endpoint URL. Required unless `type` is `function`."),
+			"type":        optional("`http` (the default), `mcp`, or `function`, which calls the app's function of the same name."),
 			"description": optional("Tells the model what the tool does."),
 			"parameters":  optional("The JSON Schema of an HTTP tool's arguments. Use `jsonencode`."),
 			"secret":      sensitive("Authenticates the calls."),
@@ -200,6 +200,7 @@ func readBot(ctx context.Context, m *mesh, state *bot) error {
 
 // merged returns the cluster's tool in the form of the state's.
 func (t botTool) merged(old botTool) botTool {
+	t.URL = optionalValue(old.URL, t.URL, "")
 	t.Type, t.Description = optionalValue(old.Type, t.Type, "http"), optionalValue(old.Description, t.Description, "")
 	t.ReadOnly, t.Idempotent = optionalValue(old.ReadOnly, t.ReadOnly, false), optionalValue(old.Idempotent, t.Idempotent, false)
 	t.Secret, t.Parameters = storedSecret(old.Secret, t.HasSecret), jsonValue(old.Parameters, t.Parameters, "")

@@ -82,3 +82,9 @@ func TestBot(t *testing.T) {
 		},
 	})
 }
+
+func TestBotWithFunctionTool(t *testing.T) {
+	w := newWorkspace(startMesh(t, "--regions", "fra"))
+	w.apply(block("bot", "clerk", `app = "demo"`, `name = "clerk"`, `url = "http://127.0.0.1:1/v1"`, `model = "small"`,
+		`tools = { stock = { type = "function" }, price = { type = "function", url = "" } }`))
+}

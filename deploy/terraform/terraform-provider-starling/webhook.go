@@ -40,7 +40,7 @@ func newWebhook() resource.Resource {
 				"name":        required("Unique in the app."),
 				"url":         required("The endpoint URL."),
 				"before_send": yes("Makes this a pre-send hook, which can reject or rewrite a message before it is committed."),
-				"events":      names("The event types to deliver, such as `message` or `offline`. Defaults to all."),
+				"events":      names("The event types to deliver, such as `message` or `offline`. Defaults to all except `offline`."),
 				"batch":       number("Delivers arrays of up to this many events. If 0, delivers single events without an array."),
 				"within_ms":   number("Required with `before_send`: the timeout in milliseconds, up to 5,000."),
 				"closed":      yes("With `before_send`: rejects messages when the hook does not respond."),
