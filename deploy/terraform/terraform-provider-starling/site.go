@@ -117,8 +117,9 @@ func addSite(ctx context.Context, m *mesh, is *site) error {
 }
 
 type siteState struct {
-	State string
-	Apps  []string
+	State   string
+	Apps    []string
+	Limited bool
 }
 
 func readSite(ctx context.Context, m *mesh, is *site) error {
@@ -130,6 +131,11 @@ func readSite(ctx context.Context, m *mesh, is *site) error {
 		return errGone
 	}
 	is.Apps = all(list.Sites[0].Apps)
+	// Null, unlike false, lets the configuration drop the attribute. It is never set to true here:
+	// a site that is added again stays limited, and Terraform replaces a new site that differs from its plan.
+	if valueOf(is.Limited) && !list.Sites[0].Limited {
+		is.Limited = nil
+	}
 	return nil
 }
 

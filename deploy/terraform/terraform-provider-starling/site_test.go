@@ -74,3 +74,21 @@ func TestSiteWarnsThatChatPageStaysOn(t *testing.T) {
 	w.has(w.apply(config("chat_page = false", "")), "!stays on")
 	w.shows("apps show works", `!"chat_page":true`)
 }
+
+func TestSiteShowsThatItIsNotLimited(t *testing.T) {
+	data, otherData := t.TempDir(), t.TempDir()
+	w := newWorkspace(startMesh(t, "--data", data, "--regions", "fra"))
+	signer := fmt.Sprintf("signer = %q", w.run("sites", "signer", "plant", "--offline", data))
+	config := func(limited string) string {
+		return block("site", "plant", `name = "plant"`, `apps = ["demo"]`, signer, limited)
+	}
+	w.apply(config("limited = true"))
+
+	rebuilt := startMesh(t, "--data", otherData, "--regions", "fra")
+	w.must("", addSite(t.Context(), rebuilt.api(), &site{
+		Name: new("plant"), Apps: []string{"demo"}, Signer: new(rebuilt.run("sites", "signer", "plant", "--offline", otherData)),
+	}))
+	w.route = rebuilt.context
+	w.has(w.terraform("", "plan"), "+ limited = true", "0 to add, 1 to change, 0 to destroy")
+	w.has(w.apply(config("")), "No changes")
+}
