@@ -134,3 +134,25 @@ func TestPutEmptyObject(t *testing.T) {
 		t.Errorf("got %q, %v", data, err)
 	}
 }
+
+func TestDeleteOldVersions(t *testing.T) {
+	setEnv(t, "key", "moon-1")
+	for _, versioned := range []bool{false, true} {
+		for _, denied := range []string{"nothing", "versions", "versionId"} {
+			b := serveBucket(t, "", versioned, func(r *http.Request) int {
+				if r.URL.Query().Has(denied) {
+					return http.StatusForbidden
+				}
+				return 0
+			})
+			ok(t, b.Put(t.Context(), "a/one", []byte("old")))
+			ok(t, b.Put(t.Context(), "a/one", []byte("new")))
+			err := b.DeleteOldVersions(t.Context(), "a")
+			left, _ := b.versions(t.Context(), "a/one")
+			data, _ := b.Get(t.Context(), "a/one")
+			if fails := versioned && denied != "nothing"; errors.Is(err, ErrOldVersions) != fails || !fails && len(left) > 1 || string(data) != "new" {
+				t.Errorf("versioned %v, %s denied: got %v, versions %v and %q", versioned, denied, err, left, data)
+			}
+		}
+	}
+}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -35,6 +37,43 @@ func Replace(ctx context.Context, s Store, name string, data []byte) error {
 		return fmt.Errorf("%w of %s: %w", ErrOldVersions, name, b.explain(err))
 	}
 	return nil
+}
+
+// DeleteOldVersions deletes the noncurrent versions of the objects below a folder, which a failed
+// [Replace] leaves behind.
+func (b *bucket) DeleteOldVersions(ctx context.Context, folder string) error {
+	prefix, old, current := b.key(folder)+"/", map[string][]string{}, map[string]bool{}
+	err := b.list(ctx, minio.ListObjectsOptions{Prefix: prefix, Recursive: true, WithVersions: true}, func(o minio.ObjectInfo) {
+		if name := path.Join(folder, strings.TrimPrefix(o.Key, prefix)); o.IsLatest {
+			current[name] = true
+		} else if o.VersionID != "" {
+			old[name] = append(old[name], o.VersionID)
+		}
+	})
+	if isUnsupported(err) || isDenied(err) && b.unversioned(ctx, folder) {
+		return nil
+	}
+	for name, ids := range old {
+		if err == nil && current[name] { // a service may not say which version is current
+			err = b.deleteVersions(ctx, name, ids)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%w in %s: %w", ErrOldVersions, folder, b.explain(err))
+	}
+	return nil
+}
+
+// unversioned reports whether a folder is empty, or its newest object has no version ID.
+func (b *bucket) unversioned(ctx context.Context, folder string) bool {
+	all, err := b.List(ctx, folder)
+	slices.SortFunc(all, func(x, y Listed) int { return y.Changed.Compare(x.Changed) })
+	for _, l := range all {
+		if info, err := b.client.StatObject(ctx, b.name, b.key(l.Name), minio.StatObjectOptions{}); !isMissing(err) {
+			return err == nil && !hasVersion(info.VersionID)
+		}
+	}
+	return err == nil
 }
 
 // Delete implements Store. It deletes all versions of the object, because a plain

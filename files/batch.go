@@ -30,7 +30,23 @@ func forEach(ctx context.Context, n int, do func(i int) error) []error {
 
 // deleteAll deletes objects, and returns the error for each.
 func (f *Files) deleteAll(ctx context.Context, objects []blob.Listed) []error {
-	return forEach(ctx, len(objects), func(i int) error { return ignoreNotExist(f.cfg.Store.Delete(ctx, objects[i].Name)) })
+	return forEach(ctx, len(objects), func(i int) error { return f.deleteObject(ctx, objects[i].Name) })
+}
+
+// deleteObject deletes an object if it exists. The lock keeps reencrypt from writing it back.
+func (f *Files) deleteObject(ctx context.Context, name string) error {
+	defer f.lock(name)()
+	return ignoreNotExist(f.cfg.Store.Delete(ctx, name))
+}
+
+// deleteOldVersions deletes what replace has left below a folder of a versioned bucket.
+func (f *Files) deleteOldVersions(ctx context.Context, folder string) error {
+	if b, ok := f.cfg.Store.(interface {
+		DeleteOldVersions(ctx context.Context, folder string) error
+	}); ok {
+		return b.DeleteOldVersions(ctx, folder)
+	}
+	return nil
 }
 
 // summarize counts the failures of a cleanup, and returns one error for all of them.

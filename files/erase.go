@@ -53,9 +53,12 @@ func (f *Files) EraseUser(ctx context.Context, app, user string, deadline time.T
 		// All records of a batch are marked first: no upload builds on a marked record.
 		records := make([]Record, len(batch))
 		errs = append(errs, forEach(ctx, len(batch), func(i int) (err error) {
-			records[i], err = f.eraseUploads(ctx, app, user, path.Join(f.records(), f.appFolder(app), lastTwo(batch[i].Name)))
+			name := path.Join(f.records(), f.appFolder(app), lastTwo(batch[i].Name))
+			records[i], err = f.eraseUploads(ctx, app, user, name)
 			if err == nil && !records[i].Leaving && !records[i].HasUpload(user, "") {
-				err = ignoreNotExist(f.cfg.Store.Delete(ctx, batch[i].Name))
+				if err = f.deleteOldVersions(ctx, path.Dir(name)); err == nil {
+					err = ignoreNotExist(f.cfg.Store.Delete(ctx, batch[i].Name))
+				}
 			}
 			return err
 		})...)

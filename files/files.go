@@ -145,7 +145,7 @@ type Files struct {
 	uploads, downloads *memoryLimiter
 	listing            listing
 
-	locks    [64]sync.Mutex // record locks, striped by name
+	locks    [64]sync.Mutex // object locks, striped by name
 	failures atomic.Uint64  // failed cleanup steps
 
 	mu      sync.Mutex
@@ -348,7 +348,8 @@ func (f *Files) replace(ctx context.Context, app, name string, data []byte) erro
 	if err != nil {
 		return err
 	}
-	// An earlier version may hold an erased name, or be encrypted with a retired key.
+	// An earlier version may hold an erased name, or be encrypted with a retired key. EraseUser and
+	// Reencrypt retry its deletion, and report a failure.
 	err = blob.Replace(ctx, f.cfg.Store, name, sealed)
 	if errors.Is(err, blob.ErrOldVersions) {
 		f.failures.Add(1)

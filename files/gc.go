@@ -103,7 +103,7 @@ func (t *gcPass) visitRecord(ctx context.Context, name string) error {
 	f := t.files
 	app, ok := t.apps[appOf(name)]
 	if !ok {
-		return ignoreNotExist(f.cfg.Store.Delete(ctx, name))
+		return f.deleteObject(ctx, name)
 	}
 	var r Record
 	sealed, err := f.cfg.Store.Get(ctx, name)
@@ -240,8 +240,10 @@ func (t *gcPass) repairIndex(ctx context.Context, index []blob.Listed) []error {
 }
 
 // Reencrypt gives all of an app's objects the current key. Unlike Tidy it reads every part, because
-// a record can be newer than its parts, and an unfinished upload has none.
+// a record can be newer than its parts, and an unfinished upload has none. It fails while a
+// versioned bucket keeps earlier versions.
 func (f *Files) Reencrypt(ctx context.Context, app string) error {
+	var kept []error
 	for _, folder := range []string{f.parts(), f.records()} {
 		objects, err := f.cfg.Store.List(ctx, path.Join(folder, f.appFolder(app)))
 		if err == nil {
@@ -250,8 +252,9 @@ func (f *Files) Reencrypt(ctx context.Context, app string) error {
 		if err != nil {
 			return err
 		}
+		kept = append(kept, f.deleteOldVersions(ctx, path.Join(folder, f.appFolder(app))))
 	}
-	return nil
+	return f.summarize(kept)
 }
 
 // reencryptFile encrypts a file with the app's current key. The record is rewritten last, so its

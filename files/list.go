@@ -91,13 +91,20 @@ func (f *Files) DeleteUnused(ctx context.Context, id room.ID, file string) (bool
 	if err != nil {
 		return false, ignoreNotExist(err)
 	}
+	inUse := wire.Errorf(wire.CodeConflict, "a sent or waiting message in room %q refers to file %s: delete the message instead", id.Room, file)
 	if unused, err := f.Unused(ctx, r); !unused {
-		return false, cmp.Or[error](err, wire.Errorf(wire.CodeConflict, "a sent or waiting message in room %q refers to file %s: delete the message instead", id.Room, file))
+		return false, cmp.Or[error](err, inUse)
 	}
 	marked := r
 	marked.Leaving = true
 	if err := f.update(ctx, r, marked); err != nil {
 		return false, ignoreNotExist(err)
+	}
+	if unused, err := f.Unused(ctx, r); !unused { // a message may have arrived before the mark
+		if !r.Leaving {
+			err = cmp.Or(err, f.Reinstate(ctx, r))
+		}
+		return false, cmp.Or[error](err, inUse)
 	}
 	return true, f.deleteFile(ctx, marked)
 }

@@ -1,13 +1,17 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -93,10 +97,12 @@ func trimUploads(uploads []Upload) []Upload {
 func (f *Files) tracksUploads() bool { return f.cfg.TrackUploads != nil && f.cfg.TrackUploads() }
 
 // addUpload records an upload in its room. content is a record of the same bytes, from
-// any room. The earlier uploads of the user replaces are dropped.
+// any room, or without a room if its parts are new. The earlier uploads of the user replaces are dropped.
 func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replaces string) error {
 	begin, err := f.beginning(ctx, content)
-	if err != nil {
+	if content.Room != "" && errors.Is(err, fs.ErrNotExist) {
+		return errRemoved
+	} else if err != nil {
 		return err
 	}
 	name := f.record(l.App, l.Room, l.File)
@@ -105,13 +111,18 @@ func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replace
 	if err != nil && !isDamage(err) {
 		return err
 	}
+	live := err == nil && !old.Leaving
+	borrows := content.Room != "" && (!live || old.Folder != content.Folder)
+	if borrows && content.Room == l.Room {
+		return errRemoved
+	}
 	u := Upload{User: l.User, Name: l.Name, Type: typeOf(begin, l.Type), Head: l.After, Since: f.cfg.Now().UnixMilli(), After: l.After, Inferred: l.inferred}
 	r := Record{
 		App: l.App, Room: l.Room, File: l.File, Size: content.Size, Width: content.Width, Height: content.Height, Thumb: content.Thumb,
 		Folder: content.Folder, Parts: content.Parts, Since: u.Since, After: l.After,
 	}
 	var uploads []Upload
-	if err == nil && !old.Leaving {
+	if live {
 		r.Version, r.After, r.Trimmed = old.Version, min(r.After, old.After), old.Trimmed
 		for _, earlier := range old.uploads() {
 			switch {
@@ -122,10 +133,32 @@ func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replace
 			}
 		}
 	}
-	if err := f.announce(ctx, f.withUploads(r, append(uploads, u))); err != nil || !f.tracksUploads() {
+	r = f.withUploads(r, append(uploads, u))
+	if err = f.announce(ctx, r); err == nil && borrows {
+		if !live {
+			old = r
+			old.Leaving = true
+		}
+		err = f.confirmSource(ctx, content, old)
+	}
+	if err != nil || !f.tracksUploads() {
 		return err
 	}
 	return f.cfg.Store.Put(ctx, f.indexEntry(l.App, l.User, name), nil)
+}
+
+// errRemoved means that the stored content on which an upload or a link builds is being deleted.
+var errRemoved = wire.Errorf(wire.CodeUnavailable, "the stored file was deleted or moved meanwhile: try again").After(time.Second)
+
+// confirmSource follows the write of a record that shares the parts of source. A deletion marks its
+// record before it looks for others, so it will find the new one if source is still unmarked. If not,
+// confirmSource replaces the new record by undo.
+func (f *Files) confirmSource(ctx context.Context, source, undo Record) error {
+	now, err := f.read(ctx, f.cfg.Store, source.App, f.record(source.App, source.Room, source.File))
+	if ignoreNotExist(err) != nil || !now.Leaving && now.Folder == source.Folder {
+		return err
+	}
+	return cmp.Or[error](f.announce(ctx, undo), errRemoved)
 }
 
 // beginning returns the bytes of a file that decide its type.
@@ -133,7 +166,7 @@ func (f *Files) beginning(ctx context.Context, r Record) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(&content{ctx: ctx, files: f, source: f.cfg.Store, record: r}, sniffBytes))
 }
 
-// lock serializes this node's changes of a record.
+// lock serializes this node's changes of an object. A caller holds one lock at a time.
 func (f *Files) lock(record string) (unlock func()) {
 	mu := &f.locks[crc32.ChecksumIEEE([]byte(record))%uint32(len(f.locks))]
 	mu.Lock()

@@ -159,7 +159,7 @@ func (u *upload) storePart(ctx context.Context, part []byte, n int) error {
 		f.addUsage(u.claims.App, int64(n))
 	}
 	if u.name != "" {
-		_ = f.cfg.Store.Delete(ctx, f.part(u.folder, u.name)) // on failure, it is deleted later with the folder
+		_ = f.deleteObject(ctx, f.part(u.folder, u.name)) // on failure, it is deleted later with the folder
 	}
 	u.last, u.name = part, name
 	u.advance()
@@ -189,7 +189,7 @@ func (u *upload) drop(ctx context.Context, cause error) error {
 		return cause // another node has finished it
 	}
 	for _, l := range all {
-		err = errors.Join(err, ignoreNotExist(u.files.cfg.Store.Delete(ctx, l.Name)))
+		err = errors.Join(err, u.files.deleteObject(ctx, l.Name))
 	}
 	return errors.Join(cause, err)
 }
@@ -204,7 +204,10 @@ func (u *upload) finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.File == "" {
+	if r.File != "" {
+		err = f.addUpload(ctx, r, l, "")
+	}
+	if r.File == "" || errors.Is(err, errRemoved) && r.Folder != u.folder {
 		r = Record{Folder: u.folder, Parts: append(slices.Clip(u.parts), doneMarker)}
 		if err := f.inspect(ctx, &r, l); err != nil {
 			return err
@@ -212,8 +215,9 @@ func (u *upload) finish(ctx context.Context) error {
 		if err := f.put(ctx, l.App, f.part(u.folder, doneMarker), nil); err != nil {
 			return err
 		}
+		err = f.addUpload(ctx, r, l, "")
 	}
-	if err := f.addUpload(ctx, r, l, ""); err != nil {
+	if err != nil {
 		return err
 	}
 	if r.Folder != u.folder {
@@ -254,5 +258,8 @@ func (f *Files) reuseExisting(ctx context.Context, l Signed) (bool, error) {
 	if _, own := r.UploadedBy(l.User, l.Floor); err != nil || !own && !r.ArrivedAfter(l.Floor) || !f.intact(ctx, r) {
 		return false, nil
 	}
-	return true, f.addUpload(ctx, r, l, "")
+	if err = f.addUpload(ctx, r, l, ""); errors.Is(err, errRemoved) {
+		return false, nil
+	}
+	return true, err
 }
