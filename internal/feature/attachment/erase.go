@@ -42,7 +42,7 @@ func (s *Service) eraseFiles(ctx context.Context, _ relay.Peer, a admin.EraseFil
 		calls.Go(func() { collect(query.Call(ctx, s.cfg.Registry, node, peerop.EraseFiles, a)) })
 	}
 	calls.Wait()
-	if s.bucket != nil { // last, because files move there from the nodes
+	if s.bucket != nil && (!info.More || err != nil) { // last, because files move there from the nodes
 		collect(s.eraseInStore(ctx, s.bucket, a))
 	}
 	return info, err
@@ -58,7 +58,21 @@ func (s *Service) eraseLocalFiles(ctx context.Context, _ relay.Peer, a admin.Era
 	if err := s.cfg.Router.CatchUpRecent(ctx, a.App); err != nil {
 		return admin.ErasedFilesInfo{}, err
 	}
-	return s.eraseInStore(ctx, s.local, a)
+	if err := s.lateLinks.remove(s.lateFolder(a.App, a.User)); err != nil {
+		return admin.ErasedFilesInfo{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, eraseTimeout)
+	defer cancel()
+	info, err := s.eraseInStore(ctx, s.local, a)
+	if err == nil && !info.More && s.bucket != nil && s.tends(s.bucket) && s.bucketUp() {
+		// This node re-encrypts the bucket, and only its own locks keep that from writing erased
+		// objects back. eraseFiles repeats the step, and reports what fails.
+		ctx, cancel := context.WithTimeout(ctx, eraseTimeout/2)
+		defer cancel()
+		more, failed := s.bucket.files.EraseUser(ctx, a.App, a.User, time.Now().Add(eraseStep))
+		info.More = more && failed == nil
+	}
+	return info, err
 }
 
 func (s *Service) eraseInStore(ctx context.Context, st *store, a admin.EraseFilesArgs) (admin.ErasedFilesInfo, error) {

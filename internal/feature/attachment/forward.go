@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"math"
 	"slices"
 	"sync"
@@ -133,10 +134,8 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 	var deleted error // the message would make the room's own copy open again
 	found := s.locations(ctx, c.ID, ref.ID, false)
 	if loc := bestLocation(found); json.Unmarshal(loc.Record, &r) == nil {
-		if loc.Node == "" && s.bucket != nil && !r.Said { // a bucket has no locks, so the upload may have raced with a removal
-			if _, err := s.bucket.files.Intact(ctx, c.ID, ref.ID); errors.Is(err, files.ErrDamaged) {
-				return errFileDeleted
-			}
+		if !r.Said && s.lostInBucket(ctx, loc.Node, r) {
+			return errFileDeleted
 		}
 		if !s.tracksUploads() || r.HasUpload(args.User, ref.Name) || isRestricted(&c) && c.Kind != room.Later {
 			return nil
@@ -150,9 +149,12 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 			if args.Source = c.ID.Room; p.User != args.User && from == "" {
 				args.Replaces = p.User
 			}
-			return ifScheduled(c, s.linkAt(ctx, p, loc.Node, args))
-		case err == errFileDeleted:
-			deleted = err
+			if err = s.linkAt(ctx, p, loc.Node, args); err == errFileDeleted || s.lostInBucket(ctx, loc.Node, r) {
+				return errFileDeleted
+			}
+			return ifScheduled(c, err)
+		case err == errFileDeleted, wire.Code(err) == wire.CodeNotFound && s.vanished(ctx, refOf(r)):
+			deleted = errFileDeleted
 		case wire.Code(err) != wire.CodeNotFound || isRestricted(&c):
 			return ifScheduled(c, err)
 		}
@@ -186,6 +188,21 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 	}
 	args.Source = source.Room
 	return s.linkAt(ctx, p, source.Node, args)
+}
+
+// lostInBucket reports whether a record that was found in the bucket has lost its content. A bucket
+// has no locks, so writing the record may have raced with a removal.
+func (s *Service) lostInBucket(ctx context.Context, node string, r files.Record) bool {
+	if node != "" || s.bucket == nil {
+		return false
+	}
+	_, err := s.bucket.files.Intact(ctx, refOf(r).id(), r.File)
+	return errors.Is(err, files.ErrDamaged) || errors.Is(err, fs.ErrNotExist) && s.vanished(ctx, refOf(r))
+}
+
+// vanished reports whether a file that a send has just found is now in no store.
+func (s *Service) vanished(ctx context.Context, ref fileRef) bool {
+	return !slices.ContainsFunc(s.locations(ctx, ref.id(), ref.File, false), func(l peerop.FileLocation) bool { return l.Record != nil || l.Unknown })
 }
 
 // ifScheduled returns the error of adding an uploader to a file that the room has. Only a scheduled
@@ -257,11 +274,17 @@ func (s *Service) linkAt(ctx context.Context, p relay.Peer, node string, args pe
 		return wire.Errorf(wire.CodeForbidden, "%v", err)
 	}
 	head, err := s.readableHeadSoon(ctx, p, id)
+	if late := args.After != math.MaxUint64; late && wire.Code(err) == wire.CodeNotFound {
+		head, err = args.After, s.checkSent(ctx, args) // the sender may have left the room since
+	}
 	if err != nil {
 		return err
 	}
 	args.After = min(args.After, head)
 	_, err = query.Call(ctx, s.cfg.Registry, cmp.Or(node, s.cfg.Cluster.Node), peerop.LinkFile, args)
+	if err != nil && (node == "" || !s.cfg.Cluster.BeyondUplink(node)) && s.vanished(ctx, fileRef{args.App, args.Source, args.FileID}) {
+		return errFileDeleted
+	}
 	return err
 }
 

@@ -52,7 +52,7 @@ func (s *Service) beginPurge(app cluster.EndedApp) error {
 		}
 	}
 	s.queuePurge(appIdentity{app.Name, app.ID})
-	return nil
+	return s.lateLinks.remove(lateAppFolder(appIdentity{app.Name, app.ID}))
 }
 
 func (s *Service) queuePurge(app appIdentity) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -20,8 +21,8 @@ func shares(e *room.Event, r files.Record) bool {
 	return slices.ContainsFunc(references(e.Type, e.Content, e.Detail), func(ref reference) bool { return ref.explicit && ref.ID == r.File })
 }
 
-// followsDeletion reports whether all messages with the file are known to have been deleted before
-// the quote at seq.
+// followsDeletion reports whether all messages with the file were deleted before the quote at seq, or
+// may have been.
 func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, error) {
 	r := q.record
 	if r.Deleted || q.lateQuote > 0 && seq >= q.lateQuote {
@@ -30,31 +31,85 @@ func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, 
 	if seq <= r.After+1 {
 		return false, nil
 	}
-	messages, uploads := slices.Clone(q.mentions(ctx, epoch).Seqs), r.AllUploads()
+	index, uploads := q.mentions(ctx, epoch), r.AllUploads()
+	messages, newest, late := slices.Clone(index.Seqs), uploads[len(uploads)-1], false
 	if r.Said {
 		messages = append(messages, r.After+1)
 	}
 	messages = slices.DeleteFunc(messages, func(m uint64) bool { return m <= r.After || m >= seq })
-	if len(messages) == 0 || slices.Max(messages) <= uploads[len(uploads)-1].Head { // the newest upload was unsent
-		return false, nil
-	}
 	slices.Sort(messages)
 	for _, m := range slices.Backward(slices.Compact(messages)) {
-		if by, err := q.deletedBy(ctx, m); err != nil || by == 0 || by > seq {
+		page, err := q.page(ctx, m-1, 1)
+		if err != nil || len(page.Events) == 0 || page.Events[0].Seq != m { // it has expired, at an unknown time
 			return false, err
 		}
+		e := page.Events[0].Room()
+		_, uploader := r.UploadedBy(authorOf(e.User, e.Detail), 0)
+		switch by, err := q.deletedBy(ctx, e); {
+		case err != nil:
+			return false, err
+		case e.Removed == "" && len(namesOf(&e, r.File)) == 0: // see anyFile
+		case by > 0 && by < seq:
+			late = late || m > newest.Head // otherwise the newest upload was unsent
+		case uploader:
+			return false, nil
+		default: // another quote, which may be late itself
+			return q.followsDeletion(ctx, m, epoch)
+		}
+	}
+	if !late {
+		return q.followsUntraced(ctx, seq, newest, index)
 	}
 	q.lateQuote, q.found.Gone = seq, true
 	return true, nil
 }
 
-// deletedBy returns the seq of the event that has deleted a message, or 0.
-func (q *search) deletedBy(ctx context.Context, seq uint64) (uint64, error) {
-	page, err := q.page(ctx, seq-1, 1)
-	if err != nil || len(page.Events) == 0 || page.Events[0].Room().Removed == "" {
-		return 0, err
+// followsUntraced reports whether the quote at seq follows the deletion of a message that may have
+// been that of an upload, because the index has not seen its content. weigh handles that doubt.
+func (q *search) followsUntraced(ctx context.Context, seq uint64, u files.Upload, index *peerop.FileMentions) (bool, error) {
+	for after := max(q.record.After, u.Head); ; {
+		if after >= index.Forgotten {
+			after = max(after, index.Head)
+		}
+		if after+1 >= seq {
+			return false, nil
+		}
+		page, err := q.page(ctx, after, uint32(min(seq-after-1, wire.PageEvents)))
+		if err != nil || len(page.Events) == 0 {
+			return false, err
+		}
+		for _, stored := range page.Events {
+			e := stored.Room()
+			if after = e.Seq; authorOf(e.User, e.Detail) != u.User || e.Seq > index.Forgotten && e.Seq <= index.Head {
+				continue
+			}
+			if by, err := q.deletedBy(ctx, e); err != nil {
+				return false, err
+			} else if by > 0 && by < seq {
+				q.lateQuote, q.deleted = seq, append(q.deleted, e)
+				return true, nil
+			}
+		}
 	}
-	page, err = q.history(ctx, &wire.History{AfterSeq: seq - 1, BeforeSeq: seq + 1, Limit: 1, Folded: true, Thread: page.Events[0].GetDetail().GetThread()})
+}
+
+// deletedBy returns the seq of the event that has deleted a message or the message of an edit, or 0.
+func (q *search) deletedBy(ctx context.Context, e room.Event) (uint64, error) {
+	if e.Removed != "" && e.Kind == room.Edit && e.Detail != nil {
+		page, err := q.page(ctx, e.Detail.Target-1, 1)
+		if err != nil || len(page.Events) == 0 || page.Events[0].Seq != e.Detail.Target {
+			return 0, err
+		}
+		e = page.Events[0].Room()
+	}
+	if e.Removed == "" {
+		return 0, nil
+	}
+	h := &wire.History{AfterSeq: e.Seq - 1, BeforeSeq: e.Seq + 1, Limit: 1, Folded: true}
+	if e.Detail != nil {
+		h.Thread = e.Detail.Thread
+	}
+	page, err := q.history(ctx, h)
 	if err != nil || len(page.Events) == 0 {
 		return 0, err
 	}

@@ -7,6 +7,9 @@ import (
 // reencrypt gives the app's files the current key, in the stores that this node maintains.
 func (s *Service) reencrypt(ctx context.Context, app string) error {
 	err := s.checkNames()
+	if err == nil {
+		err = s.reencryptLateLinks(ctx, app)
+	}
 	for _, st := range s.stores {
 		if err == nil && s.tends(st) {
 			err = st.files.Reencrypt(ctx, app)

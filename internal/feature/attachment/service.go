@@ -112,7 +112,7 @@ type Service struct {
 	indexes        sync.Map // *referenceIndex by group
 	seen           seenMarks
 	removed        removedMarks
-	lateLinks      atomic.Int32 // see linkLater
+	lateLinks      lateLinks
 	outages        outages
 	waiting        sync.Map // the fileRefs for which a review has lately found a waiting message
 	stalls         stalls
@@ -133,6 +133,9 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	if s.parts, err = newPartCache(filepath.Join(cfg.DataDir, "files.cache", "uplink")); err != nil {
+		return nil, err
+	}
+	if err := s.lateLinks.open(filepath.Join(cfg.DataDir, "files.late")); err != nil {
 		return nil, err
 	}
 	s.transport = newPeerTransport(s.dial)
@@ -195,6 +198,9 @@ func (s *Service) Run(ctx context.Context) error {
 		backoff.Sleep(ctx, time.Second)
 	}
 	s.outages.add(room.ID{}) // the node was off
+	for _, l := range s.lateLinks.atStart {
+		wg.Go(func() { s.retryLink(ctx, l.Name) })
+	}
 	for _, run := range []func(context.Context){s.watchChanges, s.keepIndexing, s.keepComparing, s.keepAuditing, s.keepVerifying} {
 		wg.Go(func() { run(ctx) })
 	}
