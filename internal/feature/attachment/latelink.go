@@ -30,10 +30,14 @@ const (
 	// minLateAttempts is how often a file is sought before it counts as absent. A node that has just
 	// started cannot tell that from an outage.
 	minLateAttempts = 8
+	// lateLinkVersion is the format of a stored lateLink. A node does not act on a later one.
+	lateLinkVersion = 1
 )
 
 // A lateLink holds the arguments of link for a message that was sent while its file was unreachable.
 type lateLink struct {
+	Version int `json:"version"`
+
 	Peer   relay.Peer    `json:"peer"`
 	AppID  string        `json:"app_id"`
 	Room   string        `json:"room"`
@@ -84,7 +88,12 @@ func (s *Service) lateFolder(app, user string) string {
 }
 
 func (s *Service) saveLateLink(ctx context.Context, app, name string, l lateLink) error {
+	l.Version = lateLinkVersion
 	text, _ := json.Marshal(l) // strings and numbers cannot fail
+	return s.writeLateObject(ctx, app, name, text)
+}
+
+func (s *Service) writeLateObject(ctx context.Context, app, name string, text []byte) error {
 	data, err := s.cfg.Keys.EncryptData(app, name, text)
 	if err != nil {
 		return err
@@ -92,16 +101,33 @@ func (s *Service) saveLateLink(ctx context.Context, app, name string, l lateLink
 	return s.lateLinks.folder.Put(ctx, name, data)
 }
 
-// loadLateLink returns fs.ErrNotExist for an object that is missing or damaged.
-func (s *Service) loadLateLink(ctx context.Context, app, name string) (l lateLink, _ error) {
+// readLateObject returns fs.ErrNotExist for an object that is missing or damaged.
+func (s *Service) readLateObject(ctx context.Context, app, name string) ([]byte, error) {
 	data, err := s.lateLinks.folder.Folder.Get(ctx, name)
 	if err == nil {
 		data, err = s.cfg.Keys.DecryptData(app, name, data)
 	}
-	if wire.Code(err) == wire.CodeInternal || err == nil && json.Unmarshal(data, &l) != nil {
+	if wire.Code(err) == wire.CodeInternal || err == nil && !json.Valid(data) {
 		err = fs.ErrNotExist
 	}
+	return data, err
+}
+
+func (s *Service) loadLateLink(ctx context.Context, app, name string) (l lateLink, _ error) {
+	text, err := s.readLateObject(ctx, app, name)
+	if err == nil {
+		err = json.Unmarshal(text, &l)
+	}
+	if err == nil && l.Version > lateLinkVersion {
+		err = errors.ErrUnsupported
+	}
 	return l, err
+}
+
+// lateObjectExpired limits the life of an object that cannot be read, as when its key is gone.
+func (s *Service) lateObjectExpired(ctx context.Context, name string) bool {
+	found, _ := s.lateLinks.folder.List(ctx, name) // the next attempt repeats it
+	return len(found) == 1 && s.age(found[0].Changed.UnixMilli()) > maxSilentWait
 }
 
 func (s *Service) reencryptLateLinks(ctx context.Context, app string) error {
@@ -109,9 +135,9 @@ func (s *Service) reencryptLateLinks(ctx context.Context, app string) error {
 	defer s.lateLinks.mu.Unlock()
 	all, err := s.lateLinks.folder.List(ctx, lateAppFolder(appIdentity{app, s.appID(app)}))
 	for _, object := range all {
-		l, err := s.loadLateLink(ctx, app, object.Name)
+		text, err := s.readLateObject(ctx, app, object.Name)
 		if err == nil {
-			err = s.saveLateLink(ctx, app, object.Name, l)
+			err = s.writeLateObject(ctx, app, object.Name, text)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -168,7 +194,7 @@ func (s *Service) tryLink(ctx context.Context, name string, mayGiveUp bool) (don
 	c := room.Command{ID: room.ID{App: string(app), Room: l.Room}}
 	switch {
 	case err != nil:
-		return errors.Is(err, fs.ErrNotExist)
+		return errors.Is(err, fs.ErrNotExist) || s.lateObjectExpired(ctx, name)
 	case !s.appExists(appIdentity{c.ID.App, l.AppID}):
 		return mayGiveUp
 	case s.age(l.Sent) > maxSilentWait, s.erased(ctx, c.ID.App, l.User, l.Sent):

@@ -42,7 +42,7 @@ func startReplicas(b testing.TB, g directory.Group) map[string]*Service {
 	b.Cleanup(running.Wait)
 	plain := func(_, _ string, data []byte) ([]byte, error) { return data, nil }
 	for _, node := range g.Voters {
-		s := &Service{cfg: Config{DataDir: folder, Cluster: cluster.New(cluster.Config{Node: node, View: func() *mesh.View { return view }})}}
+		s := &Service{cfg: Config{DataDir: folder, Cluster: cluster.New(cluster.Config{Node: node, Now: time.Now, View: func() *mesh.View { return view }})}}
 		state, err := s.cfg.Cluster.State().Apply(directory.Change{Init: initial})
 		if err == nil {
 			err = s.openStores(files.Config{Seal: plain, Open: plain, Now: time.Now, Admit: func(string, int64) error { return nil }})
