@@ -64,6 +64,19 @@ async def test_context_and_regenerate(start, chat):
     assert contexts == [[("user", "one")], second, second]
 
 
+async def test_regenerate_repeats_the_askers_question(start, connect, bot):
+    alice = (await connect("alice")).room(unique("open"))
+    await alice.create(Access.OPEN)
+    bob = (await connect("bob")).room(alice.id)
+    await start(lambda trigger: trigger.messages[-1]["content"], rooms=[alice.id])
+
+    async def ask(room, text):
+        return (await answer_to(room, await room.send(text, mentions=[bot]))).text
+
+    one, two = await ask(alice, "one"), await ask(bob, "two")
+    assert [await ask(room, "/regenerate") for room in (alice, bob, alice)] == [one, two, one]
+
+
 async def test_answers_only_mentions_in_a_named_room(start, connect, bot):
     room = (await connect("alice")).room(unique("open"))
     await room.create(Access.OPEN)

@@ -147,6 +147,7 @@ async function contextOf(room, trigger, answerSeq, limits, signal) {
   const messages = [];
   let bytes = 0;
   const turns = dialogue(events, bot);
+  turns.splice(turns.findLastIndex((turn) => turn.user === trigger.user && addresses(turn, bot)) + 1);
   const names = await namesIn(room, turns);
   for (const turn of turns.reverse()) {
     const { user, stream } = turn;
@@ -236,33 +237,34 @@ function mayTrigger(event, bot) {
 }
 var RoomWorker = class {
   constructor(room, cursor, handler, options, signal) {
-    this.room = room;
     this.cursor = cursor;
-    this.handler = handler;
-    this.options = options;
-    this.signal = signal;
+    this.#room = room;
+    this.#handler = handler;
+    this.#options = options;
+    this.#signal = signal;
   }
-  room;
   cursor;
-  handler;
-  options;
-  signal;
   /** The room may have events that the current pass does not see. */
   dirty = false;
   #current;
+  #room;
+  #handler;
+  #options;
+  #signal;
   /** Notes new events. During an answer, it looks for the asker's `/stop` at once. */
   wake() {
     this.dirty = true;
-    this.#checkStop().catch((error) => this.signal.aborted || this.options.onError(error));
+    this.#checkStop().catch((error) => this.#signal.aborted || this.#options.onError(error));
   }
   /** Handles all events after the cursor. */
   async catchUp() {
-    const { room, signal } = this;
+    const room = this.#room;
+    const signal = this.#signal;
     this.dirty = false;
     for (let more = true; more; ) {
       const range = { limit: 200, linearizable: true, signal };
       let page = await room.history(this.cursor, range);
-      const from = new Date(Math.max(1, Date.now() - this.options.maxAgeMs));
+      const from = new Date(Math.max(1, Date.now() - this.#options.maxAgeMs));
       if (page.more && (page.events.at(-1)?.time ?? from) < from) page = await room.history(0, { ...range, from });
       for (const event of page.events) {
         if (event.time >= from && mayTrigger(event, room.client.user)) await this.#handle(event);
@@ -275,7 +277,9 @@ var RoomWorker = class {
     }
   }
   async #handle(event) {
-    const { room, options, signal } = this;
+    const room = this.#room;
+    const signal = this.#signal;
+    const options = this.#options;
     const bot = room.client.user;
     const trigger = await currentMessage(room, event.target ?? event.seq, signal);
     if (!trigger?.content || !addresses(trigger, bot) || commandOf(trigger, bot) === "/stop") return;
@@ -285,7 +289,7 @@ var RoomWorker = class {
       if (!answer) return;
       this.#current = { trigger, answer, checked: trigger.seq };
       if (answer.seq > trigger.seq + 1) this.wake();
-      await generate(room, trigger, answer, this.handler, options, signal);
+      await generate(room, trigger, answer, this.#handler, options, signal);
     } catch (error) {
       if (signal.aborted || error instanceof StarlingError3 && error.unknown) throw error;
       options.onError(error);
@@ -296,11 +300,11 @@ var RoomWorker = class {
   async #checkStop() {
     const current = this.#current;
     for (let more = true; current && more && current === this.#current; ) {
-      const page = await this.room.history(current.checked, { limit: 200, linearizable: true, signal: this.signal });
+      const page = await this.#room.history(current.checked, { limit: 200, linearizable: true, signal: this.#signal });
       current.checked = Math.max(current.checked, page.events.at(-1)?.seq ?? 0);
       more = page.more && page.events.length > 0;
-      if (page.events.some((event) => event.user === current.trigger.user && commandOf(event, this.room.client.user) === "/stop")) {
-        return void await cancelStream(this.room, current.answer.seq, { signal: this.signal });
+      if (page.events.some((event) => event.user === current.trigger.user && commandOf(event, this.#room.client.user) === "/stop")) {
+        return void await cancelStream(this.#room, current.answer.seq, { signal: this.#signal });
       }
     }
   }

@@ -112,6 +112,18 @@ test('cancel and /stop abort the handler, even one that never returns', { timeou
   assert.deepEqual(errors, [])
 })
 
+test("/regenerate in a shared room repeats the asker's question", { timeout }, async (t) => {
+  const { name, alice, start } = await setup(t)
+  const room = alice.room(fresh('open'))
+  await room.send('hello').committed
+  const bobs = (await join(t, 'bob')).room(room.name)
+  const { answer } = await replies(room)
+  await start(echo, { rooms: [room.name] })
+  const ask = (from, text) => finalText(answer(from.send(text, { mentions: [name] })))
+  const [one, two] = [await ask(room, 'one'), await ask(bobs, 'two')]
+  assert.deepEqual([await ask(room, '/regenerate'), await ask(bobs, '/regenerate'), await ask(room, '/regenerate')], [one, two, one])
+})
+
 test('a forwarded command is an ordinary question', { timeout }, async (t) => {
   const { alice, room, start, answer } = await setup(t)
   const source = alice.room(fresh('source'))

@@ -1,4 +1,4 @@
-import { dialogue, isDirect } from '../dialogue.js'
+import { addresses, dialogue, isDirect } from '../dialogue.js'
 import type { Room, RoomEvent } from '../starling.js'
 import { namesIn, withNames } from './names.js'
 import type { BotOptions, ChatMessage } from './options.js'
@@ -37,6 +37,8 @@ export async function contextOf(room: Room, trigger: RoomEvent, answerSeq: numbe
   const messages: ChatMessage[] = []
   let bytes = 0
   const turns = dialogue(events, bot)
+  // The asker's question must come last, also after /regenerate.
+  turns.splice(turns.findLastIndex((turn) => turn.user === trigger.user && addresses(turn, bot)) + 1)
   const names = await namesIn(room, turns)
   for (const turn of turns.reverse()) {
     const { user, stream } = turn

@@ -83,6 +83,8 @@ async def context_of(
     context: list[dict[str, str]] = []
     size = 0
     turns = dialogue([*history, trigger], bot)
+    while turns and not (turns[-1].user == trigger.user and addresses(turns[-1], bot)):
+        turns.pop()  # the asker's question must come last, also after /regenerate
     users = [user for turn in turns for user in (turn.mentions if is_direct(room.id) else (turn.user, *turn.mentions))]
     names = await distinct_names(profiles, [user for user in users if user != bot])
     for turn in reversed(turns):
