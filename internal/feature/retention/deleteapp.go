@@ -84,19 +84,50 @@ func (s *Service) checkNoHold(ctx context.Context, app string) error {
 		return nil
 	}
 	if missing := s.cfg.Cluster.UnreachableGroups(); len(missing) > 0 {
-		return wire.Errorf(wire.CodeUnavailable, "group %d is unreachable: cannot check whether one of its rooms has a legal hold", missing[0]).After(time.Second)
+		return errHoldsUnknown(missing[0])
 	}
-	if held := query.Gather(ctx, s.cfg.Registry, peerop.HeldRooms, peerop.AppDataArgs{App: app}); len(held) > 0 {
+	asked := s.cfg.Cluster.Alive()
+	held, failed := query.GatherChecked(ctx, s.cfg.Registry, peerop.HeldRooms, peerop.AppDataArgs{App: app})
+	if len(held) > 0 {
 		return wire.Errorf(wire.CodeForbidden, "room %q has a legal hold: remove the hold setting, or use --even-held", slices.Min(held))
+	}
+	answered := func(node string) bool {
+		return slices.Contains(asked, node) && !slices.Contains(failed, node) && s.cfg.Cluster.Reachable(node)
+	}
+	state := s.cfg.Cluster.State()
+	for _, g := range state.Groups() {
+		// A site refuses calls about an app that it does not have.
+		if state.GroupHolds(g.ID, app) && !slices.ContainsFunc(replicaNodes(g), answered) {
+			return errHoldsUnknown(g.ID)
+		}
 	}
 	return nil
 }
 
+func errHoldsUnknown(group uint32) error {
+	return wire.Errorf(wire.CodeUnavailable, "group %d is unreachable: cannot check whether one of its rooms has a legal hold", group).After(time.Second)
+}
+
+func replicaNodes(g directory.Group) []string {
+	return slices.Concat(g.Replicas().Voters, g.Replicas().Learners)
+}
+
+// heldRooms handles peerop.HeldRooms. An empty answer covers every replica that the directory lists
+// on this node, so it fails instead if one of those is unreadable.
 func (s *Service) heldRooms(_ context.Context, _ relay.Peer, a peerop.AppDataArgs) ([]string, error) {
-	rooms := []string{}
-	groups, _ := s.cfg.Replicas.Host().Held()
+	groups, err := s.cfg.Replicas.Host().Held()
+	if err != nil {
+		return nil, err
+	}
+	rooms, read := []string{}, map[uint32]bool{}
 	for _, group := range groups {
-		_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { rooms = append(rooms, room.Held(r, a.App)...) })
+		read[group] = s.cfg.Replicas.Read(group, func(r consensus.Reader) { rooms = append(rooms, room.Held(r, a.App)...) }) == nil
+	}
+	state := s.cfg.Cluster.State()
+	for _, g := range state.Groups() {
+		if len(rooms) == 0 && !read[g.ID] && state.GroupHolds(g.ID, a.App) && slices.Contains(replicaNodes(g), s.cfg.Cluster.Node) {
+			return nil, errHoldsUnknown(g.ID)
+		}
 	}
 	return query.Fit(rooms), nil
 }
