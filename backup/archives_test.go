@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -187,5 +188,25 @@ func TestCiphertextIsReported(t *testing.T) {
 		send("demo", room.OpenedMark)
 		expect("its increment", CreateOptions{}, 1)
 		expect("a full backup with the key", CreateOptions{Full: true}, 0)
+		send("demo", room.SealedMark)
+		expect("a backup that allows ciphertext", CreateOptions{Full: true, AllowCiphertext: true}, 0)
+		expect("the next full backup", CreateOptions{Full: true}, 1)
+		expect("an increment that allows ciphertext", CreateOptions{AllowCiphertext: true}, 0)
+	})
+}
+
+func TestCiphertextIsInheritedPerApp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, a := newFake("acme", "demo"), Open(blob.Folder(t.TempDir()), nil)
+		for _, app := range []string{"acme", "demo"} {
+			id, text := room.ID{App: app, Room: "lobby"}, room.Marked(room.SealedMark, "0123456789abcde\xff", "text")
+			f.room(id).apply(room.Command{ID: id, User: "alice", ClientMsgID: "1", Kind: room.Message, Content: text, Access: room.Open}, f.now)
+		}
+		if m := create(t, a, f, CreateOptions{}); len(m.Lacks) != 2 {
+			t.Errorf("with two apps, the backup lacks %q", m.Lacks)
+		}
+		if m := create(t, a, newFake("demo"), CreateOptions{}); len(m.Lacks) != 1 || !strings.Contains(m.Lacks[0], `"demo"`) {
+			t.Errorf("after the deletion of acme, the backup lacks %q", m.Lacks)
+		}
 	})
 }

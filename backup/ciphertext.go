@@ -2,15 +2,16 @@ package backup
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
-// lacksPlaintext is the entry of Manifest.Lacks for events that are readable only with the cluster's
+// lacksPlaintext is the entry of Manifest.Lacks for an app's events that are readable only with its
 // content keys. Increments inherit it by comparing the text, so that must not change.
-const lacksPlaintext = "the text of messages that a node could not decrypt (give every node all content keys, then create a full backup)"
+const lacksPlaintext = "the text of messages of app %q that a node could not decrypt (give every node all content keys and create a full backup, or pass --allow-ciphertext)"
 
 // hasCiphertext reports whether the exporting node has left a text of an event encrypted.
 func hasCiphertext(encoded []byte) (found bool) {
@@ -27,13 +28,18 @@ func hasCiphertext(encoded []byte) (found bool) {
 	return found
 }
 
-// needsContentKeys reports whether the backup has copied or inherited ciphertext. Deleted apps do
-// not count, because their keys may be gone. previous may be nil.
-func (c *creation) needsContentKeys(previous *Manifest) bool {
-	for name, app := range c.apps {
-		if c.ciphertext[name] && !app.Deleted {
-			return true
+// ciphertextOmissions lists the apps whose ciphertext the backup has copied or inherited. Deleted apps
+// do not count, because their keys may be gone. live names the cluster's apps; previous may be nil.
+func (c *creation) ciphertextOmissions(previous *Manifest, live []string) (lacks []string) {
+	if c.AllowCiphertext {
+		return nil
+	}
+	for _, app := range sortedApps(c.apps) {
+		entry := fmt.Sprintf(lacksPlaintext, app.Name)
+		inherits := !c.Full && previous != nil && slices.Contains(live, app.Name) && !slices.Contains(c.replaced, app.Name)
+		if c.ciphertext[app.Name] && !app.Deleted || inherits && slices.Contains(previous.Lacks, entry) {
+			lacks = append(lacks, entry)
 		}
 	}
-	return !c.Full && previous != nil && slices.Contains(previous.Lacks, lacksPlaintext)
+	return lacks
 }

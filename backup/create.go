@@ -45,6 +45,9 @@ type CreateOptions struct {
 	Progress func(Progress)
 	// NoFiles leaves out attachments.
 	NoFiles bool
+	// AllowCiphertext accepts messages that a node could not decrypt. Neither this backup nor its
+	// increments report them in Manifest.Lacks.
+	AllowCiphertext bool
 }
 
 // Progress counts the rooms, events and bytes that a backup, verification or restore has processed.
@@ -80,6 +83,7 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	if c.apps, err = c.currentApps(ctx, nil); err != nil {
 		return nil, err
 	}
+	live := slices.Collect(maps.Keys(c.apps)) // inheritFrom adds former apps
 	if base := baseOf(all, m); base != nil && !o.Full {
 		if err := c.inheritFrom(ctx, a, m, base); err != nil {
 			return nil, fmt.Errorf("cannot read the base backup %s (a full backup does not need it): %w", base.Name, err)
@@ -101,9 +105,7 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	if err := c.saveApps(ctx, m); err != nil {
 		return nil, err
 	}
-	if c.needsContentKeys(baseOf(all, m)) {
-		m.Lacks = append(m.Lacks, lacksPlaintext)
-	}
+	m.Lacks = append(m.Lacks, c.ciphertextOmissions(baseOf(all, m), live)...)
 	for _, k := range c.archived {
 		if k.state.Head > 0 { // 0 if the room has never been copied completely
 			m.Rooms++

@@ -78,6 +78,7 @@ collector of the Prometheus node_exporter.`,
 	cmd.Flags().StringVar(&f.App, "app", "", "back up only this app")
 	cmd.Flags().BoolVar(&f.Full, "full", false, "create a full backup that does not depend on earlier backups")
 	cmd.Flags().BoolVar(&f.NoFiles, "no-files", false, "leave out attachments, for example if they are in a replicated bucket")
+	cmd.Flags().BoolVar(&f.AllowCiphertext, "allow-ciphertext", false, "accept messages that a node cannot decrypt; --keep may then delete their last readable backup")
 	cmd.Flags().DurationVar(&f.every, "every", 0, "repeat at this interval, such as 1h, until stopped")
 	cmd.Flags().IntVar(&f.keep, "keep", 0, "keep only this many backups and delete older ones (default: keep all)")
 	cmd.Flags().StringVar(&f.region, "region", "", "region of the archive; rooms that are not allowed there are skipped")
