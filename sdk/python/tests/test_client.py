@@ -152,6 +152,19 @@ async def test_storage_is_per_user_and_emptied(connect, room, tmp_path):
     assert (await connect("alice", storage=storage)).unsent == []
 
 
+async def test_refused_restored_send_has_an_unknown_outcome(connect, tmp_path):
+    storage = SQLiteStorage(tmp_path / "outbox.db")
+    alice = await connect("alice", storage=storage)
+    await alice.suspend()
+    await alice.room(direct_room("bob", "carol")).enqueue("stored")
+    await alice.close()
+    [restored] = (await connect("alice", storage=storage)).unsent
+    with pytest.raises(StarlingError) as error:
+        await restored
+    assert error.value.outcome_unknown
+    assert not error.value.retryable
+
+
 async def test_failing_storage_fails_only_that_send(connect, room, tmp_path):
     class FullDisk(SQLiteStorage):
         async def put(self, owner, key, data):

@@ -114,7 +114,7 @@ class Outbox:
         for request, size in requests:
             if isinstance(request, wire.Publish | wire.Create):
                 send = self._queue(request, size)
-                send.stored = True
+                send.stored = send.maybe_committed = True  # the earlier process may have sent it
                 self._mark_ready(send)
         self._restored.set()
 
