@@ -32,11 +32,17 @@ type target struct {
 	app          string
 	group        uint32
 	linearizable bool // only the leader can
+	copyOnly     bool // no node of a site may; this overrides linearizable
 }
 
 // askOrCopy is askReplica. If the group's site is offline, the result is from the copy, and stale.
 func askOrCopy[A, R any](ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args func(linearizable bool) A) (result R, stale bool, err error) {
 	ask := func(ctx context.Context) (R, error) { return askReplica(ctx, s, to, op, local, args(to.linearizable)) }
+	if to.copyOnly {
+		stale, to.linearizable = to.linearizable, false
+		result, err = ask(ctx)
+		return result, stale && err == nil, err
+	}
 	if result, err = router.UnlessSiteOffline(ctx, s.cfg.Router, to.group, ask); err == nil || s.cfg.Router.OfflineSite(to.group) == "" {
 		return result, false, err
 	}
@@ -90,6 +96,9 @@ func (s *Service) nextReplica(to target, tried []string) string {
 	nearest, _ := s.cfg.Nearest(room.ID{App: to.app}, to.group) // after an error the others are still worth trying
 	replicas := cl.Replicas(to.group)
 	for _, node := range slices.Concat([]string{nearest}, replicas.Voters, replicas.Learners) {
+		if to.copyOnly && cl.InSite(node) {
+			continue
+		}
 		if node != "" && node != cl.Node && !slices.Contains(tried, node) && cl.Reachable(node) && !s.cfg.Peers.SiteSilent(node) {
 			return node
 		}

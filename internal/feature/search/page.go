@@ -139,8 +139,10 @@ func (pg *page) askGroups(ctx context.Context, rs requests) (missed []string) {
 	for _, r := range rs {
 		all = append(all, r)
 	}
+	copyOnly := pg.copyOnlyGroups(rs)
 	forEach(all, func(r *peerop.SearchRequest) {
-		result, stale, err := askOrCopy(ctx, pg.s, target{r.App, r.Group, r.Linearizable}, peerop.SearchGroup, pg.s.searchGroup, func(linearizable bool) peerop.SearchGroupArgs {
+		to := target{app: r.App, group: r.Group, linearizable: r.Linearizable, copyOnly: copyOnly[r.Group]}
+		result, stale, err := askOrCopy(ctx, pg.s, to, peerop.SearchGroup, pg.s.searchGroup, func(linearizable bool) peerop.SearchGroupArgs {
 			args := peerop.SearchGroupArgs{Request: *r}
 			args.Request.Linearizable = linearizable
 			return args

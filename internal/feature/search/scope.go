@@ -56,7 +56,7 @@ func (pg *page) conversations(ctx context.Context) (result peerop.SearchInboxRes
 		if err := pg.s.cfg.Cluster.CheckTransit(id, group); err != nil {
 			return peerop.SearchInboxResult{}, err
 		}
-		listed, stale, err := askOrCopy(ctx, pg.s, target{id.App, group, pg.request.Linearizable}, peerop.SearchInbox, pg.s.listInbox, func(linearizable bool) peerop.SearchInboxArgs {
+		listed, stale, err := askOrCopy(ctx, pg.s, target{app: id.App, group: group, linearizable: pg.request.Linearizable}, peerop.SearchInbox, pg.s.listInbox, func(linearizable bool) peerop.SearchInboxArgs {
 			return peerop.SearchInboxArgs{App: id.App, User: pg.request.Reader, Group: group, Linearizable: linearizable}
 		})
 		if stale {
