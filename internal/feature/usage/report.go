@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -40,6 +41,7 @@ func (m *Meter) localUsage(_ context.Context, _ relay.Peer, a peerop.UsageArgs) 
 			return nil, wire.Errorf(wire.CodeBadRequest, "invalid usage cursor: %v", err)
 		}
 	}
+	withoutQuorum := m.groupsWithoutQuorum()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	records := []peerop.UsageRecord{}
@@ -54,6 +56,12 @@ func (m *Meter) localUsage(_ context.Context, _ relay.Peer, a peerop.UsageArgs) 
 	for app, s := range m.storedLocked() {
 		k := peerop.UsageKey{Day: storedDay, App: app, Node: m.cfg.Cluster.Node}
 		add(k, peerop.UsageCounters{storedEvents: s.events, storedBytes: s.bytes, storedFileBytes: s.fileBytes})
+	}
+	for group := range withoutQuorum {
+		for app, s := range m.groupSizes[group] {
+			k := peerop.UsageKey{Day: storedDay, App: app, Node: fmt.Sprint(groupPrefix, group)}
+			add(k, peerop.UsageCounters{storedEvents: s.events, storedBytes: s.bytes})
+		}
 	}
 	slices.SortFunc(records, func(x, y peerop.UsageRecord) int { return compareKeys(x.UsageKey, y.UsageKey) })
 	return query.Fit(records), nil
@@ -75,6 +83,7 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 		wg       sync.WaitGroup
 		mu       sync.Mutex
 		firstErr error
+		answered = map[string]bool{}
 		merged   = map[peerop.UsageKey]peerop.UsageCounters{}
 	)
 	for _, node := range m.cfg.Cluster.Alive() {
@@ -82,7 +91,7 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 			records, err := m.fetch(ctx, node, peerop.UsageArgs{Since: a.Since, App: a.App})
 			mu.Lock()
 			defer mu.Unlock()
-			firstErr = cmp.Or(firstErr, err)
+			firstErr, answered[node] = cmp.Or(firstErr, err), records != nil
 			for _, r := range records {
 				if a.Until == "" || r.Day <= a.Until || r.Day == storedDay {
 					merged[r.UsageKey] = newest(merged[r.UsageKey], r.Counters)
@@ -94,6 +103,7 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 	if firstErr != nil {
 		return nil, firstErr
 	}
+	m.dropLedGroups(merged, answered)
 	infos := sumByApp(merged, a.Since, a.After)
 	for i := range infos {
 		infos[i].Until = min(cmp.Or(a.Until, today), today)
@@ -102,10 +112,10 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 }
 
 // fetch returns all pages of a node's records. A node that does not answer at all
-// is skipped, because other nodes have its replicas. One that stops halfway would
+// gives nil, because other nodes have its replicas. One that stops halfway would
 // make the sums wrong, so that is an error.
 func (m *Meter) fetch(ctx context.Context, node string, a peerop.UsageArgs) ([]peerop.UsageRecord, error) {
-	var records []peerop.UsageRecord
+	records := []peerop.UsageRecord{}
 	for {
 		callCtx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
 		page, err := query.Call(callCtx, m.cfg.Registry, node, peerop.Usage, a)

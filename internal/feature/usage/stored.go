@@ -16,11 +16,14 @@ const measureInterval = 10 * time.Second
 // storedSize is the size of an app's stored data.
 type storedSize struct{ events, bytes, fileBytes uint64 }
 
-// measureStorage measures the groups that this node leads until ctx ends.
+// measureStorage measures the groups that this node leads, and those without a quorum, until ctx ends.
 func (m *Meter) measureStorage(ctx context.Context) {
 	for ctx.Err() == nil {
 		start, sizes := time.Now(), map[uint32]map[string]storedSize{}
 		for group := range m.cfg.Replicas.Led() {
+			sizes[group] = m.measureGroup(ctx, group)
+		}
+		for group := range m.groupsWithoutQuorum() {
 			sizes[group] = m.measureGroup(ctx, group)
 		}
 		m.mu.Lock()
