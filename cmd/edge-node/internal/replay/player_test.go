@@ -199,6 +199,7 @@ func TestAcksAreWrittenFirst(t *testing.T) {
 				t.Errorf("%d acks were counted before %s was written", n.acked, id)
 			}
 			written = append(written, fmt.Sprint(room, id, seq))
+			synctest.Wait() // for the other ack, which is due now; the error would cancel its send
 			return full
 		}
 		if err := p.play(t.Context()); !errors.Is(err, full) {
