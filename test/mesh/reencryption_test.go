@@ -211,11 +211,15 @@ func TestReencryptionCoversFilesAndCopies(t *testing.T) {
 		expectRemaining("is in use too")
 		w.stop(plantBox)
 		expectRemaining(plantBox + ":cannot be checked")
-
-		ok(t, w.first().Change(t.Context(), "revoke", directory.Change{RevokeNode: plantBox}))
-		nodes, err := admin.ReencryptNodes.Call(t.Context(), operating{w}, admin.ReencryptNodesArgs{App: "demo"})
-		if err != nil || len(nodes) != 1 || nodes[0].Node != "fra-1" {
-			t.Errorf("after a revocation, the nodes to check are %+v, %v; want only fra-1", nodes, err)
-		}
+		w.expectRevokedNodeIsNotChecked(plantBox)
 	})
+}
+
+func (w *world) expectRevokedNodeIsNotChecked(node string) {
+	w.t.Helper()
+	ok(w.t, w.first().Change(w.t.Context(), "revoke", directory.Change{RevokeNode: node}))
+	checked, err := admin.ReencryptNodes.Call(w.t.Context(), operating{w}, admin.ReencryptNodesArgs{App: "demo"})
+	if err != nil || len(checked) != 1 || checked[0].Node == node {
+		w.t.Errorf("after revoking %s, the checked nodes are %+v, %v; want only the other one", node, checked, err)
+	}
 }
