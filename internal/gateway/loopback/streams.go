@@ -1,6 +1,7 @@
 package loopback
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -18,7 +19,11 @@ func (c *caller) ReadStream(ctx context.Context, room string, from *wire.ReadStr
 				return err
 			}
 		}
-		return c.readStream(ctx, s, room, from, each)
+		err := c.readStream(ctx, s, room, from, each)
+		if wire.Code(err) == wire.CodeNotFound { // the room may notice its app's deletion first
+			return cmp.Or(c.credential.Err(), err)
+		}
+		return err
 	})
 }
 
