@@ -87,7 +87,7 @@ accepted, or rejected if you set --closed.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&h.Events, "events", nil, "event kinds to deliver, such as message,edit (default: all except offline)")
+	f.StringSliceVar(&h.Events, "events", nil, "event kinds to deliver, such as message,edit; offline only if listed (default all)")
 	f.IntVar(&h.Batch, "batch", 0, "deliver JSON arrays of up to this many events, at most 100 (default: one event per request, not in an array)")
 	f.BoolVar(&before, "before-send", false, "call the hook before each message is committed")
 	f.DurationVar(&within, "within", within, "timeout of the pre-send hook (at most 5s)")
