@@ -69,8 +69,9 @@ func (c *caller) with(ctx context.Context, grace time.Duration, request func(con
 }
 
 // explain replaces the error of an interrupted request if the credential is no longer valid.
+// The deletion of an app can interrupt a request with not_found.
 func (c *caller) explain(err error) error {
-	if !wire.AsError(err).Unknown() {
+	if e := wire.AsError(err); !e.Unknown() && e.Code != wire.CodeNotFound {
 		return err
 	}
 	return cmp.Or(c.credential.Err(), err)

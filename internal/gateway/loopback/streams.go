@@ -1,7 +1,6 @@
 package loopback
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -19,11 +18,7 @@ func (c *caller) ReadStream(ctx context.Context, room string, from *wire.ReadStr
 				return err
 			}
 		}
-		err := c.readStream(ctx, s, room, from, each)
-		if wire.Code(err) == wire.CodeNotFound { // the room may notice its app's deletion first
-			return cmp.Or(c.credential.Err(), err)
-		}
-		return err
+		return c.readStream(ctx, s, room, from, each)
 	})
 }
 
