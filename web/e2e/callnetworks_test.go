@@ -114,7 +114,21 @@ func TestCallsBetweenNetworks(t *testing.T) {
 	})
 }
 
+// hideTCPRelays leaves a page only the relays' UDP addresses. Given both, a browser may choose either.
+func hideTCPRelays(p *tab) {
+	p.script("hides TCP relays", `window.RTCPeerConnection = class extends RTCPeerConnection {
+		setConfiguration(config) {
+			const iceServers = config.iceServers.map((s) => ({...s, urls: s.urls.filter((url) => !url.endsWith('transport=tcp'))}))
+			super.setConfiguration({...config, iceServers})
+		}
+	}; undefined`)
+}
+
 func callOver(protocol string, a, b *tab) {
+	if protocol == "udp" {
+		hideTCPRelays(a)
+		hideTCPRelays(b)
+	}
 	videoCall(a, b)
 	for _, p := range []*tab{a, b} {
 		p.until("reaches the relay over "+protocol, `async (protocol) => (await received()).relayProtocol === protocol`, protocol)
