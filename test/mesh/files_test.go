@@ -325,15 +325,16 @@ func TestSealedFiles(t *testing.T) {
 		w := newSealed(t, seal.NewKey("demo", time.Now()))
 		alice, bob := w.dial("alice", 0), w.dial("bob", 1)
 		defer closeAll(alice, bob)
+		const team = "the-private-team" // megabytes of ciphertext can contain a short name by chance
 		secret := []byte("dGhlIHNlY3JldCBvZiBib2I")
 		content := bytes.Repeat(secret, 100_000)
-		_, err := alice.Create(t.Context(), "team", client.AccessGroup)
+		_, err := alice.Create(t.Context(), team, client.AccessGroup)
 		ok(t, err)
-		f, _ := w.send(alice, "team", "secret-name", content)
-		if got, err := download(alice, "team", f.ID); err != nil || !bytes.Equal(got, content) {
+		f, _ := w.send(alice, team, "secret-name", content)
+		if got, err := download(alice, team, f.ID); err != nil || !bytes.Equal(got, content) {
 			t.Errorf("alice gets %d bytes, %v", len(got), err)
 		}
-		if _, err := download(bob, "team", f.ID); wire.Code(err) != wire.CodeNotFound {
+		if _, err := download(bob, team, f.ID); wire.Code(err) != wire.CodeNotFound {
 			t.Errorf("bob, who is not of the team, gets %v", err)
 		}
 		seen := 0
@@ -342,7 +343,7 @@ func TestSealedFiles(t *testing.T) {
 				return err
 			}
 			b, err := os.ReadFile(name)
-			for _, text := range []string{string(secret), f.ID, "secret-name", "team"} {
+			for _, text := range []string{string(secret), f.ID, "secret-name", team} {
 				if strings.Contains(string(b)+name[len(w.dir):], text) {
 					t.Errorf("%s has %q", name, text)
 				}
@@ -353,7 +354,7 @@ func TestSealedFiles(t *testing.T) {
 		if seen < 3 {
 			t.Errorf("there are only %d files", seen)
 		}
-		say(t, alice, client.Message{Room: "team", Kind: client.KindDelete})
+		say(t, alice, client.Message{Room: team, Kind: client.KindDelete})
 		time.Sleep(4 * time.Minute)
 		if n := w.stored(); n != 0 {
 			t.Errorf("%d objects are left of a room that was deleted", n)
