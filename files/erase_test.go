@@ -21,29 +21,29 @@ func (c *chat) erase(user string, deadline time.Time) (more bool, err error) {
 
 func TestEraseUser(t *testing.T) {
 	c := newChat(t)
-	c.send("lobby", "bob", "gone-1", "", "gone: sent")
-	c.send("garden", "bob", "gone-2", "", "gone: sent")
-	c.putAs(Signed{Room: "lobby", User: "bob", Name: "gone-3"}, "gone: never sent")
-	_, url := c.begin(Signed{Room: "lobby", User: "bob"}, "gone: unfinished")
-	c.request(0, "PATCH", url, strings.NewReader("gone:"), 0)
-	backend := c.putAs(Signed{Room: "lobby", User: "backend", Name: "gone-4"}, "gone: sent by the backend")
+	c.send("lobby", "bob", "vanished-1", "", "vanished: sent")
+	c.send("garden", "bob", "vanished-2", "", "vanished: sent")
+	c.putAs(Signed{Room: "lobby", User: "bob", Name: "vanished-3"}, "vanished: never sent")
+	_, url := c.begin(Signed{Room: "lobby", User: "bob"}, "vanished: unfinished")
+	c.request(0, "PATCH", url, strings.NewReader("vanished:"), 0)
+	backend := c.putAs(Signed{Room: "lobby", User: "backend", Name: "vanished-4"}, "vanished: sent by the backend")
 	c.ok(c.nodes[0].Link(t.Context(), "lobby", Signed{App: "demo", Room: "lobby", User: "bob", File: backend}, "backend"))
-	c.post("lobby", "bob", backend, "gone-4")
+	c.post("lobby", "bob", backend, "vanished-4")
 
 	kept := map[string]*message{
 		"same room":  c.send("lobby", "alice", "a", "", "same room"),
 		"other room": c.send("garden", "alice", "b", "", "other room"),
 		"under hold": c.send("held", "bob", "c", "", "under hold"),
-		"quoted":     c.post("lobby", "alice", c.send("lobby", "bob", "gone-5", "", "quoted").file, ""),
+		"quoted":     c.post("lobby", "alice", c.send("lobby", "bob", "vanished-5", "", "quoted").file, ""),
 		"pending":    {room: "lobby", file: c.putAs(Signed{Room: "lobby", User: "carol", Name: "d"}, "pending")},
 	}
 	for _, content := range []string{"same room", "other room", "pending"} {
-		c.send("lobby", "bob", "gone-6", "", content)
+		c.send("lobby", "bob", "vanished-6", "", content)
 	}
 	if more, err := c.erase("bob", time.Now().Add(time.Hour)); more || err != nil {
 		t.Fatalf("got %v, %v", more, err)
 	}
-	if c.contains("gone") {
+	if c.contains("vanished") {
 		t.Error("the store still has a file or a file name of the erased user")
 	}
 	for content, m := range kept {
@@ -57,7 +57,7 @@ func TestEraseUserUsesTheIndex(t *testing.T) {
 	f := c.nodes[0]
 	tracks := f.cfg.TrackUploads
 	f.cfg.TrackUploads = nil
-	c.send("lobby", "bob", "x", "", "gone")
+	c.send("lobby", "bob", "x", "", "vanished")
 	for i := range eraseBatch + 1 {
 		c.send("lobby", "alice", "x", "", fmt.Sprint(i))
 	}
@@ -66,7 +66,7 @@ func TestEraseUserUsesTheIndex(t *testing.T) {
 
 	s := &countingStore{Store: c.store}
 	f.cfg.Store = s
-	if _, err := c.erase("bob", time.Time{}); err != nil || c.contains("gone") || s.gets.Load() > 4 {
+	if _, err := c.erase("bob", time.Time{}); err != nil || c.contains("vanished") || s.gets.Load() > 4 {
 		t.Errorf("got %v after %d reads, or the file remains", err, s.gets.Load())
 	}
 	for _, want := range []bool{true, false} {
@@ -106,10 +106,10 @@ func TestCleanupContinuesAfterFailures(t *testing.T) {
 		f := c.nodes[0]
 		for i := range 3 {
 			c.send("lobby", "bob", "x", "", fmt.Sprint("locked ", i)).removed = true
-			c.send("lobby", "bob", "x", "", fmt.Sprint("free ", i)).removed = true
+			c.send("lobby", "bob", "x", "", fmt.Sprint("deletable ", i)).removed = true
 		}
 		f.cfg.Store = protected{c.store, "locked"}
-		if err := clean(c); !errors.Is(err, errProtected) || f.CleanupFailures() != 3 || c.contains("free") {
+		if err := clean(c); !errors.Is(err, errProtected) || f.CleanupFailures() != 3 || c.contains("deletable") {
 			t.Errorf("%s: got %v and %d failures, or other files remain", name, err, f.CleanupFailures())
 		}
 		f.cfg.Store = c.store

@@ -96,7 +96,8 @@ func (c *chat) sees(user, in, id, name, kind string) {
 	}
 }
 
-// contains reports whether any stored object contains a text.
+// contains reports whether any stored object contains a text. Records have random names, in which a
+// short word can occur by chance.
 func (h *fixture) contains(text string) bool {
 	h.t.Helper()
 	all, err := h.store.List(h.t.Context(), "")

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -97,7 +98,7 @@ func TestClusterInitWarnsAboutOpenApp(t *testing.T) {
 		if status != 0 || err != nil {
 			t.Fatalf("status %d, %v: %s", status, err, out)
 		}
-		if warned, has := strings.Contains(out, `the app "demo" is open`), strings.Contains(string(config), "demo"); warned != open || has != open {
+		if warned, has := strings.Contains(out, `the app "demo" is open`), regexp.MustCompile(`\bdemo\b`).Match(config); warned != open || has != open {
 			t.Errorf("flags %q: warned %t, has the app %t; want %t", flags, warned, has, open)
 		}
 		if strings.Contains(string(config), "chat_page") {

@@ -19,6 +19,7 @@ import (
 // TestTenants sets what an app wants of its people, and gives a server a key that only reads.
 func TestTenants(t *testing.T) {
 	t.Parallel()
+	firstDay := time.Now().UTC().Format(time.DateOnly) // the month may end during the test
 	j := judgedMesh(t, "--regions", "fra")
 	if got := output(t, j.home, "", "apps", "set", cli.DevApp, "--edit", "15m", "--recall", "forever", "--guests"); !strings.Contains(got, "15m0s   forever   yes") {
 		t.Errorf("set are\n%s", got)
@@ -59,7 +60,7 @@ func TestTenants(t *testing.T) {
 	}
 	output(t, j.home, "", "apps", "keys", "delete", cli.DevApp, "indexer")
 	for used := []starling.UsageInfo(nil); len(used) == 0 || used[0].Messages == 0; { // nodes count once a second
-		if used = lines[[]starling.UsageInfo](t, output(t, j.home, "", "apps", "usage", cli.DevApp, "--json"))[0]; t.Context().Err() != nil {
+		if used = lines[[]starling.UsageInfo](t, output(t, j.home, "", "apps", "usage", cli.DevApp, "--since", firstDay, "--json"))[0]; t.Context().Err() != nil {
 			t.Fatalf("used is %+v", used)
 		}
 	}

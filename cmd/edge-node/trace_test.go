@@ -155,7 +155,7 @@ func withDeadNode(t *testing.T, mesh *home.Context) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer dead.Close()
+	t.Cleanup(func() { dead.Close() }) // until then, no other node can take the port
 	return contextOf(t, mesh, append(slices.Clone(mesh.Nodes), home.Node{ID: "sin-1", Region: "sin", Addr: dead.LocalAddr().String()}))
 }
 

@@ -190,7 +190,7 @@ func TestOfflineEventsListOtherDevices(t *testing.T) {
 func TestPushDevicesAreRestoredAndErased(t *testing.T) {
 	archive := backup.Open(blob.Folder(t.TempDir()), nil)
 	inPushWorld(t, onePushNode, nil, func(t *testing.T, w *pushWorld) {
-		phone := w.register("bob", "Q7ZK-phone", w.providers.NewDevice(push.FCM))
+		phone := w.register("bob", "Q7ZKX4WM9R-phone", w.providers.NewDevice(push.FCM))
 		manifest, err := archive.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
 		ok(t, err)
 		w.replace()
@@ -220,7 +220,7 @@ func TestPushDevicesAreRestoredAndErased(t *testing.T) {
 		w.tell("carol", "bob", "to a new user of that name")
 		w.expect("after the erasure", 70*time.Second, phone)
 		w.expectDevices("bob")
-		for _, text := range []string{record, phone.Address, "Q7ZK"} {
+		for _, text := range []string{record, phone.Address, "Q7ZKX4WM9R"} {
 			if where := w.found(text); len(where) > 0 {
 				t.Errorf("%.20s is still in %q", text, where)
 			}

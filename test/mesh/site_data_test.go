@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,13 +62,30 @@ func (f decodedFolder) add(place, data string) {
 // find returns the places that have a value as it is, in hex or in base64.
 func (f decodedFolder) find(value string) (places []string) {
 	b := []byte(value)
-	forms := []string{value, hex.EncodeToString(b), base64.RawStdEncoding.EncodeToString(b), base64.RawURLEncoding.EncodeToString(b)}
+	forms := []string{hex.EncodeToString(b), base64.RawStdEncoding.EncodeToString(b), base64.RawURLEncoding.EncodeToString(b)}
 	for place, text := range f {
-		if slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(text.String(), form) }) {
+		if hasValue(text.String(), value) || slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(text.String(), form) }) {
 			places = append(places, place)
 		}
 	}
 	return sorted(places)
+}
+
+var longBase64 = regexp.MustCompile(`\\n|[A-Za-z0-9+/]{32,}={0,2}`) // in JSON, \n separates the lines of PEM
+
+// hasValue reports whether a text contains a value. The base64 of keys and certificates can spell a
+// short value by chance, so that is searched in their decoded bytes.
+func hasValue(text, value string) bool {
+	if found := strings.Contains(text, value); !found || len(value) > 5 {
+		return found
+	}
+	return strings.Contains(longBase64.ReplaceAllStringFunc(text, func(run string) string {
+		data, err := base64.StdEncoding.DecodeString(run)
+		if err != nil || run == strings.ToLower(run) { // such as a path
+			return run
+		}
+		return string(data)
+	}), value)
 }
 
 // decodeFolder returns a node's files with their names, the records of its store including deleted

@@ -140,11 +140,11 @@ func TestNamedConsumersOnANode(t *testing.T) {
 		n.raiseLevel()
 		n.publish("unwanted")
 		expect()
-		n.publish("one")
+		n.publish("message one")
 		n.publish("two")
-		expect("one", "two")
+		expect("message one", "two")
 		must(t, n.cfg.Replicas.Read(1, func(r consensus.Reader) {
-			if stored := room.Read(r, lobby, 2, 1, 1<<20); strings.Contains(string(stored[0]), "one") {
+			if stored := room.Read(r, lobby, 2, 1, 1<<20); strings.Contains(string(stored[0]), "message one") {
 				t.Error("the event is stored as plaintext, so decryption is not tested")
 			}
 		}))
