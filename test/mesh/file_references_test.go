@@ -192,3 +192,26 @@ func TestFileIsKeptInDoubt(t *testing.T) {
 		w.expectFile(alice, "lobby", draft)
 	})
 }
+
+// The files are removed so that no review asks for them: only the new leader's scan can find them.
+func TestFileScanCrossesPages(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		w.startAll()
+		alice := w.dial("alice", 0)
+		defer closeAll(alice)
+		for room, before := range map[string]uint64{"lobby": wire.PageEvents - 1, "den": wire.PageEvents} {
+			for seq := uint64(0); seq < before; {
+				seq = say(t, alice, client.Message{Room: room, Content: "hello"})
+			}
+			w.sendLabeled(alice, room, room)
+		}
+		w.fileStatus("fra-1")
+		w.stop("fra-1")
+		ok(t, os.RemoveAll(w.filesFolder("fra-1")))
+		w.start("fra-1")
+		time.Sleep(10 * time.Second)
+		if got := w.fileStatus("fra-1"); got.Files != 2 {
+			t.Errorf("got %+v, want 2 files", got)
+		}
+	})
+}

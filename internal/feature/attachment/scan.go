@@ -1,9 +1,9 @@
 package attachment
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -63,16 +63,43 @@ func (s *Service) readUnread(ctx context.Context, x *referenceIndex) (complete b
 // readRoom updates the index of a room. It creates one if an event after a seq refers to a file.
 func (s *Service) readRoom(ctx context.Context, x *referenceIndex, id room.ID, after uint64, pace func()) error {
 	for pace(); x.room(id) == nil; pace() {
-		page, err := s.readReplica(x.group, id, after, wire.PageEvents)
-		if err = cmp.Or(err, ctx.Err()); err != nil || len(page.events) == 0 {
-			return err
-		}
-		if after = page.events[len(page.events)-1].Seq; slices.ContainsFunc(page.events, hasReferences) {
+		found, head, err := s.pageHasReferences(x.group, id, after)
+		if found {
 			break
+		}
+		after += wire.PageEvents
+		if err = cmp.Or(err, ctx.Err()); err != nil || after >= head { // observe sees later events
+			return err
 		}
 	}
 	_, err := s.catchUp(ctx, x, id, pace)
 	return err
+}
+
+// pageHasReferences reports whether one of the wire.PageEvents events after a seq refers to a file. head
+// is 0 for a missing or deleted room.
+func (s *Service) pageHasReferences(group uint32, id room.ID, after uint64) (found bool, head uint64, _ error) {
+	_, exists := s.cfg.Cluster.State().App(id.App)
+	decrypter := s.cfg.Keys.Decrypter(id)
+	var unreadable error
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		if state, ok := room.Load(r, id); ok && exists && !state.Deleted {
+			head = state.Head
+			room.Visit(r, id, after, wire.PageEvents, func(event []byte) {
+				if !found && unreadable == nil && !isPlainText(event) {
+					e, err := decrypter.Decode(event)
+					found, unreadable = hasReferences(e), cmp.Or(err, decrypter.Err())
+				}
+			})
+		}
+	})
+	return found, head, cmp.Or(err, unreadable)
+}
+
+// isPlainText reports whether an encoded event has only unencrypted content that refers to no file.
+func isPlainText(event []byte) bool {
+	_, content, _, detail := wire.CutContent(event)
+	return content != nil && detail == nil && bytes.IndexByte(content, room.SealedMark) < 0 && !bytes.Contains(content, []byte(fileKey))
 }
 
 // catchUp returns the index of a room with all events so far, or nil if the group lacks the room.
