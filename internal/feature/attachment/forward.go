@@ -41,13 +41,19 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	var link router.WaitFunc
 	if sender := senderOf(&c); sender.Peer != nil && destination(&c).Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
+		quoted := quotedInFields(&c, refs)
 		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" || isRestricted(&c) {
 			// A backend reads every room, and may be quoting a user's text. Only a file
 			// message or an attachment shows that it means to share the file.
 			refs = slices.DeleteFunc(refs, func(r reference) bool { return !r.explicit })
 		}
-		if len(refs) > 0 {
-			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(sender, c, refs) }
+		if len(refs)+len(quoted) > 0 {
+			link = func(c room.Command) (room.Command, error) {
+				if err := s.linkAll(sender, c, refs); err != nil {
+					return c, err
+				}
+				return c, s.checkQuotes(*sender.Peer, c, quoted)
+			}
 		}
 	}
 	return router.Plan{Command: c, Wait: link}, nil

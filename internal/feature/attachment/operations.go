@@ -37,6 +37,11 @@ func (s *Service) beginUpload(ctx context.Context, p relay.Peer, a admin.BeginUp
 	if err := s.checkSpace(upload.Node, s.likelyGroup(id), a.Size); err != nil {
 		return admin.UploadInfo{}, err
 	}
+	// A lookup makes the leader index the room, so that it can tell the uploader's other deleted messages
+	// from the one with this file. After a failure, the first review does that.
+	if upload.After > 0 && !s.cfg.Router.RoomCutOff(id) {
+		s.cfg.Tasks.Go(func() { _, _ = s.lookUp(s.cfg.Tasks.Context(), fileRef{id.App, id.Room, a.SHA256}) })
+	}
 	target, expires := s.files.Upload(upload)
 	return admin.UploadInfo{FileID: upload.File, URL: target, UntilMs: expires.UnixMilli()}, nil
 }

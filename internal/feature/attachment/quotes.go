@@ -40,16 +40,16 @@ func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, 
 	slices.Sort(messages)
 	for _, m := range slices.Backward(slices.Compact(messages)) {
 		page, err := q.page(ctx, m-1, 1)
-		if err != nil || len(page.Events) == 0 || page.Events[0].Seq != m { // it has expired, at an unknown time
+		if err != nil || len(page.Events) == 0 || page.Events[0].Seq != m {
 			return false, err
 		}
 		e := page.Events[0].Room()
 		_, uploader := r.UploadedBy(authorOf(e.User, e.Detail), 0)
-		switch by, err := q.deletedBy(ctx, e); {
+		switch removed, err := q.removedBefore(ctx, e, seq, page.CutSeq); {
 		case err != nil:
 			return false, err
 		case e.Removed == "" && len(namesOf(&e, r.File)) == 0: // see anyFile
-		case by > 0 && by < seq:
+		case removed:
 			late = late || m > newest.Head // otherwise the newest upload was unsent
 		case uploader:
 			return false, nil
@@ -89,6 +89,35 @@ func (q *search) followsUntraced(ctx context.Context, seq uint64, u files.Upload
 				q.lateQuote, q.deleted = seq, append(q.deleted, e)
 				return true, nil
 			}
+		}
+	}
+}
+
+// removedBefore reports whether a message, or the message of an edit, was deleted or had expired before
+// seq. cut is the room's last expired event.
+func (q *search) removedBefore(ctx context.Context, e room.Event, seq, cut uint64) (bool, error) {
+	message := e.Seq
+	if e.Kind == room.Edit && e.Detail != nil {
+		message = e.Detail.Target
+	}
+	if message > cut {
+		by, err := q.deletedBy(ctx, e)
+		return by > 0 && by < seq, err
+	}
+	// History omits an expired message's state, but each expiry starts where the previous one has ended.
+	for after := seq; ; {
+		page, err := q.page(ctx, after, wire.PageEvents)
+		if err != nil {
+			return false, err
+		}
+		for _, stored := range page.Events {
+			next := stored.Room()
+			if after = next.Seq; next.Kind == room.Expire && next.Detail != nil {
+				return message < next.Detail.Target, nil
+			}
+		}
+		if after >= page.HeadSeq || len(page.Events) == 0 {
+			return after == page.HeadSeq, nil
 		}
 	}
 }

@@ -23,11 +23,16 @@ type (
 	reviewKey   struct{}
 )
 
-// findReference searches a room for a message that refers to a file. It is files.Config.Find.
-func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
+// newSearch returns a search for any message that refers to a file.
+func (s *Service) newSearch(r files.Record) *search {
 	uploads := r.AllUploads()
 	newest := files.Upload{User: r.User, Since: r.Since, Head: uploads[len(uploads)-1].Head, After: r.After, Said: r.Said}
-	q := &search{service: s, file: refOf(r), record: r, upload: newest, anyMessage: true}
+	return &search{service: s, file: refOf(r), record: r, upload: newest, anyMessage: true}
+}
+
+// findReference searches a room for a message that refers to a file. It is files.Config.Find.
+func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
+	q := s.newSearch(r)
 	err := q.run(ctx)
 	if err == nil && q.found.Seq == 0 && ctx.Value(reviewKey{}) != nil {
 		err = s.checkSameRoom(ctx, r)
