@@ -26,6 +26,7 @@ func TestImportExports(t *testing.T) {
 		status := run(t.Context(), append([]string{"--home", home}, args...), strings.NewReader(""), &out, testLog{t, args[0]})
 		return out.String(), status == exitOK
 	}
+	do("import", samples+"slack", "--user-id", "id", "--dry-run") // must not record these user IDs
 	for _, c := range []struct {
 		path, board string
 		readers     []string // of each room, in the plan's order
@@ -56,6 +57,9 @@ func TestImportExports(t *testing.T) {
 		if member, other := download("ann"), download("cy"); member != "the plan\n" || other != "" {
 			t.Errorf("%s: a member downloads %q, and an outsider %q", c.path, member, other)
 		}
+		if again := lines[importer.Plan](t, do(append(args, "--dry-run")...))[0]; strings.Contains(fmt.Sprint(plan.Warnings, again.Warnings), "conflicts") {
+			t.Errorf("%s: the dry runs warn of %q and %q", c.path, plan.Warnings, again.Warnings)
+		}
 		do("messages", "recall", c.board, "3")
 		if second := lines[importer.Result](t, do(args...))[0]; second.Events != 0 || second.Present != plan.Events || download("ann") != "" {
 			t.Errorf("%s: the second run added events or a deleted file: %+v", c.path, second)
@@ -64,18 +68,27 @@ func TestImportExports(t *testing.T) {
 	if out := do("users", "show", "ann"+domain); !strings.Contains(out, "Ann A") {
 		t.Errorf("the first import's name is missing: %s", out)
 	}
+	checkImportConflicts(t, home, samples+"slack", do, try)
+}
 
+// checkImportConflicts needs an export that was imported with --user-id email.
+func checkImportConflicts(t *testing.T, home, export string, do func(...string) string, try func(...string) (string, bool)) {
 	// This public room is old enough to accept the private channel's history.
 	output(t, home, `{"room":"x-board","kind":"create","access":"members","user":"eve","ts":1500000000}`, "import", "-")
+	output(t, home, `{"room":"w-board","user":"eve","text":"hi","ts":1500000000}`, "import", "-")
+	do("rooms", "delete", "w-board", "--yes")
 	for _, c := range []struct{ flags, want, absent string }{
 		{"--user-id email --room-prefix x-", `room "x-board" exists`, "x-general"},
+		{"--user-id email --room-prefix w-", `room "w-board" exists`, "w-general"},
 		{"--user-id username", "may have other readers", room.DirectID("ann", "bob")},
 		{"--user-id id --room-prefix y-", "other user IDs", room.DirectID("U1", "U2")},
 	} {
-		var out, problem strings.Builder
-		args := append([]string{"--home", home, "import", samples + "slack"}, strings.Fields(c.flags)...)
-		if run(t.Context(), args, strings.NewReader(""), &out, &problem) == exitOK || !strings.Contains(problem.String(), c.want) {
-			t.Errorf("%s: got %q, want %q", c.flags, problem.String(), c.want)
+		for _, flags := range []string{c.flags + " --dry-run", c.flags} {
+			var out, problem strings.Builder
+			args := append([]string{"--home", home, "import", export}, strings.Fields(flags)...)
+			if run(t.Context(), args, strings.NewReader(""), &out, &problem) == exitOK || !strings.Contains(problem.String(), c.want) {
+				t.Errorf("%s: got %q, want %q", flags, problem.String(), c.want)
+			}
 		}
 		if events, _ := try("export", c.absent, "--json"); strings.Contains(events, `"kind"`) {
 			t.Errorf("%s: the import wrote to %s", c.flags, c.absent)
@@ -89,5 +102,5 @@ func TestImportExports(t *testing.T) {
 	if events := do("export", "x-board", "--json"); strings.Count(events, "\n") != 1 {
 		t.Errorf("an import into an existing room left %s", events)
 	}
-	do("import", samples+"slack", "--user-id", "email", "--room-prefix", "z-")
+	do("import", export, "--user-id", "email", "--room-prefix", "z-")
 }

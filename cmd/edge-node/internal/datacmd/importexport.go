@@ -62,7 +62,7 @@ func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Ex
 		a.Warn(cli.Printable(warning))
 	}
 	if o.dryRun {
-		return a.printPlan(plan)
+		return a.dryRunExport(ctx, x, plan, connect)
 	}
 	c, err := connect()
 	if err != nil {
@@ -78,6 +78,25 @@ func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Ex
 		a.printLosses(plan)
 	}
 	return a.reportImport(result, err)
+}
+
+// dryRunExport prints the plan unless it conflicts with the cluster's rooms. It also works while the cluster is down.
+func (a *app) dryRunExport(ctx context.Context, x *importer.Export, plan *importer.Plan, connect func() (*client.Client, error)) error {
+	c, err := connect()
+	if err == nil {
+		stop := a.ShowProgress("import", x.Progress)
+		err = x.Check(ctx, c)
+		stop()
+	}
+	if err != nil {
+		if errors.Is(err, importer.ErrConflict) || ctx.Err() != nil {
+			return err
+		}
+		warning := "cannot check for conflicts with existing rooms: " + err.Error()
+		plan.Warnings = append(plan.Warnings, warning)
+		a.Warn(cli.Printable(warning))
+	}
+	return a.printPlan(plan)
 }
 
 func (a *app) planExport(ctx context.Context, f exportFlags, x *importer.Export, opts importer.Options) (_ *importer.Plan, err error) {

@@ -31,7 +31,7 @@ type exportSender struct {
 // Send imports a planned export. It adds what the cluster refuses to the plan's LeftOut.
 func (x *Export) Send(ctx context.Context, c *client.Client) (Result, error) {
 	s := exportSender{x, c, NewSender(c)}
-	if err := s.checkConflicts(ctx); err != nil {
+	if err := x.checkConflicts(ctx, s.create); err != nil {
 		return Result{}, err
 	}
 	if err := s.sendNames(ctx); err != nil {
