@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"sync"
 
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/room"
@@ -117,53 +116,4 @@ func callNode[A, R any](ctx context.Context, s *Service, node, path string, loca
 		}
 	}
 	return result, err
-}
-
-// semaphores holds one semaphore for each key that is in use. The zero value is ready.
-type semaphores struct {
-	mu   sync.Mutex
-	keys map[string]*semaphore
-}
-
-type semaphore struct {
-	slots chan struct{}
-	users int
-}
-
-// acquire takes one of the size slots of a key.
-func (s *semaphores) acquire(ctx context.Context, key string, size int) (release func(), _ error) {
-	s.mu.Lock()
-	if s.keys == nil {
-		s.keys = map[string]*semaphore{}
-	}
-	if s.keys[key] == nil {
-		s.keys[key] = &semaphore{slots: make(chan struct{}, size)}
-	}
-	sem := s.keys[key]
-	sem.users++
-	s.mu.Unlock()
-	leave := func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if sem.users--; sem.users == 0 {
-			delete(s.keys, key)
-		}
-	}
-	select {
-	case sem.slots <- struct{}{}:
-		return func() { <-sem.slots; leave() }, nil
-	case <-ctx.Done():
-		leave()
-		return nil, ctx.Err()
-	}
-}
-
-// users returns how many callers hold or await a slot of a key.
-func (s *semaphores) users(key string) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if sem := s.keys[key]; sem != nil {
-		return sem.users
-	}
-	return 0
 }

@@ -62,7 +62,7 @@ func (s *Service) copyTimeout(node string, req fetchRequest) time.Duration {
 func (s *Service) requestFetch(ctx context.Context, node string, req fetchRequest) (outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.copyTimeout(node, req))
 	defer cancel()
-	release, err := s.fetchSlots.acquire(ctx, node, maxFetchesPerNode)
+	release, err := s.fetchSlots.Acquire(ctx, node, maxFetchesPerNode)
 	if err != nil {
 		return "", err
 	}
@@ -92,7 +92,7 @@ func (s *Service) fetch(ctx context.Context, req fetchRequest) (outcome, error) 
 
 // lockContent keeps other copies and releases of the same content on this node waiting.
 func (s *Service) lockContent(ctx context.Context, ref fileRef) (unlock func(), _ error) {
-	return s.contentLocks.acquire(ctx, ref.App+"/"+ref.File, 1)
+	return s.contentLocks.Acquire(ctx, ref.App+"/"+ref.File, 1)
 }
 
 // copyTo carries out a fetchRequest for one of this node's stores.

@@ -103,7 +103,7 @@ func (s *Service) enoughVoters(g directory.Group, synced, keyless, redialing map
 
 // copyUpload makes a node fetch a new upload. It does not end with the client's request.
 func (s *Service) copyUpload(node string, req fetchRequest) error {
-	if s.fetchSlots.users(node) >= maxUploadCopies {
+	if s.fetchSlots.Users(node) >= maxUploadCopies {
 		return errors.New("too many files are waiting to be copied")
 	}
 	result, err := s.requestFetch(s.cfg.Tasks.Context(), node, req)

@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/internal/tasks/keyed"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -100,9 +101,9 @@ type Service struct {
 	bucketProbe   bucketProbe
 
 	bucketState    bucketState
-	fetchSlots     semaphores // by node
-	contentLocks   semaphores // by app and file
-	verifying      sync.Map   // see suspect
+	fetchSlots     keyed.Semaphores // by node
+	contentLocks   keyed.Semaphores // by app and file
+	verifying      sync.Map         // see suspect
 	pacer          pacer
 	inventory      inventory
 	digests        sync.Map // knownDigest by replicaKey

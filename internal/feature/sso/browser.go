@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"html"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -30,6 +31,9 @@ const (
 	// maxPendingLogins limits the cookies of one browser, and maxViewBytes their size.
 	maxPendingLogins = 4
 	maxViewBytes     = 400
+	// maxRequestsPerAddress limits the concurrent requests with one requestKey. Further ones wait, so
+	// an office behind one address can sign in, but cannot fill the queue for the provider.
+	maxRequestsPerAddress = maxConcurrentLogins / 4
 )
 
 // pageOf returns the path of the page that a login belongs to.
@@ -57,13 +61,26 @@ func derive(a peerop.LoginArgs, purpose string) string {
 // view is the chat's room, or the console's route, from which the login started.
 type finisher func(ctx context.Context, a peerop.LoginArgs, view string) (string, error)
 
+// requestKey groups the requests of one IPv4 address or IPv6 /64. A slow provider delays no other app or step.
+func requestKey(r *http.Request, app, step string) string {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	address := from.Addr().Unmap()
+	network, _ := address.Prefix(min(address.BitLen(), 64))
+	return fmt.Sprintf("%v %q %.20s", network, app, step)
+}
+
 // serve serves the request for PAGE/sso/step.
 func (s *Service) serve(w http.ResponseWriter, r *http.Request, app, step string, finish finisher) {
 	w.Header().Set("Cache-Control", "no-store")
 	ctx, cancel := context.WithTimeout(r.Context(), 2*cluster.RequestTimeout)
 	defer cancel()
+	release, err := s.requests.Acquire(ctx, requestKey(r, app, step), maxRequestsPerAddress)
+	if err != nil {
+		writeFailure(w, app, wire.Errorf(wire.CodeUnavailable, "too many people are signing in from your network address; try again"))
+		return
+	}
+	defer release()
 	var next string
-	var err error
 	switch step {
 	case "offered":
 		offered := s.SettingsID(app) != ""

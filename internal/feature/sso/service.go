@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks/keyed"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
@@ -47,6 +48,7 @@ type Service struct {
 	cfg       Config
 	providers *appstore.Document[settings, *provider]
 	refreshes refreshes
+	requests  keyed.Semaphores // by requestKey
 	warnings  rate.Sometimes
 }
 
