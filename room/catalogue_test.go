@@ -66,6 +66,9 @@ func catalogue(t *testing.T, schema string) string {
 			t.Fatalf("%s has no comment in the schema", name)
 		}
 		says := strings.TrimSpace(strings.ReplaceAll(m[1], "  // ", " "))
+		if k == Record { // the schema names only some collections
+			says = regexp.MustCompile(`\([^)]*\)`).ReplaceAllString(says, "("+strings.Join(slices.Sorted(maps.Keys(recordLimits)), ", ")+")")
+		}
 		var fields []string
 		for f, name := range fieldNames {
 			switch bit := uint32(1) << f; {
@@ -88,8 +91,8 @@ func catalogue(t *testing.T, schema string) string {
 
 // limits describes the limits that are specific to each kind.
 var limits = map[Kind]string{
-	Message: fmt.Sprintf("%d mentioned users; TTL of up to %d years; %d KiB of metadata; %d attachments", MentionedUsers, LongestTTL/365/24/3600, MetadataBytes>>10, MaxAttachments),
-	Edit:    fmt.Sprintf("%s per message, of which the last %d are retained; %d mentioned users", thousands(EditsOfMessage), EditsKept, MentionedUsers),
+	Message: fmt.Sprintf("%d mentioned users; TTL of up to %d years; %d KiB of metadata; %d attachments; %d KiB in all", MentionedUsers, LongestTTL/365/24/3600, MetadataBytes>>10, MaxAttachments, MessageBytes>>10),
+	Edit:    fmt.Sprintf("%s per message, of which the last %d are retained; %d mentioned users; %d attempts per stream", thousands(EditsOfMessage), EditsKept, MentionedUsers, MaxStreamAttempts),
 	Recall:  fmt.Sprintf("%s events", thousands(RangeEvents)),
 	React:   fmt.Sprintf("%d distinct reactions per message, each up to %d bytes", ReactionsOfMessage, KeyBytes),
 	Pin:     fmt.Sprintf("%d per room", PinsOfRoom),
@@ -98,13 +101,15 @@ var limits = map[Kind]string{
 	Later:   fmt.Sprintf("%d per inbox, %d days ahead; otherwise as for a message", LaterKept, maxScheduleSeconds/24/3600),
 	Expire:  fmt.Sprintf("%s events", thousands(RangeEvents)),
 
-	Record:   fmt.Sprintf("%s blocked users and %d devices per inbox", thousands(MaxBlocks), MaxDevices),
+	Record:   fmt.Sprintf("%s blocked users, %d devices and %d sign-ins per inbox", thousands(MaxBlocks), MaxDevices, MaxSignIns),
 	Describe: fmt.Sprintf("%d KiB", MetadataBytes>>10),
+
+	FollowThread: fmt.Sprintf("the latest %s threads per inbox", thousands(MaxFollowedThreads)),
 }
 
 func thousands(n int) string { return fmt.Sprintf("%d,%03d", n/1000, n%1000) }
 
-// bounds returns the table of limits, with the error codes that occur in the transcripts.
+// bounds returns the table of limits, with the error codes that occur in the transcripts and in otherRefusals.
 func bounds(t *testing.T) string {
 	t.Helper()
 	codes := map[Kind]map[string]bool{}
@@ -115,6 +120,7 @@ func bounds(t *testing.T) string {
 			s.play(t, string(f.Data))
 		}
 	})
+	otherRefusals(t, codes)
 	var b strings.Builder
 	fmt.Fprintf(&b, "Any command can fail with `bad_request`, `too_large` (text over %d KiB), `not_found`, `deleted`, `forbidden`, `not_member`, ", ContentBytes>>10)
 	b.WriteString("`conflict` (reused `client_msg_id`) or `too_old` ([imports](../guide/migration.md)). Actions have the same limits and errors as messages.\n\n")
@@ -126,6 +132,32 @@ func bounds(t *testing.T) string {
 		}
 	}
 	return b.String()
+}
+
+// otherRefusals adds the codes that no transcript shows.
+func otherRefusals(t *testing.T, codes map[Kind]map[string]bool) {
+	t.Helper()
+	s := newFixture()
+	s.codes = codes
+	s.play(t, "> create ann 1 group\n> msg ann 2 hi\n> invite ann 3 bob\n> join bob 1\n> mute ann 4 bob 9000\n> set ann 5 needs.read outsider\n")
+	s.send(Command{ID: s.id, User: "bob", ClientMsgID: "2", Kind: Describe, Content: "{}", Detail: &Detail{Subject: "bob"}})
+	s.rank = Owner
+	s.do(t, "add cy 1 joined")
+	sent := 0
+	send := func(room string, k Kind, content string, d Detail) {
+		sent++
+		s.send(Command{ID: ID{s.id.App, room}, User: "ann", ClientMsgID: fmt.Sprint("m", sent), Kind: k, Content: content, Detail: &d})
+	}
+	send(s.id.Room, Edit, "no stream", Detail{Target: 2, Stream: &Stream{State: StreamDone}})
+	send(s.id.Room, FollowThread, "", Detail{Target: 99})
+	for i, name := range []string{"first", "second"} {
+		send(DirectID("ann", "bob"), Message, name, Detail{Key: CallStarted})
+		send(InboxID("ann"), Enter, "", Detail{Key: "phone", Subject: name, Undo: i > 0})
+		s.send(PutRecord(s.id.App, "ann", RecordHome, name, "fra"))
+	}
+	s.send(PutRecord(s.id.App, "ann", RecordHome, "first", "sin").IfVersion(0))
+	_, r := parseAttachments("[" + strings.Repeat("{},", MaxAttachments) + "{}]") // checked before replication
+	codes[Message]["`"+r.Code+"`"] = true
 }
 
 // refused records the code of a refusal, unless any command can fail with it.
