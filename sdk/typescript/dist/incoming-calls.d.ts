@@ -19,6 +19,6 @@ export declare const callsEnabled: (client: Client, signal?: AbortSignal) => Pro
 export declare const callOf: ({ type, key, metadata }: RoomEvent) => CallRecord | undefined;
 /**
  * Returns a function to call with the conversation list and its changes. It reports each ringing call once, unless its
- * room is muted. With `now`, the node's time in milliseconds, it makes no requests for old messages.
+ * room is muted or archived. With `now`, the node's time in milliseconds, it makes no requests for old messages.
  */
 export declare function detectCalls(client: Client, onRing: (call: IncomingCall) => void): (conversations: readonly Conversation[], now?: number) => void;

@@ -18,8 +18,8 @@ function detectCalls(client, onRing) {
     if (checked.size > maxRooms) for (const map of [checked, rung]) map.clear();
     const recent = conversations.filter(({ room, last, stale }) => room.startsWith("dm/") && !stale && Number(last?.time) > now - ringTimeout);
     let lookups = 0;
-    for (const { room, last, read, notify, mutedUntil } of recent.sort((a, b) => Number(b.last?.time) - Number(a.last?.time))) {
-      if (!last?.seq || checked.get(room) === last.seq || notify === "none" || Number(mutedUntil) > Date.now()) continue;
+    for (const { room, last, read, notify, archived, mutedUntil } of recent.sort((a, b) => Number(b.last?.time) - Number(a.last?.time))) {
+      if (!last?.seq || checked.get(room) === last.seq || notify === "none" || archived || Number(mutedUntil) > Date.now()) continue;
       if (last.type === messageType ? last.user !== client.user : last.seq > (checked.get(room) ?? read) + 1) {
         if (++lookups > maxLookups) return;
         check(room).catch(() => checked.delete(room));

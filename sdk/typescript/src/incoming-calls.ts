@@ -36,7 +36,7 @@ export const callOf = ({ type, key, metadata }: RoomEvent): CallRecord | undefin
 
 /**
  * Returns a function to call with the conversation list and its changes. It reports each ringing call once, unless its
- * room is muted. With `now`, the node's time in milliseconds, it makes no requests for old messages.
+ * room is muted or archived. With `now`, the node's time in milliseconds, it makes no requests for old messages.
  */
 export function detectCalls(client: Client, onRing: (call: IncomingCall) => void): (conversations: readonly Conversation[], now?: number) => void {
   const [checked, rung] = [new Map<string, number>(), new Map<string, number>()]
@@ -50,8 +50,8 @@ export function detectCalls(client: Client, onRing: (call: IncomingCall) => void
     if (checked.size > maxRooms) for (const map of [checked, rung]) map.clear()
     const recent = conversations.filter(({ room, last, stale }) => room.startsWith('dm/') && !stale && Number(last?.time) > now - ringTimeout)
     let lookups = 0
-    for (const { room, last, read, notify, mutedUntil } of recent.sort((a, b) => Number(b.last?.time) - Number(a.last?.time))) {
-      if (!last?.seq || checked.get(room) === last.seq || notify === 'none' || Number(mutedUntil) > Date.now()) continue
+    for (const { room, last, read, notify, archived, mutedUntil } of recent.sort((a, b) => Number(b.last?.time) - Number(a.last?.time))) {
+      if (!last?.seq || checked.get(room) === last.seq || notify === 'none' || archived || Number(mutedUntil) > Date.now()) continue
       // A text can follow the call before the list is updated.
       if (last.type === messageType ? last.user !== client.user : last.seq > (checked.get(room) ?? read) + 1) {
         if (++lookups > maxLookups) return

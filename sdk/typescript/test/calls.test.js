@@ -13,6 +13,7 @@ test('a call rings once, also behind a text, and other messages cause no request
   const query = async (_, [room]) => asked.push(room) && { call: { seq: 2, state: 'ringing', caller: 'bob' } }
   const detect = detectCalls({ user: 'alice', query }, ({ room }) => rung.push(room))
   detect([entry('dm/a', 1, 'text'), entry('group', 2, 'starling.call'), entry('dm/muted', 2, 'starling.call', { notify: 'none' })])
+  detect([entry('dm/archived', 2, 'starling.call', { archived: true })])
   detect([entry('dm/old', 2, 'starling.call')], 60_000)
   assert.deepEqual(asked, [])
   for (const seq of [3, 3, 4, 6]) detect([entry('dm/a', seq, 'text')])
