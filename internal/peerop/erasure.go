@@ -11,7 +11,7 @@ var (
 	// leader. It reports whether the user was a member.
 	RemoveErasedMember = define[RemoveErasedMemberArgs, bool]("users.leave.here")
 	// HeldRooms returns, for each replica on a node, a room of an app that is under hold.
-	HeldRooms = define[AppDataArgs, []string]("apps.held.here")
+	HeldRooms = define[HeldRoomsArgs, []string]("apps.held.here")
 	// GroupsWithApp returns the groups that a node leads and that have data of an app.
 	GroupsWithApp = define[AppDataArgs, []uint32]("apps.left.here")
 	// ScrubProgress serves admin.ScrubProgress for the replicas of one node.
@@ -34,7 +34,14 @@ type RemoveErasedMemberArgs struct {
 	Before int64 // only a membership from before this time ends, Unix ms
 }
 
-// AppDataArgs are the arguments of [HeldRooms] and [GroupsWithApp].
+// HeldRoomsArgs are the arguments of [HeldRooms].
+type HeldRoomsArgs struct {
+	App string `arg:"envelope"`
+	// LeaderOf, if set, is the only group to read, which the node must lead. It needs feature level 4.
+	LeaderOf uint32 `arg:"optional"`
+}
+
+// AppDataArgs are the arguments of [GroupsWithApp].
 type AppDataArgs struct {
 	App string `arg:"envelope"`
 }

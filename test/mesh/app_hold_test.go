@@ -3,6 +3,7 @@ package mesh_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
@@ -32,4 +33,25 @@ func TestAppDeletionNeedsAnAnswerForEachGroup(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Only the replica that has missed the hold answers in time.
+func TestAppDeletionFindsHoldThatReplicaMissed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &homesWorld{world: newWorld(t, "fra", "iad", "sin")}
+		defer w.close()
+		w.survive = geo.SurviveRegion
+		w.startAll()
+		time.Sleep(15 * time.Second)
+		backend := w.signIn(0, server)
+		w.say(backend, "~fra/board", "evidence")
+		w.cutOffNode("sin-1")
+		say(t, backend, client.Message{Room: "~fra/board", Kind: client.KindSet, Content: "lawsuit", Detail: &client.Detail{Key: "hold"}})
+		time.AfterFunc(2100*time.Millisecond, w.net.Heal)
+		_, err := operateOn(w.world, "sin-1", admin.DeleteApp, admin.DeleteAppArgs{ID: "1", App: "demo"})
+		if _, kept := w.first().Directory().App("demo"); !kept || wire.Code(err) != wire.CodeForbidden {
+			t.Errorf("the deletion returned %v; the app is kept: %v", err, kept)
+		}
+	})
 }

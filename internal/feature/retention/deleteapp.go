@@ -87,9 +87,9 @@ func (s *Service) checkNoHold(ctx context.Context, app string) error {
 		return errHoldsUnknown(missing[0])
 	}
 	asked := s.cfg.Cluster.Alive()
-	held, failed := query.GatherChecked(ctx, s.cfg.Registry, peerop.HeldRooms, peerop.AppDataArgs{App: app})
+	held, failed := query.GatherChecked(ctx, s.cfg.Registry, peerop.HeldRooms, peerop.HeldRoomsArgs{App: app})
 	if len(held) > 0 {
-		return wire.Errorf(wire.CodeForbidden, "room %q has a legal hold: remove the hold setting, or use --even-held", slices.Min(held))
+		return errHeld(held)
 	}
 	answered := func(node string) bool {
 		return slices.Contains(asked, node) && !slices.Contains(failed, node) && s.cfg.Cluster.Reachable(node)
@@ -101,7 +101,11 @@ func (s *Service) checkNoHold(ctx context.Context, app string) error {
 			return errHoldsUnknown(g.ID)
 		}
 	}
-	return nil
+	return s.checkLeadersForHold(ctx, app)
+}
+
+func errHeld(held []string) error {
+	return wire.Errorf(wire.CodeForbidden, "room %q has a legal hold: remove the hold setting, or use --even-held", slices.Min(held))
 }
 
 func errHoldsUnknown(group uint32) error {
@@ -114,7 +118,10 @@ func replicaNodes(g directory.Group) []string {
 
 // heldRooms handles peerop.HeldRooms. An empty answer covers every replica that the directory lists
 // on this node, so it fails instead if one of those is unreadable.
-func (s *Service) heldRooms(_ context.Context, _ relay.Peer, a peerop.AppDataArgs) ([]string, error) {
+func (s *Service) heldRooms(ctx context.Context, _ relay.Peer, a peerop.HeldRoomsArgs) ([]string, error) {
+	if a.LeaderOf != 0 {
+		return s.heldAtLeader(ctx, a.App, a.LeaderOf)
+	}
 	groups, err := s.cfg.Replicas.Host().Held()
 	if err != nil {
 		return nil, err
