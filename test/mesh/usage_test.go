@@ -5,15 +5,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 )
 
 // usageOf returns an app's usage as a node reports it.
-func (w *world) usageOf(node, app string) (u starling.UsageInfo) {
+func (w *world) usageOf(node, app string) (u usagereport.Row) {
 	w.t.Helper()
-	var is []starling.UsageInfo
+	var is []usagereport.Row
 	if err := w.ask(node, "apps.usage", &is, time.Now().UTC().Format(time.DateOnly), app); err != nil || len(is) > 1 {
 		w.t.Fatalf("%+v, %v", is, err)
 	}
@@ -54,14 +54,14 @@ func TestUsageIsSummed(t *testing.T) {
 		ok(t, clients[2].Close())
 		w.stop("fra-3")
 		time.Sleep(65 * time.Second) // offsets its sampling times from the other nodes
-		if u := w.usageOf("fra-1", "demo"); u.Messages != 7 {
+		if u := w.usageOf("fra-1", "demo"); u.Messages != 7 || u.UnreachableNodes != 1 {
 			t.Errorf("without a node %+v", u)
 		}
 		w.start("fra-3")
 		time.Sleep(10 * time.Second)
 		say(t, clients[0], client.Message{Room: "lobby", Content: "again"})
 		time.Sleep(10 * time.Second)
-		if u := w.usageOf("fra-3", "demo"); u.Messages != 8 {
+		if u := w.usageOf("fra-3", "demo"); u.Messages != 8 || u.UnreachableNodes != 0 {
 			t.Errorf("in the end %+v", u)
 		}
 		// A former leader stops counting the group's storage.

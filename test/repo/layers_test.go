@@ -57,7 +57,7 @@ var layers = map[int][]string{
 		"examples/functions", // the templates of "functions init"
 	},
 	layerAdmin:  {"api/admin"},
-	layerPeerOp: {"internal/peerop"},
+	layerPeerOp: {"internal/peerop", "internal/feature/usage/usagereport"},
 	layerContract: {
 		"grant",
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",

@@ -9,12 +9,12 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -94,7 +94,7 @@ func New(cfg Config) *Meter {
 	m.users = newUsers(m)
 	query.Handle(cfg.Registry, peerop.ReportUserUse, m.users.receive)
 	cfg.Cluster.OnAppEnded(m.users.ledger.endApp)
-	query.Handle(cfg.Registry, admin.Usage, m.clusterUsage)
+	query.Handle(cfg.Registry, usagereport.Op, m.clusterUsage)
 	query.Handle(cfg.Registry, peerop.Usage, m.localUsage)
 	query.Handle(cfg.Registry, peerop.StoreUsage, m.receive)
 	query.Handle(cfg.Registry, peerop.ReportDemand, m.serveDemand)

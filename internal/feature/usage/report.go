@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -69,7 +70,7 @@ func (m *Meter) localUsage(_ context.Context, _ relay.Peer, a peerop.UsageArgs) 
 
 // clusterUsage handles admin.Usage. The counters of offline nodes come from their
 // replicas.
-func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArgs) ([]admin.UsageInfo, error) {
+func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArgs) ([]usagereport.Row, error) {
 	today := m.today("").Day
 	for _, day := range []string{a.Since, cmp.Or(a.Until, today)} {
 		if _, err := time.Parse(time.DateOnly, day); err != nil {
@@ -104,11 +105,13 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 		return nil, firstErr
 	}
 	m.dropLedGroups(merged, answered)
-	infos := sumByApp(merged, a.Since, a.After)
-	for i := range infos {
-		infos[i].Until = min(cmp.Or(a.Until, today), today)
+	c, rows := m.cfg.Cluster, []usagereport.Row{}
+	silent := slices.DeleteFunc(c.NodeNames(), func(node string) bool { return answered[node] || c.State().IsRevoked(node) })
+	for _, info := range sumByApp(merged, a.Since, a.After) {
+		info.Until = min(cmp.Or(a.Until, today), today)
+		rows = append(rows, usagereport.Row{UsageInfo: info, UnreachableNodes: len(c.Serving(silent, info.App))})
 	}
-	return query.Fit(infos), nil
+	return query.Fit(rows), nil
 }
 
 // fetch returns all pages of a node's records. A node that does not answer at all

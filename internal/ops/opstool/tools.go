@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 )
 
 const regionProperty = `"region":{"type":"string","description":"a region's name"}`
@@ -91,6 +92,6 @@ func getForecast(ctx context.Context, c admin.Caller, a regionArgs) (any, error)
 
 func getUsage(ctx context.Context, c admin.Caller, a struct{ App, Since string }) (any, error) {
 	since := cmp.Or(a.Since, time.Now().UTC().Format("2006-01")+"-01")
-	apps, err := admin.Usage.Call(ctx, c, admin.UsageArgs{Since: since, App: a.App})
+	apps, err := usagereport.Op.Call(ctx, c, admin.UsageArgs{Since: since, App: a.App})
 	return listResult("apps", apps, false), err
 }

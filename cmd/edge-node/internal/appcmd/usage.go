@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/internal/feature/usage/pricing"
+	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 	"github.com/starling-im/starling/internal/textfile"
 )
 
@@ -53,7 +54,7 @@ that crashes loses its last 5 seconds of usage data.`,
 			if since == "" {
 				since = time.Now().UTC().Format("2006-01") + "-01"
 			}
-			answer, err := collectPages(cmd.Context(), a, admin.Usage, func(last admin.UsageInfo) admin.UsageArgs {
+			answer, err := collectPages(cmd.Context(), a, usagereport.Op, func(last usagereport.Row) admin.UsageArgs {
 				return admin.UsageArgs{Since: since, Until: until, App: strings.Join(args, ""), After: last.App}
 			})
 			if err != nil {
@@ -82,7 +83,7 @@ func readPrices(path string) (*pricing.Prices, error) {
 	return pricing.Parse(path, string(text))
 }
 
-func usageRow(u admin.UsageInfo) []any {
+func usageRow(u usagereport.Row) []any {
 	hours := strconv.FormatFloat(math.Round(u.ConnectionHours*100)/100, 'f', -1, 64)
 	return []any{
 		u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, hours, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes,
@@ -90,14 +91,17 @@ func usageRow(u admin.UsageInfo) []any {
 	}
 }
 
-// showUsage prints a JSON list of admin.UsageInfo, or its cost if prices is set.
+// showUsage prints a JSON list of usagereport.Row, or its cost if prices is set.
 func (a *app) showUsage(answer []byte, prices *pricing.Prices, asCSV bool) error {
-	if prices == nil && !asCSV {
-		return cli.ShowTable(a.App, answer, usageColumns, usageRow)
-	}
-	var usage []admin.UsageInfo
+	var usage []usagereport.Row
 	if err := json.Unmarshal(answer, &usage); err != nil {
 		return fmt.Errorf("invalid response from node: %w", err)
+	}
+	if slices.ContainsFunc(usage, func(u usagereport.Row) bool { return u.UnreachableNodes > 0 }) {
+		a.Warn("the sizes of stored files and messages may be incomplete, because some nodes did not answer: see edge-node members")
+	}
+	if prices == nil && !asCSV {
+		return cli.ShowTable(a.App, answer, usageColumns, usageRow)
 	}
 	if prices == nil {
 		return writeCSV(a.Stdout, strings.Fields(strings.ToLower(usageColumns)), usage, usageRow)
@@ -107,7 +111,7 @@ func (a *app) showUsage(answer []byte, prices *pricing.Prices, asCSV bool) error
 		if u.Until == "" { // from a node of the previous release
 			u.Until = time.Now().UTC().Format(time.DateOnly)
 		}
-		c := prices.Cost(u)
+		c := prices.Cost(u.UsageInfo)
 		costs, unpriced = append(costs, c), append(unpriced, c.Unpriced...)
 	}
 	if slices.Sort(unpriced); len(unpriced) > 0 {

@@ -41,6 +41,18 @@ func TestCostFormats(t *testing.T) {
 	}
 }
 
+func TestIncompleteUsageWarns(t *testing.T) {
+	for usage, want := range map[string]bool{`[{"app":"a"}]`: false, `[{"app":"a"},{"app":"b","unreachable_nodes":1}]`: true} {
+		for _, format := range []string{"table", "csv", "json"} {
+			var out, warnings strings.Builder
+			a := &app{&cli.App{Stdout: &out, Stderr: &warnings, JSON: format == "json"}}
+			if err := a.showUsage([]byte(usage), nil, format == "csv"); err != nil || strings.Contains(warnings.String(), "incomplete") != want {
+				t.Errorf("%s as %s: the warnings are %q, %v", usage, format, &warnings, err)
+			}
+		}
+	}
+}
+
 func TestNamesStayTextInCSV(t *testing.T) {
 	for name, want := range map[string]string{
 		"shop": "shop", "商店": "商店", "market2": "market2", `a,"b"`: `a,"b"`, "a;=1+1": "a;=1+1",
