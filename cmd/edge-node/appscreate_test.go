@@ -28,7 +28,7 @@ func useNewApp(t *testing.T, home, name string) {
 	for _, room := range []string{"team", "none"} { // bob is in neither
 		refused("not_found: room "+room+" does not exist", in("messages", "list", room, "--as", "bob")...)
 	}
-	hook := []string{"webhooks", "put", name, "crm", "https://crm.test/"}
+	hook := []string{"webhooks", "put", name, "crm", "https://127.0.0.1:1/"}
 	if first, again := output(t, home, "", hook...), output(t, home, "", hook...); !strings.HasPrefix(first, "whsec_") || again != first {
 		t.Errorf("the secret of a webhook is %q, and when it is put again %q", first, again)
 	}

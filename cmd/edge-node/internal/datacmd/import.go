@@ -143,6 +143,9 @@ func (a *app) importEvents(ctx context.Context, o *importOptions, src *importer.
 	if err != nil {
 		return err
 	}
+	if err := summary.CheckGroups(ctx, c); err != nil {
+		return fmt.Errorf("nothing was imported: %w", err)
+	}
 	return a.sendImport(ctx, c, src, opts)
 }
 

@@ -49,6 +49,7 @@ type plannedRoom struct {
 	latest     time.Time
 	latestLine int
 	hasSeqZero bool
+	isGroup    bool  // the file creates it as one
 	exists     *bool // the cached result of RoomExists
 }
 
@@ -227,7 +228,10 @@ func (p *planner) apply(r *plannedRoom, e *event) error {
 	e.number, refusal = r.apply(command(p.App, &e.Message))
 	switch {
 	case refusal == nil:
+		r.isGroup = r.isGroup || e.createsGroup()
 		return nil
+	case refusal.Code == wire.CodeExists && e.createsGroup() && !r.isGroup:
+		return fmt.Errorf("room %q cannot become a private group after its first line: move this line before the others", e.Room)
 	case e.changesNothing(refusal.Code):
 		e.redundant = true
 		return nil

@@ -15,6 +15,8 @@ type Summary struct {
 	Rooms    int      `json:"rooms"`
 	Events   int      `json:"events"`
 	Warnings []string `json:"warnings"`
+
+	groups []string // the private rooms that the file creates
 }
 
 // InvalidError lists the invalid lines of a file.
@@ -55,6 +57,11 @@ func Validate(ctx context.Context, src *Source, opts Options) (Summary, error) {
 		return Summary{}, &invalid
 	case summary.Events == 0:
 		return Summary{}, fmt.Errorf("%s has no events", src.name)
+	}
+	for id, r := range p.rooms {
+		if r.isGroup {
+			summary.groups = append(summary.groups, id)
+		}
 	}
 	summary.Rooms, summary.Warnings = len(p.rooms), p.warnings.list(src.name)
 	return summary, nil

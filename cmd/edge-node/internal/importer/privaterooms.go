@@ -1,0 +1,31 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
+)
+
+// createsGroup reports whether an event creates a private room.
+func (e *event) createsGroup() bool {
+	return e.Kind == client.KindCreate && e.Access == client.AccessGroup
+}
+
+// CheckGroups fails if a room that the file creates as a group exists with another type. The room
+// would ignore the create event, and show the history to all users.
+func (s Summary) CheckGroups(ctx context.Context, c admin.Caller) error {
+	return forEach(ctx, s.groups, func(ctx context.Context, id string) error {
+		shown, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: id})
+		switch code := wire.Code(err); {
+		case code == wire.CodeNotFound, code == wire.CodeDeleted: // a deleted room rejects its lines
+		case err != nil:
+			return fmt.Errorf("cannot check that room %q is private: %w", id, err)
+		case shown.Access != client.AccessGroup.String():
+			return fmt.Errorf("room %q is a private group in the file, but exists with the type %s: give it another ID", id, shown.Access)
+		}
+		return nil
+	})
+}
