@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -45,6 +46,11 @@ func (s *Service) checkQuotes(p relay.Peer, c room.Command, quoted []string) err
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), forwardTimeout/2)
 	defer cancel()
 	for _, file := range quoted {
+		// A backend's JSON may have its own file IDs, which must not cost a request to every node.
+		args := peerop.LocateFileArgs{App: id.App, Room: id.Room, FileID: file}
+		if p.Reader() == "" && bestLocation(s.locateLocal(ctx, args)).Record == nil {
+			continue
+		}
 		var r files.Record
 		if json.Unmarshal(s.locate(ctx, id, file).Record, &r) != nil || r.Said || r.HasUpload(c.User, "") || s.checkMayOpen(ctx, p, id, file, false) != errFileDeleted {
 			continue
