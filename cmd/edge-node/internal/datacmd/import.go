@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -117,6 +118,8 @@ func (a *app) importFile(ctx context.Context, o *importOptions, path string) (er
 		if _, err := connect(); err != nil {
 			return false, err
 		}
+		ctx, cancel := context.WithTimeout(ctx, importer.LookupTimeout)
+		defer cancel()
 		_, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: room})
 		return wire.Code(err) != wire.CodeNotFound, nil // after another error, the room itself decides
 	}
@@ -143,7 +146,11 @@ func (a *app) importEvents(ctx context.Context, o *importOptions, src *importer.
 	if err != nil {
 		return err
 	}
-	if err := summary.CheckGroups(ctx, c); err != nil {
+	var checked atomic.Value
+	checked.Store(0.0)
+	stop := a.ShowProgress("import", func() (string, float64) { return "checking rooms", checked.Load().(float64) })
+	err = summary.CheckGroups(ctx, c, func(share float64) { checked.Store(share) })
+	if stop(); err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
 	}
 	return a.sendImport(ctx, c, src, opts)

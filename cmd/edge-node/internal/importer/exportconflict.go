@@ -20,6 +20,8 @@ type claim func(ctx context.Context, create client.Message, micros int64) (taken
 // Check returns the ErrConflict that Send would return, and changes nothing.
 func (x *Export) Check(ctx context.Context, c *client.Client) error {
 	return x.checkConflicts(ctx, func(ctx context.Context, create client.Message, _ int64) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
+		defer cancel()
 		page, err := c.History(ctx, create.Room, 0, 1, client.Linearizable())
 		switch code := wire.Code(err); {
 		case code == wire.CodeNotFound:

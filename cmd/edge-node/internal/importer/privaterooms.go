@@ -3,11 +3,16 @@ package importer
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/wire"
 )
+
+// LookupTimeout limits the check of one room, which a client would retry for as long as it is unavailable.
+const LookupTimeout = time.Minute
 
 // createsGroup reports whether an event creates a private room.
 func (e *event) createsGroup() bool {
@@ -16,8 +21,12 @@ func (e *event) createsGroup() bool {
 
 // CheckGroups fails if a room that the file creates as a group exists with another type. The room
 // would ignore the create event, and show the history to all users.
-func (s Summary) CheckGroups(ctx context.Context, c admin.Caller) error {
+func (s Summary) CheckGroups(ctx context.Context, c admin.Caller, progress func(share float64)) error {
+	var started atomic.Int64
 	return forEach(ctx, s.groups, func(ctx context.Context, id string) error {
+		progress(float64(started.Add(1)) / float64(len(s.groups)))
+		ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
+		defer cancel()
 		shown, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: id})
 		switch code := wire.Code(err); {
 		case code == wire.CodeNotFound, code == wire.CodeDeleted: // a deleted room rejects its lines
