@@ -26,13 +26,14 @@ done
 step_test-changed() { echo ran test-changed.; echo affected: $(affected_packages); }
 `
 
-// scratchModule is a module in which the server imports relay, and relay imports room. Only the
-// tests of load import the server's edge.
+// scratchModule is a module in which the server imports edge and relay, and relay imports room.
+// Only the tests of load import edge.
 var scratchModule = map[string]string{
 	".gitignore":            "bin\n",
 	".ci/full":              fakeSteps,
 	"go.mod":                "module example.org/m\n\ngo 1.26\n",
-	"cmd/edge-node/main.go": "package main\nimport (_ \"example.org/m/relay\"; _ \"example.org/m/edge\")\n",
+	"cmd/edge-node/main.go": "package main\nimport _ \"example.org/m\"\n",
+	"a.go":                  "package m\nimport (_ \"example.org/m/relay\"; _ \"example.org/m/edge\")\n",
 	"relay/a.go":            "package relay\nimport _ \"example.org/m/room\"\n",
 	"room/a.go":             "package room\nimport _ \"embed\"\n//go:embed data/table\nvar table string\n",
 	"room/data/table":       "",
@@ -146,16 +147,16 @@ func TestCIFindsAffectedPackages(t *testing.T) {
 	t.Parallel()
 	run := scratchRepository(t)
 	for _, c := range []struct{ name, script, affected, ran, leftOut string }{
-		{"source", "echo >>room/a.go; .ci/run --changed", "./cmd/edge-node ./relay ./room", "format lint-changed", "test e2e kotlin dart"},
-		{"committed", "commit; .ci/run --changed", "./cmd/edge-node ./relay ./room", "", ""},
+		{"source", "echo >>room/a.go; .ci/run --changed", ". ./cmd/edge-node ./relay ./room", "format lint-changed", "test e2e kotlin dart"},
+		{"committed", "commit; .ci/run --changed", ". ./cmd/edge-node ./relay ./room", "", ""},
 		{"a test", "echo >>room/a_test.go; commit; .ci/run --changed", "./room", "", ""},
-		{"imported by a test", "echo package edge >edge/b.go; .ci/run --changed", "./cmd/edge-node ./edge ./load", "", ""},
-		{"a deleted file", "commit; git rm -q edge/b.go; commit; .ci/run --changed", "./cmd/edge-node ./edge ./load", "", ""},
-		{"an embedded file", "echo >room/data/table; commit; .ci/run --changed", "./cmd/edge-node ./relay ./room", "", ""},
+		{"imported by a test", "echo package edge >edge/b.go; .ci/run --changed", ". ./cmd/edge-node ./edge ./load", "", ""},
+		{"a deleted file", "commit; git rm -q edge/b.go; commit; .ci/run --changed", ". ./cmd/edge-node ./edge ./load", "", ""},
+		{"an embedded file", "echo >room/data/table; commit; .ci/run --changed", ". ./cmd/edge-node ./relay ./room", "", ""},
 		{"read by a test", "echo >docs/load.md; commit; .ci/run --changed", "./load", "", ""},
-		{"two commits", ".ci/run --changed HEAD~2", "./cmd/edge-node ./load ./relay ./room", "", ""},
+		{"two commits", ".ci/run --changed HEAD~2", ". ./cmd/edge-node ./load ./relay ./room", "", ""},
 		{"an SDK", "echo >sdk/dart/a; commit; .ci/run --changed", "", "dart", "swift"},
-		{"a dependency", "echo >>go.mod; commit; .ci/run --changed", "./cmd/edge-node ./edge ./load ./relay ./room", "modules", ""},
+		{"a dependency", "echo >>go.mod; commit; .ci/run --changed", ". ./cmd/edge-node ./edge ./load ./relay ./room", "modules", ""},
 	} {
 		out, err := run("rm -rf bin/cache; " + c.script)
 		_, rest, found := strings.Cut(out, "affected:")
