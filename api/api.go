@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -61,8 +62,28 @@ type service struct{}
 // New returns a handler of all calls, and of GET /openapi.json. What else it is asked for it refuses as it
 // refuses calls. enter finds out whose a token is.
 func New(enter func(token string) (Caller, error)) http.Handler {
+	admitted := admit(callHandlers(), enter, connect.NewErrorWriter(handlerOptions()...))
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /openapi.json", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(apiv1.OpenAPI)
+	})
+	for _, path := range paths() {
+		mux.Handle("POST "+path, admitted)
+	}
+	mux.HandleFunc("/", noCall)
+	return mux
+}
+
+func handlerOptions() []connect.HandlerOption {
+	return []connect.HandlerOption{connect.WithCodec(strictJSON("json")), connect.WithCodec(strictJSON("json; charset=utf-8")), connect.WithReadMaxBytes(RequestBytes), connect.WithInterceptors(connect.UnaryInterceptorFunc(bounded))}
+}
+
+// callHandlers returns the handlers of all calls. They take milliseconds to build and keep no state, so
+// a process shares them.
+var callHandlers = sync.OnceValue(func() http.Handler {
 	var s service
-	options := []connect.HandlerOption{connect.WithCodec(strictJSON("json")), connect.WithCodec(strictJSON("json; charset=utf-8")), connect.WithReadMaxBytes(RequestBytes), connect.WithInterceptors(connect.UnaryInterceptorFunc(bounded))}
+	options := handlerOptions()
 	calls := http.NewServeMux()
 	calls.Handle(apiv1.NewRoomServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMemberServiceHandler(s, options...))
@@ -95,19 +116,8 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls.Handle(apiv1.NewForecastServiceHandler(s, options...))
 	calls.Handle(apiv1.NewNodeServiceHandler(s, options...))
 	calls.Handle(apiv1.NewGroupServiceHandler(s, options...))
-	admitted := admit(calls, enter, connect.NewErrorWriter(options...))
-
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /openapi.json", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(apiv1.OpenAPI)
-	})
-	for _, path := range paths() {
-		mux.Handle("POST "+path, admitted)
-	}
-	mux.HandleFunc("/", noCall)
-	return mux
-}
+	return calls
+})
 
 // paths are those of all calls.
 func paths() (all []string) {
