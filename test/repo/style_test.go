@@ -125,12 +125,15 @@ func (c *tidy) file(name string, src []byte) {
 	code := path.Ext(name) == ".go" || path.Ext(name) == ".proto" || path.Ext(name) == ".sh" || strings.HasPrefix(name, ".ci/")
 	code = code && !strings.HasSuffix(name, ".connect.go") // generated: its default handlers contain one of the words
 	n := 0
+	// The regular expressions are slow, so they see only the files that can match.
+	mayNameMachine := containsAny(src, "/wor"+"k/", "/hom"+"e/", "/roo"+"t/", "/tm"+"p/", "/Use"+"rs/")
+	mayBeOpen := code && containsAny(bytes.ToLower(src), "to"+"do", "fix"+"me", "xx"+"x", "imple"+"mented")
 	for line := range bytes.Lines(src) {
 		n++
-		if machine.Match(line) {
+		if mayNameMachine && machine.Match(line) {
 			c.add(fmt.Sprintf("%s:%d", name, n), "a path of one machine")
 		}
-		if code && leftOpen.Match(line) {
+		if mayBeOpen && leftOpen.Match(line) {
 			c.add(fmt.Sprintf("%s:%d", name, n), "left open")
 		}
 	}
@@ -148,6 +151,10 @@ func (c *tidy) file(name string, src []byte) {
 	}
 	c.size(name, n, fileLines)
 	c.goFile(name, set, f)
+}
+
+func containsAny(src []byte, words ...string) bool {
+	return slices.ContainsFunc(words, func(w string) bool { return bytes.Contains(src, []byte(w)) })
 }
 
 // size holds a file or function to max lines or to its row of the ratchet.
