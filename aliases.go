@@ -2,6 +2,7 @@ package starling
 
 import (
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/adminsocket"
 	"github.com/starling-im/starling/internal/configerr"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/tracing"
@@ -20,7 +21,7 @@ type (
 	// ConfigError names an invalid configuration field and the problem with it.
 	ConfigError = configerr.Error
 	// Local is the answer to GET /v1/local on the admin socket.
-	Local = httpserver.Local
+	Local = adminsocket.Local
 	// NewRegion is the body of PUT /v1/region on the admin socket.
 	NewRegion = pki.NewRegion
 	// Recovered is an event that only a lost replica had: one line of a file in RecoveredFolder.
@@ -35,7 +36,7 @@ type (
 
 // Files and folders in a node's data folder.
 const (
-	AdminSocket     = httpserver.AdminSocket   // whoever can open it has full control of the cluster
+	AdminSocket     = adminsocket.File         // whoever can open it has full control of the cluster
 	DirectoryFile   = dirsync.File             // the copy of the directory
 	LeftFile        = drain.LeftFile           // marks a decommissioned node
 	RecoveredFolder = recovery.RecoveredFolder // events that only a lost replica had

@@ -50,7 +50,7 @@ var layers = map[int][]string{
 	},
 	layerFormat: {
 		"api/v1", "blob", "identity", "wire",
-		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
+		"internal/adminsocket", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
 		"internal/core/dirsync/delta", "internal/core/space/budget",

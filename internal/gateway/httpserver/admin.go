@@ -8,26 +8,8 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/adminsocket"
 )
-
-// AdminSocket is the name of the socket in a node's data folder through which commands
-// on the same machine reach it. Access to it grants full control of the cluster.
-const AdminSocket = "admin.sock"
-
-// Local is the response to GET /v1/local on the admin socket: the cluster's addresses,
-// the authority to trust, and the keys with which to sign tokens.
-type Local struct {
-	Cluster    string           `json:"cluster"`
-	Node       string           `json:"node"`
-	ServerName string           `json:"server_name"`
-	CA         string           `json:"ca"` // PEM
-	Nodes      []directory.Node `json:"nodes"`
-	Apps       []directory.App  `json:"apps"`
-	// ClientAddr is the host:port that this node advertises to clients.
-	ClientAddr string `json:"client_addr,omitempty"`
-	// Listen is the host:port that this node is bound to. It can differ from its address in Nodes.
-	Listen string `json:"listen,omitempty"`
-}
 
 // serveAdmin serves the admin socket until ctx ends. Every route except /healthz is
 // authorized and audited.
@@ -57,7 +39,7 @@ func (s *Server) serveLocal(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "the node has not loaded the directory yet", http.StatusServiceUnavailable)
 		return
 	}
-	local := Local{
+	local := adminsocket.Local{
 		Cluster: s.cfg.ClusterName, Node: c.Node, ServerName: identity.ServerName(s.cfg.ClusterName),
 		CA:   string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.cfg.RootCertificate().Raw})),
 		Apps: state.Apps(), ClientAddr: s.cfg.ClientAddrs()[0],

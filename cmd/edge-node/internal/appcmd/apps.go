@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
@@ -110,7 +109,7 @@ func (a *app) rules(ctx context.Context, q *wire.Query) error {
 	if err != nil {
 		return err
 	}
-	return cli.ShowTable(a.App, answer, "PATTERN HOMES SURVIVES", func(r starling.RuleInfo) []any {
+	return cli.ShowTable(a.App, answer, "PATTERN HOMES SURVIVES", func(r admin.RuleInfo) []any {
 		pattern := r.Pattern
 		if pattern == "" {
 			pattern = "(all others)"

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
@@ -79,7 +78,7 @@ them, 0 restores the default; see docs/guide/usage.md.`,
 			if users {
 				return cli.ShowTable(a.App, answer, "APP STREAMS UPLOAD_B/DAY TOKENS/DAY FN_S/DAY SEARCHES/DAY INVITATIONS/DAY", userLimitsRow)
 			}
-			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE TOKENS/DAY FN_CALLS/DAY FN_STEPS/DAY FN_MIB_S/DAY", func(i starling.AppInfo) []any {
+			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE TOKENS/DAY FN_CALLS/DAY FN_STEPS/DAY FN_MIB_S/DAY", func(i admin.AppInfo) []any {
 				return []any{i.App, orAny(i.Quota.Connections), orAny(i.Quota.Sends), orAny(i.Quota.Egress), orAny(i.Quota.Stored), orAny(i.Quota.Files), orAny(i.Quota.FileSize), orAny(i.Quota.Tokens),
 					orAny(i.Quota.FunctionCalls), orAny(i.Quota.FunctionSteps), orAny(i.Quota.FunctionMemory)}
 			})
@@ -99,7 +98,7 @@ func orAny(quota uint64) any {
 	return quota
 }
 
-func userLimitsRow(i starling.AppInfo) []any {
+func userLimitsRow(i admin.AppInfo) []any {
 	row, q := []any{i.App}, i.Quota
 	for _, limit := range []uint64{q.UserStreams, q.UserUploadBytes, q.UserTokens, q.UserFunctionSeconds, q.UserSearches, q.UserInvitations} {
 		if limit == 0 {

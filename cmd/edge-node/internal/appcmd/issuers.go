@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
@@ -110,7 +109,7 @@ func (a *app) issuers(ctx context.Context, q *wire.Query) error {
 	if err != nil {
 		return err
 	}
-	return cli.ShowTable(a.App, answer, "ISSUER KEYSET AUDIENCES FETCHED", func(i starling.IssuerInfo) []any {
+	return cli.ShowTable(a.App, answer, "ISSUER KEYSET AUDIENCES FETCHED", func(i admin.IssuerInfo) []any {
 		fetched := "not yet"
 		if i.FetchedMs > 0 {
 			fetched = cli.FormatAgo(time.Since(time.UnixMilli(i.FetchedMs))) + " ago"

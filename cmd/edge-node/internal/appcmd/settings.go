@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
@@ -224,7 +223,7 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS RESERVED", func(i starling.AppInfo) []any {
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS RESERVED", func(i admin.AppInfo) []any {
 		if i.Restoring != "" {
 			a.Warn("the restore of backup " + cli.Printable(i.Restoring) + " is unfinished: the app's bots, functions and scheduled messages wait")
 		}
@@ -302,7 +301,7 @@ func (a *app) keys(ctx context.Context, q *wire.Query) error {
 	if left, err := admin.DeleteAppKey.Decode(answer); q.What == admin.DeleteAppKey.Name && err == nil && len(left) == 0 {
 		fmt.Fprintln(a.Stderr, `edge-node: that was the app's last key; no backend can sign tokens until you run "edge-node apps keys create"`)
 	}
-	return cli.ShowTable(a.App, answer, "KEY SCOPES SECRET", func(k starling.KeyInfo) []any {
+	return cli.ShowTable(a.App, answer, "KEY SCOPES SECRET", func(k admin.KeyInfo) []any {
 		secret := k.Secret
 		if secret == "" {
 			secret = "(not shown again)"

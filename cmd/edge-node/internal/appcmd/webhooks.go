@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/directory"
@@ -269,7 +268,7 @@ func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room
 
 // webhooks sends a query that returns an app's hooks, and prints those with a URL.
 func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
-	return a.hooks(ctx, "NAME URL EVENTS WAITING", func(h starling.HookInfo) []any {
+	return a.hooks(ctx, "NAME URL EVENTS WAITING", func(h admin.HookInfo) []any {
 		if h.URL == "" {
 			return nil
 		}
@@ -289,12 +288,12 @@ func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
 }
 
 // hooks sends a query that returns an app's hooks, and prints those for which row is not nil.
-func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookInfo) []any, q *wire.Query) error {
+func (a *app) hooks(ctx context.Context, columns string, row func(admin.HookInfo) []any, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {
 		return err
 	}
-	var all, shown []starling.HookInfo
+	var all, shown []admin.HookInfo
 	if err := json.Unmarshal(answer, &all); err != nil {
 		return fmt.Errorf("invalid response from node: %w", err)
 	}
@@ -304,7 +303,7 @@ func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookI
 		}
 	}
 	if a.JSON {
-		return json.NewEncoder(a.Stdout).Encode(append([]starling.HookInfo{}, shown...))
+		return json.NewEncoder(a.Stdout).Encode(append([]admin.HookInfo{}, shown...))
 	}
 	return cli.PrintTable(a.App, shown, columns, row)
 }

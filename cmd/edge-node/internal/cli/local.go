@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/adminsocket"
 )
 
 // LocalTimeout limits the wait for a local node's admin socket.
@@ -42,7 +42,7 @@ func loadLocalContext(dir string) (*home.Context, error) {
 // AdminClient returns an HTTP client for the admin socket in dir. It ignores the host in URLs.
 // The timeout applies to each request; 0 means none.
 func AdminClient(dir string, within time.Duration) *http.Client {
-	path := filepath.Join(dir, starling.AdminSocket)
+	path := filepath.Join(dir, adminsocket.File)
 	return &http.Client{Timeout: within, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", path)
@@ -58,7 +58,7 @@ func NoNodeError(dir string, err error) error {
 // errNotReady means that the node has not loaded the directory yet.
 var errNotReady = errors.New("the node is starting")
 
-func askLocal(c *http.Client) (l starling.Local, err error) {
+func askLocal(c *http.Client) (l adminsocket.Local, err error) {
 	answer, err := c.Get("http://node/v1/local")
 	if err != nil {
 		return l, err
@@ -71,7 +71,7 @@ func askLocal(c *http.Client) (l starling.Local, err error) {
 }
 
 // localContext converts a node's description of its cluster to a context.
-func localContext(dir string, l starling.Local) *home.Context {
+func localContext(dir string, l adminsocket.Local) *home.Context {
 	mesh := &home.Context{Format: home.Format, Name: dir, Cluster: l.Cluster, CA: l.CA, ServerName: l.ServerName, ClientAddr: l.ClientAddr, Keys: map[string]home.Key{}}
 	for _, n := range l.Nodes {
 		node := home.Node{ID: n.ID, Region: n.Region, Addr: n.Addr}

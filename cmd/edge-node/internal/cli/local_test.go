@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/adminsocket"
 )
 
 func TestLocalNodeIsDialedWhereItListens(t *testing.T) {
@@ -22,7 +22,7 @@ func TestLocalNodeIsDialedWhereItListens(t *testing.T) {
 		{"10.0.0.1:7500", "", []string{"10.0.0.1:7500", own, other}},
 		{"10.0.0.1:7500", "iad", []string{other, "10.0.0.1:7500", own}},
 	} {
-		mesh := localContext("dir", starling.Local{Node: "fra-1", Nodes: nodes, Listen: tt.listen})
+		mesh := localContext("dir", adminsocket.Local{Node: "fra-1", Nodes: nodes, Listen: tt.listen})
 		if got, err := mesh.AllAddrs(tt.region, 0); err != nil || !slices.Equal(got, tt.want) {
 			t.Errorf("listen %q, region %q: addresses = %q, %v; want %q", tt.listen, tt.region, got, err, tt.want)
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // ClassFlags hold the placement policy of groups or of a rule.
@@ -48,7 +48,7 @@ func PolicyText(survive string, allow, forbid []string) string {
 	return survive
 }
 
-func (a *App) ShowGroup(p starling.GroupPlan) {
+func (a *App) ShowGroup(p admin.GroupPlan) {
 	list := func(nodes []string) string {
 		if len(nodes) == 0 {
 			return "none"

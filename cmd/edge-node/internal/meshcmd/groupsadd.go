@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
@@ -45,7 +44,7 @@ store only rooms whose rule has exactly that policy; see "edge-node apps rules p
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "GROUP REGION SURVIVES VOTERS", func(g starling.AddedInfo) []any {
+			return cli.ShowTable(a.App, answer, "GROUP REGION SURVIVES VOTERS", func(g admin.AddedInfo) []any {
 				if g.UnderReplicated != "" {
 					fmt.Fprintf(a.Stderr, "edge-node: group %d is under-replicated: %s\n", g.ID, g.UnderReplicated)
 				}

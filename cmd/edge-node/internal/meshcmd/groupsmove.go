@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
@@ -87,7 +86,7 @@ func (a *app) showPlan(answer []byte) error {
 		_, err := fmt.Fprintf(a.Stdout, "%s\n", answer)
 		return err
 	}
-	var p starling.GroupPlan
+	var p admin.GroupPlan
 	if err := json.Unmarshal(answer, &p); err != nil {
 		return fmt.Errorf("invalid group plan from node: %w", err)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
@@ -71,7 +70,7 @@ resend the messages that you need.`,
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "NODE GROUP ROOMS MESSAGES FILE", func(r starling.RecoveredInfo) []any {
+			return cli.ShowTable(a.App, answer, "NODE GROUP ROOMS MESSAGES FILE", func(r admin.RecoveredInfo) []any {
 				return []any{r.Node, r.Group, r.Rooms, r.Events, r.File}
 			})
 		},
@@ -92,7 +91,7 @@ func (a *app) showRecovery(answer []byte) error {
 		_, err := fmt.Fprintf(a.Stdout, "%s\n", answer)
 		return err
 	}
-	var i starling.RecoverInfo
+	var i admin.RecoverInfo
 	if err := json.Unmarshal(answer, &i); err != nil {
 		return fmt.Errorf("invalid recovery plan from node: %w", err)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
@@ -77,7 +76,7 @@ func (r *replacement) run(ctx context.Context) error {
 			q = admin.ReplaceReplica.Query(admin.ReplaceReplicaArgs{Group: cli.GroupArg(r.group), Old: r.old, New: r.new})
 		}
 		answer, err := r.app.Query(ctx, q)
-		var p starling.GroupPlan
+		var p admin.GroupPlan
 		if err == nil {
 			err = json.Unmarshal(answer, &p)
 		}
@@ -101,7 +100,7 @@ func (r *replacement) run(ctx context.Context) error {
 
 // observe prints new progress from the group's plan. It returns an error if the leader that had
 // the request has dropped it. A leader that was re-elected counts as a new leader.
-func (r *replacement) observe(p starling.GroupPlan) error {
+func (r *replacement) observe(p admin.GroupPlan) error {
 	has := slices.Equal(p.Replace, []string{r.old, r.new})
 	switch {
 	case p.Leader == "": // unknown until a leader is elected
@@ -121,7 +120,7 @@ func (r *replacement) observe(p starling.GroupPlan) error {
 
 // describe returns the replacement's stage and its description. It omits the plan's reasons,
 // which may concern other replicas.
-func (r *replacement) describe(p starling.GroupPlan) (stage int, text string) {
+func (r *replacement) describe(p admin.GroupPlan) (stage int, text string) {
 	votes := slices.Contains(p.Voters, r.new)
 	switch {
 	case !votes && !slices.Contains(p.Learners, r.new):

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
 )
@@ -17,13 +17,13 @@ import (
 func TestReplacementIsTold(t *testing.T) {
 	var said bytes.Buffer
 	r := &replacement{app: &app{&cli.App{Stderr: &said}}, group: "3", old: "b", new: "d"}
-	plan := func(leader, voters, learners string, order ...string) starling.GroupPlan {
-		return starling.GroupPlan{Group: 3, Leader: leader, Voters: strings.Fields(voters), Learners: strings.Fields(learners), Replace: order, Why: "for the reader of explain"}
+	plan := func(leader, voters, learners string, order ...string) admin.GroupPlan {
+		return admin.GroupPlan{Group: 3, Leader: leader, Voters: strings.Fields(voters), Learners: strings.Fields(learners), Replace: order, Why: "for the reader of explain"}
 	}
 	paused, failed := plan("a", "a b c", "", "b", "d"), plan("a", "a b c", "d", "b", "d")
 	paused.Paused, failed.Failed = true, "it is full"
 	for _, tt := range []struct {
-		plan   starling.GroupPlan
+		plan   admin.GroupPlan
 		leader string // that is known to have the order
 		says   string
 	}{

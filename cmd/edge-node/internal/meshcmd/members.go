@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
@@ -114,9 +113,9 @@ func changesOf(was, now []admin.MemberInfo, at time.Time) (changes []memberChang
 		}
 	}
 	for _, m := range was {
-		if _, ok := find(now, m.ID); !ok && m.State != starling.StageLeft {
+		if _, ok := find(now, m.ID); !ok && m.State != admin.StageLeft {
 			gone := m
-			gone.State, gone.RTT = starling.StageLeft, 0
+			gone.State, gone.RTT = admin.StageLeft, 0
 			changes = append(changes, memberChange{at, gone, m.State})
 		}
 	}

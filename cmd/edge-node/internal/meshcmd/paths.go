@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
@@ -28,7 +27,7 @@ means unknown.`,
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "FROM TO MEASURED MIN JITTER ESTIMATE TABLE", func(t starling.TripInfo) []any {
+			return cli.ShowTable(a.App, answer, "FROM TO MEASURED MIN JITTER ESTIMATE TABLE", func(t admin.TripInfo) []any {
 				return []any{t.From, t.To, cli.FormatMillis(t.Measured), cli.FormatMillis(t.Min), cli.FormatMillis(t.Jitter), cli.FormatMillis(t.Estimate), cli.FormatMillis(t.Table)}
 			})
 		},
@@ -72,7 +71,7 @@ func (a *app) showPath(answer []byte) error {
 		_, err := a.Stdout.Write(append(answer, '\n'))
 		return err
 	}
-	var p starling.PathInfo
+	var p admin.PathInfo
 	if err := json.Unmarshal(answer, &p); err != nil {
 		return fmt.Errorf("invalid path from node: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
@@ -29,7 +28,7 @@ disconnected site, query a node there with --data or --context. Each node report
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "NODE APP ROOM MESSAGES REFUSED WAITING", func(p starling.PendingInfo) []any {
+			return cli.ShowTable(a.App, answer, "NODE APP ROOM MESSAGES REFUSED WAITING", func(p admin.PendingInfo) []any {
 				return []any{p.Node, cli.Printable(p.App), cli.Printable(p.Room), p.Sends, p.Refused, time.Since(time.UnixMilli(p.Since)).Round(time.Second)}
 			})
 		},

@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
@@ -318,7 +317,7 @@ func (a *app) clocks(ctx context.Context, mesh *home.Context) <-chan []trace.Clo
 }
 
 // hopsOf queries all nodes for a trace's hops until the result is stable.
-func (a *app) hopsOf(ctx context.Context, id string) (hops []starling.TraceHop, err error) {
+func (a *app) hopsOf(ctx context.Context, id string) (hops []admin.TraceHop, err error) {
 	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		var before []byte
 		for range traceAsks {

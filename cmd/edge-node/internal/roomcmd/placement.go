@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
@@ -70,7 +69,7 @@ func (a *app) roomQueryCommand(cmd *cobra.Command, query func(admin.RoomHomeArgs
 }
 
 func (a *app) showAdvice(answer []byte, app string) error {
-	var i starling.AdviceInfo
+	var i admin.AdviceInfo
 	if err := json.Unmarshal(answer, &i); err != nil {
 		return fmt.Errorf("invalid placement advice from node: %w", err)
 	}
@@ -126,7 +125,7 @@ func shellQuote(word string) string {
 }
 
 func (a *app) showRoom(answer []byte, _ string) error {
-	var p starling.RoomPlan
+	var p admin.RoomPlan
 	if err := json.Unmarshal(answer, &p); err != nil {
 		return fmt.Errorf("invalid room plan from node: %w", err)
 	}

@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/tracing"
 )
 
 // A Collector is an OpenTelemetry collector. With only Addr set, it receives every trace as JSON over HTTP.
@@ -45,7 +46,7 @@ func (c Collector) resourceOf(node, region string) (r otlpResource) {
 // Take exports what a node did. The span of a message is that of the node which took it from its client,
 // until the ack; those of all other nodes are below it, and find it by its id, which follows from
 // the message. Users are not named.
-func (c Collector) Take(ctx context.Context, traced []starling.Traced) error {
+func (c Collector) Take(ctx context.Context, traced []tracing.Traced) error {
 	var spans []otlpSpan
 	node, region := "", ""
 	for _, t := range traced {
@@ -54,7 +55,7 @@ func (c Collector) Take(ctx context.Context, traced []starling.Traced) error {
 		}
 		acked := map[string]int64{}
 		for _, h := range t.Hops {
-			if h.What == starling.HopAck || h.What == starling.HopKeep {
+			if h.What == admin.HopAck || h.What == admin.HopKeep {
 				acked[h.Message] = h.Arrived
 			}
 		}
@@ -65,7 +66,7 @@ func (c Collector) Take(ctx context.Context, traced []starling.Traced) error {
 				TraceID: t.Trace, SpanID: spanID(t.Trace, h.Message, h.Node, h.What, h.To, h.User, nanos(h.Arrived)), Parent: whole, Name: h.What, Kind: otlpInternal,
 				Start: nanos(h.Arrived), End: nanos(max(h.Arrived, h.Left)), Attributes: attributes("app", h.App, "room", h.Room, "from", h.From, "to", h.To),
 			}
-			if h.What == starling.HopEdge {
+			if h.What == admin.HopEdge {
 				span.SpanID, span.Parent, span.Name, span.End = whole, "", "message", nanos(max(h.Arrived, h.Left, acked[h.Message]))
 			}
 			spans = append(spans, span)

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // Draw writes the tree, a line per step.
@@ -92,22 +92,22 @@ func (s *Step) String() string {
 		return fmt.Sprintf("%s → %s in %s", s.From, s.To, s.Region)
 	case Raft:
 		return fmt.Sprintf("%s → %s in %s, by Raft", s.From, s.To, s.Region)
-	case starling.HopAck:
+	case admin.HopAck:
 		if s.To == "" {
 			return "ack: to the sender"
 		}
 		return fmt.Sprintf("ack: %s → %s in %s", s.From, s.To, s.Region)
-	case starling.HopEdge:
+	case admin.HopEdge:
 		text = s.Node + " receives the message and finds the leader"
 	case Queue:
 		text = s.Node + " (leader) queues the message"
 	case Quorum:
 		text = "a quorum writes the message to disk"
-	case starling.HopApply:
+	case admin.HopApply:
 		text = s.Node + " applies the message"
-	case starling.HopRelay:
+	case admin.HopRelay:
 		text = s.Node + " relays the message"
-	case starling.HopWrite:
+	case admin.HopWrite:
 		to := s.To
 		if to == "" {
 			to = "the client"

@@ -15,7 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/tracing"
 )
 
 // variables parses "NAME=value ...". A name that starts with "_" belongs to the OTLP exporter.
@@ -67,7 +68,7 @@ func TestCollectorOf(t *testing.T) {
 	}
 }
 
-var oneTrace = []starling.Traced{{Trace: "0102030405060708090a0b0c0d0e0f10", Hops: []starling.TraceHop{
+var oneTrace = []tracing.Traced{{Trace: "0102030405060708090a0b0c0d0e0f10", Hops: []admin.TraceHop{
 	{Node: "fra-1", Region: "fra", What: "apply", Message: "m", Room: "lobby", Arrived: start, Left: start + 5},
 }}}
 

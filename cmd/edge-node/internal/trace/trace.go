@@ -8,21 +8,21 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // Message is all that is known of a traced message. Times are in Unix microseconds.
 type Message struct {
-	Trace   string              `json:"trace"` // 32 hex digits
-	Room    string              `json:"room"`
-	ID      string              `json:"message"` // its client_msg_id
-	Seq     uint64              `json:"seq"`
-	User    string              `json:"user"` // who sent it, and follows it
-	Sent    int64               `json:"sent_us"`
-	Acked   int64               `json:"acked_us"`
-	Clients []Client            `json:"clients"`
-	Clocks  []Clock             `json:"clocks"`
-	Hops    []starling.TraceHop `json:"hops"`
+	Trace   string           `json:"trace"` // 32 hex digits
+	Room    string           `json:"room"`
+	ID      string           `json:"message"` // its client_msg_id
+	Seq     uint64           `json:"seq"`
+	User    string           `json:"user"` // who sent it, and follows it
+	Sent    int64            `json:"sent_us"`
+	Acked   int64            `json:"acked_us"`
+	Clients []Client         `json:"clients"`
+	Clocks  []Clock          `json:"clocks"`
+	Hops    []admin.TraceHop `json:"hops"`
 }
 
 // Client is one that follows the room at a node.
@@ -75,7 +75,7 @@ type Step struct {
 // Remembered returns the messages of a trace that others have sent, from the hops that
 // nodes remember, in the order of time. Nothing is known of the sender and the clients:
 // Sent is when the first node had the message.
-func Remembered(id string, hops []starling.TraceHop, clocks []Clock) (all []*Message) {
+func Remembered(id string, hops []admin.TraceHop, clocks []Clock) (all []*Message) {
 	for _, h := range hops {
 		i := slices.IndexFunc(all, func(m *Message) bool { return m.ID == h.Message })
 		if i < 0 {
@@ -85,7 +85,7 @@ func Remembered(id string, hops []starling.TraceHop, clocks []Clock) (all []*Mes
 		m := all[i]
 		m.Hops = append(m.Hops, h)
 		m.Seq = max(m.Seq, h.Seq)
-		if h.What == starling.HopEdge {
+		if h.What == admin.HopEdge {
 			m.Room, m.User = h.Room, h.User
 		}
 	}
@@ -120,8 +120,8 @@ func ms(us int64) float64 { return float64(us) / 1000 }
 // builder puts the steps together.
 type builder struct {
 	m    *Message
-	hops []starling.TraceHop // of the message, by the sender's clock
-	done map[string]bool     // nodes whose steps are in the tree
+	hops []admin.TraceHop // of the message, by the sender's clock
+	done map[string]bool  // nodes whose steps are in the tree
 	root *Step
 }
 
@@ -135,7 +135,7 @@ func (m *Message) Tree() *Step {
 }
 
 // byOneClock returns the hops of the message by the sender's clock.
-func (m *Message) byOneClock() (hops []starling.TraceHop) {
+func (m *Message) byOneClock() (hops []admin.TraceHop) {
 	ahead := map[string]int64{}
 	for _, c := range m.Clocks {
 		if c.Off() {
@@ -166,7 +166,7 @@ func (b *builder) add(before *Step, end int64, s Step) *Step {
 }
 
 // last returns the last hop that fits; a zero one if none does.
-func (b *builder) last(fits func(starling.TraceHop) bool) (found starling.TraceHop) {
+func (b *builder) last(fits func(admin.TraceHop) bool) (found admin.TraceHop) {
 	for _, h := range b.hops {
 		if fits(h) && h.Arrived >= found.Arrived {
 			found = h
@@ -177,29 +177,29 @@ func (b *builder) last(fits func(starling.TraceHop) bool) (found starling.TraceH
 
 // isFirstArrival reports whether h is the earliest arrival of the message at its node. The node
 // delivers that copy. A replica that also subscribes upstream gets it both by Raft and by relay.
-func (b *builder) isFirstArrival(h starling.TraceHop) bool {
-	return !slices.ContainsFunc(b.hops, func(other starling.TraceHop) bool {
-		return other.Node == h.Node && other.Left < h.Left && (other.What == starling.HopApply || other.What == starling.HopRelay)
+func (b *builder) isFirstArrival(h admin.TraceHop) bool {
+	return !slices.ContainsFunc(b.hops, func(other admin.TraceHop) bool {
+		return other.Node == h.Node && other.Left < h.Left && (other.What == admin.HopApply || other.What == admin.HopRelay)
 	})
 }
 
 func (b *builder) build() {
-	applied := func(node string) starling.TraceHop {
-		return b.last(func(h starling.TraceHop) bool { return h.What == starling.HopApply && h.Node == node })
+	applied := func(node string) admin.TraceHop {
+		return b.last(func(h admin.TraceHop) bool { return h.What == admin.HopApply && h.Node == node })
 	}
 	// Of several attempts the one counts that left the leader before it was applied there.
-	led := b.last(func(h starling.TraceHop) bool {
-		return h.What == starling.HopPropose && h.Left != 0 && h.Left <= applied(h.Node).Arrived
+	led := b.last(func(h admin.TraceHop) bool {
+		return h.What == admin.HopPropose && h.Left != 0 && h.Left <= applied(h.Node).Arrived
 	})
-	edge := b.last(func(h starling.TraceHop) bool {
-		return h.What == starling.HopEdge && h.Left != 0 && (led.Node == "" || h.To == led.Node && h.Arrived <= led.Arrived)
+	edge := b.last(func(h admin.TraceHop) bool {
+		return h.What == admin.HopEdge && h.Left != 0 && (led.Node == "" || h.To == led.Node && h.Arrived <= led.Arrived)
 	})
 	at := b.root
 	if edge.Node != "" {
 		if !b.m.remembered() {
 			at = b.add(at, edge.Arrived, Step{What: Way, To: edge.Node, Region: edge.Region})
 		}
-		at = b.add(at, edge.Left, Step{What: starling.HopEdge, Node: edge.Node, Region: edge.Region})
+		at = b.add(at, edge.Left, Step{What: admin.HopEdge, Node: edge.Node, Region: edge.Region})
 	}
 	queued, committed := at, at
 	if led.Node != "" {
@@ -209,25 +209,25 @@ func (b *builder) build() {
 		queued = b.add(at, led.Left, Step{What: Queue, Node: led.Node, Region: led.Region, Queued: ms(led.Queued)})
 		home := applied(led.Node)
 		committed = b.add(queued, home.Arrived, Step{What: Quorum, Node: led.Node, Region: led.Region})
-		at = b.add(committed, home.Left, Step{What: starling.HopApply, Node: led.Node, Region: led.Region})
+		at = b.add(committed, home.Left, Step{What: admin.HopApply, Node: led.Node, Region: led.Region})
 		b.ack(at, led.Node, edge)
 		if b.isFirstArrival(home) {
 			b.from(at, home)
 		}
 	}
 	for _, h := range b.hops {
-		if h.What == starling.HopApply && !b.done[h.Node] && b.isFirstArrival(h) {
+		if h.What == admin.HopApply && !b.done[h.Node] && b.isFirstArrival(h) {
 			// The leader tells of a commit at once, and is not always the first to apply it.
 			at := committed
 			if h.Arrived < at.end {
 				at = queued
 			}
 			at = b.add(at, h.Arrived, Step{What: Raft, From: led.Node, To: h.Node, Region: h.Region})
-			b.from(b.add(at, h.Left, Step{What: starling.HopApply, Node: h.Node, Region: h.Region}), h)
+			b.from(b.add(at, h.Left, Step{What: admin.HopApply, Node: h.Node, Region: h.Region}), h)
 		}
 	}
 	for _, h := range b.hops { // by relays that nobody has a hop of
-		if h.What == starling.HopRelay && !b.done[h.Node] && b.isFirstArrival(h) {
+		if h.What == admin.HopRelay && !b.done[h.Node] && b.isFirstArrival(h) {
 			b.relay(committed, h)
 		}
 	}
@@ -238,23 +238,23 @@ func (b *builder) build() {
 	}
 }
 
-func (b *builder) ack(at *Step, leader string, edge starling.TraceHop) {
-	h := b.last(func(h starling.TraceHop) bool { return h.What == starling.HopAck && h.Node == edge.Node })
+func (b *builder) ack(at *Step, leader string, edge admin.TraceHop) {
+	h := b.last(func(h admin.TraceHop) bool { return h.What == admin.HopAck && h.Node == edge.Node })
 	if h.Node != "" && h.Node != leader {
-		at = b.add(at, h.Arrived, Step{What: starling.HopAck, From: leader, To: h.Node, Region: h.Region})
+		at = b.add(at, h.Arrived, Step{What: admin.HopAck, From: leader, To: h.Node, Region: h.Region})
 	}
-	b.add(at, b.m.Acked, Step{What: starling.HopAck, From: cmp.Or(edge.Node, leader), Region: edge.Region})
+	b.add(at, b.m.Acked, Step{What: admin.HopAck, From: cmp.Or(edge.Node, leader), Region: edge.Region})
 }
 
 // from adds what a node does with a message that it has: it writes it to nodes that
 // follow, and to clients.
-func (b *builder) from(at *Step, has starling.TraceHop) {
+func (b *builder) from(at *Step, has admin.TraceHop) {
 	b.done[has.Node] = true
 	ours := false
 	for _, h := range b.hops {
-		if h.What == starling.HopWrite && h.Node == has.Node && h.To == "" {
+		if h.What == admin.HopWrite && h.Node == has.Node && h.To == "" {
 			if b.m.remembered() {
-				b.add(at, h.Left, Step{What: starling.HopWrite, Node: h.Node, Region: h.Region, User: h.User, Queued: ms(h.Queued)})
+				b.add(at, h.Left, Step{What: admin.HopWrite, Node: h.Node, Region: h.Region, User: h.User, Queued: ms(h.Queued)})
 			} else if h.User == b.m.User && !ours {
 				ours = true
 			} else {
@@ -263,7 +263,7 @@ func (b *builder) from(at *Step, has starling.TraceHop) {
 		}
 	}
 	for _, h := range b.hops {
-		if h.What == starling.HopRelay && h.From == has.Node && !b.done[h.Node] && b.isFirstArrival(h) {
+		if h.What == admin.HopRelay && h.From == has.Node && !b.done[h.Node] && b.isFirstArrival(h) {
 			b.relay(b.write(at, has.Node, h.Node, h.Arrived), h)
 		}
 	}
@@ -278,18 +278,18 @@ func (b *builder) from(at *Step, has starling.TraceHop) {
 // peer may have it before the writer goes on.
 func (b *builder) write(at *Step, node, to string, got int64) *Step {
 	for _, h := range b.hops {
-		if h.What == starling.HopWrite && h.Node == node && h.To == to && (to != "" || h.User == b.m.User) {
-			return b.add(at, min(h.Left, got), Step{What: starling.HopWrite, Node: node, To: to, Region: h.Region, Queued: ms(h.Queued)})
+		if h.What == admin.HopWrite && h.Node == node && h.To == to && (to != "" || h.User == b.m.User) {
+			return b.add(at, min(h.Left, got), Step{What: admin.HopWrite, Node: node, To: to, Region: h.Region, Queued: ms(h.Queued)})
 		}
 	}
 	return at
 }
 
-func (b *builder) relay(at *Step, h starling.TraceHop) {
+func (b *builder) relay(at *Step, h admin.TraceHop) {
 	b.done[h.Node] = true
 	at = b.add(at, h.Arrived, Step{What: Way, From: h.From, To: h.Node, Region: h.Region})
 	if h.Left > h.Arrived {
-		at = b.add(at, h.Left, Step{What: starling.HopRelay, Node: h.Node, Region: h.Region})
+		at = b.add(at, h.Left, Step{What: admin.HopRelay, Node: h.Node, Region: h.Region})
 	}
 	b.from(at, h)
 }

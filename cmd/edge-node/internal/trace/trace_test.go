@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 const start = 1_800_000_000_000_000 // Unix µs
 
-func hop(node, what string, arrived, left int64) starling.TraceHop {
-	return starling.TraceHop{Node: node, Region: node[:3], What: what, Message: "m", Seq: 7, Arrived: start + arrived, Left: start + left}
+func hop(node, what string, arrived, left int64) admin.TraceHop {
+	return admin.TraceHop{Node: node, Region: node[:3], What: what, Message: "m", Seq: 7, Arrived: start + arrived, Left: start + left}
 }
 
-func (m *Message) with(h starling.TraceHop, edit func(*starling.TraceHop)) {
+func (m *Message) with(h admin.TraceHop, edit func(*admin.TraceHop)) {
 	if edit != nil {
 		edit(&h)
 	}
@@ -29,21 +29,21 @@ func far() *Message {
 	m := &Message{Trace: "0af7651916cd43dd8448eb211c80319c", Room: "lobby", ID: "m", Seq: 7, User: "trace", Sent: start, Acked: start + 180_600}
 	m.Clients = []Client{{"fra-1", "fra", start + 101_000}, {"iad-1", "iad", start + 142_000}, {"sin-2", "sin", start + 183_000}, {"sin-9", "sin", 0}}
 	m.Clocks = []Clock{{"fra-1", 0.2, 0.5}, {"iad-1", 1000, 2}, {"sin-1", 0, 1}}
-	to := func(node, user string) func(*starling.TraceHop) {
-		return func(h *starling.TraceHop) { h.To, h.User = node, user }
+	to := func(node, user string) func(*admin.TraceHop) {
+		return func(h *admin.TraceHop) { h.To, h.User = node, user }
 	}
-	m.with(hop("sin-1", starling.HopEdge, 100, 200), to("iad-1", "trace"))
-	m.with(hop("iad-1", starling.HopPropose, 1_001_000, -start), nil)
-	m.with(hop("sin-1", starling.HopEdge, 400, 500), to("fra-1", "trace"))
-	m.with(hop("fra-1", starling.HopPropose, 80_500, 81_000), func(h *starling.TraceHop) { h.Queued = 500 })
-	m.with(hop("fra-1", starling.HopApply, 100_000, 100_100), nil)
-	m.with(hop("fra-1", starling.HopWrite, 100_100, 100_600), func(h *starling.TraceHop) { h.To, h.Queued = "sin-2", 200 })
-	m.with(hop("fra-1", starling.HopWrite, 100_100, 101_500), to("", "trace"))
-	m.with(hop("fra-1", starling.HopWrite, 100_100, 102_500), to("", "bob"))
-	m.with(hop("iad-1", starling.HopApply, 1_141_000, 1_141_100), nil)
-	m.with(hop("sin-2", starling.HopRelay, 181_000, 181_000), func(h *starling.TraceHop) { h.From = "fra-1" })
-	m.with(hop("sin-1", starling.HopAck, 180_000, 180_000), nil)
-	m.with(hop("sin-1", starling.HopApply, 1, 1), func(h *starling.TraceHop) { h.Message = "another" })
+	m.with(hop("sin-1", admin.HopEdge, 100, 200), to("iad-1", "trace"))
+	m.with(hop("iad-1", admin.HopPropose, 1_001_000, -start), nil)
+	m.with(hop("sin-1", admin.HopEdge, 400, 500), to("fra-1", "trace"))
+	m.with(hop("fra-1", admin.HopPropose, 80_500, 81_000), func(h *admin.TraceHop) { h.Queued = 500 })
+	m.with(hop("fra-1", admin.HopApply, 100_000, 100_100), nil)
+	m.with(hop("fra-1", admin.HopWrite, 100_100, 100_600), func(h *admin.TraceHop) { h.To, h.Queued = "sin-2", 200 })
+	m.with(hop("fra-1", admin.HopWrite, 100_100, 101_500), to("", "trace"))
+	m.with(hop("fra-1", admin.HopWrite, 100_100, 102_500), to("", "bob"))
+	m.with(hop("iad-1", admin.HopApply, 1_141_000, 1_141_100), nil)
+	m.with(hop("sin-2", admin.HopRelay, 181_000, 181_000), func(h *admin.TraceHop) { h.From = "fra-1" })
+	m.with(hop("sin-1", admin.HopAck, 180_000, 180_000), nil)
+	m.with(hop("sin-1", admin.HopApply, 1, 1), func(h *admin.TraceHop) { h.Message = "another" })
 	return m
 }
 
@@ -81,20 +81,20 @@ func TestDraw(t *testing.T) {
 
 // A replica that also subscribes upstream delivers the copy that arrives first.
 func TestWritesFollowTheFirstArrival(t *testing.T) {
-	from := func(node string) func(*starling.TraceHop) { return func(h *starling.TraceHop) { h.From = node } }
+	from := func(node string) func(*admin.TraceHop) { return func(h *admin.TraceHop) { h.From = node } }
 	for name, change := range map[string]func(m *Message){
 		"relay after Raft": func(m *Message) {
-			m.with(hop("iad-1", starling.HopRelay, 1_150_000, 1_150_000), from("fra-1"))
+			m.with(hop("iad-1", admin.HopRelay, 1_150_000, 1_150_000), from("fra-1"))
 		},
 		"relay before Raft": func(m *Message) {
-			m.with(hop("sin-9", starling.HopApply, 190_000, 190_100), nil)
-			m.with(hop("sin-3", starling.HopApply, 181_000, 181_100), nil)
-			m.with(hop("sin-9", starling.HopRelay, 182_000, 182_000), from("sin-3"))
+			m.with(hop("sin-9", admin.HopApply, 190_000, 190_100), nil)
+			m.with(hop("sin-3", admin.HopApply, 181_000, 181_100), nil)
+			m.with(hop("sin-9", admin.HopRelay, 182_000, 182_000), from("sin-3"))
 			m.Clients[3].Got = start + 183_000
 		},
 		"relay to the leader": func(m *Message) {
-			m.with(hop("fra-2", starling.HopApply, 99_000, 99_100), nil)
-			m.with(hop("fra-1", starling.HopRelay, 99_500, 99_500), from("fra-2"))
+			m.with(hop("fra-2", admin.HopApply, 99_000, 99_100), nil)
+			m.with(hop("fra-1", admin.HopRelay, 99_500, 99_500), from("fra-2"))
 			m.Clients[0].Got = start + 99_900
 		},
 	} {
