@@ -17,12 +17,25 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/starling-im/starling/internal/httpproxy"
+	"github.com/starling-im/starling/internal/testkit/egress"
 )
 
 // addressRules decide which addresses hooks may call, over https and over http.
 type addressRules struct {
 	secure, plain *ssrf.Guardian
 	lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	only          *egress.Allowlist // nil except in simulated nodes
+}
+
+// rulesFor returns the address rules for networks, or nil if transport replaces them.
+func rulesFor(networks []netip.Prefix, transport http.RoundTripper) *addressRules {
+	only, simulated := transport.(*egress.Allowlist)
+	if transport != nil && !simulated {
+		return nil
+	}
+	rules := newAddressRules(networks)
+	rules.only = only
+	return rules
 }
 
 // newAddressRules allows public addresses over https, and the given networks over http too.
@@ -42,6 +55,9 @@ func newAddressRules(networks []netip.Prefix) *addressRules {
 
 // resolve returns the addresses of a host that guard allows. It fails if there are none.
 func (r *addressRules) resolve(ctx context.Context, guard *ssrf.Guardian, host string) ([]netip.Addr, error) {
+	if err := r.only.CheckLookup(host); err != nil {
+		return nil, err
+	}
 	all, err := r.lookup(ctx, "ip", host)
 	if len(all) == 0 {
 		return nil, fmt.Errorf("cannot resolve the host: %w", err)
@@ -91,8 +107,11 @@ func (c *Caller) UseProxy(proxy *url.URL) {
 // proxied returns a transport that asks the proxy for a tunnel to a checked IP address.
 // Given a name, the proxy could resolve it to an address that the rules forbid.
 func (r *addressRules) proxied(guard *ssrf.Guardian, proxy *url.URL) *http.Transport {
-	t := newTransport(guard)
+	t := r.newTransport(guard)
 	t.DialContext = func(ctx context.Context, _, addr string) (conn net.Conn, err error) {
+		if err := r.only.CheckDial(proxy.Host); err != nil {
+			return nil, err
+		}
 		ctx, cancel := context.WithTimeout(ctx, DeliverWithin) // a dial can outlive its request
 		defer cancel()
 		host, port, err := net.SplitHostPort(addr)

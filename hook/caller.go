@@ -57,17 +57,17 @@ var errResponded = errors.New("the endpoint responded")
 // A non-nil transport replaces the network and these checks, for tests. now supplies the timestamps
 // of signatures, and called is invoked with the app's name before each request.
 func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() time.Time, called func(app string)) *Caller {
-	if transport != nil {
+	rules := rulesFor(networks, transport)
+	if rules == nil {
 		return &Caller{secure: transport, plain: transport, now: now, called: called}
 	}
-	rules := newAddressRules(networks)
-	return &Caller{secure: newTransport(rules.secure), plain: newTransport(rules.plain), rules: rules, now: now, called: called}
+	return &Caller{secure: rules.newTransport(rules.secure), plain: rules.newTransport(rules.plain), rules: rules, now: now, called: called}
 }
 
-func newTransport(guard *ssrf.Guardian) *http.Transport {
+func (r *addressRules) newTransport(guard *ssrf.Guardian) *http.Transport {
 	dialer := net.Dialer{Control: guard.Safe}
 	return &http.Transport{
-		DialContext: dialer.DialContext, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeaderBytes,
+		DialContext: r.only.Guard(dialer.DialContext), ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeaderBytes,
 		MaxIdleConnsPerHost: idleConns, IdleConnTimeout: idleTimeout,
 	}
 }

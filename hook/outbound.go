@@ -29,8 +29,7 @@ const (
 // It follows only redirects that keep the method, scheme, host and port, so that credentials
 // reach no other server. A transport other than nil replaces the address rules, for tests.
 func NewOutboundClient(networks []netip.Prefix, proxy *url.URL, transport http.RoundTripper) *http.Client {
-	if transport == nil {
-		rules := newAddressRules(networks)
+	if rules := rulesFor(networks, transport); rules != nil {
 		transport = &outbound{secure: rules.outbound(rules.secure, proxy), plain: rules.outbound(rules.plain, proxy)}
 	}
 	return &http.Client{Transport: transport, CheckRedirect: checkRedirect}
@@ -45,8 +44,8 @@ func SetIdleTimeout(client *http.Client, timeout time.Duration) {
 }
 
 func (r *addressRules) outbound(guard *ssrf.Guardian, proxy *url.URL) *http.Transport {
-	t := newTransport(guard)
-	t.DialContext = (&net.Dialer{Control: guard.Safe, Timeout: CallWithin}).DialContext
+	t := r.newTransport(guard)
+	t.DialContext = r.only.Guard((&net.Dialer{Control: guard.Safe, Timeout: CallWithin}).DialContext)
 	if proxy != nil {
 		t = r.proxied(guard, proxy)
 	}

@@ -111,6 +111,8 @@ type Question struct {
 	transport *quic.Transport
 	// now, if set, replaces the system clock.
 	now time.Time
+	// noDNS is passed to the resolver.
+	noDNS bool
 }
 
 // EnrollAgain is like [Enroll], but uses this node's socket, cluster name and root. It lets a node
@@ -118,7 +120,7 @@ type Question struct {
 func (m *Mesh) EnrollAgain(ctx context.Context, addr string, request []byte) ([]byte, error) {
 	q := Question{
 		Addr: addr, Cluster: m.cfg.Cluster, Pin: identity.PinOf(m.cfg.Credentials.Root), Request: request,
-		DialTCP: m.cfg.DialTCP, Region: m.cfg.Region, transport: m.transport, now: m.cfg.Now(),
+		DialTCP: m.cfg.DialTCP, Region: m.cfg.Region, transport: m.transport, now: m.cfg.Now(), noDNS: m.resolver.noDNS,
 	}
 	if m.cfg.TCPOnly {
 		q.transport = nil
@@ -177,7 +179,7 @@ func (q Question) overUDP(ctx context.Context) (answer []byte, sent bool, err er
 		transport = &quic.Transport{Conn: q.Conn}
 		defer transport.Close()
 	}
-	to, err := (&resolver{extra: dialTimeout}).resolve(ctx, q.Addr)
+	to, err := (&resolver{extra: dialTimeout, noDNS: q.noDNS}).resolve(ctx, q.Addr)
 	if err != nil {
 		return nil, false, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/testkit/egress"
 )
 
 // Config holds a node's identity, credentials and network settings.
@@ -187,6 +188,7 @@ func New(cfg Config) (*Mesh, error) {
 	m := &Mesh{cfg: cfg, site: name.Site, log: cfg.Log, handlers: make(map[byte]Handler), seeds: slices.Clone(cfg.Seeds)}
 	m.process, m.newcomer = newProcess(cfg)
 	m.duplicates, m.linked, m.contested = map[string]Duplicate{}, processLog{}, processLog{}
+	_, m.resolver.noDNS = cfg.Conn.(egress.NoDNS)
 	if m.leaf.retry = make(chan struct{}, 1); m.site {
 		m.resolver.extra = dialTimeout
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/starling-im/starling/internal/testkit/egress"
 )
 
 const (
@@ -24,6 +26,7 @@ const (
 // for every packet.
 type resolver struct {
 	dns   net.Resolver
+	noDNS bool          // the network is simulated
 	extra time.Duration // added to resolveTimeout
 	mu    sync.Mutex
 	names map[string]resolved
@@ -79,6 +82,9 @@ func IsService(addr string) bool { return strings.HasPrefix(addr, "_") && !strin
 // host returns addr as host:port. For an SRV name it picks a random target and ignores priorities,
 // because the first target may be down, or be this node.
 func (r *resolver) host(ctx context.Context, addr string) (string, error) {
+	if r.noDNS {
+		return addr, egress.RefuseName(addr)
+	}
 	if !IsService(addr) {
 		return addr, nil
 	}

@@ -2,10 +2,14 @@ package mesh
 
 import (
 	"context"
+	"errors"
 	"net"
+	"strings"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/starling-im/starling/internal/testkit/egress"
 )
 
 // A canceled lookup is not cached as a failure.
@@ -35,6 +39,22 @@ func TestResolveService(t *testing.T) {
 	}
 	if at, err := r.resolve(t.Context(), "_starling._udp.nowhere.test"); err == nil {
 		t.Errorf("an unknown service resolved to %v", at)
+	}
+}
+
+// The resolver's dialer only records, so this test sends no query even if it fails.
+func TestResolveWithoutDNS(t *testing.T) {
+	r := &resolver{noDNS: true, dns: net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		t.Error("the resolver dialed a DNS server")
+		return nil, errors.New("recorded")
+	}}}
+	for _, name := range []string{"_starling._udp.mesh.test", "fra-1.mesh.test:5"} {
+		if _, err := r.resolve(t.Context(), name); !errors.Is(err, egress.ErrRefused) || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if host, err := r.host(t.Context(), addrA); host != addrA || err != nil {
+		t.Errorf("%s became %q, %v", addrA, host, err)
 	}
 }
 

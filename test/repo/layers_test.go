@@ -61,7 +61,7 @@ var layers = map[int][]string{
 	layerContract: {
 		"grant",
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
-		"internal/core/clock", "internal/tasks/keyed",
+		"internal/core/clock", "internal/tasks/keyed", "internal/testkit/egress",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
 		"internal/feature/retention/erasurelog",
 		"internal/feature/knowledge/doctext", "internal/feature/search/fulltext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",
