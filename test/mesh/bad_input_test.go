@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -40,9 +41,9 @@ func (w *world) rawTo(ctx context.Context, node int) (*quic.Conn, error) {
 	w.next++
 	tr := &quic.Transport{Conn: w.net.Conn(fmt.Sprintf("10.0.%d.%d:%d", node, 10+w.next%80, 9000+w.next/80))}
 	w.t.Cleanup(func() { _ = tr.Close() })
-	addr, err := net.ResolveUDPAddr("udp", w.currentAddr(w.peers[node].Addr))
+	addr, err := netip.ParseAddrPort(w.currentAddr(w.peers[node].Addr))
 	ok(w.t, err)
-	return tr.Dial(ctx, addr, &tls.Config{RootCAs: w.roots, ServerName: identity.ServerName("sim"), NextProtos: []string{mesh.ALPNClient}, MinVersion: tls.VersionTLS13},
+	return tr.Dial(ctx, net.UDPAddrFromAddrPort(addr), &tls.Config{RootCAs: w.roots, ServerName: identity.ServerName("sim"), NextProtos: []string{mesh.ALPNClient}, MinVersion: tls.VersionTLS13},
 		&quic.Config{DisablePathMTUDiscovery: true, KeepAlivePeriod: 5 * time.Second})
 }
 

@@ -147,7 +147,7 @@ func (w *world) useBucket(region string) *flakyBucket {
 	b := &flakyBucket{folder: blob.Folder(w.filesFolder("bucket"))}
 	w.before = func(n *nodeSetup) {
 		n.Config.Files, n.Config.FilesRegion = "s3://bucket", region
-		n.Config.FilesEndpoint = "http://127.0.0.1:1" // for a node that lacks the hook; see TestMain
+		n.Config.FilesEndpoint = "http://127.0.0.1:1" // never dialed, but the default is AWS
 		n.OpenBucket = func(_, _ string) (blob.Store, error) { return b, nil }
 	}
 	return b

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
+	"github.com/starling-im/starling/internal/testkit/egress"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -160,7 +161,10 @@ func TestLinkPreviewIgnoresHookNetworks(t *testing.T) {
 	defer private.Close()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
-		w.before = func(n *nodeSetup) { n.Config.HookNetworks = []string{"127.0.0.1/32"} }
+		w.before = func(n *nodeSetup) {
+			n.Config.HookNetworks = []string{"127.0.0.1/32"}
+			n.Env.Transport = egress.Allow(private.Listener) // so that only the address rules protect it
+		}
 		w.startAll()
 		w.awaitProfiles()
 		w.setProfileSetting("link_previews=yes")

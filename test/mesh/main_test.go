@@ -28,9 +28,6 @@ func TestMain(m *testing.M) {
 	if flag.Lookup("test.run").Value.String() == "" && flag.Lookup("test.skip").Value.String() == "" {
 		_ = flag.Set("test.skip", "^("+strings.Join(strings.Fields(scenarios), "|")+")$")
 	}
-	// A node that opens a real bucket by mistake must not look for this machine's credentials.
-	_ = os.Setenv("AWS_ACCESS_KEY_ID", "test")
-	_ = os.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	if underRace {
 		_ = flag.Set("test.parallel", "1")
 	} else if os.Getenv("GOGC") == "" {

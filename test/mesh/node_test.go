@@ -17,12 +17,14 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/testkit/egress"
 	"github.com/starling-im/starling/internal/testkit/oracle"
 	"github.com/starling-im/starling/internal/testkit/testhook"
 	"github.com/starling-im/starling/mesh"
@@ -39,18 +41,38 @@ type testNode struct {
 	parts testhook.Parts
 }
 
-// newTestNode returns a node that is not running yet.
+// newTestNode returns a node that is not running yet. It resolves no name, and reaches only the
+// simulated network and the mocks or servers that the test has put into env.
 func newTestNode(cfg starling.Config, env starling.Env) (*testNode, error) {
+	switch { // these two take no dialer or resolver
+	case len(cfg.ACME.Names) > 0:
+		return nil, fmt.Errorf("refused to use the ACME authority %s: %w", cfg.ACME.Authority, egress.ErrRefused)
+	case cfg.WAN:
+		return nil, fmt.Errorf("refused to emulate a WAN, which resolves the peers' names: %w", egress.ErrRefused)
+	}
+	env.Conn = egress.NoDNS{PacketConn: env.Conn}
+	if env.Transport == nil {
+		env.Transport = egress.Allow()
+	}
 	n := &testNode{id: cfg.Node}
 	var hooks testhook.Hooks
 	if env.Hooks != nil {
 		hooks = *env.Hooks
+	}
+	if hooks.OpenBucket == nil {
+		hooks.OpenBucket = refuseBucket
 	}
 	hooks.OnAssembled = func(parts testhook.Parts) { n.parts = parts }
 	env.Hooks = &hooks
 	var err error
 	n.Node, err = starling.New(cfg, env)
 	return n, err
+}
+
+// refuseBucket stands in for the S3 client, which would also look for credentials in this machine's
+// files, processes and metadata services.
+func refuseBucket(address, endpoint string) (blob.Store, error) {
+	return nil, fmt.Errorf("refused to open %s at endpoint %q: %w; set OpenBucket to a mock", address, endpoint, egress.ErrRefused)
 }
 
 // ID returns the node's ID.

@@ -57,7 +57,7 @@ func (w *world) expectCloneRefused(id, addr string) (restart func()) {
 	env.HTTP, env.FS = nil, w.disks[id].Copy()
 	restart = func() {
 		env.Conn, env.Hooks = w.net.Conn(addr), &testhook.Hooks{OpenBucket: original.OpenBucket}
-		clone, err := starling.New(cfg, env)
+		clone, err := newTestNode(cfg, env)
 		ok(w.t, err)
 		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 		defer cancel()
