@@ -12,7 +12,7 @@
 // # Message flow
 //
 // Before a command is proposed, the node applies the app's word filters and pre-send hooks
-// ([Asker]), while a [Gate] keeps each sender's order. The node marks commands that a webhook
+// ([Asker]), and keeps each sender's order meanwhile. The node marks commands that a webhook
 // subscribes to, so that the room's group records a replicated backlog ([room.Owed]). On the
 // group's leader, a [Courier] delivers the backlog room by room, at each endpoint's own pace, and
 // checkpoints a cursor for each room and webhook. A [Caller] signs each request and checks its

@@ -15,6 +15,8 @@ import (
 // When a command fails with a retryable error, those queued behind it must fail too, or they would
 // overtake its retry. The Gate recognizes them by their failure generation: the value, when the
 // command was admitted, of a counter that rises after each failure that is reported to a sender.
+//
+// Deprecated: a node no longer uses it. Its router orders commands across all pre-send checks.
 type Gate struct {
 	clock *atomic.Uint64
 	start func(func())

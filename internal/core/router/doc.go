@@ -6,7 +6,8 @@
 //
 // [Router.Publish] passes a client's command through a list of steps, which may change, delay or
 // reject it. To add one, return a [Step] from your feature and list it in
-// starling.assembly.preSendSteps. [Router.Send] bypasses the steps.
+// starling.assembly.preSendSteps. [Router.Send] bypasses the steps. One queue per sender and room
+// keeps the order across all steps, whichever users the commands act as.
 //
 // # Pending sends
 //

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"maps"
 
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -31,18 +32,11 @@ func (rt *Router) purgeApp(app cluster.EndedApp) error {
 	return rt.pending.DropApp(rt.cfg.Tasks.Context(), app.Name)
 }
 
-// whileAppLasts returns a SendFunc that calls next, unless the app that has the name now has ended
-// by then. A command can wait at a pre-send step for longer than it takes to replace its app.
-func (rt *Router) whileAppLasts(app string, next SendFunc) SendFunc {
+// appLifetime returns a context that ends with the app that has the name now.
+func (rt *Router) appLifetime(app string) context.Context {
 	lifetime := rt.cfg.Cluster.AppContext(app)
 	if rt.cfg.Cluster.State().Version() == 0 { // the node is starting, and knows no app yet
-		return next
+		return context.Background()
 	}
-	return func(c room.Command, generation uint64, done Done) {
-		if lifetime.Err() != nil {
-			done(nil, cluster.NoApp(app))
-			return
-		}
-		next(c, generation, done)
-	}
+	return lifetime
 }

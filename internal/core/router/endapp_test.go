@@ -29,7 +29,7 @@ func TestWaitingSendEndsWithItsApp(t *testing.T) {
 			}}, nil
 		}}
 		rt.buildChain([]Step{slow}, func(_ room.Command, _ uint64, done Done) { done(nil, wire.Errorf(wire.CodeExists, "reached the room")) })
-		_, err := Await(t.Context(), func(done Done) { rt.chain(room.Command{ID: room.ID{App: "shop", Room: "board"}}, 0, done) })
+		_, err := Await(t.Context(), func(done Done) { rt.Publish(room.Command{ID: room.ID{App: "shop", Room: "board"}}, 0, done) })
 		if wire.Code(err) != want {
 			t.Errorf("app %s ends while a send of shop waits: got %v, want %s", ended, err, want)
 		}

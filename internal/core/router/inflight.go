@@ -146,20 +146,18 @@ func (f *inFlight) finish(p *proposal, ack *wire.Ack, err error) {
 	}
 }
 
-// failedSince returns an error if any sender has been notified of a failure
-// since a generation, or is being notified now. Without this check its later
-// commands could succeed in another group.
+// failedSince returns an error if any sender has been notified of a failed
+// proposal since a generation, or is being notified now. Without this check its
+// later commands could succeed in another group.
 func (f *inFlight) failedSince(generation uint64) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	failed := generation < f.generation.Load()
 	for _, g := range f.groups {
-		failed = failed || g.notifying > 0
+		if g.notifying > 0 || generation < g.notifiedAt {
+			return wire.Errorf(wire.CodeOutOfOrder, "an earlier send failed while this send was queued")
+		}
 	}
-	if !failed {
-		return nil
-	}
-	return wire.Errorf(wire.CodeOutOfOrder, "an earlier send failed while this send was queued")
+	return nil
 }
 
 func (f *inFlight) groupLocked(group uint32) *groupProposals {

@@ -93,10 +93,10 @@ func (rt *Router) Pending() *pending.Queue { return rt.pending }
 func (rt *Router) Check() error { return rt.pending.Check() }
 
 // Submit publishes a command from a client session, unless it would overtake
-// the user's pending sends or the room's content may not pass through this region.
+// pending sends or the room's content may not pass through this region.
 func (rt *Router) Submit(c room.Command, generation uint64, done Done) {
-	if rt.pending.Holds(c.ID, c.User) {
-		e := wire.Errorf(wire.CodeOutOfOrder, "this node still has earlier messages from user %q queued for the room", c.User)
+	if user, overtakes := rt.overtakesPending(&c); overtakes {
+		e := wire.Errorf(wire.CodeOutOfOrder, "this node still has earlier messages from user %q queued for the room", user)
 		if rt.Waits(c.ID) {
 			e = rt.cfg.Peers.OfflineError(e.Code)
 		}
@@ -112,6 +112,16 @@ func (rt *Router) Submit(c room.Command, generation uint64, done Done) {
 		rt.setSigner(&c)
 	}
 	rt.Publish(c, generation, rt.cfg.Tracer.Published(&c, done))
+}
+
+// overtakesPending reports whether a command would overtake pending sends of its user, or of the
+// backend that sent it, and whose they are.
+func (rt *Router) overtakesPending(c *room.Command) (user string, overtakes bool) {
+	if rt.pending.Holds(c.ID, c.User) {
+		return c.User, true
+	}
+	actsAsOther := c.Sender != "" && c.Sender != c.User
+	return c.Sender, actsAsOther && rt.pending.Holds(c.ID, c.Sender)
 }
 
 // Accept is [Router.Submit] for a command that may be stored on this node until

@@ -48,7 +48,7 @@ func (c *testChain) use(steps ...Step) {
 }
 
 func (c *testChain) submit(cmd room.Command) {
-	c.chain(cmd, c.Generation(), func(_ *wire.Ack, err error) {
+	c.Publish(cmd, c.Generation(), func(_ *wire.Ack, err error) {
 		c.resultsMu.Lock()
 		defer c.resultsMu.Unlock()
 		c.outcomes = append(c.outcomes, cmd.Content+":"+cmp.Or(wire.Code(err), "ok"))
@@ -139,12 +139,12 @@ func TestSlowStepsKeepSendOrder(t *testing.T) {
 
 func TestSlowStepDelaysOnlyItsSenderAndRoom(t *testing.T) {
 	runChain(t, func(c *testChain) {
-		c.use(plans{"1": {Wait: c.wait(time.Second, nil)}, "bypass": {Bypass: true}}.step())
-		c.send("1 bypass")
+		c.use(plans{"1": {Wait: c.wait(time.Second, nil)}}.step())
+		c.send("1")
 		c.submit(room.Command{User: "bob", Content: "bob"})
 		c.submit(room.Command{User: "bob", Sender: "alice", Content: "as-bob"})
 		c.submit(room.Command{User: "alice", ID: room.ID{Room: "other"}, Content: "other"})
-		c.after(0, "bypass bob other", "bypass:ok bob:ok other:ok")
+		c.after(0, "bob other", "bob:ok other:ok")
 		c.after(time.Second, "1 as-bob", "1:ok as-bob:ok")
 	})
 }
@@ -186,27 +186,94 @@ func TestRetryableFailureCancelsQueuedCommands(t *testing.T) {
 	})
 }
 
+// The failure of another sender does not fail a queued command, which leaves with the current generation.
 func TestGenerationOfQueuedCommand(t *testing.T) {
-	for renew, want := range map[bool]uint64{false: 7, true: 8} {
-		runChain(t, func(c *testChain) {
-			step := plans{"1": {Wait: c.wait(time.Second, nil)}}.step()
-			step.RenewGeneration = renew
-			c.use(step)
-			c.inFlight.generation.Store(7)
-			c.send("1")
-			c.inFlight.generation.Add(1) // a command outside the queue fails
-			if c.after(time.Second, "1", "1:ok"); c.generation != want {
-				c.t.Errorf("RenewGeneration %v: generation %d, want %d", renew, c.generation, want)
-			}
-		})
-	}
+	runChain(t, func(c *testChain) {
+		c.use(plans{"1": {Wait: c.wait(time.Second, nil)}}.step())
+		c.inFlight.generation.Store(7)
+		c.send("1")
+		c.inFlight.generation.Add(1)
+		if c.after(time.Second, "1", "1:ok"); c.generation != 8 {
+			c.t.Errorf("generation %d, want 8", c.generation)
+		}
+	})
 }
 
-func TestRestartRefusesFirstCommand(t *testing.T) {
+// A command that waited for nothing can still fail, as just before an app gets its first hook.
+func TestFailureOfUnqueuedCommandCancelsQueuedOnes(t *testing.T) {
 	runChain(t, func(c *testChain) {
-		c.use(plans{"1": {Queue: true, Restart: true}}.step())
-		c.send("1 1")
-		c.after(0, "1", "1:out_of_order 1:ok")
+		c.use(plans{"2": {Wait: c.wait(time.Minute, nil)}}.step())
+		commit := c.chain.send
+		c.chain.send = func(_ room.Command, _ uint64, done Done) {
+			time.AfterFunc(time.Second, func() { done(nil, wire.Errorf(wire.CodeMoved, "moved")) })
+		}
+		c.send("1 2 3")
+		c.chain.send = commit
+		c.after(time.Minute, "", "1:moved 2:out_of_order 3:out_of_order")
+	})
+}
+
+func TestFailureCancelsCommandsAtEarlierSteps(t *testing.T) {
+	runChain(t, func(c *testChain) {
+		c.use(
+			plans{"2": {Wait: c.wait(time.Minute, nil)}}.step(),
+			plans{"1": {Wait: c.wait(time.Second, wire.Errorf(wire.CodeStale, "timed out"))}}.step(),
+		)
+		c.send("1 2 3")
+		c.after(time.Minute, "", "1:stale 2:out_of_order 3:out_of_order")
+	})
+}
+
+func TestRetryableRefusalSparesEarlierCommands(t *testing.T) {
+	loading := Step{Plan: func(c room.Command) (Plan, error) {
+		if c.Content == "2" {
+			return Plan{}, wire.Errorf(wire.CodeUnavailable, "loading")
+		}
+		return Plan{Command: c}, nil
+	}}
+	runChain(t, func(c *testChain) {
+		c.use(loading, plans{"1": {Wait: c.wait(time.Second, nil)}}.step())
+		c.send("1 2 3")
+		c.after(time.Second, "1", "1:ok 2:unavailable 3:out_of_order")
+	})
+}
+
+// A sender that is over a limit must not fail the sends of others that wait for a room lookup.
+func TestFailureAtStepSparesLookups(t *testing.T) {
+	runChain(t, func(c *testChain) {
+		c.use(plans{"1": {Wait: c.wait(time.Second, wire.Errorf(wire.CodeRateLimited, "slow down"))}}.step())
+		before := c.Generation()
+		c.send("1")
+		c.after(time.Second, "", "1:rate_limited")
+		if err := c.inFlight.failedSince(before); err != nil {
+			c.t.Error(err)
+		}
+	})
+}
+
+type recovered struct{}
+
+func (recovered) Recovered() {}
+
+func TestRecoveredSendsKeepTheirOrder(t *testing.T) {
+	runChain(t, func(c *testChain) {
+		c.use(plans{"1": {Wait: c.wait(time.Second, nil)}}.step())
+		c.submit(room.Command{User: "alice", Caller: recovered{}, Content: "1"})
+		c.submit(room.Command{User: "bob", Caller: recovered{}, Content: "2"})
+		c.after(time.Second, "1 2", "1:ok 2:ok")
+	})
+}
+
+func TestWaitsOfOneSenderOverlap(t *testing.T) {
+	runChain(t, func(c *testChain) {
+		slow := Plan{Wait: c.wait(time.Second, nil)}
+		all := plans{"1": slow, "2": slow, "3": slow}
+		c.use(all.step(), all.step())
+		c.send("1 2 3")
+		c.after(2*time.Second, "1 2 3", "1:ok 2:ok 3:ok")
+		if n := c.chain.queueCount.Load(); n != 0 {
+			c.t.Errorf("%d queues are left", n)
+		}
 	})
 }
 
@@ -225,7 +292,7 @@ func TestIdleStepsDoNotAllocate(t *testing.T) {
 	var rt Router
 	sent := 0
 	rt.buildChain([]Step{plans{}.step(), plans{}.step()}, func(room.Command, uint64, Done) { sent++ })
-	if n := testing.AllocsPerRun(10, func() { rt.chain(room.Command{User: "alice"}, 0, nil) }); n != 0 || sent != 11 {
+	if n := testing.AllocsPerRun(10, func() { rt.chain.submit(roomSender{sender: "alice"}, room.Command{User: "alice"}, 0, nil) }); n != 0 || sent != 11 {
 		t.Errorf("%v allocations, and %d of 11 sends passed", n, sent)
 	}
 }

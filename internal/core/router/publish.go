@@ -50,16 +50,16 @@ func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 		c.Within = cluster.Window(app, c.Kind)
 	}
 	// Copy the fields so that the callback does not move c to the heap.
-	id, user, clientMsgID, counts := c.ID, c.User, c.ClientMsgID, c.Kind != room.Create && !imported
-	rt.chain(c, generation, func(ack *wire.Ack, err error) {
+	key, user, clientMsgID, counts := senderOf(&c), c.User, c.ClientMsgID, c.Kind != room.Create && !imported
+	rt.chain.submit(key, c, generation, func(ack *wire.Ack, err error) {
 		if ack != nil {
 			ack.ClientMsgId = clientMsgID
 			if counts && !ack.Duplicate {
 				for _, fn := range rt.published {
-					fn(id, user)
+					fn(key.room, user)
 				}
 			}
 		}
-		done(ack, err)
+		rt.chain.report(key, done, ack, err)
 	})
 }

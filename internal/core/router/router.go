@@ -55,8 +55,7 @@ type Router struct {
 	pending *pending.Queue
 
 	// Registered before the node runs and read without a lock afterwards.
-	stages    []stage
-	chain     SendFunc // the pre-send steps, ending in Send
+	chain     *chain
 	recent    Recent
 	alerting  func(app string) bool
 	markers   []func(*room.Command)
@@ -71,7 +70,7 @@ type Router struct {
 	locations   locationCache
 	searches    map[room.ID]*search
 	outstanding map[room.ID]outstanding
-	unstored    map[roomUser]int
+	unstored    map[roomSender]int
 	prefetching map[room.ID]bool // lookups started by Cached
 
 	directChanged func(room.ID)
@@ -88,10 +87,10 @@ func New(cfg Config) *Router {
 		locations:   locationCache{young: make(map[room.ID]Location)},
 		searches:    make(map[room.ID]*search),
 		outstanding: make(map[room.ID]outstanding),
-		unstored:    make(map[roomUser]int),
+		unstored:    make(map[roomSender]int),
 		prefetching: make(map[room.ID]bool),
 	}
-	rt.chain = rt.Send
+	rt.SetPreSend()
 	cfg.Cluster.OnAppEnded(rt.endApp)
 	cfg.Cluster.OnAppPurge(rt.purgeApp)
 	cfg.Replicas.Observe(replica.Observer{Moved: rt.observeMoved, Absent: rt.observeAbsent})

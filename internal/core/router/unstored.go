@@ -8,16 +8,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// roomUser identifies a user's sends to a room.
-type roomUser struct {
-	room room.ID
-	user string
-}
-
 // submitUnstored is Submit for an accepted-level send that cannot use the pending queue. If it fails,
-// its client resends it, so the queue must not take the user's later sends meanwhile.
+// its client resends it, so the queue must not take the sender's later sends meanwhile.
 func (rt *Router) submitUnstored(c room.Command, generation uint64, done Done) {
-	key := roomUser{c.ID, c.User}
+	key := senderOf(&c)
 	rt.countUnstored(key, 1)
 	rt.Submit(c, generation, func(ack *wire.Ack, err error) {
 		if err == nil {
@@ -31,7 +25,7 @@ func (rt *Router) submitUnstored(c room.Command, generation uint64, done Done) {
 	})
 }
 
-func (rt *Router) countUnstored(key roomUser, n int) {
+func (rt *Router) countUnstored(key roomSender, n int) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.unstored[key] += n; rt.unstored[key] == 0 {
@@ -43,5 +37,5 @@ func (rt *Router) countUnstored(key roomUser, n int) {
 func (rt *Router) followsUnstored(c *room.Command) bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	return rt.unstored[roomUser{c.ID, c.User}] > 0
+	return rt.unstored[senderOf(c)] > 0
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/router"
@@ -18,21 +17,17 @@ import (
 // maxReasonBytes limits the reason of a rejection that a sender receives.
 const maxReasonBytes = 256
 
-// ChecksSince returns since when this node knows that an app has a beforeSend, or the zero time if it has none.
-func (s *Service) ChecksSince(app string) time.Time {
+// HasBeforeSend reports whether this node knows of a beforeSend function of an app.
+func (s *Service) HasBeforeSend(app string) bool {
 	for _, f := range s.cfg.Deployed.Functions(app) {
 		if f.Has(admin.ExportBeforeSend) {
-			since, known := s.checking.Load(app)
-			if !known {
-				since, _ = s.checking.LoadOrStore(app, time.Now())
-			}
-			return since.(time.Time)
+			return true
 		}
 	}
-	return time.Time{}
+	return false
 }
 
-// Loading reports whether this node has yet to learn if an app has a beforeSend. Call it before ChecksSince.
+// Loading reports whether this node has yet to learn if an app has a beforeSend. Call it before HasBeforeSend.
 func (s *Service) Loading(app string) bool { return s.cfg.Deployed.Loading(app) }
 
 // BeforeSend passes a command through the app's beforeSend functions, in the order of their names.

@@ -55,14 +55,14 @@ type Config struct {
 
 // Service runs functions.
 type Service struct {
-	cfg      Config
-	rooms    roomCache
-	logs     logbuffer.Buffer
-	calls    appCounts // in progress
-	turns    appCounts // rooms whose events are being handled
-	placer   colocate.Placer
-	stats    stats
-	checking sync.Map     // by app: since when it has a beforeSend, as a time.Time
+	cfg    Config
+	rooms  roomCache
+	logs   logbuffer.Buffer
+	calls  appCounts // in progress
+	turns  appCounts // rooms whose events are being handled
+	placer colocate.Placer
+	stats  stats
+
 	arrivals chan room.ID // rooms whose companion may be in the wrong place
 
 	forwarded forwardedRequests
@@ -102,9 +102,6 @@ func (s *Service) Run(ctx context.Context) error {
 
 // changed is called after an app's functions have changed on this node.
 func (s *Service) changed(app string) {
-	if s.ChecksSince(app).IsZero() {
-		s.checking.Delete(app)
-	}
 	s.logs.Keep(app, func(name string) bool { return s.find(app, name) != nil })
 }
 

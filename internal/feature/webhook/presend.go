@@ -13,28 +13,23 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// policyGracePeriod is how long a command can still be in flight that was sent
-// before the app's pre-send hooks changed.
-const policyGracePeriod = 15 * time.Second
-
 // loadingRetryDelay is the retry hint for a command that a function may have to check, once it is loaded.
 const loadingRetryDelay = 100 * time.Millisecond
 
 // PreSend returns the step that applies an app's filters, beforeSend functions and pre-send hooks
 // to a client's command, and marks the command if a webhook subscribes to it.
 func (s *Service) PreSend() router.Step {
-	return router.Step{Name: "webhook", Plan: s.plan, RenewGeneration: true}
+	return router.Step{Name: "webhook", Plan: s.plan}
 }
 
 func (s *Service) plan(c room.Command) (router.Plan, error) {
 	if c.ID.Room == room.InboxID(c.User) { // inboxes are internal
-		return router.Plan{Command: c, Bypass: true}, nil
+		return router.Plan{Command: c}, nil
 	}
 	if isChecked(&c) && s.cfg.Functions.Loading(c.ID.App) {
 		return router.Plan{}, wire.Errorf(wire.CodeUnavailable, "this node is still loading the settings of app %q", c.ID.App).After(loadingRetryDelay)
 	}
-	hooks, functionsSince := s.hooks(c.ID.App), s.cfg.Functions.ChecksSince(c.ID.App)
-	functions := !functionsSince.IsZero()
+	hooks, functions := s.hooks(c.ID.App), s.hasFunctions(c.ID.App)
 	if len(hooks) == 0 && !functions {
 		return router.Plan{Command: c}, nil
 	}
@@ -60,11 +55,11 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 			return router.Plan{}, err
 		}
 	}
-	plan := router.Plan{Command: c, Queue: functions || len(policy.preSend) > 0}
+	plan, callsOut := router.Plan{Command: c}, functions || len(policy.preSend) > 0
 	if checked {
 		plan.MapError = v.mapError
 	}
-	if checked && plan.Queue && v.rejection == nil {
+	if checked && callsOut && v.rejection == nil {
 		plan.Wait = func(c room.Command) (room.Command, error) {
 			after, err := s.callPreSend(policy.preSend, c)
 			return v.apply(c, after, err)
@@ -73,7 +68,6 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	if c.Kind == room.Invite {
 		plan.Wait = s.filterInvitee(policy, &c)
 	}
-	plan.Restart = len(hooks) > 0 && time.Since(policy.created) < policyGracePeriod || functions && time.Since(functionsSince) < policyGracePeriod
 	return plan, nil
 }
 
@@ -132,7 +126,6 @@ type policy struct {
 	hooks   []directory.Hook // its source
 	filters []filter
 	preSend []directory.Hook
-	created time.Time
 }
 
 // filter is a filter's hook and its compiled entries, unless those are stored.
@@ -196,7 +189,7 @@ func (c *policyCache) get(app string, hooks []directory.Hook) *policy {
 	if p := c.apps[app]; p != nil && len(p.hooks) == len(hooks) && (len(hooks) == 0 || &p.hooks[0] == &hooks[0]) {
 		return p
 	}
-	p := &policy{hooks: hooks, created: time.Now()}
+	p := &policy{hooks: hooks}
 	for _, h := range hooks {
 		switch h.Kind {
 		case directory.Filter:

@@ -130,7 +130,7 @@ func (s *Service) endApp(app string) {
 func (s *Service) CheckDelivery() error { return s.dispatcher.Check() }
 
 // hasFunctions reports whether functions check an app's messages.
-func (s *Service) hasFunctions(app string) bool { return !s.cfg.Functions.ChecksSince(app).IsZero() }
+func (s *Service) hasFunctions(app string) bool { return s.cfg.Functions.HasBeforeSend(app) }
 
 func (s *Service) hooks(app string) []directory.Hook { return source{&s.cfg}.Hooks(app) }
 
