@@ -42,11 +42,10 @@ func (l *roomQueue) check() (persisted usage, err error) {
 			return persisted, fmt.Errorf("the send at queue position %d records the position %d, or another queue", l.first+uint64(i), s.pos)
 		}
 		open++
-		user, id := s.name()
-		if id != "" {
+		if _, id := s.name(); id != "" {
 			withID++
 		}
-		users[user]++
+		s.countIn(users, 1)
 		if s.number > 0 {
 			persisted = persisted.plus(1, s.size)
 		}

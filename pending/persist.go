@@ -292,7 +292,7 @@ func (q *Queue) load() error {
 		}
 		s := &send{
 			key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: c.Payload(),
-			since: since, number: q.last, stored: true,
+			since: since, number: q.last, stored: true, recovered: true,
 			maybeCommitted: true, // attempts are not recorded, and any of them may have outlived the process
 		}
 		l.push(s)

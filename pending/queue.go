@@ -62,6 +62,12 @@ type storedCaller bool
 // Unrestricted returns what Config.Unrestricted reported for the send.
 func (c storedCaller) Unrestricted() bool { return bool(c) }
 
+// recoveredCaller is the Caller of a send that Open loaded.
+type recoveredCaller struct{ storedCaller }
+
+// Recovered marks a command whose Sender is unknown.
+func (recoveredCaller) Recovered() {}
+
 // Queue holds a node's sends that requested the ack level "accepted" and are neither committed nor
 // rejected yet. It is safe for concurrent use. Call Open, then Run.
 type Queue struct {
@@ -165,7 +171,7 @@ func (q *Queue) unlock() {
 func (q *Queue) Accept(c room.Command, done func(*wire.Ack, error), later func(*wire.Ack, error) bool) {
 	s := &send{
 		key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: c.Payload(),
-		since: time.Now(), command: &c, done: done, later: later,
+		sender: c.Sender, since: time.Now(), command: &c, done: done, later: later,
 	}
 	q.mu.Lock()
 	defer q.unlock()
@@ -218,12 +224,15 @@ func (q *Queue) handleDuplicate(s, repeated *send) {
 
 // Holds reports whether user has a send in the room's queue while that queue is backed up: paused,
 // persisted or not fully forwarded. A send by that user that bypassed the queue could then arrive
-// out of order.
+// out of order. A send counts for its User and for its Sender.
 func (q *Queue) Holds(id room.ID, user string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := q.rooms[id]
-	return l != nil && (l.paused || l.persisted > 0 || l.next < l.end()) && l.users[user] > 0
+	if l == nil || l.users[user] == 0 {
+		return false
+	}
+	return l.paused || l.persisted > 0 || l.next < l.end() || l.publishing.isOpenSendOf(user)
 }
 
 func (q *Queue) afterUnlock(f func()) { q.callbacks = append(q.callbacks, f) }

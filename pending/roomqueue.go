@@ -16,7 +16,7 @@ type roomQueue struct {
 	first  uint64           // position of sends[0]
 	next   uint64           // position of the next send to publish
 	byKey  map[string]*send // the sends that have a client_msg_id
-	users  map[string]int   // number of queued sends per user
+	users  map[string]int   // number of queued sends per user, and per backend that acts as another user
 	newest time.Time        // arrival of the last send
 
 	nextPersist  uint64 // position of the first unpersisted send
@@ -25,6 +25,7 @@ type roomQueue struct {
 	bytes        int    // total size of the sends in flight
 	window       int    // current limit on calls
 	pumping      bool   // a goroutine is running pump
+	publishing   *send  // taken by pump, and perhaps not passed to Publish yet
 	paused       bool
 	dropped      bool          // its app was deleted, and all its sends are finished
 	delay        time.Duration // backoff, which starts when no call is in flight
@@ -39,6 +40,8 @@ type send struct {
 	pos            uint64                // position in queue
 	key            string                // userLen and client_msg_id
 	userLen        int                   // length of the user prefix of key
+	sender         string                // the command's Sender, which its record lacks
+	recovered      bool                  // loaded by Open, so its sender is unknown
 	size           int                   // see commandSize
 	payload        [room.PrintBytes]byte // content hash, to detect a reused client_msg_id
 	since          time.Time
@@ -53,6 +56,37 @@ type send struct {
 }
 
 func (s *send) name() (user, id string) { return s.key[:s.userLen], s.key[s.userLen+1:] }
+
+// backend returns the sender of a send on behalf of another user, or "".
+func (s *send) backend() string {
+	if user, _ := s.name(); s.sender != user {
+		return s.sender
+	}
+	return ""
+}
+
+// isOpenSendOf reports whether s is in flight, and has this user or sender. s may be nil.
+func (s *send) isOpenSendOf(user string) bool {
+	if s == nil || !s.inFlight {
+		return false
+	}
+	author, _ := s.name()
+	return author == user || s.sender == user
+}
+
+// countIn adds n to the counts of the send's user and backend.
+func (s *send) countIn(users map[string]int, n int) {
+	add := func(user string) {
+		if users[user] += n; users[user] == 0 {
+			delete(users, user)
+		}
+	}
+	user, _ := s.name()
+	add(user)
+	if backend := s.backend(); backend != "" {
+		add(backend)
+	}
+}
 
 // accepted returns the "accepted" ack of a persisted send.
 func (s *send) accepted() *wire.Ack {
@@ -74,20 +108,16 @@ func (l *roomQueue) at(pos uint64) *send { return l.sends[pos-l.first] }
 func (l *roomQueue) push(s *send) {
 	s.queue, s.pos, l.newest = l, l.end(), s.since
 	l.sends = append(l.sends, s)
-	user, id := s.name()
-	if id != "" {
+	if _, id := s.name(); id != "" {
 		l.byKey[s.key] = s
 	}
-	l.users[user]++
+	s.countIn(l.users, 1)
 }
 
 // remove deletes a finished send from the queue.
 func (l *roomQueue) remove(s *send) {
 	delete(l.byKey, s.key)
-	user, _ := s.name()
-	if l.users[user]--; l.users[user] == 0 {
-		delete(l.users, user)
-	}
+	s.countIn(l.users, -1)
 	l.sends[s.pos-l.first] = nil
 	for len(l.sends) > 0 && l.sends[0] == nil {
 		l.sends = l.sends[1:]
@@ -97,7 +127,7 @@ func (l *roomQueue) remove(s *send) {
 }
 
 // take marks the next send as in flight and returns it. It returns nil if there is none, the queue
-// is paused or the window is full.
+// is paused, the window is full or the send must wait for recovered ones.
 func (l *roomQueue) take() *send {
 	for ; l.next < l.end(); l.next++ {
 		s := l.at(l.next)
@@ -105,6 +135,10 @@ func (l *roomQueue) take() *send {
 			continue
 		}
 		if l.paused || l.calls >= l.window || l.calls > 0 && l.bytes+s.size > maxInFlightBytes {
+			return nil
+		}
+		// Publish orders the sends of one sender, and cannot tell whose the recovered ones are.
+		if !s.recovered && l.sends[0].recovered {
 			return nil
 		}
 		l.next++
@@ -138,17 +172,27 @@ func (q *Queue) pump(l *roomQueue) {
 			break
 		}
 		command, number := s.command, s.number
+		l.publishing = s
 		q.unlock()
 		if c, err := q.commandOf(command, number); err != nil {
 			q.handleResult(s, nil, wire.Errorf(wire.CodeUnavailable, "%v", err))
 		} else if err := q.checkStored(c, command == nil, s.since); err != nil {
 			q.handleResult(s, nil, err)
 		} else if !q.isDropped(l) { // the check can take longer than replacing the app
-			q.cfg.Publish(c, generation, func(ack *wire.Ack, err error) { q.handleResult(s, ack, err) })
+			q.cfg.Publish(s.withSender(c), generation, func(ack *wire.Ack, err error) { q.handleResult(s, ack, err) })
 		}
 		q.mu.Lock()
 	}
-	l.pumping = false
+	l.pumping, l.publishing = false, nil
+}
+
+// withSender restores what a record does not say about the sender of its command.
+func (s *send) withSender(c room.Command) room.Command {
+	c.Sender = s.sender
+	if caller, ok := c.Caller.(storedCaller); ok && s.recovered {
+		c.Caller = recoveredCaller{caller}
+	}
+	return c
 }
 
 // checkStored calls Config.Check if the command comes from the store.
