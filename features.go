@@ -141,7 +141,13 @@ func (a *assembly) buildFeatures() error {
 		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest,
 	})
 	a.buildConversations()
-	a.router.SetPreSend(a.preSendSteps()...)
+	steps := a.preSendSteps()
+	if wrap := a.hooks.WrapPreSend; wrap != nil {
+		for i := range steps {
+			steps[i] = wrap(steps[i])
+		}
+	}
+	a.router.SetPreSend(steps...)
 	return nil
 }
 

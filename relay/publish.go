@@ -85,7 +85,7 @@ func (s *Session) create(id uint64, c *wire.Create) {
 	made := &wire.Detail{SentMs: c.SentMs}
 	s.send(id, c.Attempt, wire.AckLevel_ACK_LEVEL_COMMITTED, room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: c.Room}, User: user, ClientMsgID: c.ClientMsgId,
-		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Caller: s.peer.Load(),
+		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Sender: s.cfg.Peer.User, Caller: s.peer.Load(),
 	})
 }
 
@@ -115,7 +115,7 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 		level = wire.AckLevel_ACK_LEVEL_ACCEPTED
 	}
 	generation, now := s.cfg.Backend.Moment(), time.Now()
-	level, err := s.admit(c, attempt, level, now)
+	level, err := s.admit(&c, attempt, level, now)
 	if err != nil {
 		s.refuse(id, err)
 		return
@@ -127,6 +127,9 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 		}
 		if s.cfg.Peer.ActAs && c.Rank == 0 && c.Kind != room.Create {
 			err = explainNotFound(err, c.User)
+		}
+		if c.Kind == room.Create {
+			s.confirmCreate(c.ID.Room, err)
 		}
 		s.complete(c.ID, attempt, level, err)
 		s.cfg.Admission.complete(c.ID.App, now, err)
@@ -174,14 +177,15 @@ func (s *Session) refuse(id uint64, err error) {
 
 // admit checks the session's own limits first, so that a session over them uses none of the shared
 // budgets. It returns the ack level to use.
-func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
+func (s *Session) admit(c *room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
 	s.mu.Lock()
+	s.creates.restrict(c)
 	level, err := s.sends.admit(c.ID.Room, attempt, level, c.Detail.Imported(), now)
 	s.mu.Unlock()
 	if err != nil {
 		return level, err
 	}
-	if err = s.cfg.Account.admit(s.cfg.Peer.Reader(), now, isCleanup(&c)); err == nil {
+	if err = s.cfg.Account.admit(s.cfg.Peer.Reader(), now, isCleanup(c)); err == nil {
 		err = s.cfg.Admission.admit(c.ID, c.User, now)
 	}
 	if err != nil {

@@ -14,6 +14,9 @@ import (
 // handle processes one frame. A returned error ends the session; a failed request only gets an
 // error response.
 func (s *Session) handle(f *wire.Frame) error {
+	if c := f.GetCreate(); c != nil { // first, because a create that is refused counts too
+		s.noteCreate(c)
+	}
 	if err := s.authorize(f); err != nil {
 		if err = refused(err); f.GetPublish() != nil || f.GetCreate() != nil {
 			s.cfg.Admission.refuse(err)

@@ -140,6 +140,7 @@ type Session struct {
 	end     context.CancelCauseFunc
 	work    sync.WaitGroup
 	sends   sends
+	creates unconfirmedCreates
 	// signalLimiter is created at the first signal. Only the reading goroutine uses it.
 	signalLimiter  *rate.Limiter
 	requestLimiter *rate.Limiter // bounds the requests other than sends; nil = none

@@ -31,6 +31,9 @@ type Hooks struct {
 	// the lookup is needed.
 	SkipRoomLookup bool
 
+	// WrapPreSend returns the step that replaces a step of the pre-send chain.
+	WrapPreSend func(router.Step) router.Step
+
 	// FastHoming makes automatic room placement scan every minute, count one minute of
 	// traffic and move a room after two minutes. Config.MovesPerHour still limits the moves.
 	FastHoming bool
