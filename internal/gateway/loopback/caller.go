@@ -80,8 +80,7 @@ func (c *caller) explain(err error) error {
 // Ask implements api.Caller.
 func (c *caller) Ask(ctx context.Context, request *wire.Frame) (answer *wire.Frame, err error) {
 	err = c.with(ctx, responseGrace, func(ctx context.Context, s *session) error {
-		setAttempt(request, s.attempt.Add(1))
-		answer, err = s.Ask(ctx, request)
+		answer, err = s.start(request)(ctx)
 		return err
 	})
 	return answer, err
@@ -91,13 +90,7 @@ func (c *caller) Ask(ctx context.Context, request *wire.Frame) (answer *wire.Fra
 func (c *caller) AskAll(ctx context.Context, requests []*wire.Frame) ([]*wire.Frame, []error) {
 	answers, errs := make([]*wire.Frame, len(requests)), make([]error, len(requests))
 	err := c.with(ctx, responseGrace, func(ctx context.Context, s *session) error {
-		attempt := s.attempt.Add(1)
-		waits := make([]func(context.Context) (*wire.Frame, error), len(requests))
-		for i, request := range requests {
-			setAttempt(request, attempt)
-			waits[i] = s.Start(request)
-		}
-		for i, wait := range waits {
+		for i, wait := range s.startAll(requests) {
 			if answers[i], errs[i] = wait(ctx); errs[i] != nil {
 				errs[i] = c.explain(errs[i])
 			}
@@ -119,6 +112,56 @@ func (c *caller) EraseApp(ctx context.Context, app string) error {
 func (c *caller) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
 	answer, err := c.Ask(ctx, &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, Args: args}}})
 	return answer.GetAnswer().GetJson(), err
+}
+
+// A waitFunc waits for the response to a request.
+type waitFunc = func(context.Context) (*wire.Frame, error)
+
+// start queues the only request of a call.
+func (s *session) start(request *wire.Frame) waitFunc {
+	s.starting.Lock()
+	defer s.starting.Unlock()
+	s.attempt++
+	setAttempt(request, s.attempt)
+	return s.Start(request)
+}
+
+// startAll queues the requests of a call, up to the first for which the session has no space.
+// No other call comes between them: its higher attempt would let them pass one that has failed.
+func (s *session) startAll(requests []*wire.Frame) []waitFunc {
+	s.starting.Lock()
+	defer s.starting.Unlock()
+	s.attempt++
+	waits := make([]waitFunc, len(requests))
+	var err error
+	for i, request := range requests {
+		if err == nil || !wire.AsError(err).Retryable {
+			setAttempt(request, s.attempt)
+			waits[i], err = s.tryStart(request)
+		}
+		if failure := err; failure != nil {
+			waits[i] = func(context.Context) (*wire.Frame, error) { return nil, failure }
+		}
+	}
+	return waits
+}
+
+// tryStart is Start, but returns the error at once if the request was not queued.
+func (s *session) tryStart(request *wire.Frame) (waitFunc, error) {
+	type response struct {
+		frame *wire.Frame
+		err   error
+	}
+	responses := make(chan response, 1)
+	err := s.TryCall(request, func(f *wire.Frame, err error) { responses <- response{f, err} })
+	return func(ctx context.Context) (*wire.Frame, error) {
+		select {
+		case r := <-responses:
+			return r.frame, r.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}, err
 }
 
 // setAttempt assigns a write to an attempt. Calls are not ordered among themselves, so

@@ -65,9 +65,11 @@ type Pool struct {
 // session is the client's side of one identity's session.
 type session struct {
 	*client.Session
-	id      edge.Identity
-	attempt atomic.Uint32
-	cancel  context.CancelFunc
+	id     edge.Identity
+	cancel context.CancelFunc
+
+	starting sync.Mutex // held while a call numbers and queues its requests
+	attempt  uint32
 
 	// Guarded by Pool.mu.
 	calls    int           // in progress
