@@ -27,6 +27,8 @@ type Gate struct {
 }
 
 // Lane identifies a queue of a [Gate]: the commands of one sender to one room.
+//
+// Deprecated: a node no longer uses a Gate.
 type Lane struct {
 	Room   room.ID
 	Sender string
@@ -38,6 +40,8 @@ type Ask func(room.Command) (room.Command, error)
 
 // Send receives a command that leaves a [Gate], with a failure generation at which no earlier
 // command of its lane had failed. It must call done once with the outcome.
+//
+// Deprecated: a node no longer uses a Gate.
 type Send func(c room.Command, generation uint64, done func(*wire.Ack, error))
 
 type lane struct {
@@ -65,6 +69,8 @@ const failureRetention = time.Second
 
 // NewGate returns an empty Gate. clock holds the failure generation, which the Gate reads and
 // raises. start runs a function in a new goroutine.
+//
+// Deprecated: a node no longer uses a Gate.
 func NewGate(clock *atomic.Uint64, start func(func())) *Gate {
 	return &Gate{clock: clock, start: start, lanes: map[Lane]*lane{}}
 }
