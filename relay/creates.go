@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"container/list"
+
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -13,17 +15,17 @@ const unconfirmedCreatesFactor = 4
 // and that are not known to exist. Its sends to them create no room: if the create is rejected, they
 // would otherwise create an open one, and all users could read them. The session's lock guards it.
 type unconfirmedCreates struct {
-	rooms map[string]uint64 // the number of the room's last create
-	last  uint64
+	rooms map[string]*list.Element
+	order list.List // the names, by their last create
 }
 
-// noteCreate records a create before it is checked.
+// noteCreate records a create before it is checked. One without a type asks for no privacy.
 func (s *Session) noteCreate(c *wire.Create) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.Access == wire.Access_ACCESS_OPEN {
-		delete(s.creates.rooms, c.Room)
-	} else if len(c.Room) <= room.NameBytes {
+		s.creates.remove(c.Room)
+	} else if c.Access != wire.Access_ACCESS_UNSPECIFIED && len(c.Room) <= room.NameBytes {
 		s.creates.add(c.Room, unconfirmedCreatesFactor*s.sends.max)
 	}
 }
@@ -35,24 +37,25 @@ func (s *Session) confirmCreate(name string, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.creates.rooms, name)
+	s.creates.remove(name)
 }
 
 func (u *unconfirmedCreates) add(name string, limit int) {
 	if u.rooms == nil {
-		u.rooms = make(map[string]uint64)
+		u.rooms = make(map[string]*list.Element)
 	}
-	u.last++
-	if u.rooms[name] = u.last; len(u.rooms) <= limit {
-		return
+	u.remove(name)
+	u.rooms[name] = u.order.PushBack(name)
+	if len(u.rooms) > limit {
+		u.remove(u.order.Front().Value.(string))
 	}
-	oldest := name
-	for other, number := range u.rooms {
-		if number < u.rooms[oldest] {
-			oldest = other
-		}
+}
+
+func (u *unconfirmedCreates) remove(name string) {
+	if e := u.rooms[name]; e != nil {
+		u.order.Remove(e)
+		delete(u.rooms, name)
 	}
-	delete(u.rooms, oldest)
 }
 
 // restrict keeps a send from creating a room whose create is unconfirmed.

@@ -18,6 +18,7 @@ func TestSendAfterRejectedCreateCreatesNoRoom(t *testing.T) {
 		"rejected by the node":    {&wire.Create{Access: wire.Access_ACCESS_GROUP}, wire.CodeRejected, false},
 		"rejected by the session": {&wire.Create{Access: wire.Access_ACCESS_GROUP, ActAs: "bob"}, wire.CodeForbidden, false},
 		"an open room":            {&wire.Create{Access: wire.Access_ACCESS_OPEN}, wire.CodeRejected, true},
+		"no type":                 {&wire.Create{}, wire.CodeBadRequest, true},
 		"the room exists":         {&wire.Create{Access: wire.Access_ACCESS_GROUP}, wire.CodeExists, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -51,7 +52,7 @@ func TestOldestUnconfirmedCreateIsForgotten(t *testing.T) {
 	for i := range 5 {
 		u.add(fmt.Sprint(i), 2)
 	}
-	if len(u.rooms) != 2 || u.rooms["3"] == 0 || u.rooms["4"] == 0 {
+	if len(u.rooms) != 2 || u.order.Len() != 2 || u.rooms["3"] == nil || u.rooms["4"] == nil {
 		t.Errorf("got %v, want the rooms 3 and 4", u.rooms)
 	}
 }
