@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -61,6 +62,12 @@ type storedCaller bool
 
 // Unrestricted returns what Config.Unrestricted reported for the send.
 func (c storedCaller) Unrestricted() bool { return bool(c) }
+
+// scopedCaller is the Caller of a persisted send whose session or call is known.
+type scopedCaller struct {
+	storedCaller
+	origin.Origin
+}
 
 // recoveredCaller is the Caller of a send that Open loaded.
 type recoveredCaller struct{ storedCaller }
@@ -171,7 +178,7 @@ func (q *Queue) unlock() {
 func (q *Queue) Accept(c room.Command, done func(*wire.Ack, error), later func(*wire.Ack, error) bool) {
 	s := &send{
 		key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: c.Payload(),
-		sender: c.Sender, since: time.Now(), command: &c, done: done, later: later,
+		sender: c.Sender, scope: origin.Of(c.Caller).Scope, since: time.Now(), command: &c, done: done, later: later,
 	}
 	q.mu.Lock()
 	defer q.unlock()
@@ -212,9 +219,11 @@ func (q *Queue) handleDuplicate(s, repeated *send) {
 	case s.payload != repeated.payload:
 		q.afterUnlock(func() { done(nil, wire.Errorf(wire.CodeConflict, "another pending send has the same client_msg_id")) })
 	case old == nil:
+		s.noteResend(repeated.scope)
 		s.later = repeated.later
 		q.afterUnlock(func() { done(s.accepted(), nil) })
 	default: // the first request's session is gone, or it sent the message twice
+		s.noteResend(repeated.scope)
 		s.done, s.later = done, repeated.later
 		q.afterUnlock(func() {
 			old(nil, wire.Errorf(wire.CodeUnavailable, "this request was superseded by a retry of the same message"))
@@ -224,11 +233,14 @@ func (q *Queue) handleDuplicate(s, repeated *send) {
 
 // Holds reports whether user has a send in the room's queue while that queue is backed up: paused,
 // persisted or not fully forwarded. A send by that user that bypassed the queue could then arrive
-// out of order. A send counts for its User and for its Sender.
+// out of order. Within a node, user may also be the name of a session or an API call.
 func (q *Queue) Holds(id room.ID, user string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := q.rooms[id]
+	if l != nil && l.resent[origin.Scope(user)] > 0 {
+		return true
+	}
 	if l == nil || l.users[user] == 0 {
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -12,12 +13,13 @@ import (
 // until all calls in flight have returned, then restarts from its first send.
 type roomQueue struct {
 	id     room.ID
-	sends  []*send          // nil entries are finished
-	first  uint64           // position of sends[0]
-	next   uint64           // position of the next send to publish
-	byKey  map[string]*send // the sends that have a client_msg_id
-	users  map[string]int   // number of queued sends per user, and per backend that acts as another user
-	newest time.Time        // arrival of the last send
+	sends  []*send              // nil entries are finished
+	first  uint64               // position of sends[0]
+	next   uint64               // position of the next send to publish
+	byKey  map[string]*send     // the sends that have a client_msg_id
+	users  map[string]int       // number of queued sends per user, and per origin.Scope
+	resent map[origin.Scope]int // number of queued sends per send.resentBy
+	newest time.Time            // arrival of the last send
 
 	nextPersist  uint64 // position of the first unpersisted send
 	persisted    int    // sends on disk or being written
@@ -41,6 +43,8 @@ type send struct {
 	key            string                // userLen and client_msg_id
 	userLen        int                   // length of the user prefix of key
 	sender         string                // the command's Sender, which its record lacks
+	scope          origin.Scope          // the session or call that sent it, or ""
+	resentBy       origin.Scope          // the last other one that repeated it, or ""
 	recovered      bool                  // loaded by Open, so its sender is unknown
 	size           int                   // see commandSize
 	payload        [room.PrintBytes]byte // content hash, to detect a reused client_msg_id
@@ -57,24 +61,36 @@ type send struct {
 
 func (s *send) name() (user, id string) { return s.key[:s.userLen], s.key[s.userLen+1:] }
 
-// backend returns the sender of a send on behalf of another user, or "".
-func (s *send) backend() string {
-	if user, _ := s.name(); s.sender != user {
-		return s.sender
+// noteResend makes s hold the later sends of a session or call that has repeated it. That applies
+// even while the queue is not backed up, because Publish knows only the original scope.
+func (s *send) noteResend(by origin.Scope) {
+	l := s.queue
+	if s.resentBy != "" {
+		if l.resent[s.resentBy]--; l.resent[s.resentBy] == 0 {
+			delete(l.resent, s.resentBy)
+		}
+		s.resentBy = ""
 	}
-	return ""
+	if by == "" || by == s.scope {
+		return
+	}
+	if l.resent == nil {
+		l.resent = make(map[origin.Scope]int)
+	}
+	s.resentBy = by
+	l.resent[by]++
 }
 
-// isOpenSendOf reports whether s is in flight, and has this user or sender. s may be nil.
+// isOpenSendOf reports whether s is in flight, and has this user or scope. s may be nil.
 func (s *send) isOpenSendOf(user string) bool {
 	if s == nil || !s.inFlight {
 		return false
 	}
 	author, _ := s.name()
-	return author == user || s.sender == user
+	return author == user || string(s.scope) == user
 }
 
-// countIn adds n to the counts of the send's user and backend.
+// countIn adds n to the counts of the send's user and scope.
 func (s *send) countIn(users map[string]int, n int) {
 	add := func(user string) {
 		if users[user] += n; users[user] == 0 {
@@ -83,8 +99,8 @@ func (s *send) countIn(users map[string]int, n int) {
 	}
 	user, _ := s.name()
 	add(user)
-	if backend := s.backend(); backend != "" {
-		add(backend)
+	if s.scope != "" {
+		add(string(s.scope))
 	}
 }
 
@@ -118,6 +134,7 @@ func (l *roomQueue) push(s *send) {
 func (l *roomQueue) remove(s *send) {
 	delete(l.byKey, s.key)
 	s.countIn(l.users, -1)
+	s.noteResend("")
 	l.sends[s.pos-l.first] = nil
 	for len(l.sends) > 0 && l.sends[0] == nil {
 		l.sends = l.sends[1:]
@@ -191,6 +208,8 @@ func (s *send) withSender(c room.Command) room.Command {
 	c.Sender = s.sender
 	if caller, ok := c.Caller.(storedCaller); ok && s.recovered {
 		c.Caller = recoveredCaller{caller}
+	} else if ok && s.scope != "" {
+		c.Caller = scopedCaller{caller, origin.Origin{Scope: s.scope}}
 	}
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -37,7 +38,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
 		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room(),
-		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.peer.Load(),
+		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt),
 	}
 	if p.Detail.GetSentMs() != 0 { // imported history does not depend on current membership
 		c.Rank = room.Owner
@@ -85,8 +86,24 @@ func (s *Session) create(id uint64, c *wire.Create) {
 	made := &wire.Detail{SentMs: c.SentMs}
 	s.send(id, c.Attempt, wire.AckLevel_ACK_LEVEL_COMMITTED, room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: c.Room}, User: user, ClientMsgID: c.ClientMsgId,
-		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Sender: s.cfg.Peer.User, Caller: s.peer.Load(),
+		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Sender: s.cfg.Peer.User, Caller: s.callerOf(c.Attempt),
 	})
+}
+
+// callerOf returns the Caller of a command. Only the reading goroutine calls it.
+func (s *Session) callerOf(attempt uint32) *origin.Caller {
+	last, peer := s.caller, s.peer.Load()
+	if last != nil && last.Attempt == attempt && last.Peer == peer {
+		return last
+	}
+	s.caller = &origin.Caller{Origin: origin.Origin{Attempt: attempt}, Peer: peer}
+	_, carriesCalls := s.cfg.Replies.(origin.CallStream)
+	if last == nil || carriesCalls && last.Attempt != attempt {
+		s.caller.Scope = origin.NewScope()
+	} else {
+		s.caller.Scope = last.Scope
+	}
+	return s.caller
 }
 
 // actingUser returns the user of a send: the token's user, or actAs if the token allows it.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -141,6 +142,7 @@ type Session struct {
 	work    sync.WaitGroup
 	sends   sends
 	creates unconfirmedCreates
+	caller  *origin.Caller // of the last command
 	// signalLimiter is created at the first signal. Only the reading goroutine uses it.
 	signalLimiter  *rate.Limiter
 	requestLimiter *rate.Limiter // bounds the requests other than sends; nil = none

@@ -60,7 +60,7 @@ var layers = map[int][]string{
 	layerPeerOp: {"internal/peerop", "internal/feature/usage/usagereport"},
 	layerContract: {
 		"grant",
-		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
+		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/origin", "internal/retry", "internal/revokecheck", "internal/tasks",
 		"internal/core/clock", "internal/tasks/keyed",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
 		"internal/feature/retention/erasurelog",

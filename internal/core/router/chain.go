@@ -6,16 +6,11 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
-
-// failureRetention is how long a queue outlives a retryable failure. Commands that were admitted
-// before their sender knew of the failure have reached the chain by then.
-const failureRetention = time.Second
 
 // chain runs the pre-send steps, and keeps the order of each sender's commands to a room:
 //
@@ -23,8 +18,8 @@ const failureRetention = time.Second
 //     It begins a step only after the command before it has begun that step, and is sent only
 //     after that command. The waits themselves run concurrently.
 //   - When a command fails with a retryable error, at a step or after it was sent, the commands
-//     that were admitted before its sender knew fail too, or they would overtake its retry. They
-//     are recognized by their failure generation; see [Router.Generation].
+//     that would overtake its retry fail too; see [source]. Those of the sender's other sessions
+//     and calls continue.
 //
 // A sender has no queue while none of its commands waits or has just failed.
 type chain struct {
@@ -57,11 +52,9 @@ func senderOf(c *room.Command) roomSender {
 
 // sendQueue holds the commands of one sender to one room that have not been sent yet.
 type sendQueue struct {
-	key       roomSender
-	last      *queuedCommand
-	reporting int    // retryable failures that are being reported
-	retained  int    // retryable failures that are being reported, or were within failureRetention
-	failedAt  uint64 // the generation after the last of them
+	key      roomSender
+	last     *queuedCommand
+	failures map[failureScope]*failure // those being reported, or within failureRetention
 }
 
 // queuedCommand is a command in a sendQueue. The goroutine that sets busy owns command, done and
@@ -71,7 +64,9 @@ type queuedCommand struct {
 	prev, next *queuedCommand
 	begun      int  // the number of steps whose Plan has returned
 	busy       bool // a Plan, a Wait, the send or done is running
+	overtakes  bool // it follows a failure that is no longer in queue.failures
 
+	source     source
 	command    room.Command
 	generation uint64
 	app        context.Context // ends with the command's app
@@ -80,9 +75,9 @@ type queuedCommand struct {
 }
 
 // submit passes a command through the steps and sends it. done must pass the outcome to report.
-func (ch *chain) submit(key roomSender, c room.Command, generation uint64, done Done) {
+func (ch *chain) submit(key roomSender, from source, c room.Command, generation uint64, done Done) {
 	if ch.hasQueue(key) {
-		ch.advance(ch.enqueue(key, &queuedCommand{command: c, generation: generation, done: done}))
+		ch.advance(ch.enqueue(key, &queuedCommand{source: from, command: c, generation: generation, done: done}))
 		return
 	}
 	for i := range ch.steps {
@@ -93,37 +88,11 @@ func (ch *chain) submit(key roomSender, c room.Command, generation uint64, done 
 		}
 		c, done = plan.Command, plan.wrap(done)
 		if plan.Wait != nil {
-			ch.startWait(ch.enqueue(key, &queuedCommand{command: c, generation: generation, done: done, begun: i + 1, busy: true}), plan.Wait)
+			ch.startWait(ch.enqueue(key, &queuedCommand{source: from, command: c, generation: generation, done: done, begun: i + 1, busy: true}), plan.Wait)
 			return
 		}
 	}
 	ch.send(c, generation, done)
-}
-
-// report gives a command's outcome to its sender, and fails the commands behind a retryable error.
-func (ch *chain) report(key roomSender, done Done, ack *wire.Ack, err error) {
-	if !isRetryable(err) {
-		done(ack, err)
-		return
-	}
-	ch.mu.Lock()
-	q := ch.queueLocked(key)
-	q.reporting++
-	q.retained++
-	ch.mu.Unlock()
-
-	done(ack, err)
-
-	ch.mu.Lock()
-	q.reporting--
-	q.failedAt = ch.router.inFlight.generation.Add(1)
-	ch.mu.Unlock()
-	time.AfterFunc(failureRetention, func() {
-		ch.mu.Lock()
-		defer ch.mu.Unlock()
-		q.retained--
-		ch.removeIfIdleLocked(q)
-	})
 }
 
 func isRetryable(err error) bool { return err != nil && wire.AsError(err).Retryable }
@@ -147,7 +116,7 @@ func (ch *chain) queueLocked(key roomSender) *sendQueue {
 	return q
 }
 
-func (q *sendQueue) idle() bool { return q.last == nil && q.retained == 0 }
+func (q *sendQueue) idle() bool { return q.last == nil && len(q.failures) == 0 }
 
 func (ch *chain) removeIfIdleLocked(q *sendQueue) {
 	if q.idle() {
@@ -243,7 +212,7 @@ func (ch *chain) proceedLocked(qc *queuedCommand) {
 // obstacle returns why a command must go no further, or nil. The caller holds chain.mu.
 func (qc *queuedCommand) obstacle() error {
 	q := qc.queue
-	if q.reporting > 0 || qc.generation < q.failedAt {
+	if qc.followsFailure() {
 		return wire.Errorf(wire.CodeOutOfOrder, "an earlier message to room %q failed", q.key.room.Room)
 	}
 	if qc.app.Err() != nil { // a command can wait for longer than it takes to replace its app
@@ -287,8 +256,10 @@ func (ch *chain) check() error {
 		if q.idle() {
 			return fmt.Errorf("pre-send queue %v is empty but was not removed", key)
 		}
-		if q.reporting < 0 || q.reporting > q.retained {
-			return fmt.Errorf("pre-send queue %v has inconsistent counts: %d recent failures, %d being reported", key, q.retained, q.reporting)
+		for _, f := range q.failures {
+			if f.reporting < 0 || f.reporting > f.retained {
+				return fmt.Errorf("pre-send queue %v has inconsistent counts: %d recent failures, %d being reported", key, f.retained, f.reporting)
+			}
 		}
 		for qc := q.last; qc != nil && qc.prev != nil; qc = qc.prev {
 			if qc.prev.next != qc {

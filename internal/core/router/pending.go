@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/pending"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -43,7 +44,7 @@ func (rt *Router) Open() (err error) {
 
 // unrestricted is pending.Config.Unrestricted, for the commands that can have files.
 func unrestricted(c room.Command) bool {
-	p, _ := c.Caller.(*relay.Peer)
+	p, _ := origin.Peer(c.Caller).(*relay.Peer)
 	return p != nil && p.Reader() == c.User && !p.Guest && p.Rooms == "" && p.Lacks&(grant.Read|grant.Send) == 0 &&
 		slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind)
 }
@@ -67,7 +68,7 @@ func (rt *Router) HoldPendingWith(hold func(app string) error) {
 // publishPending is Publish for a send whose app may be put on hold while it is in flight.
 func (rt *Router) publishPending(c room.Command, generation uint64, done Done) {
 	app := c.ID.App
-	rt.Publish(c, generation, func(ack *wire.Ack, err error) {
+	rt.publish(c, generation, true, func(ack *wire.Ack, err error) {
 		if err != nil && rt.pendingHold != nil && !wire.AsError(err).Retryable {
 			err = cmp.Or(rt.pendingHold(app), err)
 		}
@@ -115,13 +116,13 @@ func (rt *Router) Submit(c room.Command, generation uint64, done Done) {
 }
 
 // overtakesPending reports whether a command would overtake pending sends of its user, or of the
-// backend that sent it, and whose they are.
+// session or call that sent it, and whose they are.
 func (rt *Router) overtakesPending(c *room.Command) (user string, overtakes bool) {
 	if rt.pending.Holds(c.ID, c.User) {
 		return c.User, true
 	}
-	actsAsOther := c.Sender != "" && c.Sender != c.User
-	return c.Sender, actsAsOther && rt.pending.Holds(c.ID, c.Sender)
+	scope := origin.Of(c.Caller).Scope
+	return c.Sender, scope != "" && rt.pending.Holds(c.ID, string(scope))
 }
 
 // Accept is [Router.Submit] for a command that may be stored on this node until

@@ -292,7 +292,7 @@ func TestIdleStepsDoNotAllocate(t *testing.T) {
 	var rt Router
 	sent := 0
 	rt.buildChain([]Step{plans{}.step(), plans{}.step()}, func(room.Command, uint64, Done) { sent++ })
-	if n := testing.AllocsPerRun(10, func() { rt.chain.submit(roomSender{sender: "alice"}, room.Command{User: "alice"}, 0, nil) }); n != 0 || sent != 11 {
+	if n := testing.AllocsPerRun(10, func() { rt.chain.submit(roomSender{sender: "alice"}, source{}, room.Command{User: "alice"}, 0, nil) }); n != 0 || sent != 11 {
 		t.Errorf("%v allocations, and %d of 11 sends passed", n, sent)
 	}
 }

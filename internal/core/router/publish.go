@@ -3,6 +3,7 @@ package router
 import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -17,6 +18,11 @@ func (rt *Router) OnPublished(fn func(id room.ID, user string)) {
 // Publish applies the app's settings and the pre-send steps to a client's command
 // and sends it to its room.
 func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
+	rt.publish(c, generation, false, done)
+}
+
+// publish is Publish. isPending means that the pending queue retries the command, not its session.
+func (rt *Router) publish(c room.Command, generation uint64, isPending bool, done Done) {
 	if c.ID == cluster.DirectoryRoom { // the gateways refuse it too, but stored commands bypass them
 		done(nil, wire.Errorf(wire.CodeNotFound, "room %s does not exist", c.ID.Room))
 		return
@@ -51,7 +57,8 @@ func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 	}
 	// Copy the fields so that the callback does not move c to the heap.
 	key, user, clientMsgID, counts := senderOf(&c), c.User, c.ClientMsgID, c.Kind != room.Create && !imported
-	rt.chain.submit(key, c, generation, func(ack *wire.Ack, err error) {
+	from := source{origin.Of(c.Caller), isPending}
+	rt.chain.submit(key, from, c, generation, func(ack *wire.Ack, err error) {
 		if ack != nil {
 			ack.ClientMsgId = clientMsgID
 			if counts && !ack.Duplicate {
@@ -60,6 +67,6 @@ func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 				}
 			}
 		}
-		rt.chain.report(key, done, ack, err)
+		rt.chain.report(key, from, done, ack, err)
 	})
 }

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
@@ -8,7 +9,7 @@ import (
 // FromBackend reports whether an app's backend, an operator or a node has sent a command, under any
 // user's name.
 func FromBackend(c *room.Command) bool {
-	p, _ := c.Caller.(*relay.Peer)
+	p, _ := origin.Peer(c.Caller).(*relay.Peer)
 	return c.Rank == room.Owner || p != nil && p.Reader() == ""
 }
 

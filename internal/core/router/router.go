@@ -70,7 +70,7 @@ type Router struct {
 	locations   locationCache
 	searches    map[room.ID]*search
 	outstanding map[room.ID]outstanding
-	unstored    map[roomSender]int
+	unstored    map[unstoredKey]int
 	prefetching map[room.ID]bool // lookups started by Cached
 
 	directChanged func(room.ID)
@@ -87,7 +87,7 @@ func New(cfg Config) *Router {
 		locations:   locationCache{young: make(map[room.ID]Location)},
 		searches:    make(map[room.ID]*search),
 		outstanding: make(map[room.ID]outstanding),
-		unstored:    make(map[roomSender]int),
+		unstored:    make(map[unstoredKey]int),
 		prefetching: make(map[room.ID]bool),
 	}
 	rt.SetPreSend()

@@ -2,6 +2,7 @@ package router
 
 import (
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
@@ -9,7 +10,7 @@ import (
 // setSigner records which key authorized a command that can outlive its session, so that it can be
 // dropped if that key is marked as leaked.
 func (rt *Router) setSigner(c *room.Command) {
-	if p, ok := c.Caller.(*relay.Peer); ok && rt.cfg.Cluster.Supports(directory.LevelLifecycle) {
+	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok && rt.cfg.Cluster.Supports(directory.LevelLifecycle) {
 		c.Signer = p.Signer
 	}
 	if c.Kind == room.Later && c.Detail != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -85,7 +86,7 @@ func isRestricted(c *room.Command) bool {
 
 // senderOf returns the session that sent a command, if any, and the source if it is a forward.
 func senderOf(c *room.Command) router.Forwarder {
-	if p, ok := c.Caller.(*relay.Peer); ok {
+	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok {
 		return router.Forwarder{Peer: p}
 	}
 	if isStored(c) {

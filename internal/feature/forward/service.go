@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -81,7 +82,7 @@ func (s *Service) resolver() (router.WaitFunc, func(error) error) {
 
 // check validates a forward, and returns the identity of its session.
 func (s *Service) check(c *room.Command) (*relay.Peer, error) {
-	p, ok := c.Caller.(*relay.Peer)
+	p, ok := origin.Peer(c.Caller).(*relay.Peer)
 	switch d := c.Detail; {
 	case !ok:
 		return nil, wire.Errorf(wire.CodeForbidden, "only a client's session can forward a message")

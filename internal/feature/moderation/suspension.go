@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -35,7 +36,7 @@ func (s *Service) CheckUser(app, user string) error {
 // isUserContent reports whether a command shows others something new from its user. The backend can
 // still manage a suspended user's memberships and data, import history, and end a streamed message.
 func isUserContent(c *room.Command) bool {
-	if p, ok := c.Caller.(*relay.Peer); ok && p.ActAs && p.User == c.User || c.Detail != nil && c.Detail.Sent != 0 {
+	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok && p.ActAs && p.User == c.User || c.Detail != nil && c.Detail.Sent != 0 {
 		return false
 	}
 	switch c.Kind {

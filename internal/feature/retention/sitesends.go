@@ -13,6 +13,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
@@ -110,7 +111,7 @@ func (s *Service) NoteSend(c *room.Command) {
 	if !s.site.enabled.Load() {
 		return
 	}
-	if p, _ := c.Caller.(*relay.Peer); p == nil || p.User != c.User || !slices.Contains(listedKinds, c.Kind) {
+	if p, _ := origin.Peer(c.Caller).(*relay.Peer); p == nil || p.User != c.User || !slices.Contains(listedKinds, c.Kind) {
 		return
 	}
 	s.site.mu.Lock()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -88,5 +89,35 @@ func TestBatchStopsAtFullBuffer(t *testing.T) {
 			}
 		}
 		_ = ours.Close()
+	})
+}
+
+// scopeRecorder is a backend that records the scope of each command.
+type scopeRecorder struct {
+	firstFails
+	scopes chan origin.Scope
+}
+
+func (b *scopeRecorder) Publish(c room.Command, _ uint64, done func(*wire.Ack, error)) {
+	b.scopes <- origin.Of(c.Caller).Scope
+	done(&wire.Ack{}, nil)
+}
+
+func TestEachCallHasItsOwnScope(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &scopeRecorder{scopes: make(chan origin.Scope, 3)}
+		p := newTestPool(t)
+		p.cfg.CountCall = func(string) {}
+		p.cfg.NewSession = func(c edge.Client, limits relay.Limits) *relay.Session {
+			return relay.NewSession(relay.SessionConfig{
+				Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Limits: limits, Backend: b, Admission: relay.NewAdmission(relay.AdmissionConfig{}),
+			})
+		}
+		c := p.Vouched(edge.Identity{App: "demo", User: "shop", ActAs: true}, nil)
+		c.AskAll(t.Context(), []*wire.Frame{publishFrame("1", "batch"), publishFrame("2", "batch")})
+		_, _ = c.Ask(t.Context(), publishFrame("3", "single"))
+		if first, second, single := <-b.scopes, <-b.scopes, <-b.scopes; first != second || single == first {
+			t.Errorf("a batch has the scopes %q and %q, and the next call %q", first, second, single)
+		}
 	})
 }

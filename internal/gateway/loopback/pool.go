@@ -77,6 +77,11 @@ type session struct {
 	idle     *list.Element // in Pool.idle, or nil
 }
 
+// callStream is the node's end of a session. It implements origin.CallStream.
+type callStream struct{ net.Conn }
+
+func (callStream) CarriesCalls() {}
+
 // New returns an empty pool.
 func New(cfg Config) *Pool {
 	return &Pool{cfg: cfg, capacity: maxSessions, open: make(map[edge.Identity]*session), busy: make(map[string]int)}
@@ -182,7 +187,7 @@ func (p *Pool) connect(s *session) error {
 		maxFrame = wire.BulkFrame // for word lists; the API limits the size of requests
 	}
 	s.Session = client.NewSession(client.SessionConfig{Commands: clientEnd, MaxUnsent: maxUnsentBytes, MaxFrame: maxFrame})
-	server := p.cfg.NewSession(edge.Client{Identity: id, Frames: wire.NewReader(nodeEnd, maxFrame), Commands: nodeEnd}, limits)
+	server := p.cfg.NewSession(edge.Client{Identity: id, Frames: wire.NewReader(nodeEnd, maxFrame), Commands: callStream{nodeEnd}}, limits)
 	p.cfg.Tasks.Go(func() {
 		_ = server.Run(ctx)
 		_ = nodeEnd.Close()
