@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -37,7 +38,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
 		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room(),
-		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.peer.Load(),
+		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt),
 	}
 	if p.Detail.GetSentMs() != 0 { // imported history does not depend on current membership
 		c.Rank = room.Owner
@@ -85,8 +86,24 @@ func (s *Session) create(id uint64, c *wire.Create) {
 	made := &wire.Detail{SentMs: c.SentMs}
 	s.send(id, c.Attempt, wire.AckLevel_ACK_LEVEL_COMMITTED, room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: c.Room}, User: user, ClientMsgID: c.ClientMsgId,
-		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Caller: s.peer.Load(),
+		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Sender: s.cfg.Peer.User, Caller: s.callerOf(c.Attempt),
 	})
+}
+
+// callerOf returns the Caller of a command. Only the reading goroutine calls it.
+func (s *Session) callerOf(attempt uint32) *origin.Caller {
+	last, peer := s.caller, s.peer.Load()
+	if last != nil && last.Attempt == attempt && last.Peer == peer {
+		return last
+	}
+	s.caller = &origin.Caller{Origin: origin.Origin{Attempt: attempt}, Peer: peer}
+	_, carriesCalls := s.cfg.Replies.(origin.CallStream)
+	if last == nil || carriesCalls && last.Attempt != attempt {
+		s.caller.Scope = origin.NewScope()
+	} else {
+		s.caller.Scope = last.Scope
+	}
+	return s.caller
 }
 
 // actingUser returns the user of a send: the token's user, or actAs if the token allows it.
@@ -115,7 +132,7 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 		level = wire.AckLevel_ACK_LEVEL_ACCEPTED
 	}
 	generation, now := s.cfg.Backend.Moment(), time.Now()
-	level, err := s.admit(c, attempt, level, now)
+	level, err := s.admit(&c, attempt, level, now)
 	if err != nil {
 		s.refuse(id, err)
 		return
@@ -127,6 +144,9 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 		}
 		if s.cfg.Peer.ActAs && c.Rank == 0 && c.Kind != room.Create {
 			err = explainNotFound(err, c.User)
+		}
+		if c.Kind == room.Create {
+			s.confirmCreate(c.ID.Room, err)
 		}
 		s.complete(c.ID, attempt, level, err)
 		s.cfg.Admission.complete(c.ID.App, now, err)
@@ -174,14 +194,15 @@ func (s *Session) refuse(id uint64, err error) {
 
 // admit checks the session's own limits first, so that a session over them uses none of the shared
 // budgets. It returns the ack level to use.
-func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
+func (s *Session) admit(c *room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
 	s.mu.Lock()
+	s.creates.restrict(c)
 	level, err := s.sends.admit(c.ID.Room, attempt, level, c.Detail.Imported(), now)
 	s.mu.Unlock()
 	if err != nil {
 		return level, err
 	}
-	if err = s.cfg.Account.admit(s.cfg.Peer.Reader(), now, isCleanup(&c)); err == nil {
+	if err = s.cfg.Account.admit(s.cfg.Peer.Reader(), now, isCleanup(c)); err == nil {
 		err = s.cfg.Admission.admit(c.ID, c.User, now)
 	}
 	if err != nil {

@@ -65,15 +65,22 @@ type Pool struct {
 // session is the client's side of one identity's session.
 type session struct {
 	*client.Session
-	id      edge.Identity
-	attempt atomic.Uint32
-	cancel  context.CancelFunc
+	id     edge.Identity
+	cancel context.CancelFunc
+
+	starting sync.Mutex // held while a call numbers and queues its requests
+	attempt  uint32
 
 	// Guarded by Pool.mu.
 	calls    int           // in progress
 	lastUsed time.Time     // when a call last ended
 	idle     *list.Element // in Pool.idle, or nil
 }
+
+// callStream is the node's end of a session. It implements origin.CallStream.
+type callStream struct{ net.Conn }
+
+func (callStream) CarriesCalls() {}
 
 // New returns an empty pool.
 func New(cfg Config) *Pool {
@@ -180,7 +187,7 @@ func (p *Pool) connect(s *session) error {
 		maxFrame = wire.BulkFrame // for word lists; the API limits the size of requests
 	}
 	s.Session = client.NewSession(client.SessionConfig{Commands: clientEnd, MaxUnsent: maxUnsentBytes, MaxFrame: maxFrame})
-	server := p.cfg.NewSession(edge.Client{Identity: id, Frames: wire.NewReader(nodeEnd, maxFrame), Commands: nodeEnd}, limits)
+	server := p.cfg.NewSession(edge.Client{Identity: id, Frames: wire.NewReader(nodeEnd, maxFrame), Commands: callStream{nodeEnd}}, limits)
 	p.cfg.Tasks.Go(func() {
 		_ = server.Run(ctx)
 		_ = nodeEnd.Close()
