@@ -68,7 +68,7 @@ measure-chat: build ## throughput with recorded chat (STARLING_DATA=folder)
 measure-chat-cost: ## cost of roles, inboxes, filters and encryption (STARLING_DATA=folder; idle machine; 10 min)
 	.ci/measure-chat-cost
 
-measure-messenger: ## a chat app's rate, storage, lists and pushes against release 0.3.0 (idle machine; 2 h)
+measure-messenger: ## a chat app's rate, storage, lists and pushes against the last release (idle machine; 2 h)
 	.ci/measure-messenger
 
 measure-idle: build ## memory and CPU of an idle cluster

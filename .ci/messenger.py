@@ -91,7 +91,7 @@ def main() -> int:
     for name in options.names:
         print(f"{name}: {os.cpu_count()} processors, load {os.getloadavg()[0]:.1f}", file=sys.stderr)
         cases = measurements(options.quick)[name]
-        runs = [(build, case) for case in cases for build in builds if case.runs_on(build)]
+        runs = [(build, case) for case in cases for build in builds]
         for build, case in runs:
             prepare(build, case)
         if options.prepare:

@@ -22,10 +22,6 @@ class Case:
     population: str  # the flags that define users and rooms; "" for an empty cluster
     flags: str = ""
 
-    def runs_on(self, build: "Build") -> bool:
-        """Release 0.3.0 does nothing for the members of large rooms, so there is nothing to compare."""
-        return build.name == "new" or self.measure not in (cpu, broadcast)
-
 
 class Build:
     def __init__(self, folder: Path, options: argparse.Namespace) -> None:
@@ -45,9 +41,7 @@ class Build:
         return saved
 
     def command(self, case: Case, flags: str) -> str:
-        # Release 0.3.0 delays the list updates of larger rooms at any load, which would hide its capacity.
-        limit = "--max-live-members 30" if self.name == "base" else ""
-        common = f"messenger --name m --populated --check {self.options.check} {limit}"
+        common = f"messenger --name m --populated --check {self.options.check}"
         return f"{common} {case.population} {case.flags} {flags} {self.options.flags}"
 
     def bench(self, case: Case, flags: str, on_counting: Callable[[int], object] = lambda pid: None) -> Any:

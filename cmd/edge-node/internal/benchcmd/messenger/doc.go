@@ -5,6 +5,6 @@
 // cluster cannot hide a delay by slowing the sender. Every expected delivery, list update and
 // sampled push is accounted for: one that never arrives fails the run.
 //
-// .ci/measure-messenger copies this package into release 0.3.0 to compare the two. It may
+// .ci/measure-messenger copies this package into the last release to compare the two. It may
 // therefore use only the client API that both have.
 package messenger

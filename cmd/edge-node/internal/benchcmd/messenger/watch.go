@@ -1,5 +1,3 @@
-//go:build !released
-
 package messenger
 
 import "github.com/starling-im/starling/client"
