@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/quic-go/quic-go"
 )
@@ -19,6 +20,9 @@ type handshakes struct {
 	mu   sync.Mutex
 	all  int
 	from map[netip.Prefix]int // has no zero entries
+	// refused has the time of a socket's last refusal, which holds for handshakeIdle. The client gives
+	// up, so its packets in flight would start a handshake that counts until it times out.
+	refused map[netip.AddrPort]time.Time
 }
 
 // origin returns the key for per-source limits: an IPv4 address, or the /64 from which one IPv6
@@ -47,10 +51,14 @@ func addrPort(addr net.Addr) netip.AddrPort {
 // begin counts a handshake, or returns false if there are too many. Only the total limit applies to
 // an exempt address.
 func (h *handshakes) begin(addr net.Addr, exempt func(netip.AddrPort) bool) bool {
-	from := origin(addr)
+	from, socket := origin(addr), addrPort(addr)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.all >= handshakesMax || h.from[from] >= handshakesFrom && !exempt(addrPort(addr)) {
+	if at, ok := h.refused[socket]; ok && time.Since(at) < handshakeIdle && !exempt(socket) {
+		return false
+	}
+	if h.all >= handshakesMax || h.from[from] >= handshakesFrom && !exempt(socket) {
+		h.refuse(socket)
 		return false
 	}
 	if h.from == nil {
@@ -59,6 +67,16 @@ func (h *handshakes) begin(addr net.Addr, exempt func(netip.AddrPort) bool) bool
 	h.all++
 	h.from[from]++
 	return true
+}
+
+// refuse remembers a refusal, unless it is a tunnel's. h.mu is held.
+func (h *handshakes) refuse(socket netip.AddrPort) {
+	if h.refused == nil || len(h.refused) >= maxRefusals {
+		h.refused = make(map[netip.AddrPort]time.Time)
+	}
+	if socket.IsValid() {
+		h.refused[socket] = time.Now()
+	}
 }
 
 func (h *handshakes) count() int {
@@ -71,6 +89,7 @@ func (h *handshakes) end(addr net.Addr) {
 	from := origin(addr)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	delete(h.refused, addrPort(addr)) // other clients share this socket
 	h.all--
 	if h.from[from]--; h.from[from] == 0 {
 		delete(h.from, from)
@@ -84,6 +103,15 @@ func (h *handshakes) needsRetry(addr net.Addr) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.all > handshakesRetry || h.from[from] >= handshakesFromRetry
+}
+
+// few reports whether the node and an address are both far below their limits. Tunnels have no
+// address.
+func (h *handshakes) few(addr net.Addr) bool {
+	from := origin(addr)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.all < handshakesRetry/2 && (!from.IsValid() || h.from[from] < handshakesFromRetry/2)
 }
 
 // isPeer reports whether addr is a member's address. A node has one socket, so the port
@@ -148,8 +176,8 @@ func (m *Mesh) endHandshake(a *attempt, err error) {
 func (m *Mesh) patient(config *quic.Config) *quic.Config {
 	quick, slow := config.Clone(), config.Clone()
 	slow.HandshakeIdleTimeout = uplinkConfig().HandshakeIdleTimeout
-	config.GetConfigForClient = func(*quic.ClientInfo) (*quic.Config, error) {
-		if m.handshakes.count() < handshakesRetry/2 {
+	config.GetConfigForClient = func(info *quic.ClientInfo) (*quic.Config, error) {
+		if m.handshakes.few(info.RemoteAddr) {
 			return slow, nil
 		}
 		return quick, nil

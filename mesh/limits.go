@@ -21,6 +21,8 @@ const (
 	// or IPv6 /64.
 	handshakesFromRetry = 32
 	handshakesFrom      = 64
+	// maxRefusals limits the refused sockets that a node remembers. It then forgets them all.
+	maxRefusals = 8192
 	// handshakeIdle is the idle timeout of a handshake, and dialTimeout limits a whole dial.
 	handshakeIdle = 3 * time.Second
 	dialTimeout   = 5 * time.Second
