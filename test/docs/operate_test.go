@@ -3,9 +3,12 @@
 package docs_test
 
 import (
+	"fmt"
 	"regexp"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/directory"
 )
 
 // measureSize measures what the mesh of the page takes.
@@ -64,7 +67,7 @@ func upgrade(t *testing.T, page *document) {
 	node.end(t)
 	node = run("released")
 	node.wait(t, "member alive")
-	awaitOutput(t, `(?s)Feature level 4\..*fra-1 +4 +no`, func() *terminal { return run("level") })
+	awaitOutput(t, fmt.Sprintf(`(?s)Feature level %d\..*fra-1 +%[1]d +no`, directory.MaxLevel), func() *terminal { return run("level") })
 	node.interrupt(t)
 }
 

@@ -306,7 +306,7 @@ func (l *listModel) upgrade() {
 		l.send(l.rooms[4], "cat", nil, nil)
 	}
 	time.Sleep(20 * time.Second)
-	if level := l.first().Directory().Level(); level != directory.LevelDerivedLists {
+	if level := l.first().Directory().Level(); level != directory.MaxLevel {
 		l.t.Fatalf("the feature level is %d", level)
 	}
 	l.derived = true
