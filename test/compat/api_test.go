@@ -15,9 +15,6 @@ import (
 // raisedLevel is what that constant is for: it names the highest level of each release.
 var raisedLevel = fmt.Sprintf("./directory.MaxLevel: value changed from %d to %d", baseline.level, baseline.level+1)
 
-// movedTests is a package that had only test files, so no program could import it.
-const movedTests = "package " + module + "/docs: removed"
-
 // TestGoAPI compares the exported API of the main module. The other modules of the
 // repository contain only commands and tests.
 func TestGoAPI(t *testing.T) {
@@ -55,7 +52,7 @@ func TestGoAPI(t *testing.T) {
 	must(t, err)
 	report := run(t, newTree, "apidiff", "-m", "-incompatible", export, module)
 	for _, change := range unexplained(report, verified) {
-		if change != raisedLevel && change != movedTests {
+		if change != raisedLevel {
 			t.Errorf("apidiff: %s", change)
 		}
 	}

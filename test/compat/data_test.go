@@ -20,12 +20,12 @@ func TestStoredData(t *testing.T) {
 		s := newScenario(t, r.build(t), r.level, "fra")
 		s.backend.down.Store(true)
 		s.fill()
-		stored := s.readSettled()
+		stored, unarchived := s.readSettled(), s.play("unarchived")
 		writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
 		s.do("backup create --to backups --key backup.key")
 		s.kill("fra-1")
 
-		t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, stored) })
+		t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, slices.Concat(stored, unarchived)) })
 		t.Run("backup", func(t *testing.T) { checkBackup(t, s, stored) })
 	})
 }

@@ -88,7 +88,7 @@ func observe(t *testing.T, with setup) *observed {
 		s.waitPlaced()
 	}
 
-	o := &observed{keys: jsonKeys(slices.Concat(s.fill(), s.play("read"), s.play("operate"))), metrics: surface{}}
+	o := &observed{keys: jsonKeys(slices.Concat(s.fill(), s.play("read"), s.play("unarchived"), s.play("operate"))), metrics: surface{}}
 	for _, id := range scenarioNodes {
 		parseMetrics(o.metrics, s.scrape(id))
 	}

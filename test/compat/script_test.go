@@ -4,7 +4,12 @@ package compat
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"image"
 	"image/png"
@@ -48,17 +53,28 @@ func newScenario(t *testing.T, b build, level int, regions string) *scenario {
 	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 600, 400))))
 	sent := time.Now().Add(-time.Hour) // within the app's retention, or the message could expire between two reads
 	for name, text := range map[string]string{
-		"picture.png":   picture.String(),
-		"history.jsonl": fmt.Sprintf(`{"room":"imported","user":"ann","text":"hi","ts":%d,"client_msg_id":"m1"}`, sent.UnixMilli()),
-		"replay.jsonl":  `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
-		"secret.txt":    "the-secret",
-		"manual.md":     "# Refunds\n\nA refund takes five days.\n",
-		"words.txt":     largeWordList(),
-		"counter.js":    readFile(t, "testdata", "counter.js"),
+		"picture.png":      picture.String(),
+		"history.jsonl":    fmt.Sprintf(`{"room":"imported","user":"ann","text":"hi","ts":%d,"client_msg_id":"m1"}`, sent.UnixMilli()),
+		"replay.jsonl":     `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
+		"secret.txt":       "the-secret",
+		"manual.md":        "# Refunds\n\nA refund takes five days.\n",
+		"apns.p8":          signingKey(t),
+		"mattermost.jsonl": readFile(t, "testdata", "mattermost.jsonl"),
+		"words.txt":        largeWordList(),
+		"counter.js":       readFile(t, "testdata", "counter.js"),
 	} {
 		writeFile(t, filepath.Join(s.dir, name), text)
 	}
 	return s
+}
+
+// signingKey returns a new key in the format of an APNs key file.
+func signingKey(t *testing.T) string {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	must(t, err)
+	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
 // largeWordList returns a filter that is too large for the directory, and so goes to the app store.
@@ -104,10 +120,6 @@ func (s *scenario) play(name string) (results []result) {
 func (s *scenario) step(line string) (result, error) {
 	r := result{line: line}
 	out, err := s.try(os.Expand(capture.ReplaceAllString(line, ""), func(name string) string { return s.vars[name] }) + " --json")
-	// iad-1 is its region's only node. 0.3.0 has neither the check nor the flag.
-	if err != nil && line == "node revoke iad-1" && (strings.Contains(err.Error(), "it has the only replica of") || strings.Contains(err.Error(), "would have no quorum without it")) {
-		out, err = s.try(line + " --force --json")
-	}
 	if err != nil {
 		return r, err
 	}
@@ -154,7 +166,8 @@ func decodeAll(text string) (values []any, err error) {
 	}
 }
 
-// A backend receives webhooks. At /echo, it describes the request in its response.
+// A backend receives webhooks. At /echo, it describes the request in its response. It is also
+// an OpenID provider at /sso, and an embedding model at /v1.
 type backend struct {
 	url      string
 	down     atomic.Bool // answer 503, so that a backlog builds up
@@ -180,6 +193,11 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/echo":
 		body, _ := io.ReadAll(r.Body) // a short body fails the comparison
 		fmt.Fprintf(w, "[%q,%q,%q]", r.Method, r.Header.Get("X-Probe"), body)
+	case r.URL.Path == "/sso/.well-known/openid-configuration":
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"issuer":"%[1]s","authorization_endpoint":"%[1]s/auth","token_endpoint":"%[1]s/token","jwks_uri":"%[1]s/keys"}`, b.url+"/sso")
+	case r.URL.Path == "/v1/embeddings":
+		serveEmbeddings(w, r)
 	case b.down.Load():
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case json.NewDecoder(r.Body).Decode(&event) != nil:
@@ -188,4 +206,19 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		b.received.Store(fmt.Sprint(event.Data.Room, " ", event.Data.Seq), true)
 		w.WriteHeader(http.StatusNoContent)
 	}
+}
+
+// serveEmbeddings gives every input the same vector.
+func serveEmbeddings(w http.ResponseWriter, r *http.Request) {
+	var request struct{ Input []string }
+	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	var vectors []string
+	for i := range request.Input {
+		vectors = append(vectors, fmt.Sprintf(`{"index":%d,"embedding":[0.6,0.8]}`, i))
+	}
+	w.Header().Set("Content-Type", "application/json")
+	fmt.Fprintf(w, `{"data":[%s]}`, strings.Join(vectors, ","))
 }

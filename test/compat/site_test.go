@@ -14,10 +14,34 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// A site of the last release with a lower level works with an upgraded cluster. If the level rises
+// A site and the ordinary nodes can be upgraded in either order.
+func TestSiteOfLastRelease(t *testing.T) {
+	t.Parallel()
+	c := clusterWithOldSite(t, baseline)
+	held := []string{"--max-feature-level", fmt.Sprint(baseline.level)}
+	c.restart("fra-1", current(t), held...)
+	c.exchangeWithSite("old-site")
+	c.restart("fra-1", released(t))
+	c.restart("plant-1", current(t), held...)
+	c.exchangeWithSite("new-site")
+}
+
+// A site of a release with a lower level works with an upgraded cluster. If the level rises
 // without it, it works locally until its own upgrade.
 func TestSiteOfOlderRelease(t *testing.T) {
 	t.Parallel()
+	for _, r := range releases {
+		hasSites := r.level >= int(directory.LevelLifecycle)
+		if hasSites && r.level < int(directory.MaxLevel) {
+			t.Run(r.name, func(t *testing.T) {
+				t.Parallel()
+				checkOutdatedSite(t, r)
+			})
+		}
+	}
+}
+
+func checkOutdatedSite(t *testing.T, old release) {
 	for name, raise := range map[string]func(*cluster){
 		"skipped": func(c *cluster) {
 			c.kill("plant-1")
@@ -26,7 +50,7 @@ func TestSiteOfOlderRelease(t *testing.T) {
 			c.retry("level --skip-offline-sites")
 		},
 		"rolled back": func(c *cluster) {
-			c.restart("fra-1", current(c.t), "--max-feature-level", fmt.Sprint(outdated.level))
+			c.restart("fra-1", current(c.t), "--max-feature-level", fmt.Sprint(old.level))
 			c.restart("plant-1", current(c.t))
 			c.awaitOutput("level", "Waiting for: fra-1\n")
 			c.kill("plant-1")
@@ -34,7 +58,7 @@ func TestSiteOfOlderRelease(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := clusterWithOldSite(t)
+			c := clusterWithOldSite(t, old)
 			c.cli = current(t)
 			c.restart("fra-1", current(t))
 			c.exchangeWithSite("before")
@@ -45,7 +69,7 @@ func TestSiteOfOlderRelease(t *testing.T) {
 			c.awaitOutput("level", fmt.Sprintf("Feature level %d.", directory.MaxLevel))
 			c.do("chat plant/line --ack accepted --as kai --app works")
 
-			c.start("plant-1", outdated.build(t))
+			c.start("plant-1", old.build(t))
 			c.awaitOutput("sites list", `offline .* now .*\(outdated\)`)
 			c.awaitOutput("sites show plant --data plant-1", `state +offline`)
 			c.retry("messages send plant/new local --as pia --app works --data plant-1")
@@ -69,8 +93,8 @@ func TestSiteOfOlderRelease(t *testing.T) {
 	}
 }
 
-func clusterWithOldSite(t *testing.T) *cluster {
-	c := newCluster(t, outdated.build(t), "fra", "", "--app", "works")
+func clusterWithOldSite(t *testing.T, old release) *cluster {
+	c := newCluster(t, old.build(t), "fra", "", "--app", "works")
 	var added admin.AddedSite
 	eventually(t, "the site's token", func() error { return c.query("sites add plant --apps works", &added) })
 	addr := freeAddr(t)

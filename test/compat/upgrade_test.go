@@ -30,7 +30,7 @@ func TestRollback(t *testing.T) {
 		s := newScenario(t, r.build(t), r.level, "fra")
 		s.restart("fra-1", current(t), "--max-feature-level", strconv.Itoa(r.level))
 		s.fill()
-		stored := s.readSettled()
+		stored := append(s.readSettled(), s.play("unarchived")...)
 		s.restart("fra-1", r.build(t))
 		s.requireData(stored)
 	})
