@@ -6,14 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
-	"time"
 )
 
 // makeAnApp has a backend make an app in which two users talk.
 func makeAnApp(t *testing.T, page *document) {
 	dir, here, run := installed(t, page, 3)
+	period := startUsagePeriod(page, run)
 	for name, text := range files(t, page) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(here.Replace(text)), 0o600); err != nil {
 			t.Fatal(err)
@@ -40,12 +39,7 @@ func makeAnApp(t *testing.T, page *document) {
 	quota := run("quota")
 	quota.end(t)
 	quota.wait(t, "shop   10000         500")
-	usage := run("usage")
-	usage.end(t)
-	for until := time.Now().Add(patience); !strings.Contains(usage.text(), "shop") && time.Now().Before(until); usage.end(t) {
-		usage = run("usage") // it is counted once a second
-	}
-	usage.wait(t, `"app":"shop"`)
+	period.await(t, "usage", `"app":"shop"`)
 	mesh.interrupt(t)
 }
 

@@ -14,6 +14,7 @@ import (
 // deployFunctions runs the guide to functions.
 func deployFunctions(t *testing.T, page *document) {
 	dir, _, run := installed(t, page, 3)
+	period := startUsagePeriod(page, run)
 	save := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -68,7 +69,7 @@ func deployFunctions(t *testing.T, page *document) {
 	}
 	step("receive", "posted")
 	step("build", "wrote orders.bundle.js")
-	step("cost", "function_calls")
+	period.await(t, "cost", "function_calls")
 	step("delete", "deleted function hello")
 	mesh.interrupt(t)
 }

@@ -206,7 +206,13 @@ func (c console) pricesUsage() {
 	c.sees(`unknown key "mesages"`)
 	c.upload("Price file", "prices.yaml", "currency: EUR\ndecimals: 2\nmessages: 2 per 1\negress: 0 per GB\n")
 	c.submit("Load prices")
-	c.until("sees a total of twice the messages", `() => {
+	c.until("sees a total of twice the messages", `async () => {
+		// If a UTC month has ended during the test, the messages can all be in that month.
+		const now = new Date()
+		const lastDay = new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), 0))
+		const previous = await `+callScript+`('', 'AppService/GetUsage', {app: 'shop', since: lastDay, until: lastDay})
+		if (previous.messages) document.querySelector('[aria-label=Month] button:nth-last-child(2)').click()
+
 		const messages = Number([...document.querySelectorAll('tr')].find((row) => row.cells[0].innerText === 'messages')?.cells[1].innerText)
 		return messages > 0 && document.querySelector('.total b').innerText === (2 * messages).toFixed(2) + ' EUR'
 	}`)
