@@ -37,6 +37,7 @@ func (r *roaming) now() *simnet.Conn {
 
 // move gives the client a new address. Packets sent to the old one are lost.
 func (r *roaming) move(addr string) {
+	simnet.RequireAdvancedClock(r.w.t)
 	r.mu.Lock()
 	old := r.conn
 	r.conn = r.w.net.Conn(addr)

@@ -14,12 +14,22 @@ var epoch = time.Date(2056, 1, 1, 0, 0, 0, 0, time.UTC)
 //
 // quic-go counts time from the real start of the process, so its timestamps are negative in a
 // new bubble. It records a path probe with the send time zero, meaning long ago; in a new bubble
-// that is decades ahead. If such a probe is lost, the loss timer can be re-armed for the same
-// instant without end, and virtual time stops.
+// that is decades ahead, and so is the time at which the probe counts as lost. While that loss is
+// pending, quic-go ignores an expired probe timeout and re-arms it for the same instant. Only the
+// probe's expiry after one second would end this loop, but the loop stops virtual time.
 func AdvanceClock(t testing.TB) {
 	t.Helper()
 	if time.Now().Year() != 2000 {
 		t.Fatalf("simnet: AdvanceClock called at %v: it must be called once, at the start of a bubble", time.Now())
 	}
 	<-time.After(time.Until(epoch))
+}
+
+// RequireAdvancedClock fails the test unless it has called [AdvanceClock]. A helper that changes the
+// address of a QUIC client calls it, so that the omission fails every run and does not hang a rare one.
+func RequireAdvancedClock(t testing.TB) {
+	t.Helper()
+	if time.Now().Before(epoch) {
+		t.Fatal("simnet: the address of a QUIC client changes, which can stop virtual time: call AdvanceClock at the start of the bubble")
+	}
 }

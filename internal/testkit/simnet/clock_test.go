@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -35,54 +36,137 @@ func TestQUICSpinsWithoutAdvanceClock(t *testing.T) {
 	})
 }
 
+// The limit of AdvanceClock: the loop needs only a pending loss, and the expiry of a path probe
+// between an earlier probe timeout and that loss. An ordinary packet can be that loss if the round
+// trip is long and steady.
+func TestQUICSpinsIfAPathProbeExpiresJustBeforeALoss(t *testing.T) {
+	// The probe expires 1 s after it was sent. For a packet sent after a delay, the probe timeout
+	// follows about 830 ms later, and the loss 900 ms.
+	const roundTrip = 800 * time.Millisecond
+	for delay, want := range map[time.Duration]bool{50 * time.Millisecond: false, 120 * time.Millisecond: true, 200 * time.Millisecond: false} {
+		synctest.Test(t, func(t *testing.T) {
+			AdvanceClock(t)
+			c := connectQUIC(t, roundTrip)
+			for range 30 { // the variance of the round trip decays
+				c.send(lossless)
+				c.send(lossless)
+				time.Sleep(2 * roundTrip)
+			}
+			c.probeDeadPath()
+			time.Sleep(delay)
+			c.send(lost)
+			c.send(lossless)
+			if got := c.spins(); got != want {
+				t.Errorf("with a loss %v after the path probe, spinning is %v, want %v", delay, got, want)
+			}
+		})
+	}
+}
+
+func TestRequireAdvancedClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		before, after := &fatalRecorder{TB: t}, &fatalRecorder{TB: t}
+		RequireAdvancedClock(before)
+		AdvanceClock(t)
+		RequireAdvancedClock(after)
+		if !before.failed || after.failed {
+			t.Errorf("failed before AdvanceClock: %v, and after it: %v", before.failed, after.failed)
+		}
+	})
+}
+
+type fatalRecorder struct {
+	testing.TB
+	failed bool
+}
+
+func (r *fatalRecorder) Fatal(...any) { r.failed = true }
+
 // spinsAfterLostPathProbe makes a server probe an address that is gone, has its next packet
 // acknowledged and loses the one after, so that a probe timeout expires while the path probe is
 // outstanding. It reports whether the server's loss timer then spins.
 func spinsAfterLostPathProbe(t *testing.T) bool {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+	c := connectQUIC(t, 2*time.Millisecond)
+	c.probeDeadPath()
+	c.send(lossless)
+	time.Sleep(100 * time.Millisecond)
+	c.net.Cut([]string{serverHost}, []string{clientHost})
+	c.send(lossless)
+	return c.spins()
+}
+
+const serverHost, clientHost = "10.0.0.1", "10.0.0.2"
+
+// quicPair is a QUIC connection whose server counts how often its loss timer expires.
+type quicPair struct {
+	t              *testing.T
+	net            *Net
+	socket         *strayConn // the client's
+	client, server *quic.Conn
+	detector       *spinDetector
+}
+
+func (c *quicPair) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
 	}
-	n := New(t, Options{})
+}
+
+// connectQUIC returns once all of the handshake is acknowledged.
+func connectQUIC(t *testing.T, roundTrip time.Duration) *quicPair {
+	n := New(t, Options{Latency: func(_, _ netip.Addr) time.Duration { return roundTrip / 2 }})
+	c := &quicPair{t: t, net: n, detector: &spinDetector{spins: make(chan struct{})}}
 	public, private, err := ed25519.GenerateKey(nil)
-	check(err)
+	c.check(err)
 	template := &x509.Certificate{DNSNames: []string{"server"}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	check(err)
+	c.check(err)
 	cert, err := x509.ParseCertificate(der)
-	check(err)
+	c.check(err)
 	roots := x509.NewCertPool()
 	roots.AddCert(cert)
 
-	detector := &spinDetector{spins: make(chan struct{})}
-	listener, err := quic.Listen(n.Conn("10.0.0.1:7400"),
+	listener, err := quic.Listen(n.Conn(serverHost+":7400"),
 		&tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}, NextProtos: []string{"test"}},
-		&quic.Config{EnableDatagrams: true, Tracer: func(context.Context, bool, quic.ConnectionID) qlogwriter.Trace { return detector }})
-	check(err)
-	defer listener.Close()
-	socket := &strayConn{Conn: n.Conn("10.0.0.2:9000"), other: n.Conn("10.0.0.3:9000")}
-	transport := &quic.Transport{Conn: socket}
-	defer transport.Close()
-	client, err := transport.Dial(t.Context(), listener.Addr(),
+		&quic.Config{EnableDatagrams: true, Tracer: func(context.Context, bool, quic.ConnectionID) qlogwriter.Trace { return c.detector }})
+	c.check(err)
+	t.Cleanup(func() { _ = listener.Close() })
+	c.socket = &strayConn{Conn: n.Conn(clientHost + ":9000"), other: n.Conn("10.0.0.3:9000")}
+	transport := &quic.Transport{Conn: c.socket}
+	t.Cleanup(func() { _ = transport.Close() })
+	c.client, err = transport.Dial(t.Context(), listener.Addr(),
 		&tls.Config{RootCAs: roots, ServerName: "server", NextProtos: []string{"test"}}, &quic.Config{EnableDatagrams: true})
-	check(err)
-	server, err := listener.Accept(t.Context())
-	check(err)
-	defer server.CloseWithError(0, "")
-	time.Sleep(time.Second) // all of the handshake is acknowledged
+	c.check(err)
+	c.server, err = listener.Accept(t.Context())
+	c.check(err)
+	t.Cleanup(func() { _ = c.server.CloseWithError(0, "") })
+	time.Sleep(time.Second + 2*roundTrip)
+	return c
+}
 
-	socket.stray.Store(true)
-	check(client.SendDatagram([]byte("from the other address")))
-	_, err = server.ReceiveDatagram(t.Context())
-	check(err)
-	check(server.SendDatagram([]byte("acknowledged")))
-	time.Sleep(100 * time.Millisecond)
-	n.Cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
-	check(server.SendDatagram([]byte("lost")))
+// probeDeadPath returns when the server sends a path probe that nobody answers.
+func (c *quicPair) probeDeadPath() {
+	c.socket.stray.Store(true)
+	c.check(c.client.SendDatagram([]byte("from the other address")))
+	_, err := c.server.ReceiveDatagram(c.t.Context())
+	c.check(err)
+}
+
+var lossless, lost = Noise{}, Noise{Loss: 1}
+
+// send makes the server send one packet under a noise.
+func (c *quicPair) send(noise Noise) {
+	c.net.Make(noise)
+	c.check(c.server.SendDatagram([]byte("from the server")))
+	synctest.Wait()
+	c.net.Make(lossless)
+}
+
+// spins reports whether the server's loss timer spins before every path probe has expired.
+func (c *quicPair) spins() bool {
 	select {
-	case <-detector.spins:
+	case <-c.detector.spins:
 		return true
 	case <-time.After(2 * time.Second):
 		return false
