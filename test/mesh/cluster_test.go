@@ -323,7 +323,7 @@ func (w *world) dialOf(key edge.Key, user string, regions ...int) *client.Client
 // dialWith is like dialOf, but lets adjust change the client's configuration first.
 func (w *world) dialWith(adjust func(*client.Config), key edge.Key, user string, regions ...int) *client.Client {
 	w.next++
-	host := fmt.Sprintf("10.0.%d.%d", regions[0], 10+w.next)
+	host := w.newestHost(regions[0])
 	tr := &quic.Transport{Conn: w.net.Conn(host + ":9000")}
 	cfg := w.clientConfig(key, user, tr, func() string { return host }, regions...)
 	cfg.Transport = w.transport

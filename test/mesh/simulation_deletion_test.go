@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/starling-im/starling/client"
@@ -103,16 +103,11 @@ func erased(l *life, words []string) func() {
 		}
 	}
 	p.mu.Unlock()
-	var groups sync.WaitGroup
 	for _, at := range leaving {
-		groups.Add(1)
-		l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindLeave}, func(x oracle.Send) {
-			p.turn(at, x, false)
-			groups.Done()
-		})
+		p.remove(at, p.name, client.Message{Kind: client.KindLeave})
 	}
 	l.talk.Go(func() {
-		groups.Wait()
+		p.removals.Wait() // the erasure would overtake them, and they would be refused
 		for deadline := time.Now().Add(10 * time.Minute); ; time.Sleep(time.Second) {
 			ctx, cancel := context.WithTimeout(l.t.Context(), openWithin)
 			report, err := erase.Said(ctx, anyNode{l}, p.key.App, p.name)
@@ -159,4 +154,33 @@ func itself(rec *oracle.Recorder, app string, e client.Event) {
 	if e.User == directory.SystemApp {
 		rec.Add(oracle.Send{App: app, Room: e.Room, User: e.User, ID: e.ID, Outcome: oracle.Unknown})
 	}
+}
+
+// recordErasureLeave records e as sent if it is the event by which an erasure removes a member.
+// The app's server removes the user beforehand, except from a group that it is deleting. The
+// erasure can overtake that deletion, and then removes the user itself, once.
+func (l *life) recordErasureLeave(at place, e client.Event) {
+	aboutItsUser := e.Detail != nil && e.Detail.Subject == e.User
+	isErasureLeave := e.Kind == client.KindLeave && aboutItsUser && strings.HasPrefix(e.ID, "erase-")
+	if !isErasureLeave || !l.isGone(at) || !l.erasureBegan(at.app, e.User) {
+		return
+	}
+	if _, repeated := l.erasureLeaves.LoadOrStore(membership{at, e.User}, true); !repeated {
+		l.rec.Add(oracle.Send{App: at.app, Room: at.room, User: e.User, ID: e.ID, Hash: oracle.Sum(""), Outcome: oracle.Unknown})
+	}
+}
+
+// membership identifies a user in a group.
+type membership struct {
+	group place
+	user  string
+}
+
+// erasureBegan reports whether the plan has reached an erasure of an app's user.
+func (l *life) erasureBegan(app, user string) bool {
+	return slices.ContainsFunc(l.people, func(p *person) bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.key.App == app && p.name == user && p.erased
+	})
 }

@@ -57,6 +57,8 @@ var deeds = map[string]verb{
 
 	"readdress": {"WHO", readdressed},
 	"clone":     {"WHO", cloned},
+
+	"lose-servers": {"", serversOutOfReach},
 }
 
 // who resolves a WHO argument to node IDs.

@@ -17,6 +17,7 @@ import (
 type steward struct {
 	l     *life
 	app   string
+	host  string
 	c     *client.Client
 	words int
 }
@@ -63,6 +64,7 @@ func (l *life) found() {
 	l.stewards = map[string]*steward{}
 	for _, key := range []edge.Key{l.key, l.other} {
 		s := &steward{l: l, app: key.App, c: l.dialOf(key, stewardName, l.around(0)...)}
+		s.host = l.newestHost(0)
 		l.stewards[key.App] = s
 		for _, name := range l.plan.groups {
 			s.does(place{key.App, name}, "", client.Message{Kind: client.KindCreate, Access: client.AccessGroup}, nil)
@@ -79,6 +81,9 @@ func (l *life) found() {
 		}
 	}
 }
+
+// newestHost returns the address of the client that was dialed last, given its region.
+func (w *world) newestHost(region int) string { return fmt.Sprintf("10.0.%d.%d", region, 10+w.next) }
 
 // isIn reports whether the user is in a group. The caller must hold p.mu.
 func (p *person) isIn(at place) bool { return p.turns[at]%2 == 1 }
@@ -138,8 +143,26 @@ func (l *life) out(words []string, how func(*person) (string, client.Message)) f
 		return nil
 	}
 	user, m := how(p)
-	l.stewards[at.app].does(at, user, m, func(x oracle.Send) { p.turn(at, x, false) })
+	p.remove(at, user, m)
 	return func() { joined(l, words) }
+}
+
+// remove makes the app's server send, as sender, a leave or a kick that removes the user from a group.
+func (p *person) remove(at place, sender string, m client.Message) {
+	p.removals.Add(1)
+	p.l.stewards[at.app].does(at, sender, m, func(x oracle.Send) {
+		p.turn(at, x, false)
+		p.removals.Done()
+	})
+}
+
+// lose-servers: the apps' servers cannot reach any node, so their sends stay in flight.
+func serversOutOfReach(l *life, _ []string) func() {
+	var hosts []string
+	for _, s := range l.stewards {
+		hosts = append(hosts, s.host)
+	}
+	return l.cutting(func() { l.net.Cut(hosts, l.hosts(all(l.story))) })
 }
 
 // member returns the user that an action names after a group, and that group in the user's app.

@@ -46,6 +46,8 @@ type life struct {
 	uploads  uploadLog
 	epilogue func()       // if set, runs after the clients have left
 	calms    atomic.Int64 // end of the activity burst, relative to the start
+
+	erasureLeaves sync.Map // the memberships that an erasure itself has ended
 }
 
 // reader reads an app's rooms from one node, regardless of that node's faults.

@@ -59,7 +59,8 @@ type person struct {
 	marks  map[place]client.Event // an event received in each group
 	reads  map[place]uint64       // read position in each group
 
-	joining sync.Map // the groups, as places, to which a join is in flight
+	joining  sync.Map       // the groups, as places, to which a join is in flight
+	removals sync.WaitGroup // leaves and kicks in flight
 }
 
 // said is a message that a user wants delivered to a room.
@@ -211,6 +212,7 @@ func (p *person) hear(c *client.Client, at place, observer string, after uint64)
 			x.App = at.app
 			p.l.rec.Add(x)
 			itself(p.l.rec, at.app, e)
+			p.l.recordErasureLeave(at, e)
 			p.mu.Lock()
 			if p.heard[at] = e.Seq; e.Seq%5 == 0 {
 				p.marks[at] = e
