@@ -111,7 +111,7 @@ func TestFailover(t *testing.T) {
 }
 
 // lossy models a QUIC stream with packet loss. A lost write is retransmitted with exponential
-// backoff and delays all later writes; no message is lost. A test in test/mesh drops real QUIC
+// backoff and delays all later writes; no message is lost. A test in test/mesh/faults drops real QUIC
 // packets, at ten times the cost.
 func lossy(s Stream, oneWay time.Duration, loss float64, rng *rand.Rand) Stream {
 	l := withLatency(s, oneWay).(*delayedStream)

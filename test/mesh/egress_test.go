@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/testkit/egress"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
 // These tests give nodes no address but that of their own server, so that a node with a broken
@@ -46,26 +47,26 @@ func TestSimulatedNodeDialsAndResolvesNothing(t *testing.T) {
 	unlisted := unlistedServer(t)
 	addr := unlisted.Listener.Addr().String()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "fra")
-		w.before = func(n *nodeSetup) { n.Config.HookNetworks = []string{"127.0.0.1/32"} }
-		w.startAll()
-		defer w.stopAll()
+		w := simcluster.NewWorld(t, "fra")
+		w.Before = func(n *simcluster.NodeSetup) { n.Config.HookNetworks = []string{"127.0.0.1/32"} }
+		w.StartAll()
+		defer w.StopAll()
 
-		putCRM(w, "1", unlisted.URL)
-		operateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{ID: "2", App: "demo", Issuer: "https://" + addr, KeySet: "https://" + addr + "/keys"})
-		say(t, w.dialForTest("alice", 0), client.Message{Room: "hall", Content: "hello"})
+		simcluster.PutCRM(w, "1", unlisted.URL)
+		simcluster.OperateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{ID: "2", App: "demo", Issuer: "https://" + addr, KeySet: "https://" + addr + "/keys"})
+		simcluster.Say(t, w.DialForTest("alice", 0), client.Message{Room: "hall", Content: "hello"})
 		time.Sleep(5 * time.Second)
-		expectEgressRefusal(t, "webhook", operateFirst(w, admin.Hooks, admin.AppArgs{App: "demo"})[0].Failure, addr)
-		expectEgressRefusal(t, "key set", operateFirst(w, admin.Issuers, admin.IssuersArgs{App: "demo"})[0].Failure, addr)
+		expectEgressRefusal(t, "webhook", simcluster.OperateFirst(w, admin.Hooks, admin.AppArgs{App: "demo"})[0].Failure, addr)
+		expectEgressRefusal(t, "key set", simcluster.OperateFirst(w, admin.Issuers, admin.IssuersArgs{App: "demo"})[0].Failure, addr)
 
-		login := ssoClient("demo", admin.SSOSettings{UserClaim: "email", Allow: []admin.SSOMatch{ssoStaff}})
+		login := simcluster.SSOClient("demo", admin.SSOSettings{UserClaim: "email", Allow: []admin.SSOMatch{simcluster.SSOStaff}})
 		login.Settings.Issuer = "https://" + addr
-		_, err := operateOn(w, "fra-1", admin.PutSSO, login)
+		_, err := simcluster.OperateOn(w, "fra-1", admin.PutSSO, login)
 		expectEgressRefusal(t, "SSO", err, addr)
 
 		// Without the guard, the invalid port ends the call before any lookup.
 		const peer = "peer.test:invalid"
-		_, err = w.first().parts.Mesh.EnrollAgain(t.Context(), peer, nil)
+		_, err = w.First().Parts.Mesh.EnrollAgain(t.Context(), peer, nil)
 		expectEgressRefusal(t, "peer", err, peer)
 	})
 }
@@ -75,10 +76,10 @@ func TestSimulatedNodeRefusesClientsWithOwnDialers(t *testing.T) {
 	t.Parallel()
 	unlisted := unlistedServer(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "fra")
-		w.startAll()
-		setup := w.nodes["fra-1"].setup
-		w.stopAll()
+		w := simcluster.NewWorld(t, "fra")
+		w.StartAll()
+		setup := w.Nodes["fra-1"].Setup
+		w.StopAll()
 		for named, change := range map[string]func(*starling.Config){
 			unlisted.URL + "/s3": func(c *starling.Config) { c.Files, c.FilesEndpoint = "s3://bucket", unlisted.URL+"/s3" },
 			unlisted.URL + "/ca": func(c *starling.Config) { c.ACME.Names, c.ACME.Authority = []string{"chat.test"}, unlisted.URL+"/ca" },
@@ -86,7 +87,7 @@ func TestSimulatedNodeRefusesClientsWithOwnDialers(t *testing.T) {
 		} {
 			cfg := setup.Config
 			change(&cfg)
-			_, err := newTestNode(cfg, setup.Env)
+			_, err := simcluster.NewTestNode(cfg, setup.Env)
 			expectEgressRefusal(t, "new node", err, named)
 		}
 	})

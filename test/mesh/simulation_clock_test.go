@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/core/clock"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
 // timedLife is the TTL or the retention period of timed messages.
@@ -31,8 +32,8 @@ func checkDays(_ plan, word string) string {
 // skew NODE DAYS: the node's system clock jumps by that many days.
 func skewed(l *life, words []string) func() {
 	days, _ := strconv.Atoi(words[1])
-	l.setClock(words[0], time.Duration(days)*24*time.Hour)
-	return func() { l.setClock(words[0], 0) }
+	l.SetClock(words[0], time.Duration(days)*24*time.Hour)
+	return func() { l.SetClock(words[0], 0) }
 }
 
 // addClockJumps makes clocks jump about every two minutes, half of them during a power loss. No two
@@ -56,12 +57,12 @@ func (l *life) sendTimed() {
 	if !slices.ContainsFunc(l.plan.acts, func(d deed) bool { return d.words[0] == "skew" }) {
 		return
 	}
-	silent := l.silent
-	l.talk.Go(func() {
+	silent := l.Silent
+	l.Talk.Go(func() {
 		for n := 0; silent.Err() == nil; n++ {
-			at := n % len(l.peers)
-			l.sendTimedTo(silent, l.readers[2*at].c, "~"+l.peers[at].Region+"/timed")
-			rest(silent, 2*time.Second)
+			at := n % len(l.Peers)
+			l.sendTimedTo(silent, l.readers[2*at].c, "~"+l.Peers[at].Region+"/timed")
+			simcluster.Rest(silent, 2*time.Second)
 		}
 	})
 }
@@ -74,8 +75,8 @@ func (l *life) sendTimedTo(ctx context.Context, c *client.Client, room string) {
 		return
 	}
 	l.timed = append(l.timed, m)
-	if s := l.stewards[l.key.App]; s != nil { // a repeated ID has no effect
-		_, _ = s.c.Publish(ctx, keepFor(room, timedLife))
+	if s := l.stewards[l.Key.App]; s != nil { // a repeated ID has no effect
+		_, _ = s.c.Publish(ctx, simcluster.KeepFor(room, timedLife))
 	}
 }
 
@@ -87,7 +88,7 @@ func (l *life) checkTimed() {
 			rooms[m.room] = l.readTimed(m.room)
 		}
 		if age := time.Since(m.sent); age < timedLife-clock.Tolerance && !rooms[m.room][m.text] {
-			l.t.Errorf("seed %d: deleted early: message %s of %s is gone after %v of %v", l.seed, m.text, m.room, age, timedLife)
+			l.T.Errorf("seed %d: deleted early: message %s of %s is gone after %v of %v", l.Seed, m.text, m.room, age, timedLife)
 			return
 		}
 	}
@@ -97,11 +98,11 @@ func (l *life) checkTimed() {
 func (l *life) readTimed(room string) map[string]bool {
 	texts := map[string]bool{}
 	for after, more := uint64(0), true; more; {
-		page, err := l.readers[0].c.History(l.t.Context(), room, after, 0, client.Linearizable())
-		ok(l.t, err)
+		page, err := l.readers[0].c.History(l.T.Context(), room, after, 0, client.Linearizable())
+		ok(l.T, err)
 		for _, e := range page.Events {
 			if after, texts[e.Content] = e.Seq, true; time.Until(e.Time) > clock.Tolerance {
-				l.t.Fatalf("seed %d: stamped in the future: event %d of %s has the time %v", l.seed, e.Seq, room, e.Time)
+				l.T.Fatalf("seed %d: stamped in the future: event %d of %s has the time %v", l.Seed, e.Seq, room, e.Time)
 			}
 			if e.Kind == client.KindSet {
 				l.did["retention checks"]++

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
 // Deletion steps: rooms are deleted, users are erased, and old messages expire unless on hold.
@@ -19,7 +19,7 @@ import (
 // setting makes a server change a setting in both groups with the given name.
 func (l *life) setting(group, key, value string) {
 	for app, s := range l.stewards {
-		if at := (place{app, group}); !l.isGone(at) {
+		if at := (simcluster.Place{App: app, Room: group}); !l.isGone(at) {
 			s.does(at, "", client.Message{Kind: client.KindSet, Content: value, Detail: &client.Detail{Key: key}}, nil)
 		}
 	}
@@ -45,15 +45,15 @@ func held(l *life, words []string) func() {
 }
 
 // isGone reports whether a group was deleted.
-func (l *life) isGone(at place) bool {
+func (l *life) isGone(at simcluster.Place) bool {
 	_, is := l.over.Load(at)
 	return is
 }
 
 // delete GROUP: the first app's group is deleted for everyone.
 func deleted(l *life, words []string) func() {
-	at := place{l.key.App, words[0]}
-	if l.isGone(at) || l.holds[at.room] {
+	at := simcluster.Place{App: l.Key.App, Room: words[0]}
+	if l.isGone(at) || l.holds[at.Room] {
 		return nil
 	}
 	l.over.Store(at, true)
@@ -66,7 +66,7 @@ func deleted(l *life, words []string) func() {
 		}
 		p.mu.Unlock()
 	}
-	l.stewards[at.app].does(at, "", client.Message{Kind: client.KindDelete}, func(x oracle.Send) {
+	l.stewards[at.App].does(at, "", client.Message{Kind: client.KindDelete}, func(x oracle.Send) {
 		for _, p := range out {
 			p.turn(at, x, false)
 		}
@@ -75,12 +75,12 @@ func deleted(l *life, words []string) func() {
 }
 
 // ended checks that the server sees a group as deleted and that its name cannot be reused.
-func (l *life) ended(at place) {
-	c := l.stewards[at.app].c
-	_, reads := c.History(l.t.Context(), at.room, 0, 0, client.Linearizable())
-	_, makes := c.Create(l.t.Context(), at.room, client.AccessGroup)
+func (l *life) ended(at simcluster.Place) {
+	c := l.stewards[at.App].c
+	_, reads := c.History(l.T.Context(), at.Room, 0, 0, client.Linearizable())
+	_, makes := c.Create(l.T.Context(), at.Room, client.AccessGroup)
 	if !errors.Is(reads, client.ErrDeleted) || !errors.Is(makes, client.ErrDeleted) {
-		l.t.Errorf("seed %d: %s was deleted, and who reads it hears %v, who makes it %v", l.seed, at.room, reads, makes)
+		l.T.Errorf("seed %d: %s was deleted, and who reads it hears %v, who makes it %v", l.Seed, at.Room, reads, makes)
 	}
 }
 
@@ -94,7 +94,7 @@ func erased(l *life, words []string) func() {
 	p, until := l.person(words), time.Now()
 	p.mu.Lock()
 	p.erased = true
-	var leaving []place
+	var leaving []simcluster.Place
 	for _, at := range p.groups {
 		// The leave follows a join that is in flight, because the steward's sends keep their order.
 		if _, joining := p.joining.LoadAndDelete(at); (joining || p.isIn(at)) && !l.isGone(at) {
@@ -106,21 +106,21 @@ func erased(l *life, words []string) func() {
 	for _, at := range leaving {
 		p.remove(at, p.name, client.Message{Kind: client.KindLeave})
 	}
-	l.talk.Go(func() {
+	l.Talk.Go(func() {
 		p.removals.Wait() // the erasure would overtake them, and they would be refused
 		for deadline := time.Now().Add(10 * time.Minute); ; time.Sleep(time.Second) {
-			ctx, cancel := context.WithTimeout(l.t.Context(), openWithin)
+			ctx, cancel := context.WithTimeout(l.T.Context(), simcluster.OpenWithin)
 			report, err := erase.Said(ctx, anyNode{l}, p.key.App, p.name)
 			cancel()
 			if err == nil {
 				l.note("%s is erased, in %d ranges of events; held are %v", p.name, report.Ranges, report.Held)
 				if len(report.Held) == 0 {
-					l.erased.Store(place{p.key.App, p.name}, until)
+					l.erased.Store(simcluster.Place{App: p.key.App, Room: p.name}, until)
 				}
 				return
 			}
 			if time.Now().After(deadline) {
-				l.t.Errorf("seed %d: %s is not erased: %v", l.seed, p.name, err)
+				l.T.Errorf("seed %d: %s is not erased: %v", l.Seed, p.name, err)
 				return
 			}
 		}
@@ -132,47 +132,40 @@ func erased(l *life, words []string) func() {
 type anyNode struct{ *life }
 
 func (a anyNode) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
-	if n := a.first(); n != nil {
+	if n := a.First(); n != nil {
 		return n.Operate(ctx, what, args...)
 	}
 	return nil, fmt.Errorf("no node runs")
 }
 
 // gone searches a room's events for texts of users who have since been erased.
-func (l *life) gone(at place, all []client.Event) {
+func (l *life) gone(at simcluster.Place, all []client.Event) {
 	for _, e := range all {
-		until, is := l.erased.Load(place{at.app, e.User})
+		until, is := l.erased.Load(simcluster.Place{App: at.App, Room: e.User})
 		if is && e.Content != "" && e.Time.Before(until.(time.Time)) {
-			l.t.Errorf("seed %d: %s was erased at %v, and %s still has seq %d, of %v: %q", l.seed, e.User, until, at.room, e.Seq, e.Time, e.Content)
+			l.T.Errorf("seed %d: %s was erased at %v, and %s still has seq %d, of %v: %q", l.Seed, e.User, until, at.Room, e.Seq, e.Time, e.Content)
 			return
 		}
-	}
-}
-
-// itself records an event that the mesh generated in a room and no client sent.
-func itself(rec *oracle.Recorder, app string, e client.Event) {
-	if e.User == directory.SystemApp {
-		rec.Add(oracle.Send{App: app, Room: e.Room, User: e.User, ID: e.ID, Outcome: oracle.Unknown})
 	}
 }
 
 // recordErasureLeave records e as sent if it is the event by which an erasure removes a member.
 // The app's server removes the user beforehand, except from a group that it is deleting. The
 // erasure can overtake that deletion, and then removes the user itself, once.
-func (l *life) recordErasureLeave(at place, e client.Event) {
+func (l *life) recordErasureLeave(at simcluster.Place, e client.Event) {
 	aboutItsUser := e.Detail != nil && e.Detail.Subject == e.User
 	isErasureLeave := e.Kind == client.KindLeave && aboutItsUser && strings.HasPrefix(e.ID, "erase-")
-	if !isErasureLeave || !l.isGone(at) || !l.erasureBegan(at.app, e.User) {
+	if !isErasureLeave || !l.isGone(at) || !l.erasureBegan(at.App, e.User) {
 		return
 	}
 	if _, repeated := l.erasureLeaves.LoadOrStore(membership{at, e.User}, true); !repeated {
-		l.rec.Add(oracle.Send{App: at.app, Room: at.room, User: e.User, ID: e.ID, Hash: oracle.Sum(""), Outcome: oracle.Unknown})
+		l.Rec.Add(oracle.Send{App: at.App, Room: at.Room, User: e.User, ID: e.ID, Hash: oracle.Sum(""), Outcome: oracle.Unknown})
 	}
 }
 
 // membership identifies a user in a group.
 type membership struct {
-	group place
+	group simcluster.Place
 	user  string
 }
 

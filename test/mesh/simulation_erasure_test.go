@@ -6,6 +6,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
@@ -17,11 +18,11 @@ func TestSimulationErasesDuringARemoval(t *testing.T) {
 			p, err := parsePlan("nodes fra iad sin\npeople 2\ngroups team\nlength 40s\n20s lose-servers for 10s\n21s " + action + "\n22s erase u0\n")
 			ok(t, err)
 			rec := &oracle.Recorder{}
-			bubble(t, func(t *testing.T) {
+			simcluster.Bubble(t, func(t *testing.T) {
 				simnet.AdvanceClock(t)
 				l := newLife(t, p, rec, map[string]int{})
 				l.run()
-				if _, got := l.erasureLeaves.Load(membership{place{l.key.App, "team"}, "u0"}); got != erasureLeaves {
+				if _, got := l.erasureLeaves.Load(membership{simcluster.Place{App: l.Key.App, Room: "team"}, "u0"}); got != erasureLeaves {
 					t.Errorf("the erasure removed the member: %v, want %v", got, erasureLeaves)
 				}
 			})
@@ -35,7 +36,7 @@ func TestSimulationErasesDuringARemoval(t *testing.T) {
 // The history checker must still report every event that only resembles an erasure's leave.
 func TestSimulationAcceptsOnlyAnErasuresLeave(t *testing.T) {
 	t.Parallel()
-	team, otherTeam := place{"demo", "team"}, place{"acme", "team"}
+	team, otherTeam := simcluster.Place{App: "demo", Room: "team"}, simcluster.Place{App: "acme", Room: "team"}
 	leave := func(user string) client.Event {
 		return client.Event{Kind: client.KindLeave, User: user, ID: "erase-1", Detail: &client.Detail{Subject: user}}
 	}
@@ -45,7 +46,7 @@ func TestSimulationAcceptsOnlyAnErasuresLeave(t *testing.T) {
 		return e
 	}
 	for name, c := range map[string]struct {
-		at         place
+		at         simcluster.Place
 		events     []client.Event
 		inventions int
 	}{
@@ -53,24 +54,24 @@ func TestSimulationAcceptsOnlyAnErasuresLeave(t *testing.T) {
 		"a second leave":            {team, []client.Event{leave("erased"), changed(func(e *client.Event) { e.ID = "erase-2" })}, 1},
 		"a user who is not erased":  {team, []client.Event{leave("other")}, 1},
 		"a namesake in another app": {otherTeam, []client.Event{leave("erased")}, 1},
-		"a room that stays":         {place{"demo", "lobby"}, []client.Event{leave("erased")}, 1},
+		"a room that stays":         {simcluster.Place{App: "demo", Room: "lobby"}, []client.Event{leave("erased")}, 1},
 		"another kind":              {team, []client.Event{changed(func(e *client.Event) { e.Kind = client.KindJoin })}, 1},
 		"another subject":           {team, []client.Event{changed(func(e *client.Event) { e.Detail.Subject = "other" })}, 1},
 		"another ID":                {team, []client.Event{changed(func(e *client.Event) { e.ID = "steward-1" })}, 1},
 		"a text":                    {team, []client.Event{changed(func(e *client.Event) { e.Content = "text" })}, 1},
 	} {
 		key := edge.Key{App: "demo"}
-		l := &life{story: &story{rec: &oracle.Recorder{}}, people: []*person{{name: "erased", key: key, erased: true}, {name: "other", key: key}}}
+		l := &life{Story: &simcluster.Story{Rec: &oracle.Recorder{}}, people: []*person{{name: "erased", key: key, erased: true}, {name: "other", key: key}}}
 		l.over.Store(team, true)
 		l.over.Store(otherTeam, true)
 		for i, e := range c.events {
-			e.Room, e.Seq = c.at.room, uint64(i+1)
-			seen := seenBy("observer", e)
-			seen.App = c.at.app
-			l.rec.Add(seen)
+			e.Room, e.Seq = c.at.Room, uint64(i+1)
+			seen := simcluster.SeenBy("observer", e)
+			seen.App = c.at.App
+			l.Rec.Add(seen)
 			l.recordErasureLeave(c.at, e)
 		}
-		if found := oracle.Check(l.rec.History()); len(found) != c.inventions {
+		if found := oracle.Check(l.Rec.History()); len(found) != c.inventions {
 			t.Errorf("%s: %d findings, want %d: %s", name, len(found), c.inventions, oracle.Report(found))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/wire"
@@ -31,10 +32,10 @@ var deeds = map[string]verb{
 	"kill":    {"WHO [PERCENT]", killed},
 	"stop":    {"WHO", stopped},
 	"drain":   {"WHO", drained},
-	"cut":     {"WHO", func(l *life, w []string) func() { return l.without(w, cut) }},
-	"deafen":  {"WHO", func(l *life, w []string) func() { return l.without(w, deafen) }},
+	"cut":     {"WHO", func(l *life, w []string) func() { return l.without(w, simcluster.Cut) }},
+	"deafen":  {"WHO", func(l *life, w []string) func() { return l.without(w, simcluster.Deafen) }},
 	"mute":    {"WHO", func(l *life, w []string) func() { return l.without(w, mute) }},
-	"flap":    {"WHO", func(l *life, w []string) func() { return l.without(w, flap) }},
+	"flap":    {"WHO", func(l *life, w []string) func() { return l.without(w, simcluster.Flap) }},
 	"noise":   {"NOISE…", noisy},
 	"disk":    {"WHO HARM", damaged},
 	"fill":    {"WHO SPACE", filled},
@@ -65,14 +66,14 @@ var deeds = map[string]verb{
 func (l *life) who(word string) []string {
 	switch word {
 	case "all":
-		return all(l.story)
+		return simcluster.All(l.Story)
 	case "leader", "follower":
-		lead := l.leads()
+		lead := l.Leads()
 		if lead == "" || word == "leader" {
 			l.note("= %s", cmp.Or(lead, "nobody"))
 			return slices.DeleteFunc([]string{lead}, func(id string) bool { return id == "" })
 		}
-		return others(nodes(lead))(l.story)[:1]
+		return simcluster.Others(simcluster.Nodes(lead))(l.Story)[:1]
 	}
 	return strings.Split(word, ",")
 }
@@ -84,20 +85,20 @@ func killed(l *life, words []string) func() {
 		keep, _ = strconv.Atoi(words[1])
 	}
 	ids := l.up(l.who(words[0]))
-	kill(nodes(ids...), keep)(l.story)
+	simcluster.Kill(simcluster.Nodes(ids...), keep)(l.Story)
 	return func() { l.begin(ids) }
 }
 
 // up filters out the stopped nodes.
 func (l *life) up(ids []string) []string {
-	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return l.nodes[id] == nil })
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return l.Nodes[id] == nil })
 }
 
 // begin starts the stopped nodes.
 func (l *life) begin(ids []string) {
 	for _, id := range ids {
-		if l.nodes[id] == nil {
-			l.start(id)
+		if l.Nodes[id] == nil {
+			l.Start(id)
 		}
 	}
 }
@@ -106,7 +107,7 @@ func (l *life) begin(ids []string) {
 func stopped(l *life, words []string) func() {
 	ids := l.up(l.who(words[0]))
 	for _, id := range ids {
-		l.stop(id)
+		l.Stop(id)
 	}
 	return func() { l.begin(ids) }
 }
@@ -116,14 +117,14 @@ func stopped(l *life, words []string) func() {
 func drained(l *life, words []string) func() {
 	ids := l.up(l.who(words[0]))
 	for _, id := range ids {
-		if _, err := l.asked(id, "node.drain", id); err != nil {
+		if _, err := l.Asked(id, "node.drain", id); err != nil {
 			l.note("%s does not go: %v", id, err)
 		}
 	}
 	return func() {
 		for _, id := range l.up(ids) {
 			l.note("%s has not gone", id)
-			l.stop(id)
+			l.Stop(id)
 		}
 		l.begin(ids)
 	}
@@ -131,22 +132,22 @@ func drained(l *life, words []string) func() {
 
 // reap records nodes that exited on their own, as drained nodes do.
 func (l *life) reap() {
-	for _, id := range l.running() {
-		switch err := l.died(id, 0); {
+	for _, id := range l.Running() {
+		switch err := l.Died(id, 0); {
 		case errors.Is(err, consensus.ErrDamaged) && l.harmed[id]: // the operator follows the error's advice
 			l.note("%s gets another disk: %v", id, err)
-			l.disks[id] = simdisk.New(l.rng.Uint64())
+			l.Disks[id] = simdisk.New(l.Rng.Uint64())
 			l.begin([]string{id})
 		case err != nil:
-			l.t.Errorf("seed %d: %s dies: %v", l.seed, id, err)
+			l.T.Errorf("seed %d: %s dies: %v", l.Seed, id, err)
 		}
 	}
 }
 
 // without partitions some nodes until undone; other partitions stay in effect.
-func (l *life) without(words []string, how func(who) act) func() {
+func (l *life) without(words []string, how func(simcluster.Who) simcluster.Act) func() {
 	ids := l.who(words[0])
-	again := func() { how(nodes(ids...))(l.story) }
+	again := func() { how(simcluster.Nodes(ids...))(l.Story) }
 	return l.cutting(again)
 }
 
@@ -158,7 +159,7 @@ func (l *life) cutting(again func()) (heal func()) {
 	again()
 	return func() {
 		delete(l.cuts, n)
-		l.net.Heal()
+		l.Net.Heal()
 		for _, again := range l.cuts {
 			again()
 		}
@@ -166,17 +167,19 @@ func (l *life) cutting(again func()) (heal func()) {
 }
 
 // mute drops traffic from these nodes to the others, but not the reverse.
-func mute(w who) act { return func(s *story) { deafen(others(w))(s) } }
+func mute(w simcluster.Who) simcluster.Act {
+	return func(s *simcluster.Story) { simcluster.Deafen(simcluster.Others(w))(s) }
+}
 
 // noise loss=PERCENT jitter=TIME …: the network is degraded.
 func noisy(l *life, words []string) func() {
 	n, err := parseNoise(words)
-	ok(l.t, err)
+	ok(l.T, err)
 	l.noise = n
-	l.net.Make(n)
+	l.Net.Make(n)
 	return func() {
 		if l.noise == n { // no other noise has started since
-			l.net.Make(simnet.Noise{})
+			l.Net.Make(simnet.Noise{})
 		}
 	}
 }
@@ -186,9 +189,9 @@ func noisy(l *life, words []string) func() {
 func damaged(l *life, words []string) func() {
 	ids := slices.DeleteFunc(l.up(l.who(words[0])), func(id string) bool {
 		var kept []starling.PendingInfo
-		return l.world.ask(id, "pending", &kept) != nil || len(kept) > 0
+		return l.World.Ask(id, "pending", &kept) != nil || len(kept) > 0
 	})
-	kill(nodes(ids...), 0)(l.story)
+	simcluster.Kill(simcluster.Nodes(ids...), 0)(l.Story)
 	l.did[words[1]] += len(ids)
 	for _, id := range ids {
 		l.damageFiles(id, words[1] == "empty")
@@ -200,7 +203,7 @@ func damaged(l *life, words []string) func() {
 		case "flip":
 			l.harm(id, simdisk.Flip{Files: "*.log", At: -700, Bytes: 8})
 		case "empty":
-			l.disks[id] = simdisk.New(l.rng.Uint64())
+			l.Disks[id] = simdisk.New(l.Rng.Uint64())
 		}
 	}
 	return func() { l.begin(ids) }
@@ -208,15 +211,15 @@ func damaged(l *life, words []string) func() {
 
 func (l *life) harm(id string, f simdisk.Fault) {
 	l.harmed[id] = true
-	if err := l.disks[id].Inflict(f); err != nil {
+	if err := l.Disks[id].Inflict(f); err != nil {
 		l.note("%s: %v", id, err)
 	}
 }
 
 // move ROOM REGION: an operator moves a room of the first app.
 func moveRoom(l *life, words []string) func() {
-	l.talk.Go(func() {
-		if is, err := l.moveTo(words[0], words[1]); err != nil || !is.Moved {
+	l.Talk.Go(func() {
+		if is, err := l.MoveTo(words[0], words[1]); err != nil || !is.Moved {
 			l.note("%s does not move to %s: %v", words[0], words[1], err)
 		}
 	})
@@ -235,21 +238,21 @@ func (l *life) person(words []string) *person {
 // lose PERSON: the user loses network coverage.
 func outOfReach(l *life, words []string) func() {
 	hosts := []string{l.person(words).host()}
-	return l.cutting(func() { l.net.Cut(hosts, l.hosts(all(l.story))) })
+	return l.cutting(func() { l.Net.Cut(hosts, l.Hosts(simcluster.All(l.Story))) })
 }
 
 // roam PERSON NODE: the user moves to the node's location.
 func roamed(l *life, words []string) func() {
-	l.person(words).travel(slices.Index(all(l.story), words[1]))
+	l.person(words).travel(slices.Index(simcluster.All(l.Story), words[1]))
 	return nil
 }
 
 // bomb NODE: a client sends a decompression bomb, which the node must not decompress.
 func bombed(l *life, words []string) func() {
-	at := slices.Index(all(l.story), words[0])
-	ctx, cancel := context.WithTimeout(l.t.Context(), 10*time.Second)
+	at := slices.Index(simcluster.All(l.Story), words[0])
+	ctx, cancel := context.WithTimeout(l.T.Context(), 10*time.Second)
 	defer cancel()
-	conn, err := l.rawTo(ctx, at)
+	conn, err := l.RawTo(ctx, at)
 	if err != nil {
 		return nil // the node is down
 	}
@@ -259,11 +262,11 @@ func bombed(l *life, words []string) func() {
 		return nil
 	}
 	const size = 3 << 20 // over the limit for clients, but not for nodes
-	hello := &wire.Hello{Token: tokenFor(l.t, l.key, time.Hour), Agent: strings.Repeat("0", size)}
+	hello := &wire.Hello{Token: simcluster.TokenFor(l.T, l.Key, time.Hour), Agent: strings.Repeat("0", size)}
 	_, _ = s.Write(new(wire.Packer).Append(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Hello{Hello: hello}}))
 	_ = s.SetReadDeadline(time.Now().Add(10 * time.Second))
 	if f, err := wire.NewReader(s, wire.ClientFrame).Frame(); err == nil && f.GetError() == nil {
-		l.rec.Add(oracle.Measure{Who: words[0], What: "bytes in a frame of a client", Value: size, Limit: wire.ClientFrame, At: time.Now().UnixNano()})
+		l.Rec.Add(oracle.Measure{Who: words[0], What: "bytes in a frame of a client", Value: size, Limit: wire.ClientFrame, At: time.Now().UnixNano()})
 	}
 	return nil
 }
@@ -272,21 +275,21 @@ func bombed(l *life, words []string) func() {
 // successor is then partitioned with its clients' messages, and the others restart and elect again.
 // A node that forgets its vote could vote twice in a term, giving two histories the same terms.
 func elected(l *life, _ []string) func() {
-	old := l.leads()
+	old := l.Leads()
 	if old == "" {
 		return nil
 	}
-	group, err := l.nodes[old].node.GroupOf("demo", "lobby")
-	ok(l.t, err)
-	voters := l.up(l.nodes[old].node.VotersOf(group))
+	group, err := l.Nodes[old].Node.GroupOf("demo", "lobby")
+	ok(l.T, err)
+	voters := l.up(l.Nodes[old].Node.VotersOf(group))
 	killed(l, []string{old})
 	next := ""
 	for patience := time.Now().Add(10 * time.Second); next == "" && time.Now().Before(patience); time.Sleep(time.Millisecond) {
-		next = l.leads()
+		next = l.Leads()
 	}
 	heal := func() {}
 	if next != "" {
-		heal = l.without([]string{next}, cut)
+		heal = l.without([]string{next}, simcluster.Cut)
 		voters = slices.DeleteFunc(voters, func(id string) bool { return id == next })
 		killed(l, []string{strings.Join(voters, ",")})
 	}
@@ -302,24 +305,24 @@ func recovered(l *life, _ []string) func() {
 	l.settled()
 	l.lastMiles(true)
 	time.Sleep(3 * time.Second)
-	node := l.first()
+	node := l.First()
 	group, err := node.GroupOf("demo", "lobby")
-	ok(l.t, err)
+	ok(l.T, err)
 	lost := node.VotersOf(group)[1:]
-	kill(nodes(lost...), 0)(l.story)
-	at := l.running()[0]
+	simcluster.Kill(simcluster.Nodes(lost...), 0)(l.Story)
+	at := l.Running()[0]
 	for _, g := range node.Directory().Groups() {
 		id := fmt.Sprint(g.ID)
-		if info, err := l.recover(at, id); err == nil && len(info.Here) < info.Needed {
-			l.recovers(at, id)
+		if info, err := l.Recover(at, id); err == nil && len(info.Here) < info.Needed {
+			l.Recovers(at, id)
 			l.note("group %s goes on without %v", id, lost)
 		}
 	}
 	l.talkAll()
 	return func() {
 		// Lost voters would continue if they reached each other but no node that knows of the recovery.
-		l.net.Heal()
-		l.begin(all(l.story))
+		l.Net.Heal()
+		l.begin(simcluster.All(l.Story))
 		time.Sleep(5 * time.Second)
 		for _, again := range l.cuts {
 			again()

@@ -3,17 +3,16 @@ package mesh_test
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -60,12 +59,12 @@ func (c *chances) addFiles() {
 // not change the other actions of a seed.
 func (l *life) uploadFiles() {
 	for k, album := range l.plan.albums {
-		rng := rand.New(rand.NewPCG(l.seed, uint64(l.wholes<<8+k)))
-		l.talk.Go(func() {
-			for l.silent.Err() == nil {
-				if r := l.readers[rng.IntN(len(l.readers))]; r.app == l.key.App {
+		rng := rand.New(rand.NewPCG(l.Seed, uint64(l.wholes<<8+k)))
+		l.Talk.Go(func() {
+			for l.Silent.Err() == nil {
+				if r := l.readers[rng.IntN(len(l.readers))]; r.app == l.Key.App {
 					l.uploadFile(r, album)
-					rest(l.silent, time.Duration(rng.IntN(30_000))*time.Millisecond)
+					simcluster.Rest(l.Silent, time.Duration(rng.IntN(30_000))*time.Millisecond)
 				}
 			}
 		})
@@ -73,7 +72,7 @@ func (l *life) uploadFiles() {
 }
 
 func (l *life) uploadFile(r reader, album string) {
-	ctx, cancel := context.WithTimeout(l.silent, 20*time.Second)
+	ctx, cancel := context.WithTimeout(l.Silent, 20*time.Second)
 	defer cancel()
 	log := &l.uploads
 	log.mu.Lock()
@@ -84,10 +83,10 @@ func (l *life) uploadFile(r reader, album string) {
 
 	serving, _ := r.c.Node() // not r.node, if that has drained
 	stop := l.watchQuorum(r.c, room.ID{App: r.app, Room: album})
-	file, err := r.c.Upload(ctx, album, f.label, "", bytes.NewReader(labeled(f.label)), nil)
+	file, err := r.c.Upload(ctx, album, f.label, "", bytes.NewReader(simcluster.Labeled(f.label)), nil)
 	replicated := stop() && err == nil
-	if copies := l.holdersOf(f.label); replicated && len(copies) < 2 && !slices.Contains(copies, "bucket") {
-		l.t.Errorf("seed %d: %s acknowledged %s with copies on %v", l.seed, serving, f.label, copies)
+	if copies := l.HoldersOf(f.label); replicated && len(copies) < 2 && !slices.Contains(copies, "bucket") {
+		l.T.Errorf("seed %d: %s acknowledged %s with copies on %v", l.Seed, serving, f.label, copies)
 	}
 	result := simulatedFile{room: album, id: file.ID, label: f.label, replicated: replicated}
 	if err == nil {
@@ -112,7 +111,7 @@ func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Mess
 	case 1: // a deleted text must not take the file along
 		f.waits = publish(client.Later("reader", m, time.Now().Add(chapter+3*time.Minute)))
 		if publish(client.Message{Room: f.room, Content: "typo"}) {
-			publish(recalling(f.room, ack.Seq))
+			publish(simcluster.Recalling(f.room, ack.Seq))
 		}
 	case 2:
 		m.Level = client.LevelAccepted
@@ -121,9 +120,9 @@ func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Mess
 	case 4, 5:
 		if publish(m) {
 			seq := ack.Seq
-			rest(ctx, time.Duration(n/6%2)*2*time.Second) // the stores may or may not see the message
+			simcluster.Rest(ctx, time.Duration(n/6%2)*2*time.Second) // the stores may or may not see the message
 			f.forwarded = n%6 == 5 && publish(client.Forwarding(f.room, seq, forwardsRoom))
-			if publish(recalling(f.room, seq)) {
+			if publish(simcluster.Recalling(f.room, seq)) {
 				f.deleted = time.Now()
 			}
 		}
@@ -134,17 +133,17 @@ func (f *simulatedFile) use(ctx context.Context, c *client.Client, m client.Mess
 // watchQuorum returns a function that reports whether a client's node has reached a majority of a
 // room's voters all the time since, with no file deleted by a fault.
 func (l *life) watchQuorum(c *client.Client, id room.ID) (stop func() bool) {
-	ctx, cancel := context.WithCancel(l.t.Context())
+	ctx, cancel := context.WithCancel(l.T.Context())
 	always, faults := make(chan bool), l.uploads.faults.Load()
 	go func() {
 		held := true
-		for last := false; !last; rest(ctx, 10*time.Millisecond) {
+		for last := false; !last; simcluster.Rest(ctx, 10*time.Millisecond) {
 			last = ctx.Err() != nil // the loss of a voter can be what ends the upload
 			node, _ := c.Node()
-			l.lists.Lock()
-			r := l.nodes[node]
-			l.lists.Unlock()
-			held = held && r != nil && r.node.ReplicatesUploads(id)
+			l.Lists.Lock()
+			r := l.Nodes[node]
+			l.Lists.Unlock()
+			held = held && r != nil && r.Node.ReplicatesUploads(id)
 		}
 		always <- held
 	}()
@@ -157,15 +156,15 @@ func (l *life) damageFiles(node string, wipe bool) {
 	l.uploads.mu.Lock()
 	defer l.uploads.mu.Unlock()
 	for _, f := range l.uploads.files[l.uploads.checked:] {
-		if !f.replicated && slices.Equal(l.holdersOf(f.label), []string{node}) {
+		if !f.replicated && slices.Equal(l.HoldersOf(f.label), []string{node}) {
 			return
 		}
 	}
 	l.uploads.faults.Add(1)
 	if wipe {
-		ok(l.t, os.RemoveAll(l.filesFolder(node)))
+		ok(l.T, os.RemoveAll(l.FilesFolder(node)))
 	} else if n := len(l.uploads.files); n > 0 {
-		l.corrupt(node, l.uploads.files[n-1].label)
+		l.Corrupt(node, l.uploads.files[n-1].label)
 	}
 }
 
@@ -173,22 +172,22 @@ func (l *life) damageFiles(node string, wipe bool) {
 // serves that of a deleted one. The stores must then gain and lose their copies accordingly.
 func (l *life) checkFiles() {
 	log := &l.uploads // nothing uploads now
-	readers := slices.DeleteFunc(slices.Clone(l.readers), func(r reader) bool { return r.app != l.key.App })
+	readers := slices.DeleteFunc(slices.Clone(l.readers), func(r reader) bool { return r.app != l.Key.App })
 	var downloads sync.WaitGroup
 	for i, f := range log.files {
 		c, file := readers[(i+l.wholes)%len(readers)].c, client.File{ID: f.id, Name: f.label}
 		if f.sent || f.waits {
 			l.did["files"]++
-			downloads.Go(func() { l.expectFile(c, f.room, file) })
+			downloads.Go(func() { l.ExpectFile(c, f.room, file) })
 		}
 		if f.forwarded {
 			l.did["forwarded files"]++
-			downloads.Go(func() { l.expectFile(c, forwardsRoom, file) })
+			downloads.Go(func() { l.ExpectFile(c, forwardsRoom, file) })
 		}
 		if f.deletedFor(refusedWithin) {
 			l.did["deleted files"]++
 			for _, r := range readers {
-				downloads.Go(func() { l.expectNoFile(r.c, f.room, f.id, wire.CodeNotFound, "has no file") })
+				downloads.Go(func() { l.ExpectNoFile(r.c, f.room, f.id, wire.CodeNotFound, "has no file") })
 			}
 		}
 		if i%8 == 7 { // a session limits its concurrent requests
@@ -204,7 +203,7 @@ func (l *life) checkFiles() {
 			return
 		}
 		if time.Now().After(deadline) {
-			l.t.Errorf("seed %d: %v after all faults ended: %v", l.seed, repairWithin, lacking)
+			l.T.Errorf("seed %d: %v after all faults ended: %v", l.Seed, repairWithin, lacking)
 			return
 		}
 	}
@@ -215,10 +214,10 @@ func (f *simulatedFile) deletedFor(d time.Duration) bool {
 }
 
 func (l *life) surplusCopies(released []*simulatedFile) (surplus []string) {
-	for _, store := range append(l.running(), "bucket") {
-		has := l.labeledParts(store)
+	for _, store := range append(l.Running(), "bucket") {
+		has := l.LabeledParts(store)
 		for _, f := range released {
-			if has[f.label] != "" && !l.missedMessage(store, f.id) {
+			if has[f.label] != "" && !missedMessage(l.Story.World, store, f.id) {
 				surplus = append(surplus, store+" keeps "+f.label)
 			}
 		}
@@ -227,10 +226,10 @@ func (l *life) surplusCopies(released []*simulatedFile) (surplus []string) {
 }
 
 func (l *life) lackingCopies() (lacking []string) {
-	inBucket := l.labeledParts("bucket")
+	inBucket := l.LabeledParts("bucket")
 	for _, album := range l.plan.albums {
-		for _, node := range l.replicasOfRoom(album) {
-			has := l.labeledParts(node)
+		for _, node := range l.ReplicasOfRoom(album) {
+			has := l.LabeledParts(node)
 			for _, f := range l.uploads.files {
 				if (f.sent || f.waits) && f.room == album && has[f.label]+inBucket[f.label] == "" {
 					lacking = append(lacking, node+" lacks "+f.label)
@@ -243,26 +242,6 @@ func (l *life) lackingCopies() (lacking []string) {
 
 // missedMessage reports whether a store takes a file for unsent, and so keeps it for a day.
 // TestWorldFilesAfterRestore checks the end of that day.
-func (w *world) missedMessage(store, file string) bool {
-	return slices.ContainsFunc(w.fileRecords(store), func(r fileRecord) bool { return r.File == file && !r.Said })
+func missedMessage(w *simcluster.World, store, file string) bool {
+	return slices.ContainsFunc(w.FileRecords(store), func(r simcluster.FileRecord) bool { return r.File == file && !r.Said })
 }
-
-type fileRecord struct {
-	File          string
-	Said, Leaving bool
-}
-
-func (w *world) fileRecords(store string) (records []fileRecord) {
-	paths, _ := filepath.Glob(filepath.Join(w.filesFolder(store), "*", "files", "*", "*", recordName))
-	for _, path := range paths {
-		var r fileRecord
-		data, _ := os.ReadFile(path) // it may vanish meanwhile
-		if start := bytes.IndexByte(data, '{'); start >= 0 && json.Unmarshal(data[start:], &r) == nil {
-			records = append(records, r)
-		}
-	}
-	return records
-}
-
-// recordName matches a file's record, but not the temporary file of one that is being written.
-const recordName = "[^.]*"

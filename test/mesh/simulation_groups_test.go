@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
 // steward is an app's server. It has all permissions and can act on behalf of users.
@@ -22,37 +23,26 @@ type steward struct {
 	words int
 }
 
-// stewardName is the user ID of an app's server.
-const stewardName = "steward"
-
-// actsAs returns the other users that a user's token may act as.
-func (w *world) actsAs(user string) string {
-	if user == stewardName {
-		return "*"
-	}
-	return w.actAs
-}
-
 // does sends to a room as a user, or as the server if user is "", and calls then after the ack.
-func (s *steward) does(at place, user string, m client.Message, then func(oracle.Send)) {
+func (s *steward) does(at simcluster.Place, user string, m client.Message, then func(oracle.Send)) {
 	s.words++
-	m.Room, m.ID, m.ActAs = at.room, fmt.Sprint(stewardName, "-", s.words), user
+	m.Room, m.ID, m.ActAs = at.Room, fmt.Sprint(simcluster.StewardName, "-", s.words), user
 	x := oracle.Send{
-		App: at.app, Room: at.room, User: cmp.Or(user, stewardName), ID: m.ID, Hash: oracle.Sum(m.Content), Last: m.Kind == client.KindDelete,
+		App: at.App, Room: at.Room, User: cmp.Or(user, simcluster.StewardName), ID: m.ID, Hash: oracle.Sum(m.Content), Last: m.Kind == client.KindDelete,
 		Call: time.Now().UnixNano(), Outcome: oracle.Unknown,
 	}
-	s.l.talk.Add(1)
-	s.c.Send(s.l.t.Context(), m, func(a client.Ack, err error) {
-		defer s.l.talk.Done()
+	s.l.Talk.Add(1)
+	s.c.Send(s.l.T.Context(), m, func(a client.Ack, err error) {
+		defer s.l.Talk.Done()
 		x.Return = time.Now().UnixNano()
 		if errors.Is(err, client.ErrAlreadyMember) { // the user was already joining
 			x.Outcome = oracle.Rejected
 		} else if err != nil {
-			s.l.t.Errorf("seed %d: the server of %s cannot %v in %s: %v", s.l.seed, s.app, m.Kind, at.room, err)
+			s.l.T.Errorf("seed %d: the server of %s cannot %v in %s: %v", s.l.Seed, s.app, m.Kind, at.Room, err)
 		} else if x.Outcome, x.Seq = oracle.Acked, a.Seq; then != nil {
 			then(x)
 		}
-		s.l.rec.Add(x)
+		s.l.Rec.Add(x)
 	})
 }
 
@@ -62,41 +52,38 @@ func (l *life) found() {
 		return
 	}
 	l.stewards = map[string]*steward{}
-	for _, key := range []edge.Key{l.key, l.other} {
-		s := &steward{l: l, app: key.App, c: l.dialOf(key, stewardName, l.around(0)...)}
-		s.host = l.newestHost(0)
+	for _, key := range []edge.Key{l.Key, l.Other} {
+		s := &steward{l: l, app: key.App, c: l.DialOf(key, simcluster.StewardName, l.around(0)...)}
+		s.host = l.NewestHost(0)
 		l.stewards[key.App] = s
 		for _, name := range l.plan.groups {
-			s.does(place{key.App, name}, "", client.Message{Kind: client.KindCreate, Access: client.AccessGroup}, nil)
+			s.does(simcluster.Place{App: key.App, Room: name}, "", client.Message{Kind: client.KindCreate, Access: client.AccessGroup}, nil)
 		}
 	}
 	for _, p := range l.people {
-		watch := watchLive
+		watch := simcluster.WatchLive
 		if p.number%4 == 0 {
-			watch = watchStored
+			watch = simcluster.WatchStored
 		}
-		p.list = watch(l.t.Context(), l.stewards[p.key.App].c, p.name)
+		p.list = watch(l.T.Context(), l.stewards[p.key.App].c, p.name)
 		for _, at := range p.groups {
 			p.enter(at)
 		}
 	}
 }
 
-// newestHost returns the address of the client that was dialed last, given its region.
-func (w *world) newestHost(region int) string { return fmt.Sprintf("10.0.%d.%d", region, 10+w.next) }
-
 // isIn reports whether the user is in a group. The caller must hold p.mu.
-func (p *person) isIn(at place) bool { return p.turns[at]%2 == 1 }
+func (p *person) isIn(at simcluster.Place) bool { return p.turns[at]%2 == 1 }
 
 // enter adds the user to a group.
-func (p *person) enter(at place) {
+func (p *person) enter(at simcluster.Place) {
 	p.joining.Store(at, true)
-	p.l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindJoin}, func(x oracle.Send) { p.turn(at, x, true) })
+	p.l.stewards[at.App].does(at, p.name, client.Message{Kind: client.KindJoin}, func(x oracle.Send) { p.turn(at, x, true) })
 }
 
 // turn records that the user joined or left a group.
-func (p *person) turn(at place, x oracle.Send, in bool) {
-	p.l.rec.Add(oracle.Member{App: at.app, Room: at.room, User: p.name, In: in, Seq: x.Seq, Call: x.Call, Return: x.Return})
+func (p *person) turn(at simcluster.Place, x oracle.Send, in bool) {
+	p.l.Rec.Add(oracle.Member{App: at.App, Room: at.Room, User: p.name, In: in, Seq: x.Seq, Call: x.Call, Return: x.Return})
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if in {
@@ -148,9 +135,9 @@ func (l *life) out(words []string, how func(*person) (string, client.Message)) f
 }
 
 // remove makes the app's server send, as sender, a leave or a kick that removes the user from a group.
-func (p *person) remove(at place, sender string, m client.Message) {
+func (p *person) remove(at simcluster.Place, sender string, m client.Message) {
 	p.removals.Add(1)
-	p.l.stewards[at.app].does(at, sender, m, func(x oracle.Send) {
+	p.l.stewards[at.App].does(at, sender, m, func(x oracle.Send) {
 		p.turn(at, x, false)
 		p.removals.Done()
 	})
@@ -162,18 +149,18 @@ func serversOutOfReach(l *life, _ []string) func() {
 	for _, s := range l.stewards {
 		hosts = append(hosts, s.host)
 	}
-	return l.cutting(func() { l.net.Cut(hosts, l.hosts(all(l.story))) })
+	return l.cutting(func() { l.Net.Cut(hosts, l.Hosts(simcluster.All(l.Story))) })
 }
 
 // member returns the user that an action names after a group, and that group in the user's app.
-func (l *life) member(words []string) (*person, place) {
+func (l *life) member(words []string) (*person, simcluster.Place) {
 	p := l.person(words[1:])
-	return p, place{p.key.App, words[0]}
+	return p, simcluster.Place{App: p.key.App, Room: words[0]}
 }
 
 // confer makes a group's members replay a chat log, mention each other and mark messages read.
-func (l *life) confer(at place) {
-	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
+func (l *life) confer(at simcluster.Place) {
+	rng := mathrand.New(mathrand.NewPCG(l.Seed, l.Rng.Uint64()))
 	var here []*person
 	for _, p := range l.people {
 		if slices.Contains(p.groups, at) {
@@ -183,14 +170,14 @@ func (l *life) confer(at place) {
 	if len(here) == 0 {
 		return
 	}
-	l.talk.Go(func() {
-		for i := rng.IntN(len(l.logs)); l.silent.Err() == nil; i++ {
+	l.Talk.Go(func() {
+		for i := rng.IntN(len(l.logs)); l.Silent.Err() == nil; i++ {
 			anyone := func() *person { return here[rng.IntN(len(here))] }
 			var d *client.Detail
 			if rng.IntN(4) == 0 {
 				d = &client.Detail{Mentions: []string{anyone().name}}
 			}
-			anyone().confide(at, l.logs[i%len(l.logs)].text, d)
+			anyone().confide(at, l.logs[i%len(l.logs)].Text, d)
 			if rng.IntN(4) == 0 {
 				anyone().read(at)
 			}
@@ -198,13 +185,13 @@ func (l *life) confer(at place) {
 			if l.excited() {
 				pause /= 5
 			}
-			rest(l.silent, pause)
+			simcluster.Rest(l.Silent, pause)
 		}
 	})
 }
 
 // confide sends to a group if the user is a member and awake.
-func (p *person) confide(at place, text string, d *client.Detail) {
+func (p *person) confide(at simcluster.Place, text string, d *client.Detail) {
 	p.utter(func() *said {
 		if !p.isIn(at) {
 			return nil
@@ -216,16 +203,16 @@ func (p *person) confide(at place, text string, d *client.Detail) {
 }
 
 // read makes the app's server set the user's read position in a group.
-func (p *person) read(at place) {
+func (p *person) read(at simcluster.Place) {
 	p.mu.Lock()
 	e, in := p.marks[at], p.isIn(at)
 	p.mu.Unlock()
 	if e.Seq == 0 || !in {
 		return
 	}
-	p.l.talk.Go(func() {
-		if _, err := p.l.stewards[at.app].c.Read(p.l.t.Context(), p.name, e); err != nil {
-			p.l.t.Errorf("seed %d: %s cannot have read %s up to %d: %v", p.l.seed, p.name, at.room, e.Seq, err)
+	p.l.Talk.Go(func() {
+		if _, err := p.l.stewards[at.App].c.Read(p.l.T.Context(), p.name, e); err != nil {
+			p.l.T.Errorf("seed %d: %s cannot have read %s up to %d: %v", p.l.Seed, p.name, at.Room, e.Seq, err)
 		}
 		p.mu.Lock()
 		p.reads[at] = max(p.reads[at], e.Seq)

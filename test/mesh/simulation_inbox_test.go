@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
 // tally is a reference model of a group, computed from all of its events.
@@ -79,38 +80,30 @@ func (t *tally) conversation(room, user string, read uint64) string {
 			mentions = append(mentions, m.Seq)
 		}
 	}
-	return entry(room, unread, mentions, &last)
+	return simcluster.Entry(room, unread, mentions, &last)
 }
 
 // count computes each group's tally and records its head.
-func (l *life) count(heads map[place]uint64) map[place]*tally {
-	tallies := map[place]*tally{}
+func (l *life) count(heads map[simcluster.Place]uint64) map[simcluster.Place]*tally {
+	tallies := map[simcluster.Place]*tally{}
 	for app, s := range l.stewards {
 		for _, name := range l.plan.groups {
-			at, t := place{app, name}, &tally{in: map[string]uint64{}}
+			at, t := simcluster.Place{App: app, Room: name}, &tally{in: map[string]uint64{}}
 			if tallies[at] = t; l.isGone(at) {
 				l.ended(at)
 				continue
 			}
-			all := l.exportOf(at, s.c, fmt.Sprint("export-", stewardName, ".", l.wholes))
+			all := l.ExportOf(at, s.c, fmt.Sprint("export-", simcluster.StewardName, ".", l.wholes))
 			for _, e := range all {
 				if !t.hear(e) {
-					l.t.Errorf("seed %d: nothing may go from %s of %s, and something has by seq %d, %v of %s", l.seed, name, app, e.Seq, e.Kind, e.User)
+					l.T.Errorf("seed %d: nothing may go from %s of %s, and something has by seq %d, %v of %s", l.Seed, name, app, e.Seq, e.Kind, e.User)
 				}
 			}
 			l.gone(at, all)
-			heads[at] = headOf(all)
+			heads[at] = simcluster.HeadOf(all)
 		}
 	}
 	return tallies
-}
-
-// entry formats an inbox entry.
-func entry(room string, unread int, mentions []uint64, last *client.Glimpse) string {
-	if last == nil {
-		last = new(client.Glimpse)
-	}
-	return fmt.Sprintf("%s: %d unread, for them %d; last is %d of %s, %.20q", room, unread, mentions, last.Seq, last.User, last.Text)
 }
 
 // inboxWithin is the deadline for all inbox updates. Delivery to an unreachable inbox is retried
@@ -118,7 +111,7 @@ func entry(room string, unread int, mentions []uint64, last *client.Glimpse) str
 const inboxWithin = 2 * time.Minute
 
 // inboxes waits until every user's inbox matches the tallies computed from the groups' events.
-func (l *life) inboxes(tallies map[place]*tally) {
+func (l *life) inboxes(tallies map[simcluster.Place]*tally) {
 	if len(tallies) == 0 {
 		return
 	}
@@ -139,19 +132,19 @@ func (l *life) inboxes(tallies map[place]*tally) {
 			return
 		}
 	}
-	l.t.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.seed, inboxWithin, strings.Join(wrong, "\n  "))
+	l.T.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.Seed, inboxWithin, strings.Join(wrong, "\n  "))
 }
 
 // lists returns the group entries in each view of the user's list. Half of the users have a released client.
 func (p *person) lists() map[string]string {
 	read := func(options ...client.HistoryOption) string {
-		page, err := p.l.stewards[p.key.App].c.Messages(p.l.t.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, options...)
+		page, err := p.l.stewards[p.key.App].c.Messages(p.l.T.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, options...)
 		if err != nil {
 			return err.Error()
 		}
-		return describeList(entriesOf(page.Events), p.l.plan.groups...)
+		return simcluster.DescribeList(simcluster.EntriesOf(page.Events), p.l.plan.groups...)
 	}
-	views := map[string]string{"the subscription": describeList(p.list.entries(), p.l.plan.groups...), "the derived page": read(client.Linearizable(), client.Derived())}
+	views := map[string]string{"the subscription": simcluster.DescribeList(p.list.Entries(), p.l.plan.groups...), "the derived page": read(client.Linearizable(), client.Derived())}
 	if p.number%2 == 0 {
 		views["the stored page"] = read(client.Linearizable())
 	}
@@ -159,12 +152,12 @@ func (p *person) lists() map[string]string {
 }
 
 // counted returns the expected result of lists.
-func (p *person) counted(tallies map[place]*tally) string {
+func (p *person) counted(tallies map[simcluster.Place]*tally) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var all []string
 	for _, at := range p.groups {
-		if line := tallies[at].conversation(at.room, p.name, p.reads[at]); line != "" {
+		if line := tallies[at].conversation(at.Room, p.name, p.reads[at]); line != "" {
 			all = append(all, line)
 		}
 	}

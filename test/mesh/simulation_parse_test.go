@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
@@ -36,7 +37,7 @@ var kinds = map[string]func(p plan, word string) string{
 	"ROOM":   func(p plan, word string) string { return oneOf(word, slices.Concat(p.rooms(), p.groups, p.albums)) },
 	"GROUP":  func(p plan, word string) string { return oneOf(word, p.groups) },
 	"HARM":   func(_ plan, word string) string { return oneOf(word, []string{"truncate", "tear", "flip", "empty"}) },
-	"SPACE":  func(_ plan, word string) string { return oneOf(word, slices.Sorted(maps.Keys(shortages))) },
+	"SPACE":  func(_ plan, word string) string { return oneOf(word, slices.Sorted(maps.Keys(simcluster.Shortages))) },
 	"DAYS":   checkDays,
 	"PERSON": func(p plan, word string) string {
 		if i, err := strconv.Atoi(strings.TrimPrefix(word, "u")); err != nil || i < 0 || i >= p.people || word[0] != 'u' {

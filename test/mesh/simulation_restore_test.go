@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/internal/testkit/testseed"
 )
@@ -17,38 +18,38 @@ import (
 func TestWorldFilesAfterRestore(t *testing.T) {
 	t.Parallel()
 	p := anyPlan(cmp.Or(*worldSeed, testseed.Get(t)), 3*time.Minute)
-	bubble(t, func(t *testing.T) {
+	simcluster.Bubble(t, func(t *testing.T) {
 		simnet.AdvanceClock(t)
 		l, archive := newLife(t, p, &oracle.Recorder{}, map[string]int{}), backup.Open(blob.Folder(t.TempDir()), nil)
 		var m *backup.Manifest
-		awaitRelease := func(w *world) {
+		awaitRelease := func(w *simcluster.World) {
 			for _, f := range l.uploads.files {
 				if f.unshared && !f.deleted.IsZero() {
-					w.awaitHolders(f.label)
+					w.AwaitHolders(f.label)
 				}
 			}
 		}
 		l.epilogue = func() {
-			m = l.mustBackUp(archive)
+			m = l.MustBackUp(archive)
 			time.Sleep(refusedWithin)
-			l.skip(25 * time.Hour)
-			awaitRelease(l.world)
+			l.SkipTime(25 * time.Hour)
+			awaitRelease(l.World)
 		}
 		l.run()
 
-		w := newWorld(t, p.nodes...)
-		defer w.stopAll()
-		if w.noLogs = l.noLogs; p.bucket != "" {
-			w.useBucket(p.bucket)
+		w := simcluster.NewWorld(t, p.nodes...)
+		defer w.StopAll()
+		if w.NoLogs = l.NoLogs; p.bucket != "" {
+			w.UseBucket(p.bucket)
 		}
-		w.startAll()
-		_, err := archive.Restore(t.Context(), operated{w.first()}, m, backup.RestoreOptions{})
+		w.StartAll()
+		_, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, backup.RestoreOptions{})
 		ok(t, err)
-		l.world, l.readers, l.did = w, nil, map[string]int{}
-		for i, peer := range w.peers {
-			c := w.dial("reader", i)
-			defer closeAll(c)
-			l.readers = append(l.readers, reader{w.key.App, peer.ID, c})
+		l.World, l.readers, l.did = w, nil, map[string]int{}
+		for i, peer := range w.Peers {
+			c := w.Dial("reader", i)
+			defer simcluster.CloseAll(c)
+			l.readers = append(l.readers, reader{w.Key.App, peer.ID, c})
 		}
 		l.checkFiles()
 		awaitRelease(w)

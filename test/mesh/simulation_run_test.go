@@ -19,13 +19,14 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // life simulates hours of chat in a mesh under a plan: users who send, subscribe, sleep and roam,
 // operator actions, and faults.
 type life struct {
-	*story
+	*simcluster.Story
 	plan     plan
 	people   []*person
 	readers  []reader
@@ -40,7 +41,7 @@ type life struct {
 	noise    simnet.Noise    // the most recent noise
 	harmed   map[string]bool // nodes whose disks were damaged
 	did      map[string]int
-	logs     []line
+	logs     []simcluster.Line
 	wholes   int
 	timed    []timedMessage
 	uploads  uploadLog
@@ -79,7 +80,7 @@ func (l *life) note(format string, args ...any) {
 // live runs a plan in a synctest bubble and returns the oracle's findings.
 func live(t *testing.T, p plan) ([]oracle.Finding, map[string]int) {
 	rec, did := &oracle.Recorder{}, map[string]int{}
-	bubble(t, func(t *testing.T) {
+	simcluster.Bubble(t, func(t *testing.T) {
 		simnet.AdvanceClock(t)
 		newLife(t, p, rec, did).run()
 	})
@@ -96,24 +97,24 @@ func live(t *testing.T, p plan) ([]oracle.Finding, map[string]int) {
 
 func newLife(t *testing.T, p plan, rec *oracle.Recorder, did map[string]int) *life {
 	l := &life{plan: p, began: time.Now(), cuts: map[int]func(){}, harmed: map[string]bool{}, holds: map[string]bool{}, did: did}
-	l.story = &story{
-		rec:   rec,
-		world: newWorld(t, p.nodes...), rng: mathrand.New(mathrand.NewPCG(p.seed, 4)),
-		scenario: scenario{seed: p.seed, rooms: p.rooms()},
+	l.Story = &simcluster.Story{
+		Rec:   rec,
+		World: simcluster.NewWorld(t, p.nodes...), Rng: mathrand.New(mathrand.NewPCG(p.seed, 4)),
+		Scenario: simcluster.Scenario{Seed: p.seed, Rooms: p.rooms()},
 	}
-	l.noLogs = !*worldLogs
-	l.logs = theLogs(t, 1<<20, 20*time.Second)
+	l.NoLogs = !*worldLogs
+	l.logs = simcluster.TheLogs(t, 1<<20, 20*time.Second)
 	secret := make([]byte, 32)
 	_, _ = rand.Read(secret)
-	l.other = edge.Key{ID: "acme-1", App: "acme", Secret: secret}
-	l.before = func(n *nodeSetup) { n.SnapshotEvery = 100 }
-	if others := l.before; p.bucket != "" {
-		l.useBucket(p.bucket)
-		addBucket := l.before
-		l.before = func(n *nodeSetup) { others(n); addBucket(n) }
+	l.Other = edge.Key{ID: "acme-1", App: "acme", Secret: secret}
+	l.Before = func(n *simcluster.NodeSetup) { n.SnapshotEvery = 100 }
+	if others := l.Before; p.bucket != "" {
+		l.UseBucket(p.bucket)
+		addBucket := l.Before
+		l.Before = func(n *simcluster.NodeSetup) { others(n); addBucket(n) }
 	}
-	for _, n := range l.peers {
-		l.start(n.ID)
+	for _, n := range l.Peers {
+		l.Start(n.ID)
 	}
 	for i := range p.people {
 		l.people = append(l.people, l.newPerson(i))
@@ -124,21 +125,21 @@ func newLife(t *testing.T, p plan, rec *oracle.Recorder, did map[string]int) *li
 // newPerson creates a user in one of the two apps, which use the same room names.
 func (l *life) newPerson(i int) *person {
 	p := &person{
-		l: l, name: fmt.Sprint("u", i), key: l.key, at: i % len(l.peers), number: 100 + i,
+		l: l, name: fmt.Sprint("u", i), key: l.Key, at: i % len(l.Peers), number: 100 + i,
 		over: []string{client.QUIC, client.WebSocket}[i%2], mile: []simnet.Access{simnet.Wired, simnet.WiFi, simnet.Cellular, simnet.Satellite, {}}[i%5],
-		accepts: i/2%2 == 0, heard: map[place]uint64{}, open: map[string]*said{},
-		turns: map[place]int{}, marks: map[place]client.Event{}, reads: map[place]uint64{},
+		accepts: i/2%2 == 0, heard: map[simcluster.Place]uint64{}, open: map[string]*said{},
+		turns: map[simcluster.Place]int{}, marks: map[simcluster.Place]client.Event{}, reads: map[simcluster.Place]uint64{},
 	}
 	if i%3 == 2 {
-		p.key = l.other
+		p.key = l.Other
 	}
-	for k, room := range l.rooms {
+	for k, room := range l.Rooms {
 		if k == 0 || (i+k)%2 == 0 {
-			p.places = append(p.places, place{p.key.App, room})
+			p.places = append(p.places, simcluster.Place{App: p.key.App, Room: room})
 		}
 	}
 	for _, name := range l.plan.groups {
-		p.groups = append(p.groups, place{p.key.App, name})
+		p.groups = append(p.groups, simcluster.Place{App: p.key.App, Room: name})
 	}
 	return p
 }
@@ -149,8 +150,8 @@ func (l *life) run() {
 	for _, p := range l.people {
 		p.wake()
 	}
-	for i, p := range l.peers {
-		l.readers = append(l.readers, reader{l.key.App, p.ID, l.dial("reader", i)}, reader{l.other.App, p.ID, l.dialOf(l.other, "reader", i)})
+	for i, p := range l.Peers {
+		l.readers = append(l.readers, reader{l.Key.App, p.ID, l.Dial("reader", i)}, reader{l.Other.App, p.ID, l.DialOf(l.Other, "reader", i)})
 	}
 	l.found()
 	l.talkAll()
@@ -166,42 +167,42 @@ func (l *life) run() {
 			slices.SortStableFunc(l.undo, func(a, b undoing) int { return cmp.Compare(a.at, b.at) })
 		}
 	}
-	l.hush()
+	l.Hush()
 	for _, p := range l.people {
 		p.sleep()
 	}
 	for _, r := range l.readers {
 		_ = r.c.Close()
 	}
-	l.talk.Wait()
+	l.Talk.Wait()
 	for _, s := range l.stewards {
 		_ = s.c.Close()
 	}
 	if l.epilogue != nil {
 		l.epilogue()
 	}
-	l.stopAll()
+	l.StopAll()
 }
 
 // around lists the nodes by distance from the given one, nearest first.
 func (l *life) around(at int) (nodes []int) {
-	for i := range l.peers {
-		nodes = append(nodes, (at+i)%len(l.peers))
+	for i := range l.Peers {
+		nodes = append(nodes, (at+i)%len(l.Peers))
 	}
 	return nodes
 }
 
 // talkAll makes all users send and poll until hush.
 func (l *life) talkAll() {
-	l.silent, l.hush = context.WithCancel(l.t.Context())
-	for k, room := range l.rooms {
+	l.Silent, l.Hush = context.WithCancel(l.T.Context())
+	for k, room := range l.Rooms {
 		for _, app := range []string{"demo", "acme"} {
-			l.speak(place{app, room}, k)
+			l.speak(simcluster.Place{App: app, Room: room}, k)
 		}
 	}
 	for app := range l.stewards {
 		for _, name := range l.plan.groups {
-			l.confer(place{app, name})
+			l.confer(simcluster.Place{App: app, Room: name})
 		}
 	}
 	for _, r := range l.readers {
@@ -213,13 +214,13 @@ func (l *life) talkAll() {
 
 // settled waits for all sends to finish and ends the test if they do not.
 func (l *life) settled() {
-	if l.quiet() {
+	if l.Quiet() {
 		return
 	}
 	if *worldLogs {
 		_ = pprof.Lookup("goroutine").WriteTo(os.Stdout, 2)
 	}
-	l.t.Fatalf("seed %d: sends or reads have no answer %v after everything is whole: %v", l.seed, openWithin, l.open())
+	l.T.Fatalf("seed %d: sends or reads have no answer %v after everything is whole: %v", l.Seed, simcluster.OpenWithin, l.open())
 }
 
 // lastMiles gives users their own access links, or perfect ones: a bad link can stall for minutes.
@@ -229,7 +230,7 @@ func (l *life) lastMiles(own bool) {
 		if own {
 			mile = p.mile
 		}
-		l.net.SetAccess(p.host(), mile)
+		l.Net.SetAccess(p.host(), mile)
 	}
 }
 
@@ -252,8 +253,8 @@ func (l *life) whole() {
 	}
 	l.undo = nil
 	clear(l.cuts)
-	heal()(l.story)
-	l.begin(all(l.story))
+	simcluster.Heal()(l.Story)
+	l.begin(simcluster.All(l.Story))
 	for _, p := range l.people {
 		p.wake()
 	}
@@ -263,41 +264,41 @@ func (l *life) whole() {
 	l.reap()
 	l.settled()
 	l.wholes++
-	heads := map[place]uint64{}
+	heads := map[simcluster.Place]uint64{}
 	for _, r := range l.readers {
-		for _, room := range l.rooms {
-			at := place{r.app, room}
-			all := l.exportOf(at, r.c, fmt.Sprint("export-", r.node, ".", l.wholes))
+		for _, room := range l.Rooms {
+			at := simcluster.Place{App: r.app, Room: room}
+			all := l.ExportOf(at, r.c, fmt.Sprint("export-", r.node, ".", l.wholes))
 			l.gone(at, all)
-			heads[at] = max(heads[at], headOf(all))
+			heads[at] = max(heads[at], simcluster.HeadOf(all))
 		}
 	}
 	tallies := l.count(heads)
 	l.reachAll(heads)
 	l.inboxes(tallies)
-	l.even()
+	l.Even()
 	l.checkFiles()
 	l.checkTimed()
-	time.Sleep(time.Until(healed.Add(headWithin + time.Second))) // background work is due by then
-	l.rec.Add(oracle.Whole{From: healed.UnixNano(), Until: time.Now().UnixNano(), Ends: headWithin, Reaches: headWithin})
+	time.Sleep(time.Until(healed.Add(simcluster.HeadWithin + time.Second))) // background work is due by then
+	l.Rec.Add(oracle.Whole{From: healed.UnixNano(), Until: time.Now().UnixNano(), Ends: simcluster.HeadWithin, Reaches: simcluster.HeadWithin})
 	if *worldSeed != 0 { // nothing else runs in this process; about ten goroutines per node are transient
 		now := float64(runtime.NumGoroutine())
-		l.rec.Add(oracle.Measure{Who: "world", What: "goroutines", Value: now, Limit: float64(20 * len(l.peers)), At: time.Now().UnixNano(), Idle: true})
+		l.Rec.Add(oracle.Measure{Who: "world", What: "goroutines", Value: now, Limit: float64(20 * len(l.Peers)), At: time.Now().UnixNano(), Idle: true})
 	}
 	l.lastMiles(true)
 	l.talkAll()
 }
 
 // reachAll waits until every subscriber has reached the head of its room.
-func (l *life) reachAll(heads map[place]uint64) {
+func (l *life) reachAll(heads map[simcluster.Place]uint64) {
 	var behind []string
-	for deadline := time.Now().Add(headWithin); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(simcluster.HeadWithin); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		behind = nil
 		for _, p := range l.people {
 			p.mu.Lock()
 			for at, head := range heads {
 				if (slices.Contains(p.places, at) || p.isIn(at)) && p.heard[at] < head {
-					behind = append(behind, fmt.Sprintf("%s at %d of %d of %s", p.name, p.heard[at], head, at.room))
+					behind = append(behind, fmt.Sprintf("%s at %d of %d of %s", p.name, p.heard[at], head, at.Room))
 				}
 			}
 			p.mu.Unlock()
@@ -306,7 +307,7 @@ func (l *life) reachAll(heads map[place]uint64) {
 			return
 		}
 	}
-	l.t.Errorf("seed %d: %v after the last send: %v", l.seed, headWithin, behind)
+	l.T.Errorf("seed %d: %v after the last send: %v", l.Seed, simcluster.HeadWithin, behind)
 }
 
 // until advances time and undoes the actions that have expired by then.
@@ -325,8 +326,8 @@ func (l *life) until(at time.Duration) {
 
 // speak replays a chat log in a room with its original timing. Each name in the log maps to a
 // subscriber; another user sends for one who is asleep.
-func (l *life) speak(at place, slow int) {
-	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
+func (l *life) speak(at simcluster.Place, slow int) {
+	rng := mathrand.New(mathrand.NewPCG(l.Seed, l.Rng.Uint64()))
 	var here []*person
 	for _, p := range l.people {
 		if slices.Contains(p.places, at) {
@@ -336,14 +337,14 @@ func (l *life) speak(at place, slow int) {
 	if len(here) == 0 {
 		return
 	}
-	l.talk.Go(func() {
-		for i := rng.IntN(len(l.logs)); l.silent.Err() == nil; i++ {
+	l.Talk.Go(func() {
+		for i := rng.IntN(len(l.logs)); l.Silent.Err() == nil; i++ {
 			x, next := l.logs[i%len(l.logs)], l.logs[(i+1)%len(l.logs)]
-			first := regionOf(x.from, len(here))
+			first := simcluster.RegionOf(x.From, len(here))
 			for k := range here {
-				if p := here[(first+k)%len(here)]; p.say(at, x.text) {
+				if p := here[(first+k)%len(here)]; p.say(at, x.Text) {
 					for n := rng.IntN(100); n < 10; n++ { // an occasional burst
-						p.say(at, x.text)
+						p.say(at, x.Text)
 					}
 					break
 				}
@@ -354,31 +355,31 @@ func (l *life) speak(at place, slow int) {
 			if rng.IntN(15) == 0 {
 				here[rng.IntN(len(here))].amend(rng)
 			}
-			pause := max(0, next.at-x.at) * time.Duration(1+slow*3) / 4
+			pause := max(0, next.At-x.At) * time.Duration(1+slow*3) / 4
 			if l.excited() {
 				pause /= 5
 			}
-			rest(l.silent, min(pause, 30*time.Second))
+			simcluster.Rest(l.Silent, min(pause, 30*time.Second))
 		}
 	})
 }
 
 // wonder polls the current head of each room in turn.
 func (l *life) wonder(r reader) {
-	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
-	l.talk.Go(func() {
-		for l.silent.Err() == nil {
-			room := l.rooms[rng.IntN(len(l.rooms))]
+	rng := mathrand.New(mathrand.NewPCG(l.Seed, l.Rng.Uint64()))
+	l.Talk.Go(func() {
+		for l.Silent.Err() == nil {
+			room := l.Rooms[rng.IntN(len(l.Rooms))]
 			read := oracle.Read{Observer: "reader-" + r.node, App: r.app, Room: room, Linearizable: true, Call: time.Now().UnixNano()}
-			if page, err := r.c.History(l.silent, room, 1<<40, 1, client.Linearizable()); err == nil {
+			if page, err := r.c.History(l.Silent, room, 1<<40, 1, client.Linearizable()); err == nil {
 				read.Head, read.Return = page.Head, time.Now().UnixNano()
-				l.rec.Add(read)
+				l.Rec.Add(read)
 			}
 			pause := time.Duration(500+rng.IntN(2000)) * time.Millisecond
 			if l.excited() {
 				pause /= 20
 			}
-			rest(l.silent, pause)
+			simcluster.Rest(l.Silent, pause)
 		}
 	})
 }

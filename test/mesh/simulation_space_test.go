@@ -7,16 +7,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
-
-// shortages leave a disk at each level of package budget.
-var shortages = map[string]simdisk.Filling{
-	"low":      {Size: 20 << 30, Free: 1450 << 20},
-	"no-files": {Size: 20 << 30, Free: 950 << 20},
-	"full":     {Size: 20 << 30, Free: 500 << 20},
-	"critical": {Size: 20 << 30, Free: 100 << 20},
-}
 
 // addFullDisks fills disks every four minutes. It has its own random numbers, so it does not change the
 // other actions of a seed.
@@ -34,14 +27,14 @@ func (c *chances) addFullDisks() {
 func filled(l *life, words []string) func() {
 	disks := map[string]*simdisk.Disk{}
 	for _, id := range l.who(words[0]) {
-		disks[id] = l.disks[id]
-		ok(l.t, disks[id].Inflict(shortages[words[1]]))
+		disks[id] = l.Disks[id]
+		ok(l.T, disks[id].Inflict(simcluster.Shortages[words[1]]))
 	}
-	ctx, cancel := context.WithCancel(l.silent)
+	ctx, cancel := context.WithCancel(l.Silent)
 	acked := make(chan bool, 1)
 	if words[0] == "all" && words[1] == "critical" {
-		l.talk.Go(func() {
-			rest(ctx, 2*time.Second) // nodes measure every second
+		l.Talk.Go(func() {
+			simcluster.Rest(ctx, 2*time.Second) // nodes measure every second
 			if _, err := l.readers[0].c.Publish(ctx, client.Message{Room: "probe", Content: "no space"}); err == nil {
 				acked <- true
 			}
@@ -51,11 +44,11 @@ func filled(l *life, words []string) func() {
 		violated := len(acked) > 0
 		cancel()
 		for id, disk := range disks {
-			violated = violated && disk == l.disks[id]
+			violated = violated && disk == l.Disks[id]
 			disk.Heal()
 		}
 		if violated {
-			l.t.Errorf("seed %d: disk reserve: a message was acknowledged while all disks were critical", l.seed)
+			l.T.Errorf("seed %d: disk reserve: a message was acknowledged while all disks were critical", l.Seed)
 		}
 	}
 }

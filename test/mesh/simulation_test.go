@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
@@ -26,7 +27,7 @@ var (
 func TestWorld(t *testing.T) {
 	t.Parallel()
 	length := time.Duration(*worldHours * float64(time.Hour))
-	if underRace {
+	if simcluster.UnderRace {
 		length /= 4
 	}
 	p := anyPlan(cmp.Or(*worldSeed, testseed.Get(t)), length)
@@ -62,7 +63,7 @@ func TestKnownWorlds(t *testing.T) {
 	}
 	testseed.Rand(t).Shuffle(len(files), func(i, k int) { files[i], files[k] = files[k], files[i] })
 	switch {
-	case underRace:
+	case simcluster.UnderRace:
 		files = files[:1]
 	case os.Getenv("STARLING_LONG") == "":
 		files = files[:3]

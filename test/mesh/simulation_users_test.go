@@ -16,12 +16,10 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/wire"
 )
-
-// place is a room of an app.
-type place struct{ app, room string }
 
 // person is a user with one device and a location, who subscribes and sends to some rooms. A
 // sleeping device is disconnected. It keeps its cursor in each room and its unfinished sends, which
@@ -30,13 +28,13 @@ type person struct {
 	l       *life
 	name    string
 	key     edge.Key
-	places  []place
-	groups  []place       // members-only rooms
-	over    string        // QUIC or WebSocket
-	mile    simnet.Access // the device's access link
-	accepts bool          // the app treats accepted messages as sent
-	at      int           // index of the nearest node
-	number  int           // last byte of the address there
+	places  []simcluster.Place
+	groups  []simcluster.Place // members-only rooms
+	over    string             // QUIC or WebSocket
+	mile    simnet.Access      // the device's access link
+	accepts bool               // the app treats accepted messages as sent
+	at      int                // index of the nearest node
+	number  int                // last byte of the address there
 
 	leave context.CancelFunc // ends the session; nil while asleep
 	left  chan struct{}
@@ -44,20 +42,20 @@ type person struct {
 	mu      sync.Mutex     // never held during a send: sends wait for each other in virtual time
 	c       *client.Client // nil while asleep or connecting
 	saying  sync.WaitGroup // sends being handed to c
-	roaming *roaming
+	roaming *simcluster.Roaming
 	leaving bool // unfinished sends must be retried
 	slept   int  // sleep count; each sleep changes the device name
-	heard   map[place]uint64
-	said    map[place]int // in this session
-	words   int           // in total
+	heard   map[simcluster.Place]uint64
+	said    map[simcluster.Place]int // in this session
+	words   int                      // in total
 	open    map[string]*said
 	acked   []*said // the newest
 
-	list   *listView              // kept by the app's server
-	erased bool                   // was erased, along with the inbox and its read positions
-	turns  map[place]int          // number of joins and leaves per group; odd = member
-	marks  map[place]client.Event // an event received in each group
-	reads  map[place]uint64       // read position in each group
+	list   *simcluster.ListView              // kept by the app's server
+	erased bool                              // was erased, along with the inbox and its read positions
+	turns  map[simcluster.Place]int          // number of joins and leaves per group; odd = member
+	marks  map[simcluster.Place]client.Event // an event received in each group
+	reads  map[simcluster.Place]uint64       // read position in each group
 
 	joining  sync.Map       // the groups, as places, to which a join is in flight
 	removals sync.WaitGroup // leaves and kicks in flight
@@ -65,7 +63,7 @@ type person struct {
 
 // said is a message that a user wants delivered to a room.
 type said struct {
-	place
+	simcluster.Place
 	n        int // the user's n-th message
 	id, text string
 	accepted bool // acceptance suffices initially
@@ -88,9 +86,9 @@ func (p *person) wake() {
 		return
 	}
 	var ctx context.Context
-	ctx, p.leave = context.WithCancel(p.l.t.Context())
+	ctx, p.leave = context.WithCancel(p.l.T.Context())
 	p.left = make(chan struct{})
-	p.l.net.SetAccess(p.host(), p.mile)
+	p.l.Net.SetAccess(p.host(), p.mile)
 	go p.live(ctx, p.left)
 }
 
@@ -106,7 +104,7 @@ func (p *person) sleep() {
 // live runs one session of the user, from wake to sleep.
 func (p *person) live(ctx context.Context, left chan struct{}) {
 	defer close(left)
-	r := &roaming{w: p.l.world, conn: p.l.net.Conn(p.host() + ":9000")}
+	r := &simcluster.Roaming{W: p.l.World, Conn: p.l.Net.Conn(p.host() + ":9000")}
 	p.mu.Lock()
 	p.roaming = r
 	p.mu.Unlock()
@@ -116,16 +114,16 @@ func (p *person) live(ctx context.Context, left chan struct{}) {
 	c, err := client.Dial(ctx, p.config(tr))
 	if err != nil {
 		if ctx.Err() == nil {
-			p.l.t.Errorf("seed %d: %s is not let in: %v", p.l.seed, p.name, err)
+			p.l.T.Errorf("seed %d: %s is not let in: %v", p.l.Seed, p.name, err)
 		}
 		return
 	}
 	p.mu.Lock()
 	p.slept++
 	p.leaving = false
-	p.said = map[place]int{}
+	p.said = map[simcluster.Place]int{}
 	device := fmt.Sprint(p.name, ".", p.slept)
-	p.l.rec.Add(oracle.May{Observer: device, App: p.key.App, User: p.name})
+	p.l.Rec.Add(oracle.May{Observer: device, App: p.key.App, User: p.name})
 	again := slices.SortedFunc(maps.Values(p.open), func(a, b *said) int { return a.n - b.n })
 	p.mu.Unlock()
 	var follows sync.WaitGroup
@@ -167,51 +165,51 @@ func (p *person) travel(to int) {
 	}
 	old := p.hostAt(p.at)
 	p.at = to
-	p.l.net.SetAccess(p.hostAt(to), p.mile)
+	p.l.Net.SetAccess(p.hostAt(to), p.mile)
 	if p.roaming != nil {
-		p.roaming.move(p.hostAt(to) + ":9000")
+		p.roaming.Move(p.hostAt(to) + ":9000")
 	}
-	p.l.net.PowerOff(old)
+	p.l.Net.PowerOff(old)
 }
 
 func (p *person) config(tr *quic.Transport) client.Config {
 	p.mu.Lock()
 	at := p.at
 	p.mu.Unlock()
-	cfg := p.l.clientConfig(p.key, p.name, tr, p.host, p.l.around(at)...)
+	cfg := p.l.ClientConfig(p.key, p.name, tr, p.host, p.l.around(at)...)
 	cfg.Transport, cfg.Device = p.over, "phone"
 	return cfg
 }
 
 // follow subscribes to a room from the user's cursor, or from the beginning after an epoch change.
-func (p *person) follow(c *client.Client, at place, device string, after uint64) {
+func (p *person) follow(c *client.Client, at simcluster.Place, device string, after uint64) {
 	var changed *client.EpochChanged
 	err := p.hear(c, at, device, after)
 	for ; errors.As(err, &changed); err = p.hear(c, at, device, 0) {
 		device = fmt.Sprint(device, " in epoch ", changed.New)
-		p.l.rec.Add(oracle.May{Observer: device, App: p.key.App, User: p.name})
+		p.l.Rec.Add(oracle.May{Observer: device, App: p.key.App, User: p.name})
 	}
 	if !errors.Is(err, client.ErrClosed) && !(errors.Is(err, client.ErrDeleted) && p.l.isGone(at)) {
-		p.l.t.Errorf("seed %d: %s follows %s no more: %v", p.l.seed, p.name, at.room, err)
+		p.l.T.Errorf("seed %d: %s follows %s no more: %v", p.l.Seed, p.name, at.Room, err)
 	}
 }
 
 // hear records a room's events until the subscription ends.
-func (p *person) hear(c *client.Client, at place, observer string, after uint64) error {
-	is := oracle.Follow{Observer: observer, App: at.app, Room: at.room, After: after, Since: time.Now().UnixNano()}
-	p.l.rec.Add(is)
+func (p *person) hear(c *client.Client, at simcluster.Place, observer string, after uint64) error {
+	is := oracle.Follow{Observer: observer, App: at.App, Room: at.Room, After: after, Since: time.Now().UnixNano()}
+	p.l.Rec.Add(is)
 	defer func() {
 		is.Until = time.Now().UnixNano()
-		p.l.rec.Add(is)
+		p.l.Rec.Add(is)
 	}()
-	f, err := c.Follow(p.l.t.Context(), at.room, after)
+	f, err := c.Follow(p.l.T.Context(), at.Room, after)
 	for err == nil {
 		var e client.Event
-		if e, err = f.Next(p.l.t.Context()); err == nil {
-			x := seenBy(observer, e)
-			x.App = at.app
-			p.l.rec.Add(x)
-			itself(p.l.rec, at.app, e)
+		if e, err = f.Next(p.l.T.Context()); err == nil {
+			x := simcluster.SeenBy(observer, e)
+			x.App = at.App
+			p.l.Rec.Add(x)
+			simcluster.Itself(p.l.Rec, at.App, e)
 			p.l.recordErasureLeave(at, e)
 			p.mu.Lock()
 			if p.heard[at] = e.Seq; e.Seq%5 == 0 {
@@ -224,16 +222,16 @@ func (p *person) hear(c *client.Client, at place, observer string, after uint64)
 }
 
 // say sends a text, or reports that the user is asleep.
-func (p *person) say(at place, text string) bool {
+func (p *person) say(at simcluster.Place, text string) bool {
 	return p.utter(func() *said { return p.new(at, text, p.words%4 == 0) })
 }
 
 // new creates an unfinished send, for which acceptance may suffice. The caller must hold p.mu.
-func (p *person) new(at place, text string, content bool) *said {
+func (p *person) new(at simcluster.Place, text string, content bool) *said {
 	p.words++
 	content = content && !p.l.plan.erases(p.name) // an erasure rejects pending sends, so this user awaits each outcome
 	accepts := p.accepts && p.turns[at] == 0      // a user removed in the meantime may no longer send it
-	x := &said{place: at, n: p.words, id: fmt.Sprintf("%s-%d", p.name, p.words), text: text, accepted: accepts, content: accepts && content, turn: p.turns[at]}
+	x := &said{Place: at, n: p.words, id: fmt.Sprintf("%s-%d", p.name, p.words), text: text, accepted: accepts, content: accepts && content, turn: p.turns[at]}
 	p.open[x.id] = x
 	return x
 }
@@ -268,7 +266,7 @@ func (p *person) amend(rng *rand.Rand) {
 		}
 		of := p.acked[n-1]
 		p.acked = p.acked[:n-1]
-		x := p.new(of.place, "", false)
+		x := p.new(of.Place, "", false)
 		x.accepted, x.detail = false, &client.Detail{Target: of.seq}
 		switch rng.IntN(4) {
 		case 0:
@@ -301,17 +299,17 @@ func (p *person) utter(what func() *said) bool {
 
 // send sends or resends a message.
 func (p *person) send(c *client.Client, x *said) {
-	s := oracle.Send{App: x.app, Room: x.room, User: p.name, ID: x.id, Hash: oracle.Sum(x.text), Call: time.Now().UnixNano(), Outcome: oracle.Unknown}
+	s := oracle.Send{App: x.App, Room: x.Room, User: p.name, ID: x.id, Hash: oracle.Sum(x.text), Call: time.Now().UnixNano(), Outcome: oracle.Unknown}
 	p.mu.Lock()
 	s.Device = fmt.Sprint("phone.", p.slept)
 	if !x.again && !x.content { // a node that queues it cannot know what another node commits first
-		p.said[x.place]++
-		s.N = p.said[x.place]
+		p.said[x.Place]++
+		s.N = p.said[x.Place]
 	}
 	p.mu.Unlock()
-	p.l.talk.Add(1)
+	p.l.Talk.Add(1)
 	ended := func(a client.Ack, err error) {
-		defer p.l.talk.Done()
+		defer p.l.Talk.Done()
 		var rejected *client.Rejected
 		switch {
 		case s.Outcome == oracle.Accepted:
@@ -323,11 +321,11 @@ func (p *person) send(c *client.Client, x *said) {
 		}
 		p.ended(x, s, err)
 	}
-	m := client.Message{Room: x.room, ID: x.id, Content: x.text, Kind: x.kind, Detail: x.detail}
+	m := client.Message{Room: x.Room, ID: x.id, Content: x.text, Kind: x.kind, Detail: x.detail}
 	if x.accepted {
 		m.Level, m.Settled = client.LevelAccepted, ended
 	}
-	c.Send(p.l.t.Context(), m, func(a client.Ack, err error) {
+	c.Send(p.l.T.Context(), m, func(a client.Ack, err error) {
 		if err != nil || a.Level == client.LevelCommitted {
 			ended(a, err)
 		} else if x.content {
@@ -343,7 +341,7 @@ const mostAcked = 50
 // ended records the outcome of a send. Unfinished sends are retried after a sleep.
 func (p *person) ended(x *said, s oracle.Send, err error) {
 	s.Return = time.Now().UnixNano()
-	p.l.rec.Add(s)
+	p.l.Rec.Add(s)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -355,11 +353,11 @@ func (p *person) ended(x *said, s oracle.Send, err error) {
 		}
 	case x.kind != 0 && slices.Contains([]string{wire.CodeTooLate, wire.CodeNotFound, wire.CodeForbidden}, wire.Code(err)):
 		delete(p.open, x.id) // it timed out, or its target was lost and replaced by another message
-	case x.turn > 0 && (x.turn < p.turns[x.place] || !p.isIn(x.place)) && slices.Contains([]string{wire.CodeNotFound, wire.CodeNotMember, wire.CodeDeleted}, wire.Code(err)):
+	case x.turn > 0 && (x.turn < p.turns[x.Place] || !p.isIn(x.Place)) && slices.Contains([]string{wire.CodeNotFound, wire.CodeNotMember, wire.CodeDeleted}, wire.Code(err)):
 		delete(p.open, x.id) // the user is or was not a member
 	case p.erased && x.accepted && strings.Contains(err.Error(), "was erased while the message was pending"):
 		delete(p.open, x.id)
 	case !p.leaving:
-		p.l.t.Errorf("seed %d: nothing is a reason to refuse %s: %v", p.l.seed, x.id, err)
+		p.l.T.Errorf("seed %d: nothing is a reason to refuse %s: %v", p.l.Seed, x.id, err)
 	}
 }

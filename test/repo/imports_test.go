@@ -59,6 +59,8 @@ func TestImportRulesBite(t *testing.T) {
 		{"SDK to feature", checkLayers, imports("chatai", "internal/feature/a"), fmt.Sprintf("chatai (layer %d) imports internal/feature/a", layerFeature)},
 		{"helper to its feature", checkLayers, imports("internal/feature/bot/llm", "internal/feature/bot"), "internal/feature/bot/llm (layer 4) imports internal/feature/bot"},
 		{"simulator to root", checkLayers, imports("internal/testkit/simnet", "."), "internal/testkit/simnet imports the root package"},
+		{"harness in a program", checkLayers, imports("cmd/edge-node", clusterHarness), "cmd/edge-node imports internal/testkit/simcluster, which is for tests"},
+		{"module in the harness", checkImporters, listed{ImportPath: in(clusterHarness), Imports: []string{"github.com/hashicorp/raft"}}, "tests of test/mesh import github.com/hashicorp/raft"},
 		{"consumer", checkLayers, imports("internal/core/consumers/consumer", "wire"), "internal/core/consumers/consumer imports wire: see onlyImports"},
 		{"admin", checkLayers, imports("api/admin", "identity"), "api/admin imports identity: see onlyImports"},
 		{"settings package", checkPackageNames, listed{ImportPath: in("internal/feature/a"), Name: "aconfig"}, "internal/feature/a: package aconfig ends in config"},
@@ -92,9 +94,19 @@ func imports(dir string, dirs ...string) listed {
 	return p
 }
 
+// harnessAsTests turns the imports of clusterHarness into imports of the tests that share it. It
+// returns any other package unchanged.
+func harnessAsTests(p listed) listed {
+	if short(p.ImportPath) != clusterHarness {
+		return p
+	}
+	return listed{ImportPath: path.Join(module, clusterTests), TestImports: slices.Concat(p.Imports, testsOf(p))}
+}
+
 // checkLayers checks the imports between the packages of this module.
 func checkLayers(pkgs []listed) (found []string) {
 	for _, p := range pkgs {
+		p = harnessAsTests(p)
 		name := short(p.ImportPath)
 		if testOnly[name] {
 			if slices.Contains(p.Imports, module) {
@@ -154,6 +166,7 @@ func mayImport(dir, m string) bool {
 // checkImporters checks the imports of third-party modules.
 func checkImporters(pkgs []listed) (found []string) {
 	for _, p := range pkgs {
+		p = harnessAsTests(p)
 		name := owner(short(p.ImportPath))
 		for _, i := range p.Imports {
 			if m := foreign(i); m != "" && !mayImport(name, m) {

@@ -94,8 +94,15 @@ var onlyImports = map[string][]string{
 	"api/admin":                        {"wire", "room", "geo", "directory"},
 }
 
+// clusterHarness is the code that the tests in clusterTests share. The rules for those tests apply to it.
+const (
+	clusterHarness = "internal/testkit/simcluster"
+	clusterTests   = "test/mesh"
+)
+
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
+	clusterHarness:                       true,
 	"internal/feature/bot/llm/llmtest":   true,
 	"internal/testkit/oracle":            true,
 	"internal/feature/push/pushtest":     true,
@@ -239,7 +246,7 @@ var testImports = map[string][]string{
 	// The guards type-check uses of the released API.
 	"test/compat": {"github.com/johannesboyne/gofakes3", "github.com/quic-go/quic-go", "golang.org/x/tools"},
 	// The tests dial nodes, read their metrics, call the API, verify webhooks and search backups.
-	"test/mesh": {"github.com/prometheus/client_model", "github.com/pion/turn/v5", "github.com/klauspost/compress", "github.com/gobwas/ws", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks, "github.com/modelcontextprotocol/go-sdk"},
+	clusterTests: {"github.com/prometheus/client_model", "github.com/pion/turn/v5", "github.com/klauspost/compress", "github.com/gobwas/ws", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks, "github.com/modelcontextprotocol/go-sdk"},
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
 	"cmd/edge-node":                {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
 	"internal/webhooksig":          {standardWebhooks},

@@ -174,7 +174,8 @@ func (c *tidy) goFile(name string, set *token.FileSet, f *ast.File) {
 	if !test {
 		c.packageComment(path.Dir(name), f)
 	}
-	u := uses{tidy: c, test: test, library: f.Name.Name != "main", names: importNames(f)}
+	testCode := test || path.Dir(name) == clusterHarness
+	u := uses{tidy: c, test: testCode, library: f.Name.Name != "main", names: importNames(f)}
 	layer, placed := layerOf(path.Dir(name))
 	u.layer, u.timeless = layer, placed && (layer <= layerPeerOp || path.Dir(name) == "grant") && timed[name] == "" && timed[path.Dir(name)] == ""
 	for _, d := range f.Decls {
@@ -182,7 +183,7 @@ func (c *tidy) goFile(name string, set *token.FileSet, f *ast.File) {
 		if fn, ok := d.(*ast.FuncDecl); ok {
 			where = name + ":" + funcName(fn)
 			n := lines(set, fn)
-			if test {
+			if testCode {
 				n -= tableLines(set, fn)
 			}
 			c.size(where, n, functionLines)

@@ -12,4 +12,6 @@
 // the inbox while they subscribe, and [Service.CatchUp] before they read.
 //
 // docs/adr/0018-derived-conversation-lists.md explains the design.
+//
+// Its tests run on clusters, in test/mesh/messaging/lists_*.go.
 package conversations

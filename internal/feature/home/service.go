@@ -4,6 +4,8 @@
 // An app's first homes are in the directory (directory.UserHome), and package migration delegates
 // and moves their rooms; see docs/adr/0041-homes-and-delegation.md. Further homes are records in
 // their users' inboxes, and this package moves their rooms; see docs/adr/0056-homes-in-inboxes.md.
+//
+// Its tests run on clusters, in test/mesh/sites/homes_*.go.
 package home
 
 import (

@@ -1,6 +1,8 @@
 // Package limited knows which users and rooms belong to a limited site. Package sitegate asks it
 // about each request of such a site, and package edge about each token that its key has signed.
 // docs/adr/0055-limited-sites.md explains the design.
+//
+// Its tests run on clusters, in test/mesh/sites/site_limited_*.go.
 package limited
 
 import (

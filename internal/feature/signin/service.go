@@ -3,6 +3,8 @@
 // A sign-in is one encrypted record in its user's inbox. It begins as an invitation. Redeeming that
 // gives a device a secret, which it exchanges for ordinary tokens. These name the sign-in, and the
 // nodes at which they are in use watch its record. See docs/adr/0057-device-sign-ins.md.
+//
+// Its tests run on clusters, in test/mesh/access/signin_*.go.
 package signin
 
 import (

@@ -3,6 +3,8 @@
 // A consumer on the room's leader sums up new events in a notice, and hands that to the leaders of
 // the members' inboxes, which keep it in memory. It repeats the notice for the members who are not
 // finished, and its cursor stays before their alerts. So a new leader on either side loses none.
+//
+// Its tests run on clusters, in test/mesh/push/push_large_test.go.
 package announce
 
 import (

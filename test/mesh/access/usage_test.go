@@ -1,0 +1,105 @@
+package access_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
+)
+
+// Every node reports the usage summed over three nodes, even while one is down. Counting continues
+// when it returns.
+func TestUsageIsSummed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes := []string{"fra-1", "fra-2", "fra-3"}
+		w := simcluster.NewWorld(t, "fra", "fra", "fra")
+		w.Survive = geo.SurviveNode
+		for _, n := range nodes {
+			w.Start(n)
+		}
+		defer w.StopAll()
+		var clients []*client.Client
+		for i := range nodes {
+			c := w.Dial("alice", i)
+			clients = append(clients, c)
+			for range i + 1 {
+				simcluster.Say(t, c, client.Message{Room: "lobby", Content: "hello"})
+			}
+		}
+		simcluster.Say(t, clients[0], client.Message{Room: client.DirectRoom("alice", "bob"), Content: "of which inboxes hear"})
+		time.Sleep(2 * time.Minute)
+		for _, n := range nodes {
+			u := w.UsageOf(n, "demo")
+			if u.Messages != 7 || u.PeakConnections != 3 || u.ConnectionHours < 0.095 || u.ConnectionHours > 0.11 || u.BytesOut == 0 || u.StoredEvents != 7 {
+				t.Errorf("%s has %+v", n, u)
+			}
+		}
+		ok(t, clients[2].Close())
+		w.Stop("fra-3")
+		time.Sleep(65 * time.Second) // offsets its sampling times from the other nodes
+		if u := w.UsageOf("fra-1", "demo"); u.Messages != 7 || u.UnreachableNodes != 1 {
+			t.Errorf("without a node %+v", u)
+		}
+		w.Start("fra-3")
+		time.Sleep(10 * time.Second)
+		simcluster.Say(t, clients[0], client.Message{Room: "lobby", Content: "again"})
+		time.Sleep(10 * time.Second)
+		if u := w.UsageOf("fra-3", "demo"); u.Messages != 8 || u.UnreachableNodes != 0 {
+			t.Errorf("in the end %+v", u)
+		}
+		// A former leader stops counting the group's storage.
+		for i := range 9 {
+			n := nodes[i%3]
+			_, err := w.First().Operate(t.Context(), "groups.move-leader", "1", n)
+			ok(t, err)
+			for range 13 {
+				time.Sleep(time.Second)
+				if u := w.UsageOf("fra-2", "demo"); u.StoredEvents > 8 {
+					t.Fatalf("%s leads, and there are %d events", n, u.StoredEvents)
+				}
+			}
+		}
+		for _, c := range clients[:2] {
+			ok(t, c.Close())
+		}
+	})
+}
+
+// A killed node loses only the last seconds of its usage counts.
+func TestUsageOutlivesAKill(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := simcluster.NewWorld(t, "fra")
+		w.Start("fra-1")
+		defer w.StopAll()
+		for i := range 3 {
+			c := w.Dial("alice", 0)
+			for range 10 {
+				simcluster.Say(t, c, client.Message{Room: "lobby", Content: "hello"})
+			}
+			time.Sleep(7 * time.Second)
+			w.Kill("fra-1", 0)
+			ok(t, c.Close())
+			w.Start("fra-1")
+			if u := w.UsageOf("fra-1", "demo"); u.Messages != uint64(10*(i+1)) || u.ConnectionHours == 0 {
+				t.Errorf("after %d kills %+v", i+1, u)
+			}
+		}
+	})
+}
+
+func TestWhatIsSentAgainCountsOnce(t *testing.T) {
+	simcluster.AtOneNode(t, func(t *testing.T, w *simcluster.World, alice, _ *client.Client) {
+		for range 3 {
+			simcluster.Say(t, alice, client.Message{Room: "lobby", ID: "1", Content: "hello"})
+		}
+		time.Sleep(3 * time.Second)
+		if used := w.UsageOf("iad-1", "demo"); used.Messages != 1 {
+			t.Errorf("used is %+v", used)
+		}
+	})
+}

@@ -1,0 +1,83 @@
+package faults_test
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
+	"github.com/starling-im/starling/internal/testkit/simnet"
+)
+
+// A node loses power, so no ICMP error comes. A sender, and a subscriber of a busy room, are on the
+// next node within a second.
+func TestSilentNodeIsLeftQuickly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := simcluster.NewWorld(t, "fra", "fra", "fra")
+		w.Survive = geo.SurviveNode
+		for _, p := range w.Peers {
+			w.Start(p.ID)
+		}
+		simcluster.Say(t, w.DialForTest("first", 0), client.Message{Room: "r", Content: "first"})
+		time.Sleep(5 * time.Second)
+		victim := 0
+		if w.First().Leads(1) {
+			victim = 1
+		}
+		alice, bob := w.DialForTest("alice", victim, 2), w.DialForTest("bob", victim, 2)
+		w.Observe(t.Context(), bob, "r")
+		for i := range 50 {
+			simcluster.Say(t, alice, client.Message{Room: "r", Content: fmt.Sprint(i)})
+			time.Sleep(50 * time.Millisecond)
+		}
+		w.Kill(w.Peers[victim].ID, 0)
+		killed := time.Now()
+		simcluster.Say(t, alice, client.Message{Room: "r", Content: "after"})
+		if took := time.Since(killed); took > time.Second {
+			t.Errorf("the send took %v", took)
+		}
+		time.Sleep(time.Until(killed.Add(time.Second)))
+		if node, _ := bob.Node(); node != "fra-3" {
+			t.Errorf("after a second, the subscriber is still on %s", node)
+		}
+		w.StopAll()
+	})
+}
+
+// A client on a path with 5 % loss and round trips of 600 ms stays on its node. The long form runs
+// for an hour, and also gives the figure of docs/adr/0050-dead-nodes-over-quic.md.
+func TestLossyLinkCausesNoReconnects(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := simcluster.NewWorld(t, "fra", "fra")
+		w.Survive = geo.SurviveNone
+		const phone = "10.0.0.11" // the first client
+		w.Net = simnet.New(t, simnet.Options{Seed: 1, Latency: func(from, to netip.Addr) time.Duration {
+			if from.String() == phone || to.String() == phone {
+				return 300 * time.Millisecond
+			}
+			return time.Millisecond
+		}})
+		for _, p := range w.Peers {
+			w.Start(p.ID)
+		}
+		alice := w.DialForTest("alice", 0, 1)
+		simcluster.Say(t, alice, client.Message{Room: "r", Content: "first"})
+		w.Observe(t.Context(), alice, "r")
+		w.Net.Make(simnet.Noise{Loss: 0.05})
+		minutes := int(simcluster.Rounds(8, 60))
+		for end := time.Now().Add(time.Duration(minutes) * time.Minute); time.Now().Before(end); time.Sleep(10 * time.Second) {
+			simcluster.Say(t, alice, client.Message{Room: "r", Content: "hello"})
+		}
+		lost := alice.Ends().Lost
+		if t.Logf("%d reconnects in %d minutes", lost, minutes); lost > 2+minutes/20 {
+			t.Errorf("%d reconnects in %d minutes", lost, minutes)
+		}
+		w.StopAll()
+	})
+}

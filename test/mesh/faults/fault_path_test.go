@@ -1,0 +1,94 @@
+package faults_test
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
+	"github.com/starling-im/starling/internal/testkit/simnet"
+)
+
+// roam connects a user at an address that may change.
+func roam(w *simcluster.World, user, addr string, at int) (*client.Client, *simcluster.Roaming) {
+	r := &simcluster.Roaming{W: w, Conn: w.Net.Conn(addr), Host: netip.MustParseAddrPort(addr).Addr().String()}
+	tr := &quic.Transport{Conn: r}
+	cfg := w.ClientConfig(w.Key, user, tr, nil, at)
+	cfg.Transport, cfg.DialTCP = cmp.Or(w.Transport, client.QUIC), r.DialTCP
+	c, err := client.Dial(w.T.Context(), cfg)
+	ok(w.T, err)
+	w.T.Cleanup(func() { _ = tr.Close() })
+	return c, r
+}
+
+// TestFault10PathsChange changes a client's address and lowers the path MTU during a chat. Nothing
+// is lost, and the client receives messages within two round trips plus one second.
+func TestFault10PathsChange(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*simcluster.World, *simcluster.Roaming, int){
+		"a NAT gives another port": func(_ *simcluster.World, r *simcluster.Roaming, i int) { r.Move(fmt.Sprint("10.0.1.98:", 9001+i)) },
+		"another network": func(_ *simcluster.World, r *simcluster.Roaming, i int) {
+			r.Move(fmt.Sprintf("10.0.%d.%d:9000", i%2, 90+i))
+		},
+		"another network over WebSocket": func(_ *simcluster.World, r *simcluster.Roaming, i int) { r.Leave(fmt.Sprintf("10.0.%d.%d", i%2, 90+i)) },
+		"smaller packets":                func(w *simcluster.World, _ *simcluster.Roaming, i int) { w.Net.Make(simnet.Noise{Most: 1300 - i}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				simnet.AdvanceClock(t)
+				w := simcluster.NewWorld(t, "fra", "iad")
+				for _, p := range w.Peers {
+					w.Start(p.ID)
+				}
+				speaker := w.Dial("alice", 0)
+				defer speaker.Close()
+				if strings.HasSuffix(name, "WebSocket") {
+					w.Transport = client.WebSocket
+				}
+				c, r := roam(w, "bob", "10.0.1.98:9000", 1)
+				defer c.Close()
+				_, err := speaker.Publish(t.Context(), client.Message{Room: "lobby", Content: "first"})
+				ok(t, err)
+				f, err := c.Follow(t.Context(), "lobby", 0)
+				ok(t, err)
+				hear := func() { _, err := f.Next(t.Context()); ok(t, err) }
+				hear()
+				for i := range 3 {
+					change(w, r, i)
+					began := time.Now()
+					var said sync.WaitGroup
+					said.Go(func() {
+						_, err := speaker.Publish(t.Context(), client.Message{Room: "lobby", Content: fmt.Sprint("from alice ", i)})
+						ok(t, err)
+					})
+					said.Go(func() {
+						_, err := c.Publish(t.Context(), client.Message{Room: "lobby", Content: fmt.Sprint("from bob ", i)})
+						ok(t, err)
+					})
+					hear()
+					hear()
+					said.Wait()
+					within := 2*200*time.Millisecond + time.Second
+					if i == 2 && w.Transport != client.WebSocket {
+						// quic-go v0.64 has no connection ID left for a third path: the client notices the silence and
+						// reconnects.
+						within = 4 * time.Second
+					}
+					if took := time.Since(began); took > within {
+						t.Errorf("change %d: heard after %v", i, took)
+					}
+					time.Sleep(30 * time.Second)
+				}
+				w.StopAll()
+			})
+		})
+	}
+}
