@@ -2,10 +2,10 @@ package starling
 
 import (
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/adminsocket"
 	"github.com/starling-im/starling/internal/configerr"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/tracing"
+	"github.com/starling-im/starling/internal/gateway/adminsocket"
 	"github.com/starling-im/starling/internal/gateway/httpserver"
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/pki"

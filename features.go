@@ -72,6 +72,16 @@ func (a *assembly) preSendSteps() []router.Step {
 	}
 }
 
+// wrapForTests applies a test's WrapPreSend, if there is one.
+func (a *assembly) wrapForTests(steps []router.Step) []router.Step {
+	if wrap := a.hooks.WrapPreSend; wrap != nil {
+		for i := range steps {
+			steps[i] = wrap(steps[i])
+		}
+	}
+	return steps
+}
+
 // countFanOut connects the hub to the meter, which is built later.
 func (a *assembly) countFanOut(id room.ID, event []byte, clients int) {
 	a.usage.CountFanOut(id, event, clients)
@@ -141,13 +151,7 @@ func (a *assembly) buildFeatures() error {
 		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest,
 	})
 	a.buildConversations()
-	steps := a.preSendSteps()
-	if wrap := a.hooks.WrapPreSend; wrap != nil {
-		for i := range steps {
-			steps[i] = wrap(steps[i])
-		}
-	}
-	a.router.SetPreSend(steps...)
+	a.router.SetPreSend(a.wrapForTests(a.preSendSteps())...)
 	return nil
 }
 

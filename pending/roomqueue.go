@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

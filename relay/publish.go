@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"

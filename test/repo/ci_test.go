@@ -127,7 +127,7 @@ func TestCIResumesWithItsSeed(t *testing.T) {
 		seed, _, _ := strings.Cut(out, "\n")
 		return seed
 	}
-	interrupted, err := run("KILLED=compat .ci/run --full")
+	interrupted, err := run("KILLED=e2e .ci/run --full")
 	if err == nil {
 		t.Fatalf("the run was not interrupted:\n%s", interrupted)
 	}
@@ -135,7 +135,7 @@ func TestCIResumesWithItsSeed(t *testing.T) {
 	if err != nil || seedOf(resumed) != seedOf(interrupted) {
 		t.Fatalf("resumed after %s: %v\n%s", seedOf(interrupted), err, resumed)
 	}
-	expectSteps(t, "resumed", resumed, "compat race kotlin worlds", "format test e2e")
+	expectSteps(t, "resumed", resumed, "e2e race kotlin worlds", "format test compat")
 	next, err := run(".ci/run --full")
 	if err != nil || seedOf(next) == seedOf(resumed) {
 		t.Fatalf("after a pass with %s: %v\n%s", seedOf(resumed), err, next)

@@ -50,18 +50,18 @@ var layers = map[int][]string{
 	},
 	layerFormat: {
 		"api/v1", "blob", "identity", "wire",
-		"internal/adminsocket", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
+		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
-		"internal/core/dirsync/delta", "internal/core/space/budget",
+		"internal/core/dirsync/delta", "internal/core/space/budget", "internal/gateway/adminsocket",
 		"examples/functions", // the templates of "functions init"
 	},
 	layerAdmin:  {"api/admin"},
 	layerPeerOp: {"internal/peerop", "internal/feature/usage/usagereport"},
 	layerContract: {
 		"grant",
-		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/origin", "internal/retry", "internal/revokecheck", "internal/tasks",
-		"internal/core/clock", "internal/tasks/keyed", "internal/testkit/egress",
+		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
+		"internal/core/clock", "internal/core/origin", "internal/tasks/keyed", "internal/testkit/egress",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
 		"internal/feature/retention/erasurelog",
 		"internal/feature/knowledge/doctext", "internal/feature/search/fulltext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",

@@ -3,7 +3,7 @@ package router
 import (
 	"time"
 
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -3,7 +3,7 @@ package router
 import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

@@ -1,7 +1,7 @@
 package router
 
 import (
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )

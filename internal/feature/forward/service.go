@@ -6,9 +6,9 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/inbox"
-	"github.com/starling-im/starling/internal/origin"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"

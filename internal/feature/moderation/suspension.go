@@ -8,7 +8,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"

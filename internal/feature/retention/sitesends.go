@@ -13,7 +13,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )

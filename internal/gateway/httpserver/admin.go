@@ -8,7 +8,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/adminsocket"
+	"github.com/starling-im/starling/internal/gateway/adminsocket"
 )
 
 // serveAdmin serves the admin socket until ctx ends. Every route except /healthz is

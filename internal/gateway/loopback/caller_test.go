@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/origin"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"

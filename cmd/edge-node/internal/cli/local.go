@@ -16,7 +16,7 @@ import (
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/adminsocket"
+	"github.com/starling-im/starling/internal/gateway/adminsocket"
 )
 
 // LocalTimeout limits the wait for a local node's admin socket.

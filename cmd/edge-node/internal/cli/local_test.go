@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/adminsocket"
+	"github.com/starling-im/starling/internal/gateway/adminsocket"
 )
 
 func TestLocalNodeIsDialedWhereItListens(t *testing.T) {
