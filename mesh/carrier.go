@@ -52,7 +52,7 @@ func (t *tunnels) startCarrier(ctx context.Context, raw net.Conn, node string) (
 		_ = raw.Close()
 		return c.name.Node, nil
 	}
-	if _, err := t.timed(c).Write(t.m.notice(t.m.process.announce()).append(nil)); err != nil {
+	if err := t.announce(ctx, c); err != nil {
 		_ = raw.Close()
 		return "", err
 	}
@@ -63,6 +63,17 @@ func (t *tunnels) startCarrier(ctx context.Context, raw net.Conn, node string) (
 		return "", net.ErrClosed
 	}
 	return c.name.Node, nil
+}
+
+// announce names this process on a new carrier. It gives up when ctx ends, because a peer that is
+// shutting down reads nothing.
+func (t *tunnels) announce(ctx context.Context, c *carrier) error {
+	stop := context.AfterFunc(ctx, func() { _ = c.conn.NetConn().Close() })
+	_, err := t.timed(c).Write(t.m.notice(t.m.process.announce()).append(nil))
+	if !stop() {
+		return ctx.Err()
+	}
+	return err
 }
 
 // handshake completes the TLS handshake and records the peer's identity.
