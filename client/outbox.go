@@ -47,6 +47,7 @@ type roomQueue struct {
 	held     bool
 	delay    time.Duration // to wait once calls is 0
 	failures int           // since the last ack
+	refusal  *wire.Error   // the last retryable rejection that had a cause of its own
 	timer    *time.Timer   // restarts the queue after delay
 }
 
@@ -182,8 +183,15 @@ func (s *send) handleError(q *roomQueue, e *wire.Error) (end error, settles bool
 	switch {
 	case e.Unknown():
 		s.maybeApplied = true
-	case e.Code != wire.CodeOutOfOrder || s.refusal == nil:
+	case e.Code != wire.CodeOutOfOrder:
 		s.refusal = e
+		if e.Retryable {
+			q.refusal = e
+		}
+	case s.refusal == nil || s.refusal.Code == wire.CodeOutOfOrder:
+		s.refusal = e
+	case q.refusal != nil: // the send's own rejection is outdated: it now waits behind this one
+		s.refusal = q.refusal
 	}
 	switch {
 	case e.Retryable:

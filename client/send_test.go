@@ -87,6 +87,31 @@ func TestPublish(t *testing.T) {
 	}
 }
 
+// A send that waits behind a rejected one reports the present cause, and not one from an earlier attempt.
+func TestSendBehindRejectedSendNamesTheCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeCluster(t)
+		began := time.Now()
+		w.publish = func(p *wire.Publish) (*wire.Error, cut) {
+			switch {
+			case time.Since(began) < time.Second:
+				return wire.Errorf(wire.CodeNotLeader, "an election"), cutNot
+			case p.ClientMsgId == "first":
+				return wire.Errorf(wire.CodeOverloaded, "the disk is full"), cutNot
+			}
+			return wire.Errorf(wire.CodeOutOfOrder, "fenced"), cutNot
+		}
+		c := w.dial()
+		defer c.Close()
+		c.Send(context.Background(), Message{Room: "r", ID: "first"}, func(Ack, error) {})
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if _, err := c.Publish(ctx, Message{Room: "r", ID: "second"}); !errors.Is(err, ErrOverloaded) {
+			t.Errorf("err is %v, want overloaded", err)
+		}
+	})
+}
+
 // Despite errors and lost connections, a room gets each send once and in order.
 func TestOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
