@@ -57,6 +57,8 @@ import (
 	"github.com/starling-im/starling/internal/ops/catchup"
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/health"
+	"github.com/starling-im/starling/internal/ops/locality"
+	"github.com/starling-im/starling/internal/ops/migration"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/recovery"
@@ -147,6 +149,8 @@ type assembly struct {
 	rotation *rotation.Service
 	predict  *predict.Service
 	recovery *recovery.Service
+	moves    *migration.Service
+	locality *locality.Service
 	drain    *drain.Drainer
 	catchUp  *catchup.Tracker
 	status   *status.Reporter

@@ -157,6 +157,8 @@ type App struct {
 	ChatPage bool `koanf:"chat_page,omitempty" help:"serve the chat page for this app at /chat/NAME/ on every node"`
 	// Calls needs feature level 4, and is also written only if set.
 	Calls bool `koanf:"calls,omitempty" help:"let the app's users make voice and video calls"`
+	// Locality needs feature level 5, and is also written only if set.
+	Locality bool `koanf:"locality,omitempty" help:"move rooms to the regions where their users connect; always on in a cluster that starts with one node"`
 }
 
 // AppKey signs tokens of an app; the secret is base64 of at least 32 bytes.
@@ -254,53 +256,6 @@ func (c Config) regions() []string {
 	}
 	slices.Sort(regions)
 	return slices.Compact(regions)
-}
-
-// directoryVoters are the nodes of group 0: like those of a group whose home
-// is the first region, so that every node computes the same ones.
-func (c Config) directoryVoters() []string {
-	if len(c.Directory) > 0 {
-		return c.Directory
-	}
-	return geo.Voters(c.regions()[0], geo.Survive(c.Survive), c.sites(), geo.Pops(), "directory")
-}
-
-// firstDirectory is the directory of a new mesh.
-func (c Config) firstDirectory() directory.Init {
-	first := directory.Init{}
-	for _, p := range c.Peers {
-		first.Nodes = append(first.Nodes, directory.Node{ID: p.ID, Region: p.Region, Addr: p.Addr, Key: p.Key, Signer: p.Signer})
-	}
-	id := uint32(1)
-	for _, region := range c.regions() {
-		for range c.initialGroups(region) {
-			voters := geo.Voters(region, geo.Survive(c.Survive), c.sites(), geo.Pops(), fmt.Sprint("group/", id))
-			if len(voters) == 0 { // no node is there yet: the first one keeps a place for those that come
-				voters = []string{c.Peers[0].ID}
-			}
-			first.Groups = append(first.Groups, directory.Group{ID: id, Region: region, Voters: voters})
-			id++
-		}
-	}
-	for _, a := range c.Apps {
-		app := directory.App{Name: a.Name, Open: a.Open, Homes: a.Homes, Settings: directory.Settings{Guests: a.Guests, ChatPage: a.ChatPage}}
-		app.Calls = a.Calls && c.maxLevel() >= directory.LevelDerivedLists
-		if len(app.Homes) == 0 {
-			app.Homes = c.regions()
-		}
-		for _, k := range a.Keys {
-			secret, _ := base64.StdEncoding.DecodeString(k.Secret) // checked before
-			app.Keys = append(app.Keys, directory.Key{ID: k.ID, Secret: secret, Scopes: k.Scopes})
-		}
-		first.Apps = append(first.Apps, app)
-	}
-	return first
-}
-
-// initialGroups returns the number of groups with which a region starts.
-func (c Config) initialGroups(region string) int {
-	peers := slices.DeleteFunc(slices.Clone(c.Peers), func(p Peer) bool { return p.Region != region })
-	return cmp.Or(c.GroupsPerRegion, geo.GroupsFor(geo.Survive(c.Survive), len(peers)))
 }
 
 // sessionLimits are the bounds of one client session in a limits profile.

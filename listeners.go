@@ -131,7 +131,7 @@ func (a *assembly) buildStatus() {
 		Admission: a.admission, Signals: a.signals, Logs: a.logs, Log: a.log, Zone: a.cfg.Zone, Ready: a.ready, Collectors: a.collectors,
 		Pending: a.router.Pending, Draining: a.drain.Draining, Closed: a.drain.Closed, DrainProgress: a.drain.Progress,
 		CertificateExpiry: a.pki.CertificateExpiry, RedactedConfig: func() any { return a.cfg.withoutSecrets() },
-		Warnings: a.webhooks.Warnings, AdvertiseClients: a.cfg.AdvertiseClients,
+		RegionSends: a.locality.Sends, Warnings: a.webhooks.Warnings, AdvertiseClients: a.cfg.AdvertiseClients,
 		Checks: []status.Check{
 			{Name: "directory", Run: func() error { return a.cluster.State().Check() }},
 			{Name: "mesh", Run: a.mesh.Check},
@@ -156,6 +156,7 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 	}
 	session := a.newSession(c, limits)
 	return a.inbox.LimitDevices(c, func(ctx context.Context) error {
+		defer a.locality.Connected(c)()
 		if c.Failover != nil && !c.Operator {
 			defer a.drain.FailBack(session, c.Failover)()
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/growth"
 	"github.com/starling-im/starling/internal/ops/health"
+	"github.com/starling-im/starling/internal/ops/locality"
 	"github.com/starling-im/starling/internal/ops/migration"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/placement"
@@ -194,20 +195,10 @@ func (a *assembly) buildOps() {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory, Log: a.log,
 		WritingSince: a.streams.WritingSince,
 	}))
-	moves := add(a, migration.New(migration.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
-		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: cfg.MovesPerHour,
-		HomeRegion: func(ctx context.Context, id room.ID) (string, error) { return a.homes.RegionOf(ctx, id) },
-		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival,
-	}))
-	if cfg.GroupsPerRegion == 0 {
-		add(a, growth.New(growth.Config{
-			Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Log: a.log, AddGroups: reconciler.Grow, Settle: moves.Settle,
-		}))
-	}
+	a.buildMoves(reconciler)
 	a.recovery = add(a, recovery.New(recovery.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Store: a.store, Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree,
+		Store: a.store, Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree, BeforeRecovery: a.moves.BeforeRecovery,
 	}))
 	a.drain = add(a, drain.New(drain.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
@@ -223,6 +214,31 @@ func (a *assembly) buildOps() {
 	status.ServeTraces(a.registry, a.tracer)
 	if a.env.Traces != nil {
 		a.runs = append(a.runs, func(ctx context.Context) error { return a.tracer.Export(ctx, a.env.Traces, a.log) })
+	}
+}
+
+// buildMoves builds the components that move rooms.
+func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
+	a.moves = add(a, migration.New(migration.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
+		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: a.cfg.MovesPerHour,
+		HomeRegion: a.homes.RegionOf, CarryErasures: a.retention.CarryErasures,
+		ExplainLocality: func(ctx context.Context, id room.ID, group uint32) (string, error) {
+			return a.locality.Explain(ctx, id, group)
+		},
+		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival,
+	}))
+	a.locality = add(a, locality.New(locality.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
+		Move: a.moves.Move, HomeRegion: a.homes.RegionOf, Streaming: a.streams.Streaming, IsBot: a.bots.Has, Restless: a.hooks.RestlessRooms,
+	}))
+	add(a, growth.NewRegions(growth.RegionsConfig{
+		Cluster: a.cluster, Replicas: a.replicas, Log: a.log, AddGroups: reconciler.Grow, GroupsPerRegion: a.cfg.GroupsPerRegion,
+	}))
+	if a.cfg.GroupsPerRegion == 0 {
+		add(a, growth.New(growth.Config{
+			Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Log: a.log, AddGroups: reconciler.Grow, Settle: a.moves.Settle,
+		}))
 	}
 }
 
@@ -258,7 +274,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
 		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
-		Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
+		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, NoCallAddress: a.cfg.lacksCallAddress(),
 		LoadAnomalies: func() (list []peerop.Anomaly) {

@@ -19,6 +19,7 @@ func (service) CreateApp(ctx context.Context, r *apiv1.CreateAppRequest) (*apiv1
 	}
 	id := idOf(ctx, r.ClientMsgId)
 	app := directory.App{Name: r.App, Open: r.Open, Homes: r.Homes}
+	app.Locality, app.AnyRegion = true, len(r.Homes) == 0
 	if err := homesOf(ctx, &app); err != nil {
 		return nil, err
 	}

@@ -21,7 +21,8 @@ func (service) GetMesh(ctx context.Context, _ *apiv1.GetMeshRequest) (*apiv1.Mes
 	for _, n := range is.Nodes {
 		node := &apiv1.Node{Node: n.ID, Region: n.Region, State: n.State, Version: n.Version, Place: placeOf(n.Region)}
 		if l := n.Load; l != nil {
-			node.Load = &apiv1.Load{Started: timestamppb.New(time.UnixMilli(l.Since)), Sessions: uint32(l.Sessions), Sends: l.Sends, Deliveries: l.Deliveries}
+			node.Load = &apiv1.Load{Started: timestamppb.New(time.UnixMilli(l.Since)), Sessions: uint32(l.Sessions), Sends: l.Sends, Deliveries: l.Deliveries,
+				LocalSends: l.LocalSends, RemoteSends: l.RemoteSends}
 		}
 		m.Nodes = append(m.Nodes, node)
 	}

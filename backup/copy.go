@@ -40,6 +40,7 @@ type creation struct {
 	replaced    []string // see Manifest.Replaced
 	stale       []StaleGroup
 	fromReplica bool // copyLeaderless is running
+	recopying   bool // all groups have been copied once
 
 	stateMu    sync.Mutex // guards the fields below
 	archived   map[room.ID]archivedRoom
@@ -62,6 +63,7 @@ func (c *creation) copyAll() error {
 	if n := len(c.skipped); n > 0 && n == len(groups) {
 		return fmt.Errorf("no group could be backed up; missing: %s", append(c.omissions(), ErrBarred.Error())[0])
 	}
+	c.recopying = true
 	for range maxCopyRetries {
 		if groups = c.groupsToRecopy(); len(groups) == 0 {
 			break
@@ -196,12 +198,14 @@ func (c *creation) copySnapshot(next *wire.Copy) error {
 	}
 }
 
-// recordMoved records the destinations of moved rooms that this backup has not seen.
+// recordMoved records the destinations of moved rooms that this backup has not seen. A room of which no
+// group's first snapshot had a trace is newer than the backup.
 func (c *creation) recordMoved(rooms []*wire.Part) {
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()
 	for _, p := range rooms {
-		if id := (room.ID{App: p.App, Room: p.Room}); !c.archived[id].seen {
+		id := room.ID{App: p.App, Room: p.Room}
+		if _, missed := c.moved[id]; !c.archived[id].seen && (missed || !c.recopying) {
 			c.moved[id] = p.Error.GetGroup()
 		}
 	}
@@ -318,9 +322,9 @@ func (c *creation) recordReceived(want, got *wire.Part) error {
 		c.partial[id] = room.State{Epoch: state.Epoch, Head: want.AfterSeq}
 		return nil
 	}
-	got.State, got.Whole, want.State = want.State, true, nil
+	got.State, got.Region, got.Whole, want.State = want.State, want.Region, true, nil
 	delete(c.partial, id)
-	c.archived[id] = archivedRoom{state: state, seen: true}
+	c.archived[id] = archivedRoom{state: state, region: want.Region, seen: true}
 	return nil
 }
 

@@ -31,7 +31,7 @@ func (a *Archive) merge(ctx context.Context, m *Manifest, archived map[room.ID]a
 		for _, part := range p.parts {
 			id := room.ID{App: part.App, Room: part.Room}
 			if k := archived[id]; k.in(p.layer) {
-				ends[id] = &wire.Part{App: id.App, Room: id.Room, AfterSeq: k.state.Head, State: k.state.Append(nil)}
+				ends[id] = &wire.Part{App: id.App, Room: id.Room, AfterSeq: k.state.Head, State: k.state.Append(nil), Region: k.region}
 				if err := w.add([]*wire.Part{part}); err != nil {
 					return err
 				}

@@ -71,9 +71,9 @@ func (r *restoration) holdBack(p *wire.Part) *wire.Part {
 		last[i] = slices.Clone(last[i]) // a copy lets the archive object be freed
 	}
 	r.held[room.ID{App: p.App, Room: p.Room}] = &wire.Part{
-		App: p.App, Room: p.Room, AfterSeq: p.AfterSeq + uint64(skip), Events: last, State: p.State, Whole: true, Erased: p.Erased,
+		App: p.App, Room: p.Room, AfterSeq: p.AfterSeq + uint64(skip), Events: last, State: p.State, Whole: true, Erased: p.Erased, Region: p.Region,
 	}
-	return &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, Events: p.Events, State: p.State}
+	return &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, Events: p.Events, State: p.State, Region: p.Region}
 }
 
 // dropHeld forgets the last part of a room that the cluster has refused.

@@ -199,10 +199,13 @@ func (r *restoration) restoreSuspensions(ctx context.Context, app *selectedApp) 
 	return nil
 }
 
-// resumeApps restores users' homes, and lets the apps' bots, functions and scheduled messages run.
+// resumeApps restores users' homes and pins, and lets the apps' bots, functions and scheduled messages run.
 func (r *restoration) resumeApps(ctx context.Context, m *Manifest) error {
 	for i, app := range r.done.Settings {
 		if err := r.restoreHomes(ctx, &r.done.Settings[i]); err != nil {
+			return err
+		}
+		if err := r.restorePins(ctx, &r.done.Settings[i]); err != nil {
 			return err
 		}
 		if !app.Paused {

@@ -91,7 +91,7 @@ func (l *restoreWorker) process(p *wire.Part) error {
 	if len(events) == 0 && !whole {
 		return nil
 	}
-	next := &wire.Part{App: p.App, Room: p.Room, AfterSeq: state.Head, Events: events, State: after.Append(nil), Whole: whole}
+	next := &wire.Part{App: p.App, Room: p.Room, AfterSeq: state.Head, Events: events, State: after.Append(nil), Whole: whole, Region: l.r.archived[id].region}
 	if whole {
 		next.Erased = state.erased
 	}

@@ -81,7 +81,8 @@ func (a *Archive) index(ctx context.Context, l Layer, each func(number int, p *w
 
 // archivedRoom is a room's state and location in a backup.
 type archivedRoom struct {
-	state room.State
+	state  room.State
+	region string // to which the room had moved, or ""
 	// since is the layer with the room's first event, and last the layer with its latest state.
 	// Events in layers outside this range belong to another epoch or to an incomplete copy.
 	since, last int
@@ -112,6 +113,7 @@ func (a *Archive) rooms(ctx context.Context, m *Manifest) (map[room.ID]archivedR
 				k.since = i
 			}
 			k.state, err = room.DecodeState(p.State)
+			k.region = p.Region
 			all[id] = k
 			return err
 		})

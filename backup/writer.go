@@ -54,9 +54,9 @@ func (w *writer) add(parts []*wire.Part) error {
 		id := room.ID{App: p.App, Room: p.Room}
 		if i, ok := w.in[id]; !ok {
 			w.in[id] = len(w.rooms)
-			w.rooms = append(w.rooms, &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, State: p.State})
+			w.rooms = append(w.rooms, &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, State: p.State, Region: p.Region})
 		} else if p.State != nil {
-			w.rooms[i].State = p.State
+			w.rooms[i].State, w.rooms[i].Region = p.State, p.Region
 		}
 		stored.Parts = append(stored.Parts, &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, Events: p.Events})
 	}

@@ -221,7 +221,9 @@ func (s *State) moveRoom(e Exception) *Refusal {
 	at := roomKey{e.App, e.Room}
 	s.exceptions = maps.Clone(s.exceptions)
 	delete(s.exceptions, at)
-	if group, from, _ := s.locateAt(e.App, e.Room, s.placement); group != e.Group || from > 0 {
+	group, from, _ := s.locateAt(e.App, e.Room, s.placement)
+	isPin := s.apps[e.App].Locality // see State.Pins
+	if group != e.Group || from > 0 || isPin {
 		s.exceptions[at] = []exceptionVersion{{0, e.Group}}
 	}
 	return s.checkCounts()

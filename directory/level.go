@@ -23,7 +23,7 @@ const (
 	LevelRelease05
 
 	// MaxLevel is the highest level that this release supports. It rises with a level's first rule.
-	MaxLevel = LevelDerivedLists
+	MaxLevel = LevelRelease05
 )
 
 // LevelRaise is the change that raises the cluster's feature level to To.
@@ -41,6 +41,8 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
+	case c.SetApp.needsLevel5(), c.PutApp.needsLevel5(), c.ReplaceApp.App.needsLevel5():
+		return LevelRelease05
 	case c.PutSite.Limited, c.SetHomes.InInboxes, d.Op == opSuspend:
 		return LevelDerivedLists
 	case c.SetApp.needsLevel4(), c.PutApp.needsLevel4(), c.ReplaceApp.App.needsLevel4():
@@ -54,6 +56,8 @@ func (c Change) Level() Level {
 }
 
 func (s Settings) needsLevel4() bool { return s.LinkPreviews || s.Calls || s.TURNURLs != "" }
+
+func (s Settings) needsLevel5() bool { return s.Locality || s.AnyRegion }
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.

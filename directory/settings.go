@@ -56,6 +56,10 @@ type Settings struct {
 	Calls bool `json:"calls,omitzero"`
 	// TURNURLs names an external relay for calls, separated by commas. It needs feature level 4.
 	TURNURLs string `json:"turn_urls,omitzero"`
+	// Locality moves inboxes and rooms to the regions where their users connect. It needs feature level 5.
+	Locality bool `json:"locality,omitzero"`
+	// AnyRegion lets Locality use all regions, and not only the app's home regions. It needs feature level 5.
+	AnyRegion bool `json:"any_region,omitzero"`
 }
 
 // Quota limits an app's use of resources across the cluster. A zero field means no limit.
@@ -206,6 +210,9 @@ func checkSettings(a App) *Refusal {
 	}
 	if a.Name == SystemApp && a.Guests {
 		return refuse(CodeBadRequest, "the system app %q cannot allow guests: its users are the cluster's operators", a.Name)
+	}
+	if a.Name == SystemApp && a.Locality {
+		return refuse(CodeBadRequest, "the rooms of the system app %q cannot be moved", a.Name)
 	}
 	if r := first(checkOrigins(a), checkReservedRooms(a), checkKeyHistory(a)); r != nil {
 		return r

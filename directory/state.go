@@ -189,6 +189,7 @@ func (s *State) apply(c Change) *Refusal {
 		return r
 	}
 	s.index()
+	s.startLocality()
 	return s.check()
 }
 

@@ -15,8 +15,9 @@
 // [NextRelay] selects the upstream node at which a node without a replica subscribes to a room.
 // [Candidates] lists the nodes that a client should connect to, for example during a drain.
 //
-// [Forecast.Home] predicts a room's latencies in a candidate region from its traffic and from RTTs,
-// and [Better] decides whether to move the room.
+// [RegionFor] decides in which region a room or an inbox belongs, from the [Whereabouts] of its users.
+// For an operator, [Forecast.Home] predicts a room's latencies in a candidate region from its traffic
+// and from RTTs, and [Better] recommends one.
 //
 // # Terms
 //

@@ -1,9 +1,5 @@
 package room
 
-import (
-	"encoding/binary"
-)
-
 // A room moves to another group with its history, seqs, IDs and digest intact. Each step is
 // idempotent, and the order is:
 //
@@ -212,8 +208,7 @@ func (m *Machine) depart(s Store, c *Command, room *cached) Result {
 		return Result{Refusal: refuseDeleted(c.ID)}
 	}
 	m.setPhase(s, room, departed)
-	to := binary.BigEndian.AppendUint32([]byte{leftVersion}, c.Group)
-	s.Set(appendKey(nil, tableMoved, c.ID), binary.BigEndian.AppendUint32(to, room.state.Stay))
+	setRedirect(s, c.ID, c.Group, room.state.Stay)
 	p := m.loadPlacement(s)
 	p.elsewhere++
 	p.dirty = true

@@ -43,8 +43,10 @@ func (c *Command) wellFormedPlacement() *Refusal {
 		return r
 	}
 	bare := Command{ID: c.ID, Kind: c.Kind, Placement: c.Placement, Group: c.Group}
-	_, knows := c.generation()
-	if *c != bare || c.Placement == 0 || knows || (c.Kind == Elsewhere) != (c.Group != 0) {
+	stay, knows := c.generation()
+	updatesRedirect := c.Kind == Elsewhere && stay > 0 && c.Group != noGroup
+	badPlacement := c.Placement == 0 || knows && !updatesRedirect
+	if *c != bare || badPlacement || (c.Kind == Elsewhere) != (c.Group != 0) {
 		return refuse(CodeBadRequest, "%v requires a room and a placement; elsewhere also requires a group; no other fields are allowed", c.Kind)
 	}
 	return nil
@@ -67,6 +69,9 @@ func (m *Machine) claim(s Store, c *Command, room *cached) Result {
 func (m *Machine) elsewhere(s Store, c *Command, room *cached) Result {
 	if c.Group == noGroup {
 		return m.dropRedirect(s, c, room)
+	}
+	if stay, knows := c.generation(); knows {
+		return m.updateRedirect(s, c, room, stay)
 	}
 	if room.active() {
 		return Result{Refusal: refuse(CodeExists, "room %s is in this group, not in group %d", c.ID.Room, c.Group)}

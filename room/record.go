@@ -24,6 +24,8 @@ const (
 	RecordHome = "home"
 	// RecordSignIns has the signed-in devices and open invitations. It needs feature level 4.
 	RecordSignIns = "sign-ins"
+	// RecordRegion has the region where the user connects. It needs feature level 5.
+	RecordRegion = "region"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
@@ -35,7 +37,7 @@ const (
 	maxNotificationRecords = 8
 )
 
-var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords, RecordHome: 1, RecordSignIns: MaxSignIns}
+var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords, RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1}
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
 // it if value is empty. Only nodes can send the command.

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 )
@@ -26,6 +27,38 @@ func (m *Machine) dropRedirect(s Store, c *Command, room *cached) Result {
 		p.dirty = true
 	}
 	return Result{}
+}
+
+// UpdateRedirect returns the command that points a group's redirect to the group in which a room has
+// arrived with the given State.Stay. It has no effect if the group knows of that move or a later one.
+// It needs feature level 5.
+func UpdateRedirect(id ID, group, stay uint32) Command {
+	return Command{ID: id, Kind: Elsewhere, Placement: Staying(stay), Group: group}
+}
+
+func (m *Machine) updateRedirect(s Store, c *Command, room *cached, stay uint32) Result {
+	_, next, exists := moved(s, c.ID)
+	switch {
+	case room.active() && room.state.Stay < stay:
+		return Result{Refusal: refuse(CodeExists, "room %s is in this group, not in group %d", c.ID.Room, c.Group)}
+	case room.active(), next >= stay:
+		return Result{}
+	case room.phase == departed: // the redirect names the target of the unfinished move
+		return Result{Refusal: refuse(CodeStale, "room %s has just moved away, and its old data is not removed yet", c.ID.Room)}
+	}
+	setRedirect(s, c.ID, c.Group, stay-1)
+	if !exists {
+		p := m.loadPlacement(s)
+		p.elsewhere++
+		p.dirty = true
+	}
+	return Result{}
+}
+
+// setRedirect records that a room has left for a group in the given generation.
+func setRedirect(s Store, id ID, group, stay uint32) {
+	to := binary.BigEndian.AppendUint32([]byte{leftVersion}, group)
+	s.Set(appendKey(nil, tableMoved, id), binary.BigEndian.AppendUint32(to, stay))
 }
 
 // Redirects is like [List], for the rooms that the group redirects to other groups; see [Moved].

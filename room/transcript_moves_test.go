@@ -22,6 +22,8 @@ func (s *fixture) internalCommand(t *testing.T, verb string, args []string) Comm
 		return Command{ID: s.id, Kind: Claim, Placement: s.placement}
 	case "elsewhere":
 		return Command{ID: s.id, Kind: Elsewhere, Placement: s.placement, Group: uint32(n[0])}
+	case "redirect":
+		return UpdateRedirect(s.id, uint32(n[0]), uint32(n[1]))
 	case "renew":
 		return Command{ID: s.id, Kind: Renew, Placement: n[0]}
 	case "depart":

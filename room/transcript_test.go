@@ -210,7 +210,7 @@ func (s *fixture) do(t *testing.T, line string) []string {
 		return s.times(t, rest)
 	case "group":
 		s.switchGroup(uint32(number(rest)))
-	case "clear", "claim", "elsewhere", "renew", "adopt", "depart", "arrive", "forget-here", "remove", "deliver":
+	case "clear", "claim", "elsewhere", "redirect", "renew", "adopt", "depart", "arrive", "forget-here", "remove", "deliver":
 		s.last = s.internalCommand(t, verb, strings.Fields(rest)).Append(nil)
 		return s.apply()
 	case "raw":

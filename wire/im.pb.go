@@ -4487,6 +4487,9 @@ type Part struct {
 	// With whole: the users erased after the backup, with the time in Unix
 	// milliseconds. They are removed from the room.
 	Erased map[string]int64 `protobuf:"bytes,9,rep,name=erased,proto3" json:"erased,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// With state: the region to which the room has moved. A restore puts it
+	// there again, if its app allows that region.
+	Region string `protobuf:"bytes,10,opt,name=region,proto3" json:"region,omitempty"`
 	// Responses only: the reason that the part was rejected. present means that
 	// the room already had exactly this history and is unchanged.
 	Error         *Error `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`
@@ -4572,6 +4575,13 @@ func (x *Part) GetErased() map[string]int64 {
 		return x.Erased
 	}
 	return nil
+}
+
+func (x *Part) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
 }
 
 func (x *Part) GetError() *Error {
@@ -6916,7 +6926,7 @@ const file_im_proto_rawDesc = "" +
 	"\x04room\x18\x04 \x01(\tR\x04room\x12'\n" +
 	"\x05parts\x18\x05 \x03(\v2\x11.starling.v1.PartR\x05parts\x12\x12\n" +
 	"\x04gone\x18\x06 \x01(\bR\x04gone\x12\x12\n" +
-	"\x04over\x18\a \x01(\bR\x04over\"\xc3\x02\n" +
+	"\x04over\x18\a \x01(\bR\x04over\"\xdb\x02\n" +
 	"\x04Part\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12\x1b\n" +
@@ -6924,7 +6934,9 @@ const file_im_proto_rawDesc = "" +
 	"\x06events\x18\x04 \x03(\fR\x06events\x12\x14\n" +
 	"\x05state\x18\x05 \x01(\fR\x05state\x12\x14\n" +
 	"\x05whole\x18\x06 \x01(\bR\x05whole\x125\n" +
-	"\x06erased\x18\t \x03(\v2\x1d.starling.v1.Part.ErasedEntryR\x06erased\x12(\n" +
+	"\x06erased\x18\t \x03(\v2\x1d.starling.v1.Part.ErasedEntryR\x06erased\x12\x16\n" +
+	"\x06region\x18\n" +
+	" \x01(\tR\x06region\x12(\n" +
 	"\x05error\x18\a \x01(\v2\x12.starling.v1.ErrorR\x05error\x12\x18\n" +
 	"\apresent\x18\b \x01(\bR\apresent\x1a9\n" +
 	"\vErasedEntry\x12\x10\n" +

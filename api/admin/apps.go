@@ -20,8 +20,8 @@ type SetAppArgs struct {
 	App string `arg:"app"`
 	// Settings have the form NAME=VALUE: edit, recall and keep in seconds (0 = no
 	// limit), keep_messages=NUMBER, guests=yes|no, stream_unchecked=yes|no, devices=any|kind|one,
-	// reserved_rooms=PATTERN,... and origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no and
-	// the quotas (see QuotaField). Settings that are not listed keep their values.
+	// reserved_rooms=PATTERN,... and origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no,
+	// locality=yes|no, any_region=yes|no and the quotas (see QuotaField). Settings that are not listed keep their values.
 	Settings []string `arg:"max=48"`
 }
 
@@ -64,6 +64,9 @@ type AppInfo struct {
 	// Calls reports whether users can call each other, and TURNURLs names an external relay for that.
 	Calls    bool   `json:"calls,omitzero"`
 	TURNURLs string `json:"turn_urls,omitzero"`
+	// Locality reports whether rooms move to their users, and AnyRegion whether also beyond Homes.
+	Locality  bool `json:"locality,omitzero"`
+	AnyRegion bool `json:"any_region,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 	// Restoring names the backup of an unfinished restore; see directory.Settings.

@@ -4,6 +4,8 @@ package admin
 var (
 	// MoveRoom moves a room to another region and reports the progress. The caller repeats it until the room has moved.
 	MoveRoom = Define[MoveRoomArgs, RoomMove](Spec{Name: "rooms.move", Permission: OperatorOrNodeManage, Audit: AuditLeadingArgs})
+	// UnpinRoom lets a room that an operator has moved follow its users again, and reports where it is.
+	UnpinRoom = Define[RoomHomeArgs, RoomMove](Spec{Name: "rooms.unpin", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// AdviseRoom estimates a room's latency in each region and recommends a home region.
 	AdviseRoom = Define[RoomHomeArgs, AdviceInfo](Spec{Name: "rooms.advise", Permission: OperatorRead})
 	// ExplainRoom reports which group has a room, and why.
@@ -37,7 +39,7 @@ type RoomMove struct {
 	PausedMs int64 `json:"paused_ms,omitzero"`
 }
 
-// RoomHomeArgs are the arguments of [AdviseRoom] and [ExplainRoom].
+// RoomHomeArgs are the arguments of [UnpinRoom], [AdviseRoom] and [ExplainRoom].
 type RoomHomeArgs struct {
 	App  string
 	Room string

@@ -41,6 +41,8 @@ type AppHistory struct {
 	InboxHomes bool `json:"inbox_homes,omitzero"`
 	// Suspensions include the lifted ones.
 	Suspensions []directory.Suspension `json:"suspensions,omitempty"`
+	// Pins has the regions of the rooms that operators have moved, by room, if the app has locality.
+	Pins map[string]string `json:"pins,omitempty"`
 }
 
 // ExportReplicaArgs are the arguments of [ExportReplica].

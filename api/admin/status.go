@@ -82,6 +82,10 @@ type NodeLoad struct {
 	Sessions   int    `json:"sessions"`
 	Sends      uint64 `json:"sends"`      // client sends forwarded to their rooms
 	Deliveries uint64 `json:"deliveries"` // events written to subscribers
+	// LocalSends and RemoteSends count the committed client sends whose room is in the node's region, and
+	// in another.
+	LocalSends  uint64 `json:"local_sends,omitzero"`
+	RemoteSends uint64 `json:"remote_sends,omitzero"`
 }
 
 // GroupOverview is a group and its leader.

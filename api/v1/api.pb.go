@@ -9837,7 +9837,8 @@ func (x *ReplayHookResponse) GetNextPageToken() string {
 type CreateAppRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
-	// The home regions of the app's rooms. Empty means all regions.
+	// The home regions of the app's rooms. Empty means all regions, including
+	// those that are added later.
 	Homes []string `protobuf:"bytes,2,rep,name=homes,proto3" json:"homes,omitempty"`
 	// Creates rooms automatically on the first message.
 	Open          bool   `protobuf:"varint,3,opt,name=open,proto3" json:"open,omitempty"`
@@ -10099,7 +10100,10 @@ type AppSettings struct {
 	Calls *bool `protobuf:"varint,16,opt,name=calls,proto3,oneof" json:"calls,omitempty"`
 	// The URLs of a TURN server that relays calls instead of the nodes, separated
 	// by commas.
-	TurnUrls      *string `protobuf:"bytes,17,opt,name=turn_urls,json=turnUrls,proto3,oneof" json:"turn_urls,omitempty"`
+	TurnUrls *string `protobuf:"bytes,17,opt,name=turn_urls,json=turnUrls,proto3,oneof" json:"turn_urls,omitempty"`
+	// Inboxes and rooms move to the regions where their users connect. It is on
+	// for new apps, and needs feature level 5. Operators only.
+	Locality      *bool `protobuf:"varint,18,opt,name=locality,proto3,oneof" json:"locality,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10251,6 +10255,13 @@ func (x *AppSettings) GetTurnUrls() string {
 		return *x.TurnUrls
 	}
 	return ""
+}
+
+func (x *AppSettings) GetLocality() bool {
+	if x != nil && x.Locality != nil {
+		return *x.Locality
+	}
+	return false
 }
 
 // Quota limits an app's resource use. 0 means unlimited, or the default in the
@@ -12066,7 +12077,10 @@ type Load struct {
 	// Client sends forwarded to rooms.
 	Sends uint64 `protobuf:"varint,3,opt,name=sends,proto3" json:"sends,omitempty"`
 	// Events delivered to clients and subscribing nodes.
-	Deliveries    uint64 `protobuf:"varint,4,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	Deliveries uint64 `protobuf:"varint,4,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	// Committed client sends whose room is in the node's region, and in another.
+	LocalSends    uint64 `protobuf:"varint,5,opt,name=local_sends,json=localSends,proto3" json:"local_sends,omitempty"`
+	RemoteSends   uint64 `protobuf:"varint,6,opt,name=remote_sends,json=remoteSends,proto3" json:"remote_sends,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12125,6 +12139,20 @@ func (x *Load) GetSends() uint64 {
 func (x *Load) GetDeliveries() uint64 {
 	if x != nil {
 		return x.Deliveries
+	}
+	return 0
+}
+
+func (x *Load) GetLocalSends() uint64 {
+	if x != nil {
+		return x.LocalSends
+	}
+	return 0
+}
+
+func (x *Load) GetRemoteSends() uint64 {
+	if x != nil {
+		return x.RemoteSends
 	}
 	return 0
 }
@@ -13795,7 +13823,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xf4\x06\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xa2\a\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -13816,7 +13844,8 @@ const file_api_proto_rawDesc = "" +
 	"\x15ignore_profile_claims\x18\x0e \x01(\bH\rR\x13ignoreProfileClaims\x88\x01\x01\x12(\n" +
 	"\rlink_previews\x18\x0f \x01(\bH\x0eR\flinkPreviews\x88\x01\x01\x12\x19\n" +
 	"\x05calls\x18\x10 \x01(\bH\x0fR\x05calls\x88\x01\x01\x12 \n" +
-	"\tturn_urls\x18\x11 \x01(\tH\x10R\bturnUrls\x88\x01\x01B\t\n" +
+	"\tturn_urls\x18\x11 \x01(\tH\x10R\bturnUrls\x88\x01\x01\x12\x1f\n" +
+	"\blocality\x18\x12 \x01(\bH\x11R\blocality\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -13837,7 +13866,8 @@ const file_api_proto_rawDesc = "" +
 	"\x0e_link_previewsB\b\n" +
 	"\x06_callsB\f\n" +
 	"\n" +
-	"_turn_urls\"\xa5\x04\n" +
+	"_turn_urlsB\v\n" +
+	"\t_locality\"\xa5\x04\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +
@@ -13969,14 +13999,17 @@ const file_api_proto_rawDesc = "" +
 	"\x05Place\x12\x12\n" +
 	"\x04city\x18\x01 \x01(\tR\x04city\x12\x10\n" +
 	"\x03lat\x18\x02 \x01(\x01R\x03lat\x12\x10\n" +
-	"\x03lon\x18\x03 \x01(\x01R\x03lon\"\x8e\x01\n" +
+	"\x03lon\x18\x03 \x01(\x01R\x03lon\"\xd2\x01\n" +
 	"\x04Load\x124\n" +
 	"\astarted\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\astarted\x12\x1a\n" +
 	"\bsessions\x18\x02 \x01(\rR\bsessions\x12\x14\n" +
 	"\x05sends\x18\x03 \x01(\x04R\x05sends\x12\x1e\n" +
 	"\n" +
 	"deliveries\x18\x04 \x01(\x04R\n" +
-	"deliveries\"\x99\x01\n" +
+	"deliveries\x12\x1f\n" +
+	"\vlocal_sends\x18\x05 \x01(\x04R\n" +
+	"localSends\x12!\n" +
+	"\fremote_sends\x18\x06 \x01(\x04R\vremoteSends\"\x99\x01\n" +
 	"\x05Group\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +

@@ -24,7 +24,7 @@ func followTutorial(t *testing.T, page *document) {
 
 // runInProduction follows production.md from one node to two regions.
 func runInProduction(t *testing.T, page *document) {
-	dir, ports, run := installed(t, page, 4)
+	dir, ports, run := installed(t, page, 6)
 	// The page uses the default port, which another test may hold.
 	setup := startIn(t, dir, page.command(t, "setup", 0)+ports.Replace(" --listen :7400"))
 	setup.end(t)
@@ -58,10 +58,13 @@ func runInProduction(t *testing.T, page *document) {
 	run("region").end(t)
 	nodes = append(nodes, run("iad"))
 	nodes[3].wait(t, "link up")
-	run("place").end(t)
-	room := run("room")
-	room.end(t)
-	room.wait(t, "iad")
+	for name, port := range map[string]string{"iad-2": "7404", "iad-3": "7405"} {
+		command := strings.NewReplacer("iad-1", name, "7403", port).Replace(page.command(t, "iad", 0))
+		n := startIn(t, dir, fmt.Sprintf("export STARLING_HOME=%q\n", t.TempDir())+ports.Replace(command))
+		n.wait(t, "link up")
+		nodes = append(nodes, n)
+	}
+	retryUntil(t, regexp.MustCompile(`(?m)^2 .*iad-1@\d+ iad-2@\d+ iad-3@\d+`), func() *terminal { return run("groups") })
 	run("renew").end(t)
 	startIn(t, dir, "openssl verify -CAfile fra-1/web-ca.crt -purpose sslserver -verify_hostname localhost fra-1/web.crt").end(t)
 	for _, n := range nodes {

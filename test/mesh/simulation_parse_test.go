@@ -95,6 +95,9 @@ func (p plan) check() error {
 			return errors.New("nodes REGION…: " + wrong)
 		}
 	}
+	if wrong := oneOf(p.locality, []string{"on", "restless"}); p.locality != "" && wrong != "" {
+		return errors.New("locality: " + wrong)
+	}
 	for _, d := range p.acts {
 		if err := d.check(p); err != nil {
 			return fmt.Errorf("%v %v: %w", d.at, d, err)

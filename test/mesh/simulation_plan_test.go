@@ -27,8 +27,10 @@ type plan struct {
 	groups []string // members-only rooms of each app; initially all users are members
 	albums []string // rooms of the first app that receive files
 	bucket string   // the region of the bucket for files, if there is one
-	length time.Duration
-	acts   []deed
+	// locality is "on" if rooms follow their users, and "restless" if they keep moving by themselves.
+	locality string
+	length   time.Duration
+	acts     []deed
 }
 
 // deed is one action of a plan: a verb from deeds and its arguments.
@@ -60,6 +62,9 @@ func (p plan) String() string {
 	if p.bucket != "" {
 		fmt.Fprintf(&b, "bucket %s\n", p.bucket)
 	}
+	if p.locality != "" {
+		fmt.Fprintf(&b, "locality %s\n", p.locality)
+	}
 	for _, d := range p.acts {
 		fmt.Fprintf(&b, "%v %v\n", d.at, d)
 	}
@@ -89,6 +94,8 @@ func parsePlan(text string) (p plan, err error) {
 			p.albums = words[1:]
 		case "bucket":
 			p.bucket = words[1]
+		case "locality":
+			p.locality = words[1]
 		case "length":
 			p.length, err = time.ParseDuration(words[1])
 		default:
@@ -109,7 +116,7 @@ func parsePlan(text string) (p plan, err error) {
 
 func parseDeed(words []string) (d deed, err error) {
 	if d.at, err = time.ParseDuration(words[0]); err != nil {
-		return d, fmt.Errorf("%q is neither a time, such as 10.5s, nor seed, nodes, people, groups, files, bucket or length", words[0])
+		return d, fmt.Errorf("%q is neither a time, such as 10.5s, nor seed, nodes, people, groups, files, bucket, locality or length", words[0])
 	}
 	d.words = words[1:]
 	if n := len(words); n > 3 && words[n-2] == "for" {

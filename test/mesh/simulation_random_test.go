@@ -82,6 +82,7 @@ func anyPlan(seed uint64, length time.Duration) plan {
 		Rand: rand.New(rand.NewPCG(seed, 5)), plan: plan{seed: seed, people: 12, groups: []string{"team"}, length: length},
 		regions: []string{"fra", "iad", "sin", "gru", "syd"},
 	}
+	c.locality = []string{"restless", "", "on"}[seed%3]
 	nodes := 5
 	if c.IntN(10) == 0 {
 		nodes = 9 + c.IntN(7)

@@ -48,7 +48,8 @@ type life struct {
 	epilogue func()       // if set, runs after the clients have left
 	calms    atomic.Int64 // end of the activity burst, relative to the start
 
-	erasureLeaves sync.Map // the memberships that an erasure itself has ended
+	erasureLeaves sync.Map          // the memberships that an erasure itself has ended
+	lastGroups    map[string]uint32 // where checkPlaces last saw each room
 }
 
 // reader reads an app's rooms from one node, regardless of that node's faults.
@@ -102,12 +103,15 @@ func newLife(t *testing.T, p plan, rec *oracle.Recorder, did map[string]int) *li
 		World: simcluster.NewWorld(t, p.nodes...), Rng: mathrand.New(mathrand.NewPCG(p.seed, 4)),
 		Scenario: simcluster.Scenario{Seed: p.seed, Rooms: p.rooms()},
 	}
-	l.NoLogs = !*worldLogs
+	l.NoLogs, l.lastGroups = !*worldLogs, map[string]uint32{}
 	l.logs = simcluster.TheLogs(t, 1<<20, 20*time.Second)
 	secret := make([]byte, 32)
 	_, _ = rand.Read(secret)
 	l.Other = edge.Key{ID: "acme-1", App: "acme", Secret: secret}
-	l.Before = func(n *simcluster.NodeSetup) { n.SnapshotEvery = 100 }
+	l.Before = func(n *simcluster.NodeSetup) {
+		n.SnapshotEvery = 100
+		l.setLocality(n)
+	}
 	if others := l.Before; p.bucket != "" {
 		l.UseBucket(p.bucket)
 		addBucket := l.Before
@@ -157,6 +161,7 @@ func (l *life) run() {
 	l.talkAll()
 	for _, d := range append(l.plan.acts, deed{at: l.plan.length, words: []string{"whole"}}) {
 		l.until(d.at)
+		l.checkPlaces()
 		l.note("%v", d)
 		l.did[d.words[0]]++
 		if !slices.Contains([]string{"sleep", "lose", "roam", "join", "leave", "kick", "keep", "hold", "erase"}, d.words[0]) {

@@ -17,6 +17,7 @@ import (
 var (
 	worldSeed  = flag.Uint64("seed", 0, "TestWorld: the seed of the simulation; 0 = STARLING_SEED, or 1")
 	worldHours = flag.Float64("hours", 0.1, "TestWorld: how long, in virtual hours")
+	worldMoves = flag.String("locality", "", "TestWorld: on or restless, instead of what the seed chooses")
 	worldPlan  = flag.String("plan", "", "TestWorld: a file with a plan, instead of a seed")
 	worldLeast = flag.String("shrink", "", "TestWorld: a file for the smallest plan that fails as this one does")
 	worldLogs  = flag.Bool("logs", false, "TestWorld: with -v, what nodes log too")
@@ -31,6 +32,7 @@ func TestWorld(t *testing.T) {
 		length /= 4
 	}
 	p := anyPlan(cmp.Or(*worldSeed, testseed.Get(t)), length)
+	p.locality = cmp.Or(*worldMoves, p.locality)
 	if *worldPlan != "" {
 		var err error
 		p, err = readPlan(*worldPlan)

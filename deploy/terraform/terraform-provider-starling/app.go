@@ -47,6 +47,7 @@ type appSettings struct {
 	LinkPreviews        *bool   `tfsdk:"link_previews" json:"linkPreviews,omitempty"`
 	Calls               *bool   `tfsdk:"calls" json:"calls,omitempty"`
 	TURNURLs            *string `tfsdk:"turn_urls" json:"turnUrls,omitempty"`
+	Locality            *bool   `tfsdk:"locality" json:"locality,omitempty"`
 }
 
 // quotas are the fields of the API's Quota.
@@ -69,13 +70,13 @@ func newApp() resource.Resource {
 			"open": off, "edit_s": zero, "recall_s": types.Int64Value(120), "keep_s": zero, "keep_messages": zero, "guests": off,
 			"devices": types.StringValue("any"), "sealed": off, "origins": empty, "reserved_rooms": empty, "chat_page": off,
 			"stream_unchecked": off, "user_search": types.StringValue("auto"), "lock_profiles": off, "ignore_profile_claims": off,
-			"link_previews": off, "calls": off, "turn_urls": empty,
+			"link_previews": off, "calls": off, "turn_urls": empty, "locality": types.BoolValue(true),
 		},
 		schema: schema.Schema{
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
 			Attributes: map[string]schema.Attribute{
 				"name":                  required("Unique in the cluster."),
-				"homes":                 names("The home regions of the app's rooms. Defaults to all regions that have nodes, except sites. Cannot be changed."),
+				"homes":                 names("The home regions of the app's rooms. Defaults to all regions that have nodes, except sites; `locality` then also uses later regions. Cannot be changed."),
 				"open":                  yes("Creates rooms automatically on the first message. Cannot be changed."),
 				"edit_s":                number("How long after sending a user can edit a message, in seconds. 0 means unlimited."),
 				"recall_s":              number("How long after sending a user can delete a message, in seconds. Defaults to 120. 0 means unlimited."),
@@ -94,6 +95,7 @@ func newApp() resource.Resource {
 				"link_previews":         yes("Lets nodes fetch the pages that messages link to, for previews."),
 				"calls":                 yes("Lets users make voice and video calls."),
 				"turn_urls":             text("The URLs of an external TURN server for calls, separated by commas. Set its secret with `edge-node apps set`."),
+				"locality":              yes("Moves inboxes and rooms to the regions where their users connect. It is on for new apps."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
 					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited, but a file is at most 5 GiB. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",

@@ -76,6 +76,7 @@ type Cluster struct {
 	placed  signal
 	lost    atomic.Bool
 	apps    appLifecycle
+	layout  atomic.Pointer[layout]
 
 	diskLevel atomic.Uint32 // a budget.Level
 

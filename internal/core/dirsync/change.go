@@ -21,7 +21,11 @@ var ErrRepeatedID = wire.Errorf(wire.CodeConflict, "another change was already m
 // Change submits a change and returns once this node has applied it. A change
 // that is repeated with the same id takes effect once. Errors are *wire.Error.
 func (d *Directory) Change(ctx context.Context, id, user string, change directory.Change) error {
-	if err := d.cfg.Cluster.Require(change.Level(), "this change"); err != nil {
+	level := change.Level()
+	if level >= directory.LevelRelease05 && !d.cfg.Cluster.AtSite() {
+		d.AwaitLevel(ctx, level) // the apps of a new cluster have such a setting before its level has risen
+	}
+	if err := d.cfg.Cluster.Require(level, "this change"); err != nil {
 		return err
 	}
 	stamp := d.cfg.Cluster.State().LastDeletionOf(change.App())

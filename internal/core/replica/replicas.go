@@ -46,6 +46,7 @@ type Replicas struct {
 	departures departures
 	purges     sync.Map // group to *purgeCache
 	applyTimes sync.Map // see applyTime
+	held       sync.Map // group to the time.Time at which its HoldEvents ends
 }
 
 // New returns a Replicas without a store; see [Replicas.Attach].
@@ -102,6 +103,10 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 		return
 	}
 	if err := r.checkApp(group, command); err != nil {
+		done(nil, err)
+		return
+	}
+	if err := r.checkHeld(group, command); err != nil {
 		done(nil, err)
 		return
 	}

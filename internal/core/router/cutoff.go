@@ -64,6 +64,7 @@ func (rt *Router) AwaitRoomCutOff(ctx context.Context, id room.ID) bool {
 
 func (rt *Router) needsCutOffGroup(id room.ID) bool {
 	state := rt.cfg.Cluster.State()
+	rt.findInReplicas(id)
 	if loc, ok := rt.known(state, id); ok {
 		return rt.NeededGroupCutOff(loc.Group)
 	}

@@ -152,6 +152,10 @@ func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 	if err != nil {
 		return Location{}, wire.Errorf(wire.CodeNotFound, "%v", err)
 	}
+	searchedNearby := rt.FindNearby(ctx, id.App, id.Room)
+	if loc, ok := rt.known(state, id); ok {
+		return loc, nil
+	}
 	if loc, err = rt.lookup(ctx, id, groups, state.Placement()); err != nil {
 		return loc, err
 	}
@@ -171,7 +175,9 @@ func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 			loc = current
 		}
 	}
-	rt.Remember(id, loc)
+	if loc.Exists || searchedNearby {
+		rt.Remember(id, loc)
+	}
 	return loc, nil
 }
 

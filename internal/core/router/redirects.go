@@ -9,17 +9,23 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// dropDeadRedirects deletes the redirects for an inbox or direct conversation that lead to no room,
-// because it was erased or lost after a move. They would keep its ID unusable.
+// dropDeadRedirects deletes the redirects that lead to no room, because it was erased or lost after a
+// move. They would keep its ID unusable.
 func (rt *Router) dropDeadRedirects(ctx context.Context, id room.ID) {
 	state := rt.cfg.Cluster.State()
-	if private, _ := room.Private(id.Room, ""); !private || state.Placement() == 0 || state.Level() < directory.LevelLifecycle {
+	private, _ := room.Private(id.Room, "")
+	movesByItself := private || state.Level() >= directory.LevelRelease05
+	if !movesByItself || state.Placement() == 0 || state.Level() < directory.LevelLifecycle {
 		return
 	}
 	places, _ := state.Places(id.App, id.Room) // none if the app is gone
 	for _, group := range places {
+		chain, holder, err := rt.followRedirects(ctx, id, group)
+		if err != nil || holder != 0 || len(chain) == 0 {
+			continue
+		}
 		// Backwards, so that a group that is sending or receiving the room refuses first.
-		for _, g := range slices.Backward(rt.deadRedirects(ctx, id, group)) {
+		for _, g := range slices.Backward(chain) {
 			if _, err := rt.ProposeWait(ctx, g, room.DropRedirect(id, state.Placement())); err != nil {
 				return // the next request for the room tries again
 			}
@@ -27,20 +33,55 @@ func (rt *Router) dropDeadRedirects(ctx context.Context, id room.ID) {
 	}
 }
 
-// deadRedirects returns the groups on the chain of redirects that starts at a group, if the chain
-// ends at a group without the room or is a loop.
-func (rt *Router) deadRedirects(ctx context.Context, id room.ID, group uint32) (chain []uint32) {
+// followRedirects returns the groups on the chain of redirects that starts at a group, and the group
+// that holds the room. The chain is empty if the group has no redirect. holder is 0 if the chain ends
+// at a group without the room or is a loop.
+func (rt *Router) followRedirects(ctx context.Context, id room.ID, group uint32) (chain []uint32, holder uint32, _ error) {
 	for !slices.Contains(chain, group) {
 		loc, err := rt.Probe(ctx, group, id, true)
-		if err != nil || loc.Exists && !loc.Unconfirmed || !loc.Exists && len(chain) == 0 {
-			return nil
-		}
-		if !loc.Exists {
-			break
+		switch {
+		case err != nil:
+			return nil, 0, err
+		case loc.Exists && !loc.Unconfirmed:
+			return chain, group, nil
+		case !loc.Exists && len(chain) == 0:
+			return nil, 0, nil
+		case !loc.Exists:
+			return append(chain, group), 0, nil
 		}
 		chain, group = append(chain, group), loc.Group
 	}
-	return append(chain, group)
+	return append(chain, group), 0, nil
+}
+
+// Holder returns the group in which the redirects that start at a group find a room, or 0.
+func (rt *Router) Holder(ctx context.Context, id room.ID, group uint32) (uint32, error) {
+	_, holder, err := rt.followRedirects(ctx, id, group)
+	return holder, err
+}
+
+// AtRoom calls do with the group of a room. If do fails and the room turns out to have moved, it calls
+// do again with the new group. Operations need this because only sends and reads follow redirects.
+func AtRoom[R any](ctx context.Context, rt *Router, id room.ID, do func(group uint32) (R, error)) (result R, _ error) {
+	loc, err := rt.Find(ctx, id)
+	if err != nil {
+		return result, err
+	}
+	if result, err = do(loc.Group); err == nil || !mayMeanMoved(err) || rt.cfg.Cluster.State().Placement() == 0 {
+		return result, err
+	}
+	if rt.GroupCutOff(loc.Group) {
+		return result, err
+	}
+	_, _ = rt.Read(ctx, id, &wire.History{Limit: HeadOnly}, 0) // it updates the cached location
+	if current, ok := rt.Known(id); ok && current.Group != loc.Group {
+		return do(current.Group)
+	}
+	return result, err
+}
+
+func mayMeanMoved(err error) bool {
+	return wire.Code(err) == wire.CodeNotFound || wire.AsError(err).Retryable
 }
 
 // HomesMoved forgets where an app's rooms were before they followed their users' homes, and makes

@@ -95,6 +95,8 @@ func New(cfg Config) *Router {
 	cfg.Cluster.OnAppPurge(rt.purgeApp)
 	cfg.Replicas.Observe(replica.Observer{Moved: rt.observeMoved, Absent: rt.observeAbsent})
 	query.Handle(cfg.Registry, peerop.Spread, rt.serveSpread)
+	query.Handle(cfg.Registry, peerop.LocateRooms, rt.serveLocateRooms)
+	query.Handle(cfg.Registry, peerop.AnnounceMoves, rt.serveAnnounceMoves)
 	query.AllNodes(cfg.Registry, admin.Pending, peerop.Pending, rt.localPending, sortPending)
 	return rt
 }

@@ -84,6 +84,9 @@ func (s *Service) WritingSince(group uint32) (oldest time.Time) {
 	return oldest
 }
 
+// Streaming reports whether a room that this node leads has an open streamed message.
+func (s *Service) Streaming(id room.ID) bool { return len(s.sourcesOf(id)) > 0 }
+
 // restart commits the next attempt. The barrier confirms that this node still leads.
 func (w *Writer) restart(ctx context.Context) error {
 	s, src := w.service, w.source

@@ -1,6 +1,7 @@
 package attachment
 
 import (
+	"cmp"
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
@@ -16,6 +17,7 @@ import (
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -194,17 +196,16 @@ func (s *Service) checkMaySend(ctx context.Context, id room.ID, user string) err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeoutFor(id, sendCheckTimeout))
 	defer cancel()
-	loc, err := s.cfg.Router.Find(ctx, id)
-	if err != nil {
-		return nil
-	}
-	args := peerop.MayUploadArgs{App: id.App, Room: id.Room, User: user, Group: loc.Group}
-	allowed, err := s.mayUpload(ctx, relay.Peer{}, args)
-	if !allowed {
-		if verdict, failed := query.CallLeader(ctx, s.cfg.Registry, loc.Group, peerop.MayUpload, args); failed == nil {
-			allowed, err = verdict, nil
+	allowed, err := router.AtRoom(ctx, s.cfg.Router, id, func(group uint32) (bool, error) {
+		args := peerop.MayUploadArgs{App: id.App, Room: id.Room, User: user, Group: group}
+		allowed, err := s.mayUpload(ctx, relay.Peer{}, args)
+		if !allowed {
+			if verdict, failed := query.CallLeader(ctx, s.cfg.Registry, group, peerop.MayUpload, args); failed == nil {
+				return verdict, nil
+			}
 		}
-	}
+		return allowed, err
+	})
 	if allowed || err != nil {
 		return nil
 	}
@@ -217,9 +218,15 @@ func (s *Service) mayUpload(_ context.Context, _ relay.Peer, a peerop.MayUploadA
 		return false, wire.Errorf(wire.CodeNotLeader, "group %d has no replica on %q", a.Group, s.cfg.Cluster.Node)
 	}
 	id := room.ID{App: a.App, Room: a.Room}
+	var moved error
 	err := s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) {
 		state, exists := room.Load(r, id)
-		allowed = !state.Deleted && (!exists || room.MayConverse(r, id, a.User, s.cfg.Cluster.Now().UnixMilli()))
+		if !exists {
+			moved = s.cfg.Router.Elsewhere(r, id)
+			allowed = moved == nil
+			return
+		}
+		allowed = !state.Deleted && room.MayConverse(r, id, a.User, s.cfg.Cluster.Now().UnixMilli())
 	})
-	return allowed, err
+	return allowed, cmp.Or(err, moved)
 }

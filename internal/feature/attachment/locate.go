@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
@@ -21,6 +22,18 @@ import (
 // locate finds a store that has a file of an app. It returns the zero value if no reachable one does.
 func (s *Service) locate(ctx context.Context, id room.ID, file string) peerop.FileLocation {
 	return bestLocation(s.locations(ctx, id, file, false))
+}
+
+// locateForUpload is locate for a file that a room of a group may be about to get. With locality it asks
+// only the group's nodes in its own region, so that an upload waits for no other.
+func (s *Service) locateForUpload(ctx context.Context, id room.ID, file string, g directory.Group) peerop.FileLocation {
+	c := s.cfg.Cluster
+	if !c.HasLocality(id.App) {
+		return s.locate(ctx, id, file)
+	}
+	args := peerop.LocateFileArgs{App: id.App, Room: id.Room, FileID: file}
+	nodes := slices.DeleteFunc(replicasOf(g), func(node string) bool { n, _ := c.State().Node(node); return n.Region != g.Region })
+	return bestLocation(append(s.locateLocal(ctx, args), s.locateOn(ctx, nodes, args, false)...))
 }
 
 // locateRecord is locate for a file that the room should have. The error says why it is unavailable.

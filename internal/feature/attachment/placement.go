@@ -100,7 +100,7 @@ func (s *Service) uploadNode(ctx context.Context, id room.ID, file string) (stri
 	} else if s.bucket != nil && (!s.replicated() || s.migrates(g) && s.bucketUp()) {
 		return "", nil
 	}
-	has := s.locate(ctx, id, file)
+	has := s.locateForUpload(ctx, id, file, g)
 	if has.Record == nil && s.cfg.Cluster.BeyondUplink(has.Node) { // the client would send it all across the uplink
 		has.Node = ""
 	}

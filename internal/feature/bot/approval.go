@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -146,12 +147,9 @@ func (s *Service) approve(ctx context.Context, p relay.Peer, a admin.ApproveTool
 	if err := id.Validate(); err != nil {
 		return none, cluster.WireError(err)
 	}
-	loc, err := s.cfg.Router.Find(ctx, id)
-	if err != nil {
-		return none, err
-	}
-	return query.CallLeader(ctx, s.cfg.Registry, loc.Group, peerop.ApproveToolCall, peerop.ApproveToolCallArgs{
-		App: p.App, Room: a.Room, Seq: a.Seq, Call: a.Call, User: p.User, Approve: a.Approve == "true",
+	args := peerop.ApproveToolCallArgs{App: p.App, Room: a.Room, Seq: a.Seq, Call: a.Call, User: p.User, Approve: a.Approve == "true"}
+	return router.AtRoom(ctx, s.cfg.Router, id, func(group uint32) (admin.ToolCallDecision, error) {
+		return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ApproveToolCall, args)
 	})
 }
 

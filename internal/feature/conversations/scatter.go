@@ -40,6 +40,16 @@ func (t *target) where() *target { return t }
 // scatter calls ask with batches of items whose rooms are in one group. ask sets found. Rooms that
 // are not where this node expects them are looked up, and asked for again.
 func scatter[T interface{ where() *target }](ctx context.Context, rt *router.Router, items []T, ask func(ctx context.Context, group uint32, batch []T) error) {
+	unknown := map[string][]string{} // by app
+	for _, item := range items {
+		id := item.where().id
+		if _, known := rt.Known(id); !known {
+			unknown[id.App] = append(unknown[id.App], id.Room)
+		}
+	}
+	for app, rooms := range unknown {
+		rt.FindNearby(ctx, app, rooms...)
+	}
 	for _, item := range items {
 		item.where().group = rt.LikelyGroup(item.where().id)
 	}

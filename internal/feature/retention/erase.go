@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -29,7 +30,11 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 		return admin.ErasedInfo{}, err
 	}
 	if a.After == "" { // a partly removed inbox is not listed, so the scan would miss it
-		if err := e.eraseInbox(ctx, a.App); err != nil || a.OnlyInbox {
+		err := e.eraseInbox(ctx, a.App)
+		if err == nil && a.OnlyInbox && len(e.result.Moving) > 0 {
+			err = wire.Errorf(wire.CodeUnavailable, "the inbox of %q is moving to another group", a.User).After(cluster.RetryDelay)
+		}
+		if err != nil || a.OnlyInbox {
 			return admin.ErasedInfo{}, err
 		}
 	}

@@ -3,10 +3,8 @@ package retention
 import (
 	"bytes"
 	"context"
-	"math"
 	"strconv"
 
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -63,29 +61,3 @@ func (e *eraser) eraseCopies(ctx context.Context, info room.Info) error {
 	}
 	return err
 }
-
-// findMoving lists the rooms that are moving into or out of the group with content of the user.
-// They accept no commands, so the erasure must be repeated after the move.
-func (e *eraser) findMoving(app string) error {
-	var transits []room.Transit
-	err := e.cfg.Replicas.Read(e.group, func(r consensus.Reader) { transits = room.Transits(r, math.MaxInt) })
-	for _, t := range transits {
-		if t.ID.App != app || len(e.result.Moving) == maxListedMoves {
-			continue
-		}
-		found := t.ID.Room == room.InboxID(e.user)
-		for after, more := uint64(0), true; more && !found && err == nil; {
-			err = e.cfg.Replicas.Read(e.group, func(r consensus.Reader) {
-				erasures, upto := e.erasing(r, t.ID, after)
-				found, more, after = len(erasures) > 0, upto > after, upto
-			})
-		}
-		if found {
-			e.result.Moving = append(e.result.Moving, t.ID.Room)
-		}
-	}
-	return err
-}
-
-// maxListedMoves limits admin.ErasedInfo.Moving. A restore can have thousands of rooms in transit.
-const maxListedMoves = 10

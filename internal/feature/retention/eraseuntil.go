@@ -101,6 +101,10 @@ func hasEventUntil(r room.Reader, id room.ID, after uint64, until int64) bool {
 // eraseInbox removes the user's inbox from the group, unless it is newer than the erasure.
 func (e *eraser) eraseInbox(ctx context.Context, app string) error {
 	inbox, old := room.ID{App: app, Room: room.InboxID(e.user)}, false
+	if leaving, err := e.inboxIsLeaving(inbox); err != nil || leaving {
+		e.result.Moving = append(e.result.Moving, inbox.Room)
+		return err
+	}
 	if e.until == anyTime {
 		return e.removeInbox(ctx, e.group, inbox)
 	}

@@ -62,8 +62,10 @@ func (s *Service) findInbox(ctx context.Context, app, user string) (inbox room.I
 	if _, ok := s.cfg.Cluster.State().App(app); !ok || user == "" || inbox.Validate() != nil {
 		return inbox, 0, wire.Errorf(wire.CodeNotFound, "user %q not found in app %q", user, app)
 	}
-	if dir := s.cfg.Cluster.State(); dir.UserHome(app, user).At != 0 || dir.HomesInInboxes(app) || slices.ContainsFunc(dir.Sites(), func(site directory.Site) bool { return site.HasApp(app) }) {
-		// The erasure removes the home, so the group of the inbox changes while the caller polls.
+	dir := s.cfg.Cluster.State()
+	inboxMoves := dir.UserHome(app, user).At != 0 || dir.HomesInInboxes(app) || s.cfg.Cluster.HasLocality(app)
+	if inboxMoves || slices.ContainsFunc(dir.Sites(), func(site directory.Site) bool { return site.HasApp(app) }) {
+		// The erasure removes the home or the redirect, so the group of the inbox changes while the caller polls.
 		// And a site cannot run the job, which needs the rights of an operator.
 		if i := slices.IndexFunc(dir.Groups(), func(g directory.Group) bool { return !dir.IsSite(g.Region) }); i >= 0 {
 			return inbox, dir.Groups()[i].ID, nil

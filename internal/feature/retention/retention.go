@@ -71,6 +71,7 @@ func New(cfg Config) *Service {
 	reg := cfg.Registry
 	query.AtLeader(reg, admin.EraseUser, peerop.EraseUser, func(a admin.EraseUserArgs) (string, uint32) { return a.App, a.Group }, s.eraseUser)
 	query.Handle(reg, peerop.RemoveErasedMember, s.removeErasedMember)
+	query.Handle(reg, peerop.EraseInRoom, s.eraseInRoom)
 	query.Handle(reg, admin.RecordErasure, s.recordErasure)
 	query.Handle(reg, admin.Erasures, s.erasures)
 	query.Handle(reg, admin.ForgetUser, s.forgetUser)

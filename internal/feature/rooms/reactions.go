@@ -26,11 +26,7 @@ func (s *Service) reactions(ctx context.Context, p relay.Peer, a admin.Reactions
 	default:
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid reactions cursor %q: must be a user and a reaction", a.After)
 	}
-	group, err := s.locate(ctx, room.ID{App: p.App, Room: a.Room})
-	if err != nil {
-		return nil, err
-	}
-	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.Reactions, args)
+	return askLeader(ctx, s, room.ID{App: p.App, Room: a.Room}, peerop.Reactions, args)
 }
 
 // reactionsAtLeader handles peerop.Reactions.

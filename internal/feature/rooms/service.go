@@ -65,13 +65,14 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// locate returns the group of a room whose data may pass through this node.
-func (s *Service) locate(ctx context.Context, id room.ID) (group uint32, err error) {
-	loc, err := s.cfg.Router.Find(ctx, id)
-	if err != nil {
-		return 0, err
-	}
-	return loc.Group, s.cfg.Cluster.CheckTransit(id, loc.Group)
+// askLeader runs an operation on the leader of a room whose data may pass through this node.
+func askLeader[A, R any](ctx context.Context, s *Service, id room.ID, op admin.Op[A, R], args A) (R, error) {
+	return router.AtRoom(ctx, s.cfg.Router, id, func(group uint32) (none R, _ error) {
+		if err := s.cfg.Cluster.CheckTransit(id, group); err != nil {
+			return none, err
+		}
+		return query.CallLeader(ctx, s.cfg.Registry, group, op, args)
+	})
 }
 
 // readAsLeader reads the group of a room after a Raft barrier.

@@ -26,11 +26,7 @@ func (s *Service) Show(ctx context.Context, id room.ID, after, reader string) (a
 }
 
 func (s *Service) show(ctx context.Context, a peerop.ShowRoomArgs) (admin.RoomShown, error) {
-	group, err := s.locate(ctx, room.ID{App: a.App, Room: a.Room})
-	if err != nil {
-		return admin.RoomShown{}, err
-	}
-	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ShowRoom, a)
+	return askLeader(ctx, s, room.ID{App: a.App, Room: a.Room}, peerop.ShowRoom, a)
 }
 
 // showAtLeader handles peerop.ShowRoom.

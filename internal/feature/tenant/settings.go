@@ -41,7 +41,7 @@ func appInfo(a directory.App) admin.AppInfo {
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
 		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
 		UserSearch: a.UserSearch, LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
-		LinkPreviews: a.LinkPreviews, Calls: a.Calls, TURNURLs: a.TURNURLs,
+		LinkPreviews: a.LinkPreviews, Calls: a.Calls, TURNURLs: a.TURNURLs, Locality: a.Locality, AnyRegion: a.AnyRegion,
 	}
 }
 
@@ -86,10 +86,10 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 }
 
 // operatorOnly reports whether a NAME=VALUE setting is a quota, the encryption
-// requirement or the chat page, which an app cannot set for itself.
+// requirement, the chat page or the placement, which an app cannot set for itself.
 func operatorOnly(setting string) bool {
 	name, _, _ := strings.Cut(setting, "=")
-	return name == "sealed" || name == "chat_page" || admin.QuotaField(new(directory.Quota), name) != nil
+	return slices.Contains([]string{"sealed", "chat_page", "locality", "any_region"}, name) || admin.QuotaField(new(directory.Quota), name) != nil
 }
 
 // applySetting applies one NAME=VALUE setting.
@@ -130,6 +130,10 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.LinkPreviews = value == "yes"
 	case name == "calls" && isBool:
 		s.Calls = value == "yes"
+	case name == "locality" && isBool:
+		s.Locality = value == "yes"
+	case name == "any_region" && isBool:
+		s.AnyRegion = value == "yes"
 	case name == "turn_urls":
 		s.TURNURLs = value
 	case name == "user_search" && value == admin.UserSearchAuto:
@@ -149,7 +153,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, locality=yes|no, any_region=yes|no, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -85,11 +86,9 @@ func (s *Service) replayRoom(ctx context.Context, a admin.ReplayHookArgs, name s
 	if isInbox(name) {
 		return admin.ReplayInfo{}, wire.Errorf(wire.CodeNotFound, "cannot replay %q: webhooks do not receive the events of inboxes", name)
 	}
-	loc, err := s.cfg.Router.Find(ctx, room.ID{App: a.App, Room: name})
-	if err != nil {
-		return admin.ReplayInfo{}, err
-	}
-	return query.CallLeader(ctx, s.cfg.Registry, loc.Group, peerop.ReplayHook, peerop.ReplayHookArgs{App: a.App, Room: name, Name: a.Name, From: a.From})
+	return router.AtRoom(ctx, s.cfg.Router, room.ID{App: a.App, Room: name}, func(group uint32) (admin.ReplayInfo, error) {
+		return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ReplayHook, peerop.ReplayHookArgs{App: a.App, Room: name, Name: a.Name, From: a.From})
+	})
 }
 
 // replayAtLeader handles peerop.ReplayHook.

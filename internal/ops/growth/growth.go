@@ -109,7 +109,7 @@ func (c *Controller) grow(ctx context.Context, region string) error {
 	if err := c.rebalance(ctx, region); err != nil {
 		return err
 	}
-	nodes := c.stableNodes(region)
+	nodes := stableNodes(c.cfg.Cluster, region)
 	if nodes == 0 {
 		return nil
 	}
@@ -134,12 +134,12 @@ func (c *Controller) grow(ctx context.Context, region string) error {
 }
 
 // stableNodes counts the live nodes of a region. It returns 0 while one has only just come up.
-func (c *Controller) stableNodes(region string) (count int) {
-	for _, n := range c.cfg.Cluster.Nodes() {
+func stableNodes(c *cluster.Cluster, region string) (count int) {
+	for _, n := range c.Nodes() {
 		if n.Region != region || n.State != geo.Alive {
 			continue
 		}
-		if c.cfg.Cluster.AliveFor(n.Node) < minNodeUptime {
+		if c.AliveFor(n.Node) < minNodeUptime {
 			return 0
 		}
 		count++

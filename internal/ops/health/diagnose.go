@@ -66,6 +66,7 @@ var catalog = []kind{
 	{"bot_failing", guide + "failing-bots-and-functions", false},
 	{"push_failing", guide + "failing-push-providers", false},
 	{"leadership_shifted", guide + "move-leadership-off-a-degrading-node", false},
+	{"locality_off", guide + "rooms-far-from-their-users", false},
 	{"mixed_versions", guide + "different-settings-or-versions", false},
 	{"load_anomaly", runbooks + "StarlingAnomaly.md", false},
 	{"node_anomaly", runbooks + "StarlingAnomaly.md", false},
@@ -79,7 +80,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
-	filesAtRisk, unreachableBucket, failedBucketProbes,
+	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

@@ -23,6 +23,8 @@ type snapshot struct {
 	nodes  []*node   // ordered by ID, without those that were removed
 	groups []group
 	apps   []app
+	// previews has the apps without locality.
+	previews []admin.LocalityPreview
 
 	sites []admin.SiteInfo
 	// atSite is set if self belongs to a site. The snapshot then has only that site.
@@ -92,6 +94,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 		}
 	}
 	if withSites {
+		calls.Go(func() { c.previews = s.cfg.LocalityPreviews(ctx) })
 		c.sites = s.cfg.Sites(ctx, "")
 	}
 	calls.Wait()

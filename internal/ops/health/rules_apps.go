@@ -75,6 +75,24 @@ func unreachableRelays(c *snapshot) (findings []admin.Finding) {
 	return findings
 }
 
+// An app is advised to enable locality if that would save minSavedMs for each of minMeasuredSends.
+const minSavedMs, minMeasuredSends = 10, 1000
+
+// distantRooms finds apps whose sends locality would make faster.
+func distantRooms(c *snapshot) (findings []admin.Finding) {
+	for _, p := range c.previews {
+		if p.Sends >= minMeasuredSends && p.SavedMs >= minSavedMs {
+			findings = append(findings, admin.Finding{
+				Code: "locality_off", Severity: admin.SeverityInfo, Subject: "app " + p.App, Command: command("apps locality", p.App),
+				Summary:  fmt.Sprintf("Locality would make the sends of app %s faster by %.0f ms on average.", p.App, p.SavedMs),
+				Evidence: []string{fmt.Sprintf("of %d recent sends, %d%% stayed in their region, and %d%% would", p.Sends, 100*p.Local/p.Sends, 100*p.LocalAfter/p.Sends)},
+				Cause:    "The app's rooms are placed by a hash of their IDs. The command shows where they would move; add --enable to start.",
+			})
+		}
+	}
+	return findings
+}
+
 // failureKinds holds the command and the cause for each kind of peerop.Failure.
 var failureKinds = map[string]struct{ command, cause string }{
 	failures.Webhook:  {"webhooks list", "The app's backend is down or refuses the requests, or nodes may not call it. Webhook events wait and are retried."},

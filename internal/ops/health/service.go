@@ -56,6 +56,8 @@ type Config struct {
 	ProcessUsage func() (cpu time.Duration, memory uint64)
 	// Files is attachment.Service.Health.
 	Files func() peerop.FileHealth
+	// LocalityPreviews is migration.Service.LocalityPreviews.
+	LocalityPreviews func(context.Context) []admin.LocalityPreview
 	// Sites is site.Service.Describe.
 	Sites func(ctx context.Context, name string) []admin.SiteInfo
 }

@@ -23,13 +23,9 @@ import (
 // minEventsForAdvice is how many sends and deliveries it takes to recommend a move.
 const minEventsForAdvice = 50
 
+// adviseRoom recommends a home region for a room.
 func (s *Service) adviseRoom(ctx context.Context, _ relay.Peer, a admin.RoomHomeArgs) (admin.AdviceInfo, error) {
-	return s.advise(ctx, room.ID{App: a.App, Room: a.Room}, nil)
-}
-
-// advise recommends a home for a room: its current region or one of the candidates.
-// Without candidates it considers all regions.
-func (s *Service) advise(ctx context.Context, id room.ID, candidates []string) (admin.AdviceInfo, error) {
+	id := room.ID{App: a.App, Room: a.Room}
 	g, _, err := s.findRoom(ctx, id)
 	if err != nil {
 		return admin.AdviceInfo{}, err
@@ -49,9 +45,6 @@ func (s *Service) advise(ctx context.Context, id room.ID, candidates []string) (
 	}
 	var homes []geo.Home
 	for _, region := range liveRegions(nodes) {
-		if len(candidates) > 0 && region != g.Region && !slices.Contains(candidates, region) {
-			continue
-		}
 		policy, replicas, prerequisite := s.groupIn(id, g, region)
 		h := forecast.Home(policy, replicas)
 		if h.Refused != "" {

@@ -10,6 +10,9 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -25,10 +28,13 @@ const (
 	// adviceTimeout bounds the wait for advice, autoMoveTimeout the wait for a move.
 	adviceTimeout   = 10 * time.Second
 	autoMoveTimeout = 10 * time.Minute
+	// typicalEventBytes estimates the size of a room from its number of events.
+	typicalEventBytes = 300
 )
 
-// autoMover moves rooms to this node's region if their app allows it and the advice clearly favors
-// it. It needs a day of measurements and stable advice, so that rooms do not chase daily peaks.
+// autoMover serves moves_per_hour, for apps without locality. It moves rooms to this node's region if
+// their app allows it and geo.RegionFor chooses it. It needs a day of measurements and stable advice,
+// so that rooms do not chase daily peaks.
 type autoMover struct {
 	*Service
 	advisedSince map[room.ID]time.Time
@@ -89,16 +95,43 @@ func (a *autoMover) mayMoveHere(id room.ID) bool {
 	c := a.cfg.Cluster
 	location, ok := a.cfg.Router.Cached(id)
 	g, _ := c.Group(location.Group)
-	return ok && g.ID != 0 && !c.State().MayFollowHome(id.App, id.Room) && g.Region != c.Region && slices.Contains(c.State().Homes(id.App, id.Room), c.Region)
+	followsUsers := c.HasLocality(id.App) || c.State().MayFollowHome(id.App, id.Room)
+	if !ok || g.ID == 0 || followsUsers {
+		return false
+	}
+	return g.Region != c.Region && slices.Contains(c.State().Homes(id.App, id.Room), c.Region)
 }
 
 // advisedHere reports whether complete measurements favor this region among those that the app allows.
+// The app records no whereabouts, so the regions of the sending nodes stand in for those of the writers.
 func (a *autoMover) advisedHere(ctx context.Context, id room.ID) bool {
 	ctx, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
-	advice, err := a.advise(ctx, id, a.cfg.Cluster.State().Homes(id.App, id.Room))
-	return err == nil && advice.Move == a.cfg.Cluster.Region && time.Since(time.UnixMilli(advice.Since)) >= a.minMeasured &&
-		len(advice.Silent) == 0 && a.allRegionsLive()
+	c := a.cfg.Cluster
+	g, head, err := a.findRoom(ctx, id)
+	if err != nil {
+		return false
+	}
+	reports, silent := query.GatherChecked(ctx, a.cfg.Registry, peerop.RoomTraffic, admin.RoomHomeArgs{App: id.App, Room: id.Room})
+	if len(silent) > 0 || !a.allRegionsLive() {
+		return false
+	}
+	people, _, measured := sumByRegion(reports)
+	sends := map[string]uint64{}
+	for _, p := range people {
+		sends[p.Region] = p.Said
+	}
+	use := useBySenders(c.Destination(g), sends)
+	use.Bytes = head.HeadSeq * typicalEventBytes
+	for _, region := range c.State().Homes(id.App, id.Room) {
+		if group, err := c.State().Home(id.App, id.Room, region); err == nil {
+			if to, _ := c.Group(group); cluster.AsSafe(to, g) {
+				use.Allowed = append(use.Allowed, c.Destination(to))
+			}
+		}
+	}
+	region, _ := geo.RegionFor(use, c.Distances(), c.Now())
+	return region == c.Region && measured >= a.minMeasured
 }
 
 // allRegionsLive reports whether every region responds. The users of a disconnected one are not counted.

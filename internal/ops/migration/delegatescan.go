@@ -86,8 +86,9 @@ func (s *Service) observeDelegations(a dirsync.Applied) {
 }
 
 // checkMove refuses a move that the directory could not record, or that a round would undo.
-func checkMove(dir *directory.State, id room.ID, to uint32, region string) error {
-	if !dir.MayFollowHome(id.App, id.Room) {
+func (s *Service) checkMove(id room.ID, to uint32, region string) error {
+	dir := s.cfg.Cluster.State()
+	if !dir.MayFollowHome(id.App, id.Room) && !s.cfg.Cluster.HasLocality(id.App) {
 		_, err := locationChange(dir, id, to)
 		return err
 	}
@@ -96,15 +97,6 @@ func checkMove(dir *directory.State, id room.ID, to uint32, region string) error
 		return errFollowsHome(id, home.Region)
 	}
 	return nil
-}
-
-// checkInboxHomes refuses a move that the homes in its users' inboxes would undo.
-func (s *Service) checkInboxHomes(ctx context.Context, id room.ID, region string) error {
-	home, err := s.cfg.HomeRegion(ctx, id)
-	if err == nil && home != "" && home != region {
-		return errFollowsHome(id, home)
-	}
-	return err
 }
 
 func errFollowsHome(id room.ID, region string) error {

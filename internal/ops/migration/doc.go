@@ -16,8 +16,12 @@
 // After a region has gained groups, package growth has each leader move the rooms that now belong in
 // another one. The directory does not record those moves.
 //
-// After a recovery of the directory, the realigner finds the rooms of lost placements.
+// Package locality starts the moves of apps whose rooms follow their users. A redirect records those,
+// and the directory only the pin of a room that an operator has moved (docs/adr/0060-locality.md).
 //
-// To choose a home region, each node counts traffic (trafficStats), geo.Forecast.Home predicts
-// latencies from it and from measured round trips, and geo.Better decides whether to move.
+// After a recovery of the directory, the realigner finds the rooms of lost placements. After that of
+// another group, revivedRooms removes the copies of rooms that had left it.
+//
+// Each node counts its clients' traffic (trafficStats). The advice for operators, the preview of locality
+// and moves_per_hour rely on those counts.
 package migration

@@ -21,7 +21,15 @@ func (s *Service) explainRoom(ctx context.Context, _ relay.Peer, a admin.RoomHom
 		return admin.RoomPlan{}, err
 	}
 	dir := s.cfg.Cluster.State()
-	plan := admin.RoomPlan{App: id.App, Room: id.Room, Seq: head.HeadSeq, Epoch: head.Epoch, Reason: placementReason(dir, id, g) + policyMismatch(dir, id, g)}
+	plan := admin.RoomPlan{App: id.App, Room: id.Room, Seq: head.HeadSeq, Epoch: head.Epoch, Reason: placementReason(dir, id, g)}
+	if s.cfg.Cluster.HasLocality(id.App) {
+		if isPinned(dir, id) {
+			plan.Reason += ", and is pinned: run edge-node rooms unpin to let it follow its users"
+		} else if why, err := s.cfg.ExplainLocality(ctx, id, g.ID); err == nil && why != "" { // the group may lack a leader
+			plan.Reason = "it follows its users: " + why
+		}
+	}
+	plan.Reason += policyMismatch(dir, id, g)
 	plan.Group, err = s.cfg.ExplainGroup(ctx, g.ID)
 	return plan, err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // Config lists what a Service needs.
@@ -34,7 +35,12 @@ type Config struct {
 	ExplainGroup func(ctx context.Context, group uint32) (admin.GroupPlan, error)
 	// HomeRegion is home.Service.RegionOf.
 	HomeRegion func(ctx context.Context, id room.ID) (string, error)
-	// MovesPerHour limits the rooms that this node moves to its region by itself. Zero disables that.
+	// ExplainLocality is locality.Service.Explain.
+	ExplainLocality func(ctx context.Context, id room.ID, group uint32) (string, error)
+	// CarryErasures is retention.Service.CarryErasures.
+	CarryErasures func(ctx context.Context, id room.ID, from, to uint32) error
+	// MovesPerHour limits the rooms of apps without locality that this node moves to its region by
+	// itself. Zero disables that.
 	MovesPerHour int
 
 	// FastHoming makes automatic moves wait for minutes instead of a day, for tests.
@@ -49,6 +55,7 @@ type Service struct {
 	migrator *migrator
 	settler  *settler
 	realign  *realigner
+	revived  *revivedRooms
 	traffic  *trafficStats
 }
 
@@ -58,8 +65,10 @@ func New(cfg Config) *Service {
 	s.migrator = newMigrator(&s.cfg)
 	s.settler = &settler{cfg: &s.cfg}
 	s.realign = &realigner{cfg: &s.cfg}
+	s.revived = newRevivedRooms(&s.cfg, s.migrator)
 	reg := cfg.Registry
 	query.Handle(reg, admin.MoveRoom, s.moveRoom)
+	query.Handle(reg, admin.UnpinRoom, s.unpin)
 	query.Handle(reg, admin.AdviseRoom, s.adviseRoom)
 	query.Handle(reg, admin.ExplainRoom, s.explainRoom)
 	query.Handle(reg, peerop.RoomTraffic, s.roomTraffic)
@@ -67,6 +76,9 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.DisplacedRooms, s.settler.displacedRooms)
 	query.Handle(reg, peerop.RebalanceRooms, s.rebalanceRooms)
 	query.Handle(reg, peerop.DelegateRooms, s.delegateRooms)
+	query.Handle(reg, peerop.MovedRooms, s.revived.movedRooms)
+	query.Handle(reg, peerop.BusyRooms, s.busyRooms)
+	query.Handle(reg, admin.PreviewLocality, s.previewLocality)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.observeDelegations})
 	cfg.Directory.Watch(dirsync.Watcher{After: s.realign.observe})
 	cfg.Directory.Watch(dirsync.Watcher{After: s.migrator.restores.observe})
@@ -81,12 +93,32 @@ func (s *Service) Settle(ctx context.Context) (admin.SettleInfo, error) {
 	return s.settler.settle(ctx, relay.Peer{User: directory.SystemApp}, admin.NoArgs{})
 }
 
+// Move moves a room out of a group that this node leads, behind other traffic, and waits until it has
+// arrived. The move goes on if ctx ends.
+func (s *Service) Move(ctx context.Context, id room.ID, from, to uint32) error {
+	mv := s.migrator.startMove(&move{moveKey: moveKey{id, from}, to: to, progressed: time.Now(), automatic: true})
+	if mv == nil {
+		return wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
+	}
+	select {
+	case <-mv.done:
+		return mv.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// BeforeRecovery must be called before this node recovers a group with loss.
+func (s *Service) BeforeRecovery(group uint32) { s.revived.expect(group) }
+
 // Run runs moves until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.migrator.run(ctx) })
 	loops.Go(func() { (&delegator{cfg: &s.cfg}).run(ctx) })
 	loops.Go(func() { s.realign.run(ctx) })
+	loops.Go(func() { s.revived.run(ctx) })
+	loops.Go(func() { s.migrator.announcer.run(ctx) })
 	if s.cfg.MovesPerHour > 0 {
 		loops.Go(func() { newAutoMover(s).run(ctx) })
 	}

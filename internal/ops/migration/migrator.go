@@ -1,15 +1,13 @@
 package migration
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -24,8 +22,6 @@ const (
 	// partialArrivalTTL is the longest that a group keeps a partly received room that makes no progress.
 	// It is long because a restore from two backups sends a room's end long after its beginning.
 	partialArrivalTTL = 24 * time.Hour
-	// directoryTimeout bounds recording a move in the directory.
-	directoryTimeout = 5 * time.Second
 )
 
 // migrator runs the moves out of the groups that this node leads.
@@ -34,6 +30,8 @@ type migrator struct {
 	copySlots chan struct{}
 	stalled   map[moveKey]lastProgress // used by run only
 	restores  endedRestores
+	announcer *announcer
+	pacers    sync.Map // by region, the *rate.Limiter of automatic moves to it
 
 	mu      sync.Mutex
 	moves   map[moveKey]*move
@@ -51,8 +49,10 @@ type moveKey struct {
 type move struct {
 	moveKey
 	to         uint32
+	automatic  bool      // the placement policy started it
 	departed   bool      // the room has left its group and must arrive
 	progressed time.Time // when the target last accepted something
+	unpaced    int       // the bytes sent since the last call of pace
 
 	mu           sync.Mutex
 	copied, head uint64        // the last event at the target and at the source
@@ -70,7 +70,10 @@ type lastProgress struct {
 }
 
 func newMigrator(cfg *Config) *migrator {
-	return &migrator{cfg: cfg, copySlots: make(chan struct{}, maxConcurrentCopies), moves: map[moveKey]*move{}, restores: endedRestores{at: map[string]time.Time{}}}
+	return &migrator{
+		cfg: cfg, copySlots: make(chan struct{}, maxConcurrentCopies), moves: map[moveKey]*move{},
+		restores: endedRestores{at: map[string]time.Time{}}, announcer: newAnnouncer(cfg),
+	}
 }
 
 // run accepts moves and resumes unfinished ones until ctx ends.
@@ -122,7 +125,7 @@ func (m *migrator) resume() {
 			case discarded < resumeBatchSize && m.suspect(t.ID.App, last):
 				discarded++
 				last.checked = time.Now()
-				m.startSince(t.ID, s.ID, s.ID, last.at)
+				m.startMove(&move{moveKey: key, to: s.ID, progressed: last.at})
 			}
 			stalled[key] = last
 		}
@@ -133,47 +136,64 @@ func (m *migrator) resume() {
 // start moves a room in the background, or returns its running move. It returns nil if the migrator
 // is not running.
 func (m *migrator) start(id room.ID, from, to uint32) *move {
-	return m.startSince(id, from, to, time.Now())
+	return m.startMove(&move{moveKey: moveKey{id, from}, to: to, progressed: time.Now()})
 }
 
-// startSince is start with the time of the last progress. If to equals from, it only discards the
-// group's partial copy, if that is abandoned.
-func (m *migrator) startSince(id room.ID, from, to uint32, progressed time.Time) *move {
+// startMove is start for a prepared move. If its target is its source, it only discards the group's
+// partial copy, if that is abandoned.
+func (m *migrator) startMove(mv *move) *move {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	key := moveKey{id, from}
-	mv, ctx := m.moves[key], m.ctx
-	if mv != nil || ctx == nil {
-		return mv
+	running, ctx := m.moves[mv.moveKey], m.ctx
+	if running != nil || ctx == nil {
+		return running
 	}
-	mv = &move{moveKey: key, to: to, progressed: progressed, done: make(chan struct{})}
-	m.moves[key] = mv
+	mv.done = make(chan struct{})
+	m.moves[mv.moveKey] = mv
 	m.running.Go(func() {
-		ctx, cancel := m.cfg.Cluster.WithApp(ctx, id.App)
+		ctx, cancel := m.cfg.Cluster.WithApp(ctx, mv.id.App)
 		defer cancel()
 		mv.err = m.migrate(ctx, mv)
 		close(mv.done)
 		err := mv.err
 		if err == nil {
-			err = m.discard(ctx, mv, from)
+			err = m.cleanUp(ctx, mv)
 		}
 		if err != nil && !errors.Is(err, errMayArrive) && ctx.Err() == nil {
-			m.cfg.Log.Warn("failed to move a room", "app", id.App, "room", id.Room, "from", from, "to", to, "err", err)
+			m.cfg.Log.Warn("failed to move a room", "app", mv.id.App, "room", mv.id.Room, "from", mv.from, "to", mv.to, "err", err)
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		delete(m.moves, key)
+		delete(m.moves, mv.moveKey)
 	})
 	return mv
 }
 
-// migrate transfers a room and records its new group in the directory. It gives up if this node
+// cleanUp removes the source's copy of a room. An erasure waits for that copy, so it cannot end before
+// the room has been erased in a target that the erasure had already passed.
+func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
+	if mv.from != mv.to && m.cfg.Cluster.HasLocality(mv.id.App) {
+		if err := m.cfg.CarryErasures(ctx, mv.id, mv.from, mv.to); err != nil {
+			return err // resume retries
+		}
+	}
+	return m.discard(ctx, mv, mv.from)
+}
+
+// migrate transfers a room and records its new group. It gives up if this node
 // loses the leadership or the target refuses the room.
 func (m *migrator) migrate(ctx context.Context, mv *move) error {
 	if mv.from == mv.to {
 		return m.checkAbandoned(ctx, mv)
 	}
-	if err := m.transfer(ctx, mv); err != nil {
+	err := m.transfer(ctx, mv)
+	if wire.Code(err) == wire.CodeExists && !mv.departed && m.dropLeftoverRedirect(ctx, mv) {
+		err = m.transfer(ctx, mv)
+	}
+	if errors.Is(err, errRemoved) {
+		return cmp.Or(m.discard(ctx, mv, mv.to), err)
+	}
+	if err != nil {
 		return err
 	}
 	location, err := m.cfg.Router.Probe(ctx, mv.to, mv.id, true) // the room may have moved on
@@ -184,33 +204,5 @@ func (m *migrator) migrate(ctx context.Context, mv *move) error {
 	if !location.Exists {
 		return wire.Errorf(wire.CodeUnavailable, "room %q has not arrived in group %d", mv.id.Room, mv.to)
 	}
-	if to, ok := rebalanceTarget(m.cfg.Cluster.State(), mv.id, mv.from); ok && to == location.Group {
-		return nil // the placement leads there, and the directory could not list every room of a region
-	}
-	m.cfg.Log.Info("a room has moved", "app", mv.id.App, "room", mv.id.Room, "from", mv.from, "to", mv.to, "events", mv.head, "paused", mv.paused)
-	return m.recordLocation(ctx, mv.id, location.Group) // resume retries after a failure
-}
-
-// recordLocation writes a room's group to the directory, unless it is there already. A room that
-// follows its users' homes is found through them and through redirects.
-func (m *migrator) recordLocation(ctx context.Context, id room.ID, group uint32) error {
-	dir := m.cfg.Cluster.State()
-	if places, err := dir.Places(id.App, id.Room); err == nil && len(places) == 1 && places[0] == group || dir.MayFollowHome(id.App, id.Room) {
-		return nil
-	}
-	change, err := locationChange(dir, id, group)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, directoryTimeout)
-	defer cancel()
-	return m.cfg.Directory.Change(ctx, rand.Text(), directory.SystemApp, change)
-}
-
-// locationChange returns the directory change that records a move. It tries the change on dir
-// first, because a refused change would still stay in the directory's log.
-func locationChange(dir *directory.State, id room.ID, group uint32) (directory.Change, error) {
-	change := directory.Change{MoveRoom: directory.Exception{App: id.App, Room: id.Room, Group: group}}
-	_, err := dir.Apply(change)
-	return change, cluster.WireError(err)
+	return m.recordMove(ctx, mv, location) // resume retries after a failure
 }

@@ -28,7 +28,7 @@ func (s *Service) moveRoom(ctx context.Context, from relay.Peer, a admin.MoveRoo
 		return progress, wire.Errorf(wire.CodeForbidden, "rooms of the app %q cannot be moved", directory.SystemApp)
 	}
 	if a.From == nil {
-		if err := s.checkInboxHomes(ctx, id, a.Region); err != nil {
+		if err := s.beginManualMove(ctx, id, a.Region); err != nil {
 			return progress, err
 		}
 		location, err := s.cfg.Router.Find(ctx, id)
@@ -95,7 +95,7 @@ func (s *Service) moveLocalRoom(ctx context.Context, id room.ID, group uint32, r
 			return progress, nil
 		}
 	}
-	if err := checkMove(s.cfg.Cluster.State(), id, progress.To, region); err != nil {
+	if err := s.checkMove(id, progress.To, region); err != nil {
 		return progress, err
 	}
 	mv := s.migrator.start(id, group, progress.To)

@@ -43,7 +43,7 @@ func (s *Service) rebalanceRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	page.AfterApp, page.AfterRoom = a.AfterApp, a.AfterRoom
 	var moves []*move
 	for i, r := range rooms {
-		if to, ok := rebalanceTarget(dir, r.ID, a.Group); ok && !r.State.Deleted && r.ID.App != directory.SystemApp && !room.NodesOnly(r.ID.Room) {
+		if to, ok := s.rebalanceTarget(dir, r.ID, a.Group); ok && !r.State.Deleted && r.ID.App != directory.SystemApp && !room.NodesOnly(r.ID.Room) {
 			mv := s.migrator.start(r.ID, a.Group, to)
 			if mv == nil {
 				return page, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
@@ -78,8 +78,12 @@ func awaitMoves(ctx context.Context, moves []*move) (failed int, finished bool) 
 }
 
 // rebalanceTarget returns the group to which the placement assigns a room, if that is another group
-// with the region and the policy of the given one.
-func rebalanceTarget(dir *directory.State, id room.ID, from uint32) (to uint32, ok bool) {
+// with the region and the policy of the given one. A room that has followed its users is assigned within
+// its present region.
+func (s *Service) rebalanceTarget(dir *directory.State, id room.ID, from uint32) (to uint32, ok bool) {
 	to, err := dir.Locate(id.App, id.Room)
+	if g, _ := dir.Group(from); err == nil && !dir.SamePool(from, to) && s.cfg.Cluster.HasLocality(id.App) {
+		to, err = dir.Home(id.App, id.Room, g.Region)
+	}
 	return to, err == nil && to != from && dir.SamePool(from, to)
 }

@@ -79,7 +79,10 @@ func (s *settler) settlePage(ctx context.Context, group uint32) error {
 	if err != nil {
 		return err
 	}
-	if err := redirectAll(ctx, s.cfg, page.Rooms, group, placement, nil); err != nil {
+	hasRedirect := func(r peerop.DisplacedRoom, err error) bool {
+		return wire.Code(err) == wire.CodeMoved && s.cfg.Cluster.Supports(directory.LevelRelease05) && s.repairRedirect(ctx, r, group, placement)
+	}
+	if err := redirectAll(ctx, s.cfg, page.Rooms, group, placement, hasRedirect); err != nil {
 		return err
 	}
 	if s.after = (room.ID{App: page.LastApp, Room: page.LastRoom}); s.after == (room.ID{}) {
@@ -88,7 +91,21 @@ func (s *settler) settlePage(ctx context.Context, group uint32) error {
 	return nil
 }
 
-// redirectAll leaves a redirect to group for each room. ignore, if set, selects harmless errors.
+// repairRedirect reports whether the redirect that r.Group already has leads to the room. It does if the
+// room has passed through that group. One that an earlier room of that ID has left is replaced.
+func (s *settler) repairRedirect(ctx context.Context, r peerop.DisplacedRoom, group uint32, placement uint64) bool {
+	id, rt := room.ID{App: r.App, Room: r.Room}, s.cfg.Router
+	holder, err := rt.Holder(ctx, id, r.Group)
+	if err != nil || holder != 0 {
+		return err == nil
+	}
+	if _, err = rt.ProposeWait(ctx, r.Group, room.DropRedirect(id, placement)); err == nil {
+		_, err = rt.ProposeWait(ctx, r.Group, room.Command{ID: id, Kind: room.Elsewhere, Placement: placement, Group: group})
+	}
+	return err == nil
+}
+
+// redirectAll leaves a redirect to group for each room. ignore selects harmless errors.
 func redirectAll(ctx context.Context, cfg *Config, rooms []peerop.DisplacedRoom, group uint32, placement uint64, ignore func(peerop.DisplacedRoom, error) bool) (err error) {
 	for batch := range slices.Chunk(rooms, redirectBatchSize) {
 		errs := make(chan error, len(batch))
@@ -96,7 +113,7 @@ func redirectAll(ctx context.Context, cfg *Config, rooms []peerop.DisplacedRoom,
 			redirect := room.Command{ID: room.ID{App: r.App, Room: r.Room}, Kind: room.Elsewhere, Placement: placement, Group: group}
 			go func() {
 				_, err := cfg.Router.ProposeWait(ctx, r.Group, redirect)
-				if ignore != nil && ignore(r, err) {
+				if ignore(r, err) {
 					err = nil
 				}
 				errs <- err

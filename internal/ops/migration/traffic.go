@@ -110,6 +110,21 @@ func (t *trafficStats) busiest() []room.ID {
 	return slices.SortedFunc(maps.Keys(t.current.rooms), func(a, b room.ID) int { return cmp.Compare(events(b), events(a)) })
 }
 
+// sends returns the sends of both periods by room.
+func (t *trafficStats) sends() map[room.ID]uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	sends := map[room.ID]uint64{}
+	for _, p := range []period{t.current, t.previous} {
+		for id, c := range p.rooms {
+			if c.sent > 0 {
+				sends[id] += c.sent
+			}
+		}
+	}
+	return sends
+}
+
 // endApp forgets the counts of a deleted app's rooms.
 func (t *trafficStats) endApp(app string) {
 	t.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -26,6 +27,9 @@ const (
 	// stallTimeout abandons a move that makes no progress, unless the room has departed.
 	stallTimeout = 30 * time.Second
 )
+
+// errRemoved ends the move of a room that was erased or deleted before its departure.
+var errRemoved = wire.Errorf(wire.CodeNotFound, "the room was removed during its move")
 
 // transfer copies most of a room, makes it depart from its group, and copies the rest.
 func (m *migrator) transfer(ctx context.Context, mv *move) error {
@@ -67,6 +71,7 @@ func (m *migrator) copyEvents(ctx context.Context, mv *move) (arrived bool, err 
 				return false, err
 			}
 		}
+		m.pace(ctx, mv)
 	}
 	return arrived, nil
 }
@@ -119,16 +124,21 @@ func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err
 		state   room.State
 		backlog []room.Owed
 		exists  bool
+		moved   bool
 	)
 	err = m.cfg.Replicas.Read(mv.from, func(r consensus.Reader) {
 		if state, exists = room.Load(r, mv.id); !exists {
 			state, departed = room.Left(r, mv.id)
+			_, moved = room.Moved(r, mv.id)
 		}
 		events = room.Read(r, mv.id, mv.copied, batchBytes/64, batchBytes)
 		backlog = room.OwedToAll(r, mv.id)
 	})
 	if err != nil {
 		return nil, departed, err
+	}
+	if !exists && !departed && !moved && !mv.departed {
+		return nil, false, errRemoved
 	}
 	if !exists && !departed { // the source discards a room only after its arrival
 		return nil, true, nil
@@ -174,6 +184,7 @@ func (m *migrator) sendBatch(ctx context.Context, mv *move, parts []room.Command
 			done(nil, wire.Errorf(wire.CodeUnavailable, "the room transfer was cancelled"))
 			continue
 		}
+		mv.unpaced += len(c.Content)
 		m.cfg.Router.Propose(mv.to, m.cfg.Router.Generation(), c.Append(nil), done)
 	}
 	copied = mv.copied
@@ -193,6 +204,22 @@ func (m *migrator) sendBatch(ctx context.Context, mv *move, parts []room.Command
 		}
 	}
 	return copied, err
+}
+
+// dropLeftoverRedirect deletes the target's redirect if an earlier room of the same ID has left it. It
+// makes the target take the room for one that has already moved on. It reports whether it did.
+func (m *migrator) dropLeftoverRedirect(ctx context.Context, mv *move) bool {
+	state := m.cfg.Cluster.State()
+	places, err := state.Places(mv.id.App, mv.id.Room)
+	if err != nil || slices.Contains(places, mv.to) || !m.cfg.Cluster.Supports(directory.LevelRelease05) {
+		return false // lookups use the redirects of these groups, and delete dead ones
+	}
+	holder, err := m.cfg.Router.Holder(ctx, mv.id, mv.to)
+	if err != nil || holder != 0 && holder != mv.from {
+		return false
+	}
+	_, err = m.cfg.Router.ProposeWait(ctx, mv.to, room.DropRedirect(mv.id, state.Placement()))
+	return err == nil
 }
 
 // discard removes what a group stores of a room that does not live there.

@@ -43,6 +43,9 @@ func (s *Service) importApp(ctx context.Context, p relay.Peer, a admin.ImportApp
 	if app.ID == "" {
 		app.ID = s.cfg.Directory.NewAppID(ctx, a.ID, app)
 	}
+	if (app.Locality || app.AnyRegion) && !s.cfg.Directory.AwaitLevel(ctx, directory.LevelRelease05) {
+		app.Locality, app.AnyRegion = false, false // new apps ask for it, also in a cluster that is held at a lower level
+	}
 	return admin.AdoptedInfo{Homes: app.Homes}, s.cfg.Directory.Change(ctx, a.ID, p.User, directory.Change{PutApp: app})
 }
 

@@ -200,7 +200,7 @@ func (s *Service) readParts(r consensus.Reader, req *wire.Copy) (parts []*wire.P
 			}
 			for _, info := range rooms {
 				after, info.State.Epoch = info.ID, room.Epoch(r, info.ID)
-				if !info.State.Removed() && !add(&wire.Part{App: info.ID.App, Room: info.ID.Room, State: info.State.Append(nil)}) {
+				if !info.State.Removed() && !add(&wire.Part{App: info.ID.App, Room: info.ID.Room, State: info.State.Append(nil), Region: s.movedTo(info, req.Group)}) {
 					break
 				}
 			}

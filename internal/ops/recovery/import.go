@@ -65,6 +65,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(events, isRegionRecord) {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease05, "restoring the regions of users"); err != nil {
+			return err
+		}
+	}
 	for i := range events {
 		e := &events[i]
 		e.DropSignIn(id) // no backup can know whether it has ended since
@@ -73,13 +78,22 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 		}
 		s.cfg.Keys.Ring().SealEvent(id, e, s.cfg.Cluster.Now())
 	}
+	return s.storePart(ctx, p, state, events, result)
+}
+
+// storePart stores the checked events of a part, and opens the room after the last one.
+func (s *Service) storePart(ctx context.Context, p *wire.Part, state room.State, events []room.Event, result *wire.Part) error {
+	id := room.ID{App: p.App, Room: p.Room}
 	location, err := s.findForImport(ctx, id)
 	if err != nil {
 		return err
 	}
-	group := location.Group
-	if !location.Exists {
+	group, absent := s.importTarget(id, location, p.Region)
+	if absent {
 		result.AfterSeq, err = s.importEvents(ctx, group, room.Part{ID: id, Access: state.Access, After: p.AfterSeq, Events: events})
+		if err == nil && group != location.Group { // after the events, because a redirect to nothing may be dropped
+			_, err = s.cfg.Router.ProposeWait(ctx, location.Group, room.Command{ID: id, Kind: room.Elsewhere, Placement: location.Placement, Group: group})
+		}
 		switch {
 		case err != nil || !p.Whole:
 		case result.AfterSeq > state.Head:
@@ -91,7 +105,7 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			err = s.discardPartial(ctx, group, id)
 		}
 	}
-	if location.Exists || wire.Code(err) == wire.CodeExists {
+	if !absent || wire.Code(err) == wire.CodeExists {
 		result.AfterSeq, err = s.checkSameHistory(ctx, id, state)
 		result.Present = err == nil
 	}

@@ -36,6 +36,8 @@ type Config struct {
 	// CheckAppNameFree returns an error if data of a deleted app of that name remains;
 	// see retention.Service.CheckAppNameFree.
 	CheckAppNameFree func(ctx context.Context, app string) error
+	// BeforeRecovery is migration.Service.BeforeRecovery.
+	BeforeRecovery func(group uint32)
 }
 
 // Service recovers groups and serves backups and restores.

@@ -47,6 +47,7 @@ func (r *Reporter) localOverview() []peerop.NodeOverview {
 		Since: r.cluster.Started.UnixMilli(), Sessions: r.cfg.Door.Sessions(),
 		Sends: r.cfg.Admission.Stats().Admitted, Deliveries: r.cfg.Hub.Stats().Events,
 	}}
+	report.LocalSends, report.RemoteSends = r.cfg.RegionSends()
 	sent := map[string]uint64{}
 	for _, t := range r.cfg.Mesh.Stats().Traffic {
 		sent[t.Peer] += t.Sent.Bytes

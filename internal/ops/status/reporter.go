@@ -44,6 +44,8 @@ type Config struct {
 	// Collectors are the Collect methods of the components that have their own metrics.
 	Collectors []func(metric.Sink)
 
+	// RegionSends is locality.Service.Sends.
+	RegionSends func() (local, remote uint64)
 	// Pending is router.Router.Pending.
 	Pending func() *pending.Queue
 	// Draining is drain.Drainer.Draining.

@@ -99,6 +99,13 @@ func (s *NodeSetup) ID() string { return s.Config.Node }
 // FastScans makes a node scan for expired and deleted data ten times as often.
 func FastScans(s *NodeSetup) { s.ScanSpeedup = 10 }
 
+// WithLocality makes the rooms of a new cluster's apps follow their users.
+func WithLocality(s *NodeSetup) {
+	for i := range s.Config.Apps {
+		s.Config.Apps[i].Locality = true
+	}
+}
+
 // Running is a node that has been started.
 type Running struct {
 	Node *TestNode

@@ -38,6 +38,10 @@ type Hooks struct {
 	// traffic and move a room after two minutes. Config.MovesPerHour still limits the moves.
 	FastHoming bool
 
+	// RestlessRooms makes each check of a room with locality move it to a random allowed region. The
+	// checks of a room are at most 20 seconds apart.
+	RestlessRooms bool
+
 	// DropArrival is called before a room migration proposes room.Arrive to the target
 	// group. If it returns true, the proposal fails as unavailable.
 	DropArrival func() bool

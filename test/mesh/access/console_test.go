@@ -264,7 +264,7 @@ func TestAPIOperatesNodesAndGroups(t *testing.T) {
 			{"NodeService/ListRoundTrips", `"from":"fra-1","to":"iad-1"`, `"to":"iad-1"`},
 			{"NodeService/ListLinkEvents", "", `"class":"raft"`},
 			{"NodeService/ListPendingSends", "", "{"},
-			{"NodeService/GetFeatureLevel", "", `"gru-1":4`},
+			{"NodeService/GetFeatureLevel", "", `"gru-1":5`},
 			{"NodeService/GetGossipKeys", "", "{"},
 			{"NodeService/RotateGossipKeys", `"version":0`, `"rotating":true`},
 			{"GroupService/ListGroups", "", `"group":3`},

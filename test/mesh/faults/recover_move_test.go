@@ -9,11 +9,10 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
-	"github.com/starling-im/starling/wire"
 )
 
-// A group is recovered from before a room left it. The room goes on in its new group, and no further
-// move replaces it with the old copy.
+// A group is recovered from before a room left it. The room goes on in its new group, and a move
+// back replaces the old copy.
 func TestRecoveryLosesAMove(t *testing.T) {
 	simcluster.WithCopies(t, "fra fra fra iad iad iad", func(t *testing.T, w *simcluster.World) {
 		w.Survive = geo.SurviveNode
@@ -25,10 +24,10 @@ func TestRecoveryLosesAMove(t *testing.T) {
 		if learner == at {
 			at = "iad-2"
 		}
-		move := func(region, code string) {
+		move := func(region string) {
 			t.Helper()
-			if is, err := simcluster.OperateOn(w, at, admin.MoveRoom, admin.MoveRoomArgs{App: "demo", Room: simcluster.Lobby, Region: region}); wire.Code(err) != code || is.Moved != (code == "") {
-				t.Fatalf("the move to %s returned %+v, %v; want %q", region, is, err, code)
+			if is, err := simcluster.OperateOn(w, at, admin.MoveRoom, admin.MoveRoomArgs{App: "demo", Room: simcluster.Lobby, Region: region}); err != nil || !is.Moved {
+				t.Fatalf("the move to %s returned %+v, %v", region, is, err)
 			}
 		}
 		ann := w.Dial("ann", w.PeerIndex(at))
@@ -38,7 +37,7 @@ func TestRecoveryLosesAMove(t *testing.T) {
 		w.Stop("fra-3")
 		w.Stop(learner)
 		time.Sleep(5 * time.Second)
-		move("iad", "")
+		move("iad")
 		time.Sleep(5 * time.Second)
 		w.ExpectNextSeq(ann, simcluster.Lobby, 2)
 		w.Kill("fra-1", 100)
@@ -50,10 +49,10 @@ func TestRecoveryLosesAMove(t *testing.T) {
 		}
 		w.Recovers("fra-3", "1")
 		time.Sleep(10 * time.Second)
-		move("iad", "")
+		move("iad")
 		time.Sleep(5 * time.Second)
-		move("fra", wire.CodeExists)
-		bob := w.Dial("bob", w.PeerIndex("fra-3")) // it has no replica of the new group, one of whose voters is down
+		move("fra")
+		bob := w.Dial("bob", w.PeerIndex("fra-3"))
 		defer bob.Close()
 		w.ExpectNextSeq(bob, simcluster.Lobby, 3)
 	})

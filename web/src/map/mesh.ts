@@ -13,7 +13,7 @@ export interface Node {
   place?: { city: string; lat: number; lon: number }
   state: string
   version: string
-  load?: { started: string; sessions: number; sends: number; deliveries: number }
+  load?: { started: string; sessions: number; sends: number; deliveries: number; localSends: number; remoteSends: number }
 }
 export interface Group {
   group: number
@@ -75,7 +75,7 @@ const whole =
     return is as T
   }
 const nodeOf = whole({ node: '', region: '', state: '', version: '' })
-const loadOf = whole({ started: '', sessions: 0, sends: 0, deliveries: 0 })
+const loadOf = whole({ started: '', sessions: 0, sends: 0, deliveries: 0, localSends: 0, remoteSends: 0 })
 const groupOf = whole<Group>({ group: 0, region: '', leader: '', rooms: 0, replicas: [], missing: [] })
 const linkOf = whole<Link>({ from: '', to: '', path: '', rttMs: 0, sentBytes: 0 })
 const tracedOf = whole<Traced>({ trace: '', app: '', room: '', seq: 0, user: '', clientMsgId: '', node: '', time: '' })

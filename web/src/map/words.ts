@@ -13,6 +13,7 @@ const chinese: Record<string, string> = {
   regions: '个地区',
   region: '个地区',
   'leads {}': '领导 {} 组',
+  '{}% of sends local': '{}% 的消息在本地提交',
   'not responding': '无响应',
   'Map of the cluster': '集群地图',
   'Message traces': '消息追踪',

@@ -73,11 +73,19 @@ const legs = (hops: Hop[], sites: Site[]) =>
     return a && b && a !== b ? [[[a.region, b.region].sort().join(), way(a, b).line]] : []
   })
 
-/** A region: a dot for each node, how many groups are led there, and when a chosen message came. */
+/** The percentage of a region's sends whose room was in that region, or undefined without sends. */
+function localPercent(site: Site): number | undefined {
+  const total = (figure: 'localSends' | 'remoteSends') => site.nodes.reduce((sum, n) => sum + (n.load?.[figure] ?? 0), 0)
+  const all = total('localSends') + total('remoteSends')
+  return all ? Math.floor((100 * total('localSends')) / all) : undefined
+}
+
+/** A region: a dot for each node, how many groups are led there, and when a chosen message came or else its share of local sends. */
 function Mark({ site, mesh, hops, regions }: { site: Site; mesh: Mesh; hops: Hop[]; regions: string[] }) {
   const [x, y] = site.at
   const leads = mesh.groups.filter((g) => isIn(site, g.leader)).length
   const came = hops.find((h) => isIn(site, h.node))
+  const local = hops.length ? undefined : localPercent(site)
   const around = site.nodes.length > 1 ? 9 : 0
   const text = { x: site.side * (around + 14), 'text-anchor': site.side > 0 ? 'start' : 'end' } as const
   return (
@@ -98,6 +106,11 @@ function Mark({ site, mesh, hops, regions }: { site: Site; mesh: Mesh; hops: Hop
         {site.nodes.length > 1 ? count(site.nodes.length, 'node', 'nodes') : site.nodes[0]!.node}
         {leads > 0 && ` · ${say('leads {}', leads)}`}
       </text>
+      {local !== undefined && (
+        <text {...text} y="26" class="local">
+          {say('{}% of sends local', local)}
+        </text>
+      )}
       {came && (
         <text {...text} y="26" class="came">
           {`+${((came.arrivedUs - hops[0]!.arrivedUs) / 1000).toFixed(1)} ms`}

@@ -25,16 +25,20 @@ Next, create a separate key for your backend to sign user tokens. You can also s
 quota.
 
 By default, the app's backend must create rooms. With --open, the first message to a
-room creates the room.`,
+room creates the room.
+
+The app's rooms move to the home regions where their users connect; see
+"edge-node apps locality".`,
 		Example: "  edge-node apps create shop --homes fra,iad\n  edge-node rooms create team --app shop --as alice\n  edge-node apps keys create shop backend\n  edge-node apps quota shop --sends 100",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.createApp(cmd.Context(), directory.App{
 				Name: args[0], Open: open, Homes: homes, Keys: []directory.Key{{ID: cli.KeyName(args[0]), Secret: []byte(rand.Text() + rand.Text())}},
+				Settings: directory.Settings{Locality: true, AnyRegion: len(homes) == 0},
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&homes, "homes", nil, "home regions for the app's rooms (default: all regions)")
+	cmd.Flags().StringSliceVar(&homes, "homes", nil, "home regions for the app's rooms (default: all regions, also later ones)")
 	cmd.Flags().BoolVar(&open, "open", false, "create rooms automatically on the first message")
 	return cmd
 }

@@ -291,7 +291,7 @@ func (p *Plan) Node(n starling.Peer, o Options) error {
 	for _, app := range []string{cli.DevApp, directory.SystemApp} {
 		k := p.Keys[app]
 		cfg.Apps = append(cfg.Apps, starling.App{
-			Name: app, Open: true, Homes: p.Regions, Calls: app == cli.DevApp,
+			Name: app, Open: true, Homes: p.Regions, Calls: app == cli.DevApp, Locality: app == cli.DevApp && o.wan,
 			Keys: []starling.AppKey{{ID: k.ID, Secret: base64.StdEncoding.EncodeToString(k.Secret)}},
 		})
 	}

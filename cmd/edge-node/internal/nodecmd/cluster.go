@@ -250,7 +250,7 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	}
 	for _, app := range apps {
 		cfg.Apps = append(cfg.Apps, starling.App{
-			Name: app, Open: true, Homes: o.regions,
+			Name: app, Open: true, // without Homes, it may also use the regions that are added later
 			Keys: []starling.AppKey{{ID: app + "-1", Secret: base64.StdEncoding.EncodeToString(NewSecret())}},
 		})
 	}

@@ -196,7 +196,7 @@ func (o *setupOptions) create(data string) (setupResult, error) {
 	cluster.customize = func(cfg *starling.Config) error {
 		secret := rand.Text() + rand.Text() // text, because JWT libraries take the secret as a string
 		cfg.Apps = append(cfg.Apps, starling.App{
-			Name: o.app, ChatPage: o.chat, Calls: o.chat, Homes: cfg.Regions,
+			Name: o.app, ChatPage: o.chat, Calls: o.chat,
 			Keys: []starling.AppKey{{ID: result.KeyID, Secret: base64.StdEncoding.EncodeToString([]byte(secret))}},
 		})
 		cfg.ContentKeys = o.contentKeys

@@ -39,7 +39,7 @@ the next page on standard error. --all lists all rooms.`,
 	u.AddFlags(a.App, cmd)
 	cmd.Flags().StringVar(&after, "after", "", "list the rooms after this room name")
 	cmd.Flags().BoolVar(&all, "all", false, "list all rooms instead of one page")
-	cmd.AddCommand(append(a.roomPlacementCommands(), a.moveRoomCommand())...)
+	cmd.AddCommand(append(a.roomPlacementCommands(), a.moveRoomCommand(), a.unpinRoomCommand())...)
 	cmd.AddCommand(append(a.roomAdminCommands(), a.showRoomCommand(), a.readersCommand())...)
 	return cmd
 }

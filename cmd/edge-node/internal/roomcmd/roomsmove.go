@@ -26,7 +26,9 @@ IDs. Subscribers are not interrupted. At the end of the move, sends are delayed 
 round trips between the regions, but none is rejected.
 
 If the command is interrupted, the move continues unless the leader of the room's group
-fails first. Run the command again to make sure that the move finishes.`,
+fails first. Run the command again to make sure that the move finishes.
+
+The move pins the room: it no longer follows its users, until "edge-node rooms unpin".`,
 		Example: "  edge-node rooms move lobby --to sin\n  edge-node rooms move lobby --to sin --json",
 		Args:    cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,6 +49,25 @@ fails first. Run the command again to make sure that the move finishes.`,
 	f.DurationVar(&within, "within", within, "how long to wait for the move")
 	cli.Must(cmd.RegisterFlagCompletionFunc("to", a.CompleteRegion))
 	return cmd
+}
+
+func (a *app) unpinRoomCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "unpin ROOM", Short: "Let a moved room follow its users again",
+		Long: `Remove the pin that "edge-node rooms move" has set. The room stays where it is until its
+app's locality moves it; see "edge-node apps locality".`,
+		Example: "  edge-node rooms unpin lobby",
+	}
+	a.roomQueryCommand(cmd, admin.UnpinRoom.Query, a.showUnpinned)
+	return cmd
+}
+
+func (a *app) showUnpinned(answer []byte, _ string) error {
+	is, err := admin.UnpinRoom.Decode(answer)
+	if err != nil {
+		return err
+	}
+	return a.showMove(answer, is)
 }
 
 // moveRoom requests a move and prints its progress until it completes.

@@ -38,7 +38,8 @@ func (p Placer) Place(ctx context.Context, group uint32, id room.ID, follow bool
 		return g.Region != here.Region || !g.Class.Equal(here.Class) && here.Class.Equal(dir.Class(id.App, id.Room))
 	}
 	places, err := dir.Places(companion.App, companion.Room)
-	if err != nil || !slices.ContainsFunc(places, elsewhere) || elsewhere(places[0]) && !follow {
+	mayBeElsewhere := slices.ContainsFunc(places, elsewhere) || follow && p.Cluster.HasLocality(id.App)
+	if err != nil || !mayBeElsewhere || elsewhere(places[0]) && !follow {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
@@ -59,8 +60,10 @@ func (p Placer) Place(ctx context.Context, group uint32, id room.ID, follow bool
 	if err != nil || !follow || !elsewhere(loc.Group) {
 		return err
 	}
-	if by, _ := dir.Why(id.App, id.Room); dir.Paused() || dir.Crowded() && by != directory.ByException {
-		return nil // each move takes one of a limited number of exceptions
+	by, _ := dir.Why(id.App, id.Room)
+	takesException := by != directory.ByException && !p.Cluster.HasLocality(id.App) // their number is limited
+	if dir.Paused() || dir.Crowded() && takesException {
+		return nil
 	}
 	args := admin.MoveRoomArgs{App: id.App, Room: companion.Room, Region: here.Region, From: &loc.Group}
 	_, err = query.CallLeader(ctx, p.Registry, loc.Group, admin.MoveRoom, args) // the move goes on after the call

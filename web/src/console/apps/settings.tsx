@@ -40,6 +40,11 @@ function fieldsOf(now: AppSettings) {
     streamUnchecked: checkbox('Show streamed text before it is checked', { value: now.streamUnchecked, hint: 'A pre-send hook checks only the final text.' }),
     linkPreviews: checkbox('Show link previews', { value: now.linkPreviews, hint: 'Nodes fetch the pages that messages link to.' }),
     calls: checkbox('Allow voice and video calls', { value: now.calls, hint: 'Nodes relay the calls in direct conversations.' }),
+    locality: checkbox('Move conversations to their users', {
+      value: now.locality,
+      disabled: !isOperator(),
+      hint: 'Inboxes and rooms move to the regions where their users connect. Only operators can change this.',
+    }),
     chatPage: checkbox('Serve the chat page', {
       value: now.chatPage,
       disabled: !isOperator(),
@@ -56,7 +61,7 @@ function fieldsOf(now: AppSettings) {
 /** Sends only what was changed. A shorter retention deletes messages, so it asks first. */
 async function save(app: string, now: AppSettings, values: AppSettings) {
   const old: AppSettings = { ...now, devices: now.devices || 'any' }
-  const forbidden = isOperator() ? [] : ['chatPage', 'sealed']
+  const forbidden = isOperator() ? [] : ['locality', 'chatPage', 'sealed']
   const changes = Object.entries(values).filter(
     ([name, value]) => (value || undefined) !== (old[name as keyof AppSettings] || undefined) && !forbidden.includes(name),
   )

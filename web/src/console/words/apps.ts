@@ -141,6 +141,9 @@ export const apps = {
   'Nodes fetch the pages that messages link to.': '节点会抓取消息中链接的网页。',
   'Allow voice and video calls': '允许语音和视频通话',
   'Nodes relay the calls in direct conversations.': '节点会中继私聊中的通话。',
+  'Move conversations to their users': '将会话迁移到用户所在的地区',
+  'Inboxes and rooms move to the regions where their users connect. Only operators can change this.':
+    '收件箱和房间会迁移到其用户连接的地区。只有运维人员可以更改。',
   'Clients without a token can connect.': '没有令牌的客户端也可以连接。',
   'Show streamed text before it is checked': '在检查之前显示流式文本',
   'A pre-send hook checks only the final text.': '发送前钩子只检查最终文本。',

@@ -1359,7 +1359,7 @@ export interface ReplayHookResponse {
 /** CreateAppRequest describes a new app. */
 export interface CreateAppRequest {
   app: string
-  /** The home regions of the app's rooms. Empty means all regions. */
+  /** The home regions of the app's rooms. Empty means all regions, including those that are added later. */
   homes: string[]
   /** Creates rooms automatically on the first message. */
   open: boolean
@@ -1420,6 +1420,8 @@ export interface AppSettings {
   calls?: boolean
   /** The URLs of a TURN server that relays calls instead of the nodes, separated by commas. */
   turnUrls?: string
+  /** Inboxes and rooms move to the regions where their users connect. It is on for new apps, and needs feature level 5. Operators only. */
+  locality?: boolean
 }
 
 /** Quota limits an app's resource use. 0 means unlimited, or the default in the fields that limit one user, or the guests at one address. */
@@ -1683,6 +1685,9 @@ export interface Load {
   sends: number
   /** Events delivered to clients and subscribing nodes. */
   deliveries: number
+  /** Committed client sends whose room is in the node's region, and in another. */
+  localSends: number
+  remoteSends: number
 }
 
 /** Group is a Raft group, which replicates a set of rooms. */

@@ -1276,7 +1276,8 @@ class AppService:
         """Creates an app and its first key. Operators only.
 
         Args:
-            homes: The home regions of the app's rooms. Empty means all regions.
+            homes: The home regions of the app's rooms. Empty means all regions, including those that are added
+                later.
             open: Creates rooms automatically on the first message.
         """
         return self._transport.call(Method("starling.api.v1.AppService/CreateApp", pb.CreateAppResponse, "keyed"), _build(pb.CreateAppRequest, app=app, homes=homes, open=open, client_msg_id=client_msg_id))
@@ -4344,7 +4345,8 @@ class AsyncAppService:
         """Creates an app and its first key. Operators only.
 
         Args:
-            homes: The home regions of the app's rooms. Empty means all regions.
+            homes: The home regions of the app's rooms. Empty means all regions, including those that are added
+                later.
             open: Creates rooms automatically on the first message.
         """
         return await self._transport.call(Method("starling.api.v1.AppService/CreateApp", pb.CreateAppResponse, "keyed"), _build(pb.CreateAppRequest, app=app, homes=homes, open=open, client_msg_id=client_msg_id))

@@ -1,0 +1,166 @@
+package locality
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/internal/ops/locality/evidence"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxConcurrentChecks limits the rooms that a node checks at once.
+	maxConcurrentChecks = 32
+	// maxSmallMoves and maxLargeMoves limit the moves that a node runs at once, of rooms up to
+	// smallRoomBytes and above.
+	maxSmallMoves, maxLargeMoves = 32, 2
+	smallRoomBytes               = 1 << 20
+	// busyRetryDelay follows a move that had to wait for the room's work or for other moves, and
+	// outageRetryDelay one that failed or needed an unreachable group.
+	busyRetryDelay, outageRetryDelay = 2 * time.Second, time.Minute
+	// maxDeferral is how long a move waits for a room's consumers. A move makes them repeat the events
+	// since their last checkpoint, but a busy room always has some.
+	maxDeferral = time.Minute
+)
+
+// committed plans a check of a room that this node leads. It runs on the apply path.
+func (s *Service) committed(group uint32, e room.Published) {
+	c := s.cfg.Cluster
+	if !c.HasLocality(e.ID.App) || s.cfg.Replicas.Host().Leader(group) != c.Node {
+		return
+	}
+	s.schedule.note(groupRoom{group, e.ID}, wire.EventKind(e.Data) == wire.Kind_KIND_RECORD)
+}
+
+// verdict is the result of a check.
+type verdict struct {
+	snapshot
+	region string // "" if the policy does not place the room
+	why    string
+}
+
+// checkRoom moves a room if it belongs in another region.
+func (s *Service) checkRoom(ctx context.Context, key groupRoom) {
+	v, err := s.decide(ctx, key)
+	interval := evidence.CheckInterval(v.use.Age)
+	if s.cfg.Restless && v.region != "" {
+		v.region, interval = anyRegion(v.use), min(interval, restlessInterval)
+	}
+	switch {
+	case err != nil:
+		s.cfg.Log.Debug("cannot check where a room belongs", "app", key.id.App, "code", wire.Code(err))
+		mayStaySilent := v.use.Inbox || v.use.Age < time.Hour // other rooms get a check with their next event
+		s.schedule.finish(key, min(interval, outageRetryDelay), mayStaySilent && wire.AsError(err).Retryable)
+	case v.region == "":
+		s.schedule.finish(key, max(interval, outageRetryDelay), false)
+	case v.region == v.use.Current.Region:
+		s.schedule.finish(key, interval, false)
+	default:
+		if retryDelay := s.startMove(ctx, key, v); retryDelay > 0 {
+			s.schedule.finish(key, retryDelay, true)
+		}
+	}
+}
+
+// restlessInterval and anyRegion serve Config.Restless.
+const restlessInterval = 20 * time.Second
+
+func anyRegion(use geo.RoomUse) string {
+	all := append([]geo.Destination{use.Current}, use.Allowed...)
+	return all[rand.N(len(all))].Region
+}
+
+// decide applies the policy to a room.
+func (s *Service) decide(ctx context.Context, key groupRoom) (v verdict, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	c, id := s.cfg.Cluster, key.id
+	app, _ := c.State().App(id.App)
+	ofCluster := room.NodesOnly(id.Room) || slices.ContainsFunc(room.Parties(id.Room), room.OfMesh)
+	if ofCluster || !c.HasLocality(id.App) || s.cfg.Replicas.Host().Leader(key.group) != c.Node {
+		return v, nil
+	}
+	g, _ := c.Group(key.group)
+	if c.State().IsSite(g.Region) || len(c.AllowedGroups(id, app.AnyRegion)) == 0 {
+		return v, nil
+	}
+	if v.snapshot, err = s.readRoom(key); err != nil || v.users == nil {
+		return v, err
+	}
+	if home, err := s.cfg.HomeRegion(ctx, id); err != nil || home != "" {
+		return v, err
+	}
+	v.use.Current, v.use.Allowed = c.Destination(g), c.Destinations(id, g, app.AnyRegion)
+	if err := s.locateUsers(ctx, id.App, &v.snapshot); err != nil {
+		return v, err
+	}
+	v.region, v.why = geo.RegionFor(v.use, c.Distances(), c.Now())
+	return v, nil
+}
+
+// startMove starts a move, which ends the room's check, or returns when to try again.
+func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retryDelay time.Duration) {
+	to, err := s.cfg.Cluster.State().Home(key.id.App, key.id.Room, v.region)
+	if err != nil || !s.mayMove(key.id, to) {
+		return outageRetryDelay
+	}
+	if s.cfg.Streaming(key.id) || v.undelivered && s.schedule.deferred(key) < maxDeferral {
+		return busyRetryDelay
+	}
+	slots := s.smallMoves
+	if v.use.Bytes > smallRoomBytes {
+		slots = s.largeMoves
+	}
+	select {
+	case slots <- struct{}{}:
+	default:
+		return max(busyRetryDelay, min(evidence.CheckInterval(v.use.Age), outageRetryDelay))
+	}
+	s.moving.Go(func() {
+		defer func() { <-slots }()
+		err := s.cfg.Move(ctx, key.id, key.group, to)
+		if err == nil {
+			s.moves.Add(1)
+			s.schedule.finish(key, 0, false)
+		} else {
+			s.schedule.finish(key, outageRetryDelay, wire.AsError(err).Retryable)
+		}
+	})
+	return 0
+}
+
+// mayMove reports whether a move can finish now, and nothing asks for rooms to stay in place.
+func (s *Service) mayMove(id room.ID, to uint32) bool {
+	c := s.cfg.Cluster
+	state := c.State()
+	if state.Paused() || state.Restoring(id.App) || c.ShortOfSpace(to, budget.Low) {
+		return false
+	}
+	origin, _ := state.Locate(id.App, id.Room)
+	erasureLog := s.cfg.Router.LikelyGroup(room.ID{App: id.App, Room: room.ErasedRoom})
+	return !slices.ContainsFunc([]uint32{0, origin, to, erasureLog}, s.cfg.Router.GroupCutOff)
+}
+
+// Explain returns why a room of a group stays or moves, or "" if an operator's choice places it.
+func (s *Service) Explain(ctx context.Context, id room.ID, group uint32) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	defer cancel()
+	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ExplainLocality, peerop.RoomInGroupArgs{App: id.App, Room: id.Room, Group: group})
+}
+
+func (s *Service) explainHere(ctx context.Context, _ relay.Peer, a peerop.RoomInGroupArgs) (string, error) {
+	v, err := s.decide(ctx, groupRoom{a.Group, room.ID{App: a.App, Room: a.Room}})
+	if v.region != "" && v.region != v.use.Current.Region {
+		v.why += ", so it moves to " + v.region + " after a new event"
+	}
+	return v.why, err
+}

@@ -1,0 +1,155 @@
+package locality
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/room"
+)
+
+const (
+	// firstCheckDelay lets the events that set up a room arrive before it is checked.
+	firstCheckDelay = 100 * time.Millisecond
+	// maxScheduledRooms limits the rooms that a node has checked within the hour or waits to check, at
+	// about 400 bytes each. A further room is checked after a later event.
+	maxScheduledRooms = 256 << 10
+	// maxQueuedRooms limits the rooms whose check is due, and queueRetryDelay follows an overflow.
+	maxQueuedRooms, queueRetryDelay = 1024, 5 * time.Second
+)
+
+// groupRoom is a room in a group that this node leads.
+type groupRoom struct {
+	group uint32
+	id    room.ID
+}
+
+// schedule times the checks of rooms. A room without new events is not checked.
+type schedule struct {
+	due chan groupRoom
+
+	mu      sync.Mutex
+	rooms   map[groupRoom]*scheduled
+	stopped bool
+}
+
+// scheduled is the state of one room.
+type scheduled struct {
+	phase phase
+	timer *time.Timer // set while waiting
+	next  time.Time   // the earliest time of the next check
+	// deferredSince is when a move was first put off for the room's undelivered events.
+	deferredSince time.Time
+}
+
+type phase uint8
+
+const (
+	idle       phase = iota
+	waiting          // a check is planned
+	running          // a check is queued or runs, with its move
+	rerunLater       // likewise, and an event has come since
+	rerunSoon        // likewise, and that event was urgent
+)
+
+func newSchedule() *schedule {
+	return &schedule{due: make(chan groupRoom, maxQueuedRooms), rooms: map[groupRoom]*scheduled{}}
+}
+
+// note plans a check after an event. An urgent one does not wait for the room's interval.
+func (s *schedule) note(key groupRoom, urgent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rooms[key]
+	if r == nil {
+		if len(s.rooms) >= maxScheduledRooms {
+			return
+		}
+		r = new(scheduled)
+		s.rooms[key] = r
+	}
+	switch {
+	case r.phase >= running && urgent:
+		r.phase = rerunSoon
+	case r.phase >= running:
+		r.phase = max(r.phase, rerunLater)
+	case urgent:
+		s.planLocked(key, r, firstCheckDelay)
+	case r.phase == idle:
+		s.planLocked(key, r, max(time.Until(r.next), firstCheckDelay))
+	}
+}
+
+func (s *schedule) planLocked(key groupRoom, r *scheduled, delay time.Duration) {
+	if r.timer != nil {
+		r.timer.Stop()
+	}
+	if s.stopped {
+		return
+	}
+	r.phase, r.timer = waiting, time.AfterFunc(delay, func() { s.queue(key, r) })
+}
+
+func (s *schedule) queue(key groupRoom, r *scheduled) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.phase != waiting { // a replaced timer had already fired
+		return
+	}
+	select {
+	case s.due <- key:
+		r.phase = running
+	default:
+		s.planLocked(key, r, queueRetryDelay)
+	}
+}
+
+// finish ends a check. The next one follows after the interval if there is an event, or if retry is set.
+func (s *schedule) finish(key groupRoom, interval time.Duration, retry bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rooms[key]
+	r.next = time.Now().Add(interval)
+	if !retry {
+		r.deferredSince = time.Time{}
+	}
+	switch {
+	case r.phase == rerunSoon:
+		s.planLocked(key, r, firstCheckDelay)
+	case r.phase == rerunLater || retry:
+		s.planLocked(key, r, interval)
+	default:
+		r.phase, r.timer = idle, nil
+	}
+}
+
+// deferred notes that a room's move is put off, and returns for how long it has been.
+func (s *schedule) deferred(key groupRoom) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rooms[key]
+	if r.deferredSince.IsZero() {
+		r.deferredSince = time.Now()
+	}
+	return time.Since(r.deferredSince)
+}
+
+// forgetIdle drops the rooms whose next event may cause a check at once.
+func (s *schedule) forgetIdle() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(s.rooms, func(_ groupRoom, r *scheduled) bool { return r.phase == idle && now.After(r.next) })
+}
+
+// stop cancels the planned checks.
+func (s *schedule) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped = true
+	for _, r := range s.rooms {
+		if r.timer != nil {
+			r.timer.Stop()
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package recovery
+
+import (
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+)
+
+// A backup records the regions to which the rooms of an app with locality have moved, and a restore
+// imports them there.
+
+// movedTo returns the region that a backup records for a room of a group, or "".
+func (s *Service) movedTo(info room.Info, group uint32) string {
+	state := s.cfg.Cluster.State()
+	if app, _ := state.App(info.ID.App); !app.Locality || info.State.Stay == 0 {
+		return ""
+	}
+	g, _ := state.Group(group)
+	return g.Region
+}
+
+// pinsOf returns the regions of an app's pinned rooms.
+func pinsOf(state *directory.State, app directory.App) map[string]string {
+	if !app.Locality {
+		return nil
+	}
+	regions := map[string]string{}
+	for _, pin := range state.Pins(app.Name) {
+		g, _ := state.Group(pin.Group)
+		regions[pin.Room] = g.Region
+	}
+	return regions
+}
+
+// importTarget returns the group into which to import a room that the backup has in a region, and
+// whether the import must run. A redirect to that group may come from an earlier part of the room.
+func (s *Service) importTarget(id room.ID, found router.Location, region string) (group uint32, absent bool) {
+	c := s.cfg.Cluster
+	if region == "" || !c.HasLocality(id.App) {
+		return found.Group, !found.Exists
+	}
+	app, _ := c.State().App(id.App)
+	current, _ := c.Group(found.Group)
+	if found.Exists {
+		return found.Group, found.Unconfirmed && current.Region == region
+	}
+	for _, to := range c.Destinations(id, current, app.AnyRegion) {
+		if g, err := c.State().Home(id.App, id.Room, region); err == nil && to.Region == region {
+			return g, true
+		}
+	}
+	return found.Group, true
+}
+
+func isRegionRecord(e room.Event) bool {
+	return e.Kind == room.Record && e.Detail != nil && e.Detail.Key == room.RecordRegion
+}
