@@ -62,7 +62,7 @@ type RoomUse struct {
 func RegionFor(u RoomUse, d Distances, now time.Time) (region, why string) {
 	weights := u.weightsByRegion(now)
 	if len(weights) == 0 {
-		return u.Current.Region, "none of its users has connected yet"
+		return u.Current.Region, "none of them has connected since locality was enabled"
 	}
 	current := meanWait(weights, u.Current, d)
 	best, least := u.Current, current
@@ -72,10 +72,10 @@ func RegionFor(u RoomUse, d Distances, now time.Time) (region, why string) {
 		}
 	}
 	if best == u.Current {
-		return best.Region, "no allowed region is nearer to its users"
+		return best.Region, "no allowed region is nearer to them"
 	}
 	gain, avoidable := current-least, current-best.Commit/2
-	why = fmt.Sprintf("its users would wait %s in %s, and wait %s in %s", ms(least), best.Region, ms(current), u.Current.Region)
+	why = fmt.Sprintf("they wait %s for %s and would wait %s for %s", ms(current), u.Current.Region, ms(least), best.Region)
 	switch {
 	case float64(gain) < u.minGain()*float64(avoidable):
 		return u.Current.Region, why + ", which does not justify a move"

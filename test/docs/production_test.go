@@ -3,6 +3,7 @@
 package docs_test
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"path/filepath"

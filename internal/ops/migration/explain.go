@@ -14,6 +14,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+const createdEarlier = "it was created there under earlier rules or groups"
+
 func (s *Service) explainRoom(ctx context.Context, _ relay.Peer, a admin.RoomHomeArgs) (admin.RoomPlan, error) {
 	id := room.ID{App: a.App, Room: a.Room}
 	g, head, err := s.findRoom(ctx, id)
@@ -24,9 +26,13 @@ func (s *Service) explainRoom(ctx context.Context, _ relay.Peer, a admin.RoomHom
 	plan := admin.RoomPlan{App: id.App, Room: id.Room, Seq: head.HeadSeq, Epoch: head.Epoch, Reason: placementReason(dir, id, g)}
 	if s.cfg.Cluster.HasLocality(id.App) {
 		if isPinned(dir, id) {
-			plan.Reason += ", and is pinned: run edge-node rooms unpin to let it follow its users"
+			plan.Reason += ", and is pinned: to let it follow its users, run edge-node rooms unpin " + id.Room
 		} else if why, err := s.cfg.ExplainLocality(ctx, id, g.ID); err == nil && why != "" { // the group may lack a leader
 			plan.Reason = "it follows its users: " + why
+		}
+	} else if plan.Reason == createdEarlier {
+		if loc, _ := s.cfg.Router.Probe(ctx, g.ID, id, false); loc.Stay > 0 {
+			plan.Reason = "it moved there earlier, and does not follow its users now"
 		}
 	}
 	plan.Reason += policyMismatch(dir, id, g)
@@ -69,7 +75,7 @@ func placementReason(dir *directory.State, id room.ID, g directory.Group) string
 		if dir.HomesInInboxes(id.App) && dir.MayFollowHome(id.App, id.Room) {
 			return "it followed the home of its users, or was created there under earlier rules or groups"
 		}
-		return "it was created there under earlier rules or groups"
+		return createdEarlier
 	}
 	switch by, pattern := dir.Why(id.App, id.Room); by {
 	case directory.ByUserHome:

@@ -36,6 +36,10 @@ func (a *app) appsLocalityCommand() *cobra.Command {
 			switch {
 			case enable && disable:
 				return cli.Usagef("--enable and --disable cannot be combined")
+			case disable && cmd.Flags().Changed("any-region"):
+				return cli.Usagef("--any-region and --disable cannot be combined")
+			case !enable && !anyRegion && cmd.Flags().Changed("any-region"):
+				return cli.Usagef("--any-region=false needs --enable")
 			case enable && cmd.Flags().Changed("any-region"):
 				settings = []string{"locality=yes", "any_region=" + yesNo(anyRegion)}
 			case enable || disable:
@@ -67,9 +71,12 @@ func (a *app) locality(ctx context.Context, args admin.PreviewLocalityArgs, sett
 	if err := a.showPlannedMoves(p); err != nil {
 		return err
 	}
-	state := "Locality is on, within the regions %s.\n"
-	if !p.Enabled {
-		state = "Locality is off. With --enable, rooms move within the regions %s.\n"
+	state := "Locality is on. Rooms can move to these regions: %s.\n"
+	switch {
+	case !p.Enabled:
+		state = "Locality is off. With --enable, rooms can move to these regions: %s.\n"
+	case args.AnyRegion && len(settings) == 0:
+		state = "This is only a preview. With --enable, rooms can move to these regions: %s.\n"
 	}
 	_, err = fmt.Fprintf(a.Stdout, state, cli.Printable(strings.Join(p.Regions, ", ")))
 	return err
@@ -80,11 +87,11 @@ func (a *app) showPlannedMoves(p admin.LocalityPreview) error {
 		_, err := fmt.Fprintln(a.Stdout, "The nodes have counted no sends of this app yet.")
 		return err
 	}
-	fmt.Fprintf(a.Stdout, "Of %d recent sends, %d%% stayed in their region.\n", p.Sends, 100*p.Local/p.Sends)
+	fmt.Fprintf(a.Stdout, "With the rooms where they are now, %d%% of %d recent sends stay in their region.\n", 100*p.Local/p.Sends, p.Sends)
 	if len(p.Moves) == 0 {
 		return nil
 	}
-	fmt.Fprintf(a.Stdout, "After these moves, %d%% would, and a send would take %.0f ms less on average:\n\n", 100*p.LocalAfter/p.Sends, p.SavedMs)
+	fmt.Fprintf(a.Stdout, "With locality's moves, %d%% would, and a send would take %.0f ms less on average:\n\n", 100*p.LocalAfter/p.Sends, p.SavedMs)
 	rows, err := json.Marshal(p.Moves)
 	if err != nil {
 		return err

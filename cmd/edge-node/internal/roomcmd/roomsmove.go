@@ -67,7 +67,11 @@ func (a *app) showUnpinned(answer []byte, _ string) error {
 	if err != nil {
 		return err
 	}
-	return a.showMove(answer, is)
+	if a.JSON {
+		return a.showMove(answer, is)
+	}
+	_, err = fmt.Fprintf(a.Stdout, "%s is not pinned now. It stays in region %s until locality moves it.\n", cli.Printable(is.Room), cli.Printable(is.Region))
+	return err
 }
 
 // moveRoom requests a move and prints its progress until it completes.
