@@ -106,7 +106,7 @@ func (a *app) showConfig(l *loaded) error {
 		v := shownSetting{l.values.Get(s.Key), l.from[s.Key]}
 		switch s.Key {
 		case "apps":
-			v.Value = withoutSecrets(l.Config.Apps)
+			v.Value = withoutSecrets(l.Config.Apps, l.Config.Regions)
 		case "proxy", "hook_proxy":
 			if u, err := url.Parse(l.values.String(s.Key)); err == nil {
 				v.Value = u.Redacted()
@@ -135,13 +135,16 @@ func (a *app) showConfig(l *loaded) error {
 	return w.Flush()
 }
 
-// withoutSecrets returns the apps without their secrets.
-func withoutSecrets(apps []starling.App) []map[string]any {
+// withoutSecrets returns the apps without their secrets. An app without homes has the regions as its homes.
+func withoutSecrets(apps []starling.App, regions []string) []map[string]any {
 	all := []map[string]any{}
 	for _, app := range apps {
 		keys := []string{}
 		for _, k := range app.Keys {
 			keys = append(keys, k.ID)
+		}
+		if len(app.Homes) == 0 {
+			app.Homes = regions
 		}
 		all = append(all, map[string]any{"name": app.Name, "open": app.Open, "homes": app.Homes, "keys": keys})
 	}
