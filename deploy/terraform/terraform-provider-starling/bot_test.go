@@ -66,7 +66,7 @@ func TestBot(t *testing.T) {
 	}
 	complete := lists(`"system":"Be brief.","has_key":true`, `"has_secret":true,"read_only":true`, `"poet":{"system":"Rhyme.","temperature":0}`, `"max_hops":1`,
 		`"allow":["find"]`, `"auto_context":true,"request":{"fields":{"top_k":5},"headers":{"Api-Key":""}}`,
-		`"stream_unchecked":true,"quota":{"tokens":9000}`)
+		`"stream_unchecked":true,"locality":true,"any_region":true,"quota":{"tokens":9000}`)
 	terraformed(t, m.context, resource.TestCase{
 		CheckDestroy: lists("[]\n"),
 		Steps: []resource.TestStep{
