@@ -85,7 +85,7 @@ var allowedRemains = map[string]struct{ markers, places string }{
 	"Link previews": {}, // in no store; see TestLinkPreviewEndsWithMessage
 	// These hold no text, or are outside a healthy cluster at the current feature level.
 	"Search filters": {}, "Moderation records": {}, "Rooms under hold": {}, "Offline nodes": {}, "Pending sends": {},
-	"Data of earlier releases": {}, "Backups and exports": {}, "Clients and other systems": {}, "Readers at a site": {},
+	"Data of earlier releases": {}, "Backups and exports": {}, "Clients and other systems": {}, "Readers at a site": {}, "Redirects": {},
 }
 
 // remainsRow is a row of the erasure guide's table.
@@ -124,6 +124,7 @@ type remainsChecker struct {
 	t           *testing.T
 	rows        map[string]remainsRow
 	way, scopes string
+	before      simcluster.Sightings // the markers that existed
 
 	elapsed time.Duration            // since the deletion
 	next    time.Duration            // the earliest end of a lifetime among the remains
@@ -162,6 +163,9 @@ func (c *remainsChecker) check(found simcluster.Sightings) {
 		if scope, _, _ := strings.Cut(marker, "."); !strings.Contains(c.scopes, scope) {
 			continue
 		}
+		if c.before[marker] == nil && slices.Equal(places, []string{"disk"}) {
+			continue // in a compressed block, a back-reference within a marker can read as other letters
+		}
 		stored := slices.ContainsFunc(places, func(p string) bool { return strings.HasPrefix(p, "store ") || p == "folder" })
 		if c.stored[marker] && !stored {
 			c.removed[marker] = c.elapsed
@@ -191,7 +195,7 @@ func TestMarkersAreGoneAfterDeletion(t *testing.T) {
 
 				way.run(w)
 				time.Sleep(20 * time.Second) // one retention scan
-				c := &remainsChecker{t: t, rows: rows, way: way.name, scopes: way.scopes, removed: map[string]time.Duration{}, stored: map[string]bool{}}
+				c := &remainsChecker{t: t, rows: rows, way: way.name, scopes: way.scopes, before: before, removed: map[string]time.Duration{}, stored: map[string]bool{}}
 				after, _ := search(w)
 				simcluster.CloseAll(w.Clients...)
 				for c.check(after); c.next != unlimitedLife && !t.Failed(); c.check(after) {

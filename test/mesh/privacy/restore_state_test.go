@@ -69,8 +69,8 @@ func TestRestoreBringsBackAllState(t *testing.T) {
 			t.Errorf("the restore reports %q; the backup lacks %q", got, m.Lacks)
 		}
 		time.Sleep(15 * time.Second)
-		w.ExpectKeys(true, old, w.Key)
 		got := appState(w)
+		w.ExpectKeys(true, old, w.Key) // its user gets an inbox, and would be listed
 		for key, value := range want {
 			if strings.HasPrefix(value, simcluster.FailedRead) || got[key] != value {
 				t.Errorf("%s\nbefore: %s\nafter:  %s", key, value, got[key])
