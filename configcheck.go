@@ -106,6 +106,15 @@ func (c Config) checkDirectory() error {
 	return nil
 }
 
+// directoryVoters are the nodes of group 0: like those of a group whose home
+// is the first region, so that every node computes the same ones.
+func (c Config) directoryVoters() []string {
+	if len(c.Directory) > 0 {
+		return c.Directory
+	}
+	return geo.Voters(c.regions()[0], geo.Survive(c.Survive), c.sites(), geo.Pops(), "directory")
+}
+
 // maxGroupsPerRegion bounds what a new mesh starts with.
 const maxGroupsPerRegion = 256
 
