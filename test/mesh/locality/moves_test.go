@@ -245,9 +245,9 @@ func TestFilesFollowTheirRoom(t *testing.T) {
 	})
 }
 
-// São Paulo's node has never heard of the room, and the room's name leads to Frankfurt.
+// São Paulo has no replica of the groups involved, so it first asks Frankfurt, which keeps the name.
 func TestOperationsFindAMovedRoom(t *testing.T) {
-	inWorld(t, []string{"fra", "sin", "gru"}, nil, func(t *testing.T, w *world) {
+	inWorld(t, []string{"fra", "lhr", "sin", "nrt", "gru", "iad"}, nil, func(t *testing.T, w *world) {
 		name := w.named("team", "fra", itself)
 		w.chat(w.connect("ann", "sin-1"), name)
 		w.awaitIn("sin", name)
@@ -255,7 +255,9 @@ func TestOperationsFindAMovedRoom(t *testing.T) {
 		w.Start("gru-1")
 		time.Sleep(15 * time.Second)
 		w.ActAs = "*"
-		shown, err := admin.ShowRoom.Call(t.Context(), w.connect("server", "gru-1"), admin.ShowRoomArgs{Room: name})
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		shown, err := admin.ShowRoom.Call(ctx, w.connect("server", "gru-1"), admin.ShowRoomArgs{Room: name})
 		if err != nil || shown.Seq == 0 {
 			t.Errorf("the room is shown as %+v, %v", shown, err)
 		}
