@@ -35,7 +35,8 @@ func (e *eraser) findMoving(app string) error {
 			continue
 		}
 		found, err := e.hasContent(t.ID)
-		if err == nil && !found && t.To != 0 && e.cfg.Cluster.HasLocality(app) {
+		leavesWithLocality := t.To != 0 && e.cfg.Cluster.HasLocality(app)
+		if err == nil && !found && leavesWithLocality {
 			found, err = e.hasMember(t.ID)
 		}
 		if err != nil {

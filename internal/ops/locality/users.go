@@ -54,7 +54,8 @@ func newConnectedUsers() *connectedUsers {
 // and neither does a session that has resumed from another region.
 func (s *Service) Connected(c edge.Client) (end func()) {
 	actsForOthers := c.ActAs || c.Operator
-	if actsForOthers || c.Guest || c.Failover != nil || s.cfg.Cluster.AtSite() {
+	showsUsersRegion := !actsForOthers && !c.Guest && c.Failover == nil
+	if !showsUsersRegion || s.cfg.Cluster.AtSite() {
 		return func() {}
 	}
 	user := appUser{c.App, c.User}

@@ -43,7 +43,8 @@ func (s *Service) rebalanceRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	page.AfterApp, page.AfterRoom = a.AfterApp, a.AfterRoom
 	var moves []*move
 	for i, r := range rooms {
-		if to, ok := s.rebalanceTarget(dir, r.ID, a.Group); ok && !r.State.Deleted && r.ID.App != directory.SystemApp && !room.NodesOnly(r.ID.Room) {
+		movable := !r.State.Deleted && r.ID.App != directory.SystemApp && !room.NodesOnly(r.ID.Room)
+		if to, ok := s.rebalanceTarget(dir, r.ID, a.Group); ok && movable {
 			mv := s.migrator.start(r.ID, a.Group, to)
 			if mv == nil {
 				return page, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")

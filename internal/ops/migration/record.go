@@ -71,7 +71,9 @@ func (m *migrator) updateRedirect(ctx context.Context, mv *move, at router.Locat
 // follows its users' homes is found through them and through redirects.
 func (m *migrator) recordInDirectory(ctx context.Context, id room.ID, group uint32) error {
 	dir := m.cfg.Cluster.State()
-	if places, err := dir.Places(id.App, id.Room); err == nil && len(places) == 1 && places[0] == group || dir.MayFollowHome(id.App, id.Room) {
+	places, err := dir.Places(id.App, id.Room)
+	recorded := err == nil && len(places) == 1 && places[0] == group
+	if recorded || dir.MayFollowHome(id.App, id.Room) {
 		return nil
 	}
 	return pin(ctx, m.cfg, id, group)

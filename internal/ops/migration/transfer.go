@@ -137,7 +137,7 @@ func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err
 	if err != nil {
 		return nil, departed, err
 	}
-	if !exists && !departed && !moved && !mv.departed {
+	if hasLeft := departed || moved || mv.departed; !exists && !hasLeft {
 		return nil, false, errRemoved
 	}
 	if !exists && !departed { // the source discards a room only after its arrival
