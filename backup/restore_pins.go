@@ -16,7 +16,8 @@ import (
 func (r *restoration) restorePins(ctx context.Context, result *admin.RestoredApp) error {
 	app := r.apps[result.App]
 	isNew := result.Action == admin.AppCreated || result.Action == admin.AppAdopted
-	if app == nil || r.caller == nil || r.DryRun || !isNew {
+	canMove := r.caller != nil && !r.DryRun
+	if app == nil || !isNew || !canMove {
 		return nil
 	}
 	leftOut := 0

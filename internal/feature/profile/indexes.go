@@ -151,12 +151,13 @@ func (xs *indexes) load(l *liveIndex, x *index, users func(consensus.Reader) []s
 	readErr := xs.read(l.group, func(r consensus.Reader) {
 		for _, user := range users(r) {
 			inbox := inboxOf(l.app, user)
-			name, nameErr := xs.name(r, inbox)
-			if err = cmp.Or(err, nameErr); name != "" || hasRoom(r, inbox) {
-				x.put(user, name)
-			} else {
+			if _, exists := room.Load(r, inbox); !exists {
 				x.remove(user)
+				continue
 			}
+			name, nameErr := xs.name(r, inbox)
+			err = cmp.Or(err, nameErr)
+			x.put(user, name)
 		}
 	})
 	xs.mu.Lock()

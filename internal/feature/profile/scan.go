@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
@@ -35,7 +36,7 @@ func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsers
 		if !wanted(stored.name()) {
 			return admin.Profile{}, false, err
 		}
-		if !room.InboxInUse(r, replica.DecodeEvent, inboxOf(a.App, user)) {
+		if inbox := inboxOf(a.App, user); !room.InboxInUse(r, replica.DecodeEvent, inbox) || isBeingDiscarded(r, inbox) {
 			return admin.Profile{}, false, err
 		}
 		return s.viewAt(r, a.App, user, &stored, restricted), true, err
@@ -89,13 +90,24 @@ func (x *scanner) narrow(from *index) {
 	}
 }
 
+// withDeparted returns the candidates with the users whose inbox has just left, and so the index.
+func (x *scanner) withDeparted(r consensus.Reader) []string {
+	users := x.candidates
+	for _, t := range replica.Departed(r, x.app) {
+		if user, isInbox := strings.CutPrefix(t.ID.Room, inboxPrefix); isInbox && user > x.scan.After {
+			users = append(users, user)
+		}
+	}
+	slices.Sort(users)
+	return slices.Compact(users)
+}
+
 // next returns the next users to examine.
 func (x *scanner) next(r consensus.Reader) (users []string) {
 	scan := &x.scan
 	switch batch := max(min(scan.Budget, replica.ScanPage), 1); {
 	case x.indexed:
-		users, x.candidates = x.candidates, nil
-		return users
+		return x.withDeparted(r)
 	case scan.ByPrefix:
 		return usersAfter(r, x.app, scan.Query, scan.After, min(batch, scan.Limit+1))
 	default:
@@ -117,7 +129,7 @@ func (x *scanner) step(r consensus.Reader) (more bool) {
 			x.found.Users = append(x.found.Users, p)
 		}
 	}
-	return len(users) > 0
+	return len(users) > 0 && !x.indexed
 }
 
 // usersAfter returns about limit users with an inbox, whose IDs have a prefix and sort after the given one.
@@ -127,7 +139,7 @@ func usersAfter(r consensus.Reader, app, prefix, after string, limit int) (users
 			users = append(users, prefix)
 		}
 	}
-	for _, inbox := range room.List(r, app, room.InboxID(after), limit) {
+	for _, inbox := range replica.ListWithDeparted(r, app, room.InboxID(after), limit) {
 		if user, ok := strings.CutPrefix(inbox.ID.Room, inboxPrefix); ok && strings.HasPrefix(user, prefix) {
 			users = append(users, user)
 		}
@@ -135,9 +147,22 @@ func usersAfter(r consensus.Reader, app, prefix, after string, limit int) (users
 	return users
 }
 
+// hasRoom reports whether a replica has a room, or its old copy; see [replica.Departed].
 func hasRoom(r consensus.Reader, id room.ID) bool {
-	_, exists := room.Load(r, id)
-	return exists
+	if _, exists := room.Load(r, id); exists {
+		return true
+	}
+	_, departed := room.Left(r, id)
+	return departed
+}
+
+// isBeingDiscarded reports whether the old copy of a moved inbox has already lost its profile.
+func isBeingDiscarded(r consensus.Reader, inbox room.ID) bool {
+	if _, exists := room.Load(r, inbox); exists {
+		return false
+	}
+	_, hasEvent := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordProfile, profileRecord)
+	return !hasEvent && room.RecordsVersion(r, inbox, room.RecordProfile) > 0
 }
 
 // examine returns a user's profile if the user belongs in the result.

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -59,13 +60,12 @@ func (s *Service) findLocal(_ context.Context, _ relay.Peer, a peerop.FindRoomsA
 	groups, words := s.cfg.Replicas.Host().Status(), strings.Fields(textindex.Normalize(a.Query))
 	pages := make([]admin.FoundRooms, len(groups))
 	for i, status := range groups {
-		group, _ := s.cfg.Cluster.State().Group(status.ID)
 		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) { // another replica may answer
 			limit := 1 + maxSearchedRooms/len(groups)
-			rooms := room.List(r, a.App, a.After, limit)
+			rooms := replica.ListWithDeparted(r, a.App, a.After, limit)
 			for _, info := range rooms {
 				if s.titleHas(r, info, words) {
-					pages[i].Rooms = append(pages[i].Rooms, admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: status.ID, Region: group.Region})
+					pages[i].Rooms = append(pages[i].Rooms, s.listEntry(r, status.ID, info))
 				}
 			}
 			if len(rooms) == limit {

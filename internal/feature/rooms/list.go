@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -37,17 +38,34 @@ func mergeRooms(all []admin.RoomInfo, after string) []admin.RoomInfo {
 func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs) ([]admin.RoomInfo, error) {
 	infos := []admin.RoomInfo{}
 	for _, status := range s.cfg.Replicas.Host().Status() {
-		group, _ := s.cfg.Cluster.State().Group(status.ID)
 		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) {
-			for _, info := range listPage(r, a) {
+			for _, info := range append(listPage(r, a), listDeparted(r, a)...) {
 				if info.ID != cluster.DirectoryRoom && info.ID.Room != moderation.AuditRoom && !room.NodesOnly(info.ID.Room) {
-					infos = append(infos, admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: status.ID, Region: group.Region})
+					infos = append(infos, s.listEntry(r, status.ID, info))
 				}
 			}
 		})
 	}
-	slices.SortFunc(infos, func(x, y admin.RoomInfo) int { return cmp.Compare(x.Room, y.Room) })
-	return infos[:min(len(infos), maxRooms)], nil
+	return mergeRooms(infos, a.After), nil
+}
+
+// listEntry returns the entry for a room that a group holds, or has held a moment ago.
+func (s *Service) listEntry(r consensus.Reader, group uint32, info room.Info) admin.RoomInfo {
+	group = replica.GroupOfListed(r, group, info.ID)
+	g, _ := s.cfg.Cluster.State().Group(group)
+	return admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: group, Region: g.Region}
+}
+
+// listDeparted returns the reader's rooms that have just left a replica's group.
+func listDeparted(r consensus.Reader, a peerop.RoomsArgs) (rooms []room.Info) {
+	for _, t := range replica.Departed(r, a.App) {
+		_, isCompanion := room.CompanionOf(t.ID.Room)
+		readable := a.Reader == "" || !t.State.Guarded() || t.State.StandingOf(r, t.ID, a.Reader).Role >= t.State.Needs(room.Reading)
+		if readable && !isCompanion {
+			rooms = append(rooms, t.Info)
+		}
+	}
+	return rooms
 }
 
 // listPage returns the next rooms of a replica without the companions, which sort next to each other.

@@ -116,13 +116,12 @@ func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retr
 	if s.cfg.Streaming(key.id) || v.undelivered && s.schedule.deferred(key) < maxDeferral {
 		return busyRetryDelay
 	}
-	slots := s.smallMoves
+	// Small moves end soon. Waiting for one holds up the checks, which would only be repeated.
+	slots, slotWait := s.smallMoves, busyRetryDelay
 	if v.use.Bytes > smallRoomBytes {
-		slots = s.largeMoves
+		slots, slotWait = s.largeMoves, time.Millisecond
 	}
-	select {
-	case slots <- struct{}{}:
-	default:
+	if !acquire(ctx, slots, slotWait) {
 		return max(busyRetryDelay, min(evidence.CheckInterval(v.use.Age), outageRetryDelay))
 	}
 	s.moving.Go(func() {
@@ -136,6 +135,17 @@ func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retr
 		}
 	})
 	return 0
+}
+
+// acquire takes a slot, unless none becomes free in time.
+func acquire(ctx context.Context, slots chan<- struct{}, timeout time.Duration) bool {
+	select {
+	case slots <- struct{}{}:
+		return true
+	case <-time.After(timeout):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // mayMove reports whether a move can finish now, and nothing asks for rooms to stay in place.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -176,6 +178,7 @@ func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 		if err := m.cfg.CarryErasures(ctx, mv.id, mv.from, mv.to); err != nil {
 			return err // resume retries
 		}
+		backoff.Sleep(ctx, replica.DepartureGrace)
 	}
 	return m.discard(ctx, mv, mv.from)
 }

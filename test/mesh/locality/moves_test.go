@@ -96,6 +96,7 @@ func TestManyRoomsMove(t *testing.T) {
 		ann := w.connect("ann", "sin-1")
 		w.awaitIn("sin", client.InboxRoom("ann"))
 		simcluster.SayMany(t, ann, count, func(i int) client.Message { return client.Message{Room: fmt.Sprint("room-", i), Content: "hello"} })
+		time.Sleep(time.Duration(count) * 10 * time.Millisecond)
 		for i := range count {
 			w.awaitIn("sin", fmt.Sprint("room-", i))
 		}

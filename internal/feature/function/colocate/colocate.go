@@ -39,7 +39,10 @@ func (p Placer) Place(ctx context.Context, group uint32, id room.ID, follow bool
 	}
 	places, err := dir.Places(companion.App, companion.Room)
 	mayBeElsewhere := slices.ContainsFunc(places, elsewhere) || follow && p.Cluster.HasLocality(id.App)
-	if err != nil || !mayBeElsewhere || elsewhere(places[0]) && !follow {
+	if err != nil || !mayBeElsewhere {
+		return nil
+	}
+	if elsewhere(places[0]) && !follow {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)

@@ -19,7 +19,7 @@ const (
 	// listPage is how many rooms one step lists.
 	listPage = 100
 	// maxTransits limits the rooms that have left a group among which a request looks for its own.
-	maxTransits = 100
+	maxTransits = 2000
 )
 
 // Searchable reports whether a request covers a room, judging by its name. The room itself decides who may read it.
