@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
@@ -275,6 +276,9 @@ func (a *assembly) buildPush() {
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 		SignedIn: func(app, user, id string) (bool, error) { return a.signIns.MayNotify(app, user, id) },
+		Whereabouts: func(ctx context.Context, app, user string) geo.Whereabouts {
+			return a.locality.Whereabouts(ctx, app, user)
+		},
 	})
 	add(a, a.push)
 }

@@ -2,8 +2,10 @@ package mesh_test
 
 import (
 	"slices"
+	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
@@ -31,37 +33,50 @@ func (l *life) setLocality(n *simcluster.NodeSetup) {
 	}
 }
 
-// checkPlaces fails if a group outside the second app's homes has any part of its rooms. It also counts
-// the moves of those rooms that it sees.
+// putLocalityRule keeps the first app's inboxes in the second app's homes. No action moves them by hand.
+func (l *life) putLocalityRule() {
+	if l.plan.locality == "" {
+		return
+	}
+	rule := directory.Rule{Pattern: client.InboxRoom("*"), Homes: l.plan.limitedHomes()}
+	l.MustChange(directory.Change{PutRule: directory.AppRule{App: l.Key.App, Rule: rule}})
+	time.Sleep(time.Second) // until all nodes have it
+}
+
+// checkPlaces fails if a group has any part of a room that its app's homes or its rule forbid there.
 func (l *life) checkPlaces() {
 	if l.plan.locality == "" {
 		return
 	}
-	rooms := slices.Concat(l.Rooms, l.plan.groups)
-	for _, p := range l.people {
-		rooms = append(rooms, client.InboxRoom(p.name))
+	for _, room := range slices.Concat(l.Rooms, l.plan.groups) {
+		l.checkPlace(simcluster.Place{App: l.Other.App, Room: room})
 	}
-	for _, room := range rooms {
-		var holders []uint32
-		for _, r := range l.Nodes {
-			select {
-			case <-r.Node.Parts.Ready:
-			default:
-				continue
-			}
-			held, partly := r.Node.LivesIn(l.Other.App, room)
-			holders = append(holders, held...)
-			for _, id := range slices.Concat(held, partly) {
-				if g, ok := r.Node.Directory().Group(id); ok && !slices.Contains(l.plan.limitedHomes(), g.Region) {
-					l.T.Fatalf("seed %d: %s of app %s is in %s, which is none of the app's homes", l.Seed, room, l.Other.App, g.Region)
-				}
+	for _, p := range l.people {
+		l.checkPlace(simcluster.Place{App: p.key.App, Room: client.InboxRoom(p.name)})
+	}
+}
+
+// checkPlace checks a room that must stay in the limited homes, and counts the moves that it sees.
+func (l *life) checkPlace(p simcluster.Place) {
+	var holders []uint32
+	for _, r := range l.Nodes {
+		select {
+		case <-r.Node.Parts.Ready:
+		default:
+			continue
+		}
+		held, partly := r.Node.LivesIn(p.App, p.Room)
+		holders = append(holders, held...)
+		for _, id := range slices.Concat(held, partly) {
+			if g, ok := r.Node.Directory().Group(id); ok && !slices.Contains(l.plan.limitedHomes(), g.Region) {
+				l.T.Fatalf("seed %d: %s of app %s is in the forbidden region %s", l.Seed, p.Room, p.App, g.Region)
 			}
 		}
-		if last := l.lastGroups[room]; len(holders) > 0 && !slices.Contains(holders, last) {
-			l.lastGroups[room] = holders[0]
-			if last != 0 {
-				l.did["automatic moves"]++
-			}
+	}
+	if last := l.lastGroups[p.Room]; len(holders) > 0 && !slices.Contains(holders, last) {
+		l.lastGroups[p.Room] = holders[0]
+		if last != 0 {
+			l.did["automatic moves"]++
 		}
 	}
 }

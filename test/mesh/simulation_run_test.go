@@ -151,6 +151,7 @@ func (l *life) newPerson(i int) *person {
 // run runs the plan, waits for open operations and reads the final state.
 func (l *life) run() {
 	time.Sleep(earliest) // nodes accept clients, so each user is on the intended node
+	l.putLocalityRule()
 	for _, p := range l.people {
 		p.wake()
 	}

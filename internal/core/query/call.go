@@ -57,6 +57,11 @@ func Gather[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], arg
 
 // GatherChecked is like [Gather], and also returns the nodes that it asked and left out.
 func GatherChecked[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], args A) (all []T, failed []string) {
+	return GatherAmong(ctx, r, op, args, func(mesh.Member) bool { return true })
+}
+
+// GatherAmong is like [GatherChecked], but asks only this node and the selected ones.
+func GatherAmong[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], args A, selected func(mesh.Member) bool) (all []T, failed []string) {
 	self := r.cfg.Cluster.Node
 	all, err := Call(ctx, r, self, op, args)
 	if err != nil {
@@ -65,7 +70,7 @@ func GatherChecked[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, m := range r.cfg.Cluster.View().Members {
-		if m.ID == self || !m.Linked {
+		if m.ID == self || !m.Linked || !selected(m) {
 			continue
 		}
 		calls.Go(func() {

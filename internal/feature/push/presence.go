@@ -6,18 +6,38 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/mesh"
 )
 
-// presence asks all nodes whether users have a session. One request per app is under way at a
+// scope selects the nodes that are asked about an app's users: those of two regions, or all if home is "".
+type scope struct{ app, home, away string }
+
+// scopeOf limits the question to the regions where a user connects, if the app has locality. A session
+// that this overlooks costs only the delay of a notification.
+func (s *Service) scopeOf(ctx context.Context, app, user string) scope {
+	w := s.cfg.Whereabouts(ctx, app, user)
+	return scope{app, w.Home, w.Away}
+}
+
+func (s *Service) connectedUsers(in scope, users []string) []string {
+	selected := func(m mesh.Member) bool { return in.home == "" || m.Region == in.home || m.Region == in.away }
+	args := peerop.ConnectedUsersArgs{App: in.app, Users: users}
+	connected, _ := query.GatherAmong(s.cfg.Tasks.Context(), s.cfg.Registry, peerop.ConnectedUsers, args, selected)
+	return connected
+}
+
+// presence asks nodes whether users have a session. One request per scope is under way at a
 // time, and the users who arrive meanwhile share the next.
 type presence struct {
 	// connected returns those of the users who have a session. A node that does not answer counts
 	// as having none.
-	connected func(app string, users []string) []string
+	connected func(in scope, users []string) []string
 	spawn     func(func())
 
 	mu     sync.Mutex
-	queues map[string][]presenceQuery // an app has an entry while its requests run
+	queues map[scope][]presenceQuery // a scope has an entry while its requests run
 }
 
 type presenceQuery struct {
@@ -25,15 +45,15 @@ type presenceQuery struct {
 	online chan bool
 }
 
-// online reports whether a user has a session on any node.
-func (p *presence) online(ctx context.Context, app, user string) (bool, error) {
+// online reports whether a user has a session on any node of a scope.
+func (p *presence) online(ctx context.Context, in scope, user string) (bool, error) {
 	q := presenceQuery{user, make(chan bool, 1)}
 	p.mu.Lock()
-	queue, running := p.queues[app]
-	p.queues[app] = append(queue, q)
+	queue, running := p.queues[in]
+	p.queues[in] = append(queue, q)
 	p.mu.Unlock()
 	if !running {
-		p.spawn(func() { p.drain(app) })
+		p.spawn(func() { p.drain(in) })
 	}
 	select {
 	case online := <-q.online:
@@ -43,33 +63,33 @@ func (p *presence) online(ctx context.Context, app, user string) (bool, error) {
 	}
 }
 
-func (p *presence) drain(app string) {
-	for queue := p.take(app); len(queue) > 0; queue = p.take(app) {
+func (p *presence) drain(in scope) {
+	for queue := p.take(in); len(queue) > 0; queue = p.take(in) {
 		var requests sync.WaitGroup
 		for batch := range slices.Chunk(queue, hook.UsersAsked) {
-			requests.Go(func() { p.answer(app, batch) })
+			requests.Go(func() { p.answer(in, batch) })
 		}
 		requests.Wait()
 	}
 }
 
-// take empties an app's queue. If it is empty already, the app's requests end.
-func (p *presence) take(app string) []presenceQuery {
+// take empties a scope's queue. If it is empty already, its requests end.
+func (p *presence) take(in scope) []presenceQuery {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	queue := p.queues[app]
-	if p.queues[app] = nil; len(queue) == 0 {
-		delete(p.queues, app)
+	queue := p.queues[in]
+	if p.queues[in] = nil; len(queue) == 0 {
+		delete(p.queues, in)
 	}
 	return queue
 }
 
-func (p *presence) answer(app string, batch []presenceQuery) {
+func (p *presence) answer(in scope, batch []presenceQuery) {
 	users := make([]string, len(batch))
 	for i, q := range batch {
 		users[i] = q.user
 	}
-	connected := p.connected(app, users)
+	connected := p.connected(in, users)
 	for _, q := range batch {
 		q.online <- slices.Contains(connected, q.user)
 	}

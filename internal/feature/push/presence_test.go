@@ -17,7 +17,7 @@ func TestPresenceAsksForManyUsersAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work sync.WaitGroup
 		var requests atomic.Int32
-		p := presence{queues: map[string][]presenceQuery{}, spawn: work.Go, connected: func(_ string, users []string) []string {
+		p := presence{queues: map[scope][]presenceQuery{}, spawn: work.Go, connected: func(_ scope, users []string) []string {
 			if requests.Add(1); len(users) > hook.UsersAsked {
 				t.Errorf("%d users in one request", len(users))
 			}
@@ -27,7 +27,7 @@ func TestPresenceAsksForManyUsersAtOnce(t *testing.T) {
 		start := time.Now()
 		for i := range 1000 {
 			work.Go(func() {
-				if online, err := p.online(t.Context(), "demo", fmt.Sprint(i)); err != nil || online != (i%10 == 7) {
+				if online, err := p.online(t.Context(), scope{app: "demo"}, fmt.Sprint(i)); err != nil || online != (i%10 == 7) {
 					t.Errorf("user %d: online = %v, %v", i, online, err)
 				}
 			})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
@@ -58,6 +59,8 @@ type Config struct {
 	CheckAddress func(ctx context.Context, url string) error
 	// SignedIn is signin.Service.MayNotify.
 	SignedIn func(app, user, id string) (bool, error)
+	// Whereabouts is locality.Service.Whereabouts.
+	Whereabouts func(ctx context.Context, app, user string) geo.Whereabouts
 	// AdmitSend is usage.Meter.AdmitSend.
 	AdmitSend func(id room.ID, user string) (done func(error), err error)
 }
@@ -85,10 +88,8 @@ func New(cfg Config) *Service {
 			s.requests[[2]string{name, string(outcome)}] = new(atomic.Uint64)
 		}
 	}
-	s.presence.queues, s.presence.spawn = map[string][]presenceQuery{}, cfg.Tasks.Go
-	s.presence.connected = func(app string, users []string) []string {
-		return query.Gather(cfg.Tasks.Context(), cfg.Registry, peerop.ConnectedUsers, peerop.ConnectedUsersArgs{App: app, Users: users})
-	}
+	s.presence.queues, s.presence.spawn = map[scope][]presenceQuery{}, cfg.Tasks.Go
+	s.presence.connected = s.connectedUsers
 	query.Handle(cfg.Registry, admin.RegisterPush, s.register)
 	query.Handle(cfg.Registry, admin.UnregisterPush, s.unregister)
 	query.Handle(cfg.Registry, admin.PushDevices, s.list)

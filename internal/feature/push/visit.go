@@ -69,7 +69,7 @@ func (s *Service) advance(ctx context.Context, st *inboxState) (consumer.Result,
 	st.noteRecount(inbox, now)
 	st.alerts.suppress(inbox.preferences, inbox.devices, s.cfg.Cluster.Now())
 	if st.alerts.needPresence(now) && now.Sub(st.asked) >= pace {
-		online, err := s.presence.online(ctx, id.App, ownerOf(id))
+		online, err := s.presence.online(ctx, s.scopeOf(ctx, id.App, ownerOf(id)), ownerOf(id))
 		if err != nil {
 			return consumer.Result{}, err
 		}

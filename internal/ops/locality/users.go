@@ -178,6 +178,15 @@ func (s *Service) updateRecord(ctx context.Context, user appUser) error {
 	return err
 }
 
+// Whereabouts returns where a user connects, or the zero value if that is unknown or not kept current.
+func (s *Service) Whereabouts(ctx context.Context, app, user string) geo.Whereabouts {
+	if !s.cfg.Cluster.HasLocality(app) {
+		return geo.Whereabouts{}
+	}
+	w, _, _ := s.readRecord(ctx, appUser{app, user})
+	return w
+}
+
 // readRecord returns a user's whereabouts as the nearest replica has them, and the version of their record.
 func (s *Service) readRecord(ctx context.Context, user appUser) (w geo.Whereabouts, version uint64, _ error) {
 	events, err := s.cfg.Router.Records(ctx, user.app, user.user, room.RecordRegion, recordName, false)

@@ -96,15 +96,18 @@ func TestManyRoomsMove(t *testing.T) {
 		ann := w.connect("ann", "sin-1")
 		w.awaitIn("sin", client.InboxRoom("ann"))
 		simcluster.SayMany(t, ann, count, func(i int) client.Message { return client.Message{Room: fmt.Sprint("room-", i), Content: "hello"} })
-		time.Sleep(time.Duration(count) * 10 * time.Millisecond)
+		start, moves := time.Now(), 0.0
+		for earlier := -1.0; moves > earlier; {
+			time.Sleep(10 * time.Second)
+			earlier, moves = moves, 0
+			for _, r := range w.Nodes {
+				moves += simcluster.Value(t, simcluster.Scrape(r.Node), "starling_locality_moves_total")
+			}
+			t.Logf("%v of %d rooms have moved in %v", moves, count, time.Since(start))
+		}
 		for i := range count {
 			w.awaitIn("sin", fmt.Sprint("room-", i))
 		}
-		moves := 0.0
-		for _, r := range w.Nodes {
-			moves += simcluster.Value(t, simcluster.Scrape(r.Node), "starling_locality_moves_total")
-		}
-		t.Logf("%v of %d rooms have moved", moves, count)
 		if now := w.First().Directory().Version(); now != version || moves < float64(count)/2 {
 			t.Errorf("%v moves changed the directory %d times", moves, now-version)
 		}

@@ -49,7 +49,12 @@ func (n *neighbours) expectLocalDay(t *testing.T, node string) {
 	var direct, team *client.Follow
 	var last client.Event
 	var file client.File
-	online := make(chan struct{}, 1)
+	online, typing := make(chan struct{}, 1), make(chan struct{}, 1)
+	noteTyping := client.WithSignals(func(s client.Signals) {
+		if len(s.Typing) > 0 && len(typing) == 0 {
+			typing <- struct{}{}
+		}
+	})
 	for _, action := range []struct {
 		name  string
 		limit time.Duration
@@ -69,7 +74,7 @@ func (n *neighbours) expectLocalDay(t *testing.T, node string) {
 		}},
 		{"subscribing", near, func(ctx context.Context) (err error) {
 			if direct, err = bo.FollowFromHead(t.Context(), n.direct); err == nil {
-				team, err = bo.FollowFromHead(t.Context(), n.team)
+				team, err = bo.FollowFromHead(t.Context(), n.team, noteTyping)
 			}
 			return err
 		}},
@@ -96,12 +101,9 @@ func (n *neighbours) expectLocalDay(t *testing.T, node string) {
 					online <- struct{}{}
 				}
 			}}))
-			select {
-			case <-online:
-			case <-ctx.Done():
-			}
-			return ctx.Err()
+			return receive(ctx, online)
 		}},
+		{"typing", 3 * time.Second, func(ctx context.Context) error { ann.Typing(n.team); return receive(ctx, typing) }},
 	} {
 		if d := took(t, node+": "+action.name, action.do); d > action.limit {
 			t.Errorf("%s: %s took %v", node, action.name, d)
@@ -110,6 +112,14 @@ func (n *neighbours) expectLocalDay(t *testing.T, node string) {
 			t.FailNow()
 		}
 	}
+}
+
+func receive(ctx context.Context, from <-chan struct{}) error {
+	select {
+	case <-from:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
 }
 
 // Singapore has more nodes than a group has replicas, so some must ask their neighbours for a room.
