@@ -13,8 +13,8 @@ import (
 // A listing reads its groups at different times, so it could read a room's target before the arrival
 // and its source after the departure. It therefore also reads the old copy in the source.
 
-// DepartureGrace is how long a group keeps the old copy of a room with locality after its arrival. It
-// exceeds the time within which one page of a listing reads all groups.
+// DepartureGrace is how long a group keeps the old copy of a room with locality after its arrival. A
+// listing waits two seconds for an ordinary node.
 const DepartureGrace = 3 * time.Second
 
 // Departed returns the rooms of an app that have left a group, and whose old copy is still there.

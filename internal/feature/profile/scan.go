@@ -31,12 +31,13 @@ func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsers
 	if len(a.Scan.Names) > 0 {
 		return s.namedHere(ctx, a)
 	}
-	x := newScanner(a.App, a.Scan, func(r consensus.Reader, user string, wanted func(name string) bool) (admin.Profile, bool, error) {
-		stored, restricted, err := s.readRecord(r, inboxOf(a.App, user), a.Group, a.Region)
+	var x *scanner
+	x = newScanner(a.App, a.Scan, func(r consensus.Reader, user string, wanted func(name string) bool) (admin.Profile, bool, error) {
+		stored, restricted, err := s.readRecord(r, inboxOf(a.App, user), cmp.Or(x.departed[user], a.Group), a.Region)
 		if !wanted(stored.name()) {
 			return admin.Profile{}, false, err
 		}
-		if inbox := inboxOf(a.App, user); !room.InboxInUse(r, replica.DecodeEvent, inbox) || isBeingDiscarded(r, inbox) {
+		if !room.InboxInUse(r, replica.DecodeEvent, inboxOf(a.App, user)) {
 			return admin.Profile{}, false, err
 		}
 		return s.viewAt(r, a.App, user, &stored, restricted), true, err
@@ -67,6 +68,8 @@ type scanner struct {
 	// If indexed is set, the scan examines only the candidates.
 	indexed    bool
 	candidates []string
+
+	departed map[string]uint32 // the new groups of users' inboxes, as of the current step
 }
 
 func newScanner(app string, scan peerop.UserScan, read readFunc) *scanner {
@@ -90,16 +93,14 @@ func (x *scanner) narrow(from *index) {
 	}
 }
 
-// withDeparted returns the candidates with the users whose inbox has just left, and so the index.
-func (x *scanner) withDeparted(r consensus.Reader) []string {
-	users := x.candidates
+// noteDeparted finds the users whose inbox has just left the group; see [replica.Departed].
+func (x *scanner) noteDeparted(r consensus.Reader) {
+	x.departed = map[string]uint32{}
 	for _, t := range replica.Departed(r, x.app) {
 		if user, isInbox := strings.CutPrefix(t.ID.Room, inboxPrefix); isInbox && user > x.scan.After {
-			users = append(users, user)
+			x.departed[user] = t.To
 		}
 	}
-	slices.Sort(users)
-	return slices.Compact(users)
 }
 
 // next returns the next users to examine.
@@ -107,16 +108,31 @@ func (x *scanner) next(r consensus.Reader) (users []string) {
 	scan := &x.scan
 	switch batch := max(min(scan.Budget, replica.ScanPage), 1); {
 	case x.indexed:
-		return x.withDeparted(r)
+		return x.withDeparted(x.candidates, false)
 	case scan.ByPrefix:
-		return usersAfter(r, x.app, scan.Query, scan.After, min(batch, scan.Limit+1))
+		return x.withDeparted(usersAfter(r, x.app, scan.Query, scan.After, min(batch, scan.Limit+1)), true)
 	default:
-		return usersAfter(r, x.app, "", scan.After, batch)
+		return x.withDeparted(usersAfter(r, x.app, "", scan.After, batch), true)
 	}
+}
+
+// withDeparted adds the departed users to a sorted batch. If the scan continues, those who sort after
+// the batch are left for a later one.
+func (x *scanner) withDeparted(batch []string, continues bool) []string {
+	users := slices.Clone(batch)
+	for user := range x.departed {
+		comesLater := continues && len(batch) > 0 && user > batch[len(batch)-1]
+		if !comesLater && x.scan.ByPrefix == beginsID(user, x.scan.Query) {
+			users = append(users, user)
+		}
+	}
+	slices.Sort(users)
+	return slices.Compact(users)
 }
 
 // step examines the next inboxes, and reports whether the scan goes on.
 func (x *scanner) step(r consensus.Reader) (more bool) {
+	x.noteDeparted(r)
 	scan, users := &x.scan, x.next(r)
 	for _, user := range users {
 		if len(x.found.Users) >= scan.Limit || scan.Budget <= 0 {
@@ -125,11 +141,16 @@ func (x *scanner) step(r consensus.Reader) (more bool) {
 		}
 		scan.After = user
 		scan.Budget--
-		if p, ok := x.examine(r, user); ok && (!x.indexed || hasRoom(r, inboxOf(x.app, user))) {
+		if p, ok := x.examine(r, user); ok && x.isCurrent(r, user) {
 			x.found.Users = append(x.found.Users, p)
 		}
 	}
 	return len(users) > 0 && !x.indexed
+}
+
+// isCurrent reports whether a user still has an inbox, which an index may not know.
+func (x *scanner) isCurrent(r consensus.Reader, user string) bool {
+	return !x.indexed || x.departed[user] != 0 || hasRoom(r, inboxOf(x.app, user))
 }
 
 // usersAfter returns about limit users with an inbox, whose IDs have a prefix and sort after the given one.
@@ -139,7 +160,7 @@ func usersAfter(r consensus.Reader, app, prefix, after string, limit int) (users
 			users = append(users, prefix)
 		}
 	}
-	for _, inbox := range replica.ListWithDeparted(r, app, room.InboxID(after), limit) {
+	for _, inbox := range room.List(r, app, room.InboxID(after), limit) {
 		if user, ok := strings.CutPrefix(inbox.ID.Room, inboxPrefix); ok && strings.HasPrefix(user, prefix) {
 			users = append(users, user)
 		}
@@ -147,22 +168,9 @@ func usersAfter(r consensus.Reader, app, prefix, after string, limit int) (users
 	return users
 }
 
-// hasRoom reports whether a replica has a room, or its old copy; see [replica.Departed].
 func hasRoom(r consensus.Reader, id room.ID) bool {
-	if _, exists := room.Load(r, id); exists {
-		return true
-	}
-	_, departed := room.Left(r, id)
-	return departed
-}
-
-// isBeingDiscarded reports whether the old copy of a moved inbox has already lost its profile.
-func isBeingDiscarded(r consensus.Reader, inbox room.ID) bool {
-	if _, exists := room.Load(r, inbox); exists {
-		return false
-	}
-	_, hasEvent := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordProfile, profileRecord)
-	return !hasEvent && room.RecordsVersion(r, inbox, room.RecordProfile) > 0
+	_, exists := room.Load(r, id)
+	return exists
 }
 
 // examine returns a user's profile if the user belongs in the result.

@@ -11,18 +11,20 @@ import (
 	"github.com/starling-im/starling/mesh"
 )
 
-// scope selects the nodes that are asked about an app's users: those of two regions, or all if home is "".
+// scope selects the nodes that are asked about an app's users: those of this node's region and two
+// others, or all if home is "".
 type scope struct{ app, home, away string }
 
-// scopeOf limits the question to the regions where a user connects, if the app has locality. A session
-// that this overlooks costs only the delay of a notification.
+// scopeOf limits the question to the regions where a user connects, if the app has locality. With a
+// session elsewhere, the user is notified at once.
 func (s *Service) scopeOf(ctx context.Context, app, user string) scope {
 	w := s.cfg.Whereabouts(ctx, app, user)
 	return scope{app, w.Home, w.Away}
 }
 
 func (s *Service) connectedUsers(in scope, users []string) []string {
-	selected := func(m mesh.Member) bool { return in.home == "" || m.Region == in.home || m.Region == in.away }
+	regions := []string{s.cfg.Cluster.Region, in.home, in.away}
+	selected := func(m mesh.Member) bool { return in.home == "" || slices.Contains(regions, m.Region) }
 	args := peerop.ConnectedUsersArgs{App: in.app, Users: users}
 	connected, _ := query.GatherAmong(s.cfg.Tasks.Context(), s.cfg.Registry, peerop.ConnectedUsers, args, selected)
 	return connected

@@ -46,6 +46,8 @@ type verdict struct {
 	snapshot
 	region string // "" if the policy does not place the room
 	why    string
+	// directory is the version of the directory, with its pins, rules and pauses, that the check used.
+	directory uint64
 }
 
 // checkRoom moves a room if it belongs in another region.
@@ -84,6 +86,7 @@ func (s *Service) decide(ctx context.Context, key groupRoom) (v verdict, err err
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	c, id := s.cfg.Cluster, key.id
+	v.directory = c.State().Version()
 	app, _ := c.State().App(id.App)
 	ofCluster := room.NodesOnly(id.Room) || slices.ContainsFunc(room.Parties(id.Room), room.OfMesh)
 	if ofCluster || !c.HasLocality(id.App) || s.cfg.Replicas.Host().Leader(key.group) != c.Node {
@@ -116,13 +119,17 @@ func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retr
 	if s.cfg.Streaming(key.id) || v.undelivered && s.schedule.deferred(key) < maxDeferral {
 		return busyRetryDelay
 	}
-	// Small moves end soon. Waiting for one holds up the checks, which would only be repeated.
+	// A small move ends soon, so waiting for its slot is cheaper than checking the room again.
 	slots, slotWait := s.smallMoves, busyRetryDelay
 	if v.use.Bytes > smallRoomBytes {
 		slots, slotWait = s.largeMoves, time.Millisecond
 	}
 	if !acquire(ctx, slots, slotWait) {
 		return max(busyRetryDelay, min(evidence.CheckInterval(v.use.Age), outageRetryDelay))
+	}
+	if s.cfg.Cluster.State().Version() != v.directory || s.cfg.Streaming(key.id) { // the verdict may be outdated
+		<-slots
+		return firstCheckDelay
 	}
 	s.moving.Go(func() {
 		defer func() { <-slots }()

@@ -63,7 +63,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, traffic: newTrafficStats(cfg.Cluster.Started)}
 	s.migrator = newMigrator(&s.cfg)
-	s.settler = &settler{cfg: &s.cfg}
+	s.settler = &settler{cfg: &s.cfg, migrator: s.migrator}
 	s.realign = &realigner{cfg: &s.cfg}
 	s.revived = newRevivedRooms(&s.cfg, s.migrator)
 	reg := cfg.Registry

@@ -171,6 +171,22 @@ func (m *migrator) startMove(mv *move) *move {
 	return mv
 }
 
+// isRecorded reports whether lookups find a room in its target, so that only its old copy is left.
+func (m *migrator) isRecorded(key moveKey) bool {
+	m.mu.Lock()
+	mv := m.moves[key]
+	m.mu.Unlock()
+	if mv == nil {
+		return false
+	}
+	select {
+	case <-mv.done:
+		return mv.err == nil
+	default:
+		return false
+	}
+}
+
 // cleanUp removes the source's copy of a room. An erasure waits for that copy, so it cannot end before
 // the room has been erased in a target that the erasure had already passed.
 func (m *migrator) cleanUp(ctx context.Context, mv *move) error {

@@ -59,7 +59,7 @@ func (m *migrator) updateRedirect(ctx context.Context, mv *move, at router.Locat
 	case at.Unconfirmed: // the room has moved on, and that move updates the redirect
 		return nil
 	}
-	_, err = m.cfg.Router.ProposeWait(ctx, origin, room.UpdateRedirect(mv.id, at.Group, at.Stay))
+	_, err = m.proposeRetrying(ctx, mv, origin, room.UpdateRedirect(mv.id, at.Group, at.Stay))
 	if wire.Code(err) == wire.CodeExists {
 		m.cfg.Log.Error("a room exists in two groups", "app", mv.id.App, "room", mv.id.Room, "groups", []uint32{origin, at.Group})
 		return nil

@@ -3,6 +3,7 @@ package migration
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -30,7 +31,8 @@ const (
 // each room that lives elsewhere it leaves a redirect in the group to which the room now maps.
 // Each call continues where the last one stopped; starting over is harmless.
 type settler struct {
-	cfg *Config
+	cfg      *Config
+	migrator *migrator
 
 	mu       sync.Mutex
 	progress admin.SettleInfo
@@ -171,7 +173,9 @@ func (s *settler) displacedRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	var rooms []room.Info
 	var departing bool
 	err = s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) {
-		departing = slices.ContainsFunc(room.Transits(r, 1), func(t room.Transit) bool { return t.To != 0 })
+		departing = slices.ContainsFunc(room.Transits(r, math.MaxInt), func(t room.Transit) bool {
+			return t.To != 0 && !s.migrator.isRecorded(moveKey{t.ID, a.Group})
+		})
 		rooms = room.ListAll(r, room.ID{App: a.AfterApp, Room: a.AfterRoom}, replica.ScanPage)
 	})
 	if err != nil {

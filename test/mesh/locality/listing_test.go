@@ -28,11 +28,10 @@ func TestListingsMissNoMovingRoom(t *testing.T) {
 		member.Send(ctx, client.Message{Room: team, Kind: client.KindCreate, Access: client.AccessGroup}, func(client.Ack, error) {})
 		simcluster.Say(t, member, client.Message{Room: team, Kind: client.KindSet, Content: "Harbour crew", Detail: &client.Detail{Key: "title"}})
 		w.connect(ann, "sin-1")
-		for len(w.regionsOf(team))+len(w.regionsOf(client.InboxRoom(ann))) > 0 {
-			member.Send(ctx, client.Message{Room: team, Content: "hello"}, func(client.Ack, error) {})
-			time.Sleep(time.Second)
+		time.Sleep(5 * time.Second)
+		if regions := append(w.regionsOf(team), w.regionsOf(client.InboxRoom(ann))...); len(regions) > 0 {
+			t.Fatalf("the rooms have not departed from %v", regions)
 		}
-		time.Sleep(time.Second) // for the learners
 
 		isTeam := func(r admin.RoomInfo) bool { return r.Room == team && r.Region == "sin" }
 		for c, want := range map[*client.Client]bool{server: true, member: true, stranger: false} {
@@ -52,7 +51,7 @@ func TestListingsMissNoMovingRoom(t *testing.T) {
 
 		// A listing may read Singapore just before the arrival, and Frankfurt two seconds later.
 		held.Store(false)
-		for len(w.regionsOf(team)) == 0 {
+		for end := time.Now().Add(time.Minute); len(w.regionsOf(team)) == 0 && time.Now().Before(end); {
 			time.Sleep(10 * time.Millisecond)
 		}
 		time.Sleep(2 * time.Second)

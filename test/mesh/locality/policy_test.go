@@ -1,9 +1,11 @@
 package locality_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -168,6 +170,35 @@ func TestNewRegionGetsItsUsersRooms(t *testing.T) {
 		w.awaitIn("sin", "singapore", "jakarta")
 		if hasGroups("cgk") {
 			t.Error("the PoP has groups")
+		}
+	})
+}
+
+// Frankfurt always has the old copy of some room.
+func TestPlacementSettlesWhileRoomsMove(t *testing.T) {
+	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+		ann := w.connect("ann", "sin-1")
+		w.awaitIn("sin", client.InboxRoom("ann"))
+		ctx, cancel := context.WithCancel(t.Context())
+		var creating sync.WaitGroup
+		defer creating.Wait()
+		defer cancel()
+		creating.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				ann.Send(t.Context(), client.Message{Room: w.named(fmt.Sprint("room", i), "fra", itself), Content: "hello"}, func(client.Ack, error) {})
+				time.Sleep(3 * time.Second)
+			}
+		})
+		time.Sleep(10 * time.Second)
+		w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "west/*", Homes: []string{"iad"}}}})
+		for end := time.Now().Add(time.Minute); ; time.Sleep(time.Second / 3) {
+			info, err := simcluster.OperateOn(w.World, "fra-1", admin.SettlePlacement, admin.NoArgs{})
+			if info.Settled {
+				break
+			}
+			if time.Now().After(end) {
+				t.Fatalf("the placement has not settled: %+v, %v", info, err)
+			}
 		}
 	})
 }

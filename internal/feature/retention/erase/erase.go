@@ -83,13 +83,13 @@ func (report *Report) eraseFiles(ctx context.Context, m Mesh, app, user string) 
 // who still says something has the last of it stay.
 const mostRounds = 5
 
-// maxTitleRounds replaces mostRounds while inboxes still show a title. A room pauses for seconds
-// between two updates of its inboxes.
-const maxTitleRounds = 15
+// maxWaitingRounds replaces mostRounds while inboxes still show a title, or a room moves. A room pauses
+// for seconds between two updates of its inboxes, and its old copy stays for seconds after a move.
+const maxWaitingRounds = 15
 
 func (report *Report) maxRounds() int {
-	if len(report.Shown) > 0 && len(report.Unreached) == 0 {
-		return maxTitleRounds
+	if len(report.Shown)+len(report.Moving) > 0 && len(report.Unreached) == 0 {
+		return maxWaitingRounds
 	}
 	return mostRounds
 }
