@@ -57,6 +57,8 @@ type instance struct {
 	stopped      chan struct{} // closed when shutdown begins
 	once         sync.Once
 	transferSlot chan struct{} // full during a leadership transfer
+	// failedTransfers has the last log index when a transfer to a node failed. changeMu guards it.
+	failedTransfers map[string]uint64
 }
 
 // stop begins the shutdown. The returned function waits for it to finish.
@@ -184,7 +186,7 @@ func (g *group) runOn(logs raft.LogStore) error {
 		return err
 	}
 	runs.Store(true)
-	g.raft.Store(&instance{Raft: r, log: fenced, stopped: make(chan struct{}), transferSlot: make(chan struct{}, 1)})
+	g.raft.Store(&instance{Raft: r, log: fenced, stopped: make(chan struct{}), transferSlot: make(chan struct{}, 1), failedTransfers: map[string]uint64{}})
 	return nil
 }
 

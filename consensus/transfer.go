@@ -68,6 +68,7 @@ func (g *group) transferLeadership(node string) (string, error) {
 		return "", err
 	}
 	if err := g.awaitFuture(r.transferLeadership(to)); err != nil {
+		r.failedTransfers[to] = r.LastIndex()
 		g.unblock(r)
 		return "", wire.Errorf(wire.CodeUnavailable, "cannot transfer the leadership of group %d to %s: %v", g.cfg.ID, to, err)
 	}
@@ -103,14 +104,14 @@ func (g *group) successor(r *instance, node string) (string, error) {
 		switch {
 		case !ok || !n.Voter:
 			return "", wire.Errorf(wire.CodeBadRequest, "%s is not a voter of group %d", node, g.cfg.ID)
-		case !n.caughtUp(last, maxTransferLag):
+		case !r.mayTransferTo(n, last):
 			return "", retryLater("%v cannot lead group %d until it has caught up to entry %d", n, g.cfg.ID, last)
 		}
 		return node, nil
 	}
 	best := Replica{}
 	for _, n := range all {
-		if n.Voter && n.Node != g.h.cfg.Node && n.caughtUp(last, maxTransferLag) && n.Match > best.Match {
+		if n.Voter && n.Node != g.h.cfg.Node && r.mayTransferTo(n, last) && n.Match > best.Match {
 			best = n
 		}
 	}
@@ -118,6 +119,13 @@ func (g *group) successor(r *instance, node string) (string, error) {
 		return "", retryLater("no voter of group %d can take over the leadership now", g.cfg.ID)
 	}
 	return best.Node, nil
+}
+
+// mayTransferTo reports whether a replica is nearly caught up, and has made progress since a transfer to
+// it failed. Until then Raft may still hold the first transfer's request to replicate, and a second one
+// can block forever.
+func (i *instance) mayTransferTo(n Replica, last uint64) bool {
+	return n.caughtUp(last, maxTransferLag) && n.Match > i.failedTransfers[n.Node]
 }
 
 // awaitLeader returns the leader once one is known, or "" after an election timeout.

@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -179,6 +181,55 @@ func TestTransferHangs(t *testing.T) {
 		}
 		if err := <-failed; wire.Code(err) != wire.CodeUnavailable {
 			t.Errorf("a transfer to an unresponsive node: %v", err)
+		}
+	})
+}
+
+// withoutLargeWrites drops the writes that carry large entries while the switch is on.
+type withoutLargeWrites muted
+
+func (w withoutLargeWrites) Write(b []byte) (int, error) {
+	if len(b) > 1000 {
+		return muted(w).Write(b)
+	}
+	return w.Stream.Write(b)
+}
+
+// The target answers heartbeats but gets no entries.
+func TestTransferIsNotRepeatedWithoutProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dropping atomic.Bool
+		c := newCluster(t, nil, "a", "b", "c")
+		c.config = func(cfg *Config) {
+			from := cfg.Node
+			cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
+				s, err := c.dial(from, to, snapshot)
+				if to == "b" && err == nil {
+					s = withoutLargeWrites{s, &dropping}
+				}
+				return s, err
+			}
+		}
+		c.startAll(threeVoters)
+		defer c.stopAll()
+		a := c.host(c.leader(1))
+		c.mustPropose("a", 1, 10, "m")
+		time.Sleep(time.Second)
+		dropping.Store(true)
+		var large strings.Builder
+		for range 200 {
+			large.WriteString(rand.Text())
+		}
+		c.mustPropose("a", 1, 1, large.String())
+		for _, want := range []string{wire.CodeUnavailable, wire.CodeConflict} {
+			if _, err := a.Transfer(t.Context(), 1, "b"); wire.Code(err) != want {
+				t.Errorf("got %v, want %s", err, want)
+			}
+		}
+		dropping.Store(false)
+		time.Sleep(time.Minute)
+		if leader, err := a.Transfer(t.Context(), 1, "b"); leader != "b" {
+			t.Errorf("after the target has caught up: %q, %v", leader, err)
 		}
 	})
 }

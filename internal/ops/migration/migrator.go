@@ -54,6 +54,7 @@ type move struct {
 	automatic  bool      // the placement policy started it
 	departed   bool      // the room has left its group and must arrive
 	progressed time.Time // when the target last accepted something
+	stay       uint32    // the room's State.Stay in the source
 	unpaced    int       // the bytes sent since the last call of pace
 
 	mu           sync.Mutex
@@ -190,13 +191,32 @@ func (m *migrator) isRecorded(key moveKey) bool {
 // cleanUp removes the source's copy of a room. An erasure waits for that copy, so it cannot end before
 // the room has been erased in a target that the erasure had already passed.
 func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
-	if mv.from != mv.to && m.cfg.Cluster.HasLocality(mv.id.App) {
+	if mv.from == mv.to {
+		return m.discard(ctx, mv, mv.from)
+	}
+	if m.cfg.Cluster.HasLocality(mv.id.App) {
 		if err := m.cfg.CarryErasures(ctx, mv.id, mv.from, mv.to); err != nil {
 			return err // resume retries
 		}
 		backoff.Sleep(ctx, replica.DepartureGrace)
 	}
+	if !m.hasOldCopy(ctx, mv) {
+		return nil // the leader resumes what is left
+	}
 	return m.discard(ctx, mv, mv.from)
+}
+
+// hasOldCopy reports whether this node leads the source, and that still has the copy that a move has
+// left. Under another leader the room may have returned and departed again, and must then arrive first.
+func (m *migrator) hasOldCopy(ctx context.Context, mv *move) (has bool) {
+	if m.cfg.Replicas.Host().Barrier(ctx, mv.from) != nil {
+		return false
+	}
+	_ = m.cfg.Replicas.Read(mv.from, func(r consensus.Reader) { // fails only if the replica has stopped
+		state, departed := room.Left(r, mv.id)
+		has = departed && state.Stay == mv.stay
+	})
+	return has
 }
 
 // migrate transfers a room and records its new group. It gives up if this node

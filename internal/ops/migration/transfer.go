@@ -31,6 +31,10 @@ const (
 // errRemoved ends the move of a room that was erased or deleted before its departure.
 var errRemoved = wire.Errorf(wire.CodeNotFound, "the room was removed during its move")
 
+// errOvertaken ends a move whose room another leader has sent elsewhere. Finishing both would leave the
+// room in two groups.
+var errOvertaken = wire.Errorf(wire.CodeConflict, "the room has moved to another group meanwhile")
+
 // transfer copies most of a room, makes it depart from its group, and copies the rest.
 func (m *migrator) transfer(ctx context.Context, mv *move) error {
 	if err := m.cfg.Replicas.Host().Barrier(ctx, mv.from); err != nil { // this node may be newly elected
@@ -124,12 +128,12 @@ func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err
 		state   room.State
 		backlog []room.Owed
 		exists  bool
-		moved   bool
+		target  uint32 // of the room's redirect
 	)
 	err = m.cfg.Replicas.Read(mv.from, func(r consensus.Reader) {
 		if state, exists = room.Load(r, mv.id); !exists {
 			state, departed = room.Left(r, mv.id)
-			_, moved = room.Moved(r, mv.id)
+			target, _ = room.Moved(r, mv.id)
 		}
 		events = room.Read(r, mv.id, mv.copied, batchBytes/64, batchBytes)
 		backlog = room.OwedToAll(r, mv.id)
@@ -137,12 +141,16 @@ func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err
 	if err != nil {
 		return nil, departed, err
 	}
-	if hasLeft := departed || moved || mv.departed; !exists && !hasLeft {
+	switch {
+	case exists:
+	case target == 0 && !mv.departed:
 		return nil, false, errRemoved
-	}
-	if !exists && !departed { // the source discards a room only after its arrival
+	case !departed: // the source discards a room only after its arrival
 		return nil, true, nil
+	case target != mv.to:
+		return nil, false, errOvertaken
 	}
+	mv.stay = state.Stay
 	mv.mu.Lock()
 	mv.head = state.Head
 	mv.mu.Unlock()
