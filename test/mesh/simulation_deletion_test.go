@@ -119,6 +119,7 @@ func erased(l *life, words []string) func() {
 				}
 				return
 			}
+			l.note("%s is not erased yet: %v", p.name, err)
 			if time.Now().After(deadline) {
 				l.T.Errorf("seed %d: %s is not erased: %v", l.Seed, p.name, err)
 				return

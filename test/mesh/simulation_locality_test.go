@@ -40,7 +40,12 @@ func (l *life) putLocalityRule() {
 	}
 	rule := directory.Rule{Pattern: client.InboxRoom("*"), Homes: l.plan.limitedHomes()}
 	l.MustChange(directory.Change{PutRule: directory.AppRule{App: l.Key.App, Rule: rule}})
-	time.Sleep(time.Second) // until all nodes have it
+	version := l.First().Directory().Version()
+	for _, r := range l.Nodes {
+		for r.Node.Directory().Version() < version {
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
 }
 
 // checkPlaces fails if a group has any part of a room that its app's homes or its rule forbid there.

@@ -230,7 +230,7 @@ func (m *migrator) migrate(ctx context.Context, mv *move) error {
 		err = m.transfer(ctx, mv)
 	}
 	if errors.Is(err, errRemoved) {
-		return cmp.Or(m.discard(ctx, mv, mv.to), err)
+		return cmp.Or(m.discardInTarget(ctx, mv), err)
 	}
 	if err != nil {
 		return err

@@ -59,12 +59,23 @@ func (m *migrator) updateRedirect(ctx context.Context, mv *move, at router.Locat
 	case at.Unconfirmed: // the room has moved on, and that move updates the redirect
 		return nil
 	}
-	_, err = m.proposeRetrying(ctx, mv, origin, room.UpdateRedirect(mv.id, at.Group, at.Stay))
+	_, err = m.cfg.Router.ProposeWait(ctx, origin, room.UpdateRedirect(mv.id, at.Group, at.Stay))
+	if wire.Code(err) == wire.CodeStale && m.redirects(ctx, mv.id, origin) {
+		// The group still has the copy of an earlier move, which may wait for this one to end. Its
+		// redirect leads to the room through that move's target.
+		return nil
+	}
 	if wire.Code(err) == wire.CodeExists {
 		m.cfg.Log.Error("a room exists in two groups", "app", mv.id.App, "room", mv.id.Room, "groups", []uint32{origin, at.Group})
 		return nil
 	}
 	return err
+}
+
+// redirects reports whether a group has a redirect for a room.
+func (m *migrator) redirects(ctx context.Context, id room.ID, group uint32) bool {
+	location, err := m.cfg.Router.Probe(ctx, group, id, true)
+	return err == nil && location.Unconfirmed
 }
 
 // recordInDirectory writes a room's group to the directory, unless it is there already. A room that

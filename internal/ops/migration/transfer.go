@@ -109,7 +109,7 @@ func (m *migrator) copyBatch(ctx context.Context, mv *move) (arrived, caughtUp b
 	case code == wire.CodeConflict, err == nil && copied > mv.head:
 		// The target has a history from before a recovery with loss, or a partly discarded copy.
 		m.cfg.Log.Warn("restarting the copy of a moving room", "app", mv.id.App, "room", mv.id.Room, "to", mv.to)
-		copied, err = 0, m.discard(ctx, mv, mv.to)
+		copied, err = 0, m.discardInTarget(ctx, mv)
 	}
 	if err == nil {
 		mv.progressed = time.Now()
@@ -228,6 +228,15 @@ func (m *migrator) dropLeftoverRedirect(ctx context.Context, mv *move) bool {
 	}
 	_, err = m.cfg.Router.ProposeWait(ctx, mv.to, room.DropRedirect(mv.id, state.Placement()))
 	return err == nil
+}
+
+// discardInTarget removes a move's partial copy. A former leader must not, because the room may have
+// arrived there and be leaving again.
+func (m *migrator) discardInTarget(ctx context.Context, mv *move) error {
+	if err := m.cfg.Replicas.Host().Barrier(ctx, mv.from); err != nil {
+		return err
+	}
+	return m.discard(ctx, mv, mv.to)
 }
 
 // discard removes what a group stores of a room that does not live there.

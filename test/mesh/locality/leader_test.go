@@ -38,3 +38,24 @@ func TestFormerLeaderCompletesNoOtherMove(t *testing.T) {
 		}
 	})
 }
+
+// The inbox moves twice, and then the group that keeps its name restarts. That group cannot take
+// the second redirect while it has its old copy, and it resumes the first move.
+func TestMovesDoNotWaitForEachOther(t *testing.T) {
+	inWorld(t, []string{"fra", "iad", "gru"}, nil, func(t *testing.T, w *world) {
+		user := w.named("ann", "fra", client.InboxRoom)
+		inbox := client.InboxRoom(user)
+		time.Sleep(10 * time.Second)
+		for _, region := range []string{"iad", "gru"} {
+			w.connect(user, region+"-1")
+			for end := time.Now().Add(2 * time.Second); !slices.Equal(w.regionsOf(inbox), []string{region}); time.Sleep(10 * time.Millisecond) {
+				if time.Now().After(end) {
+					t.Fatalf("the inbox has not come to %s at once", region)
+				}
+			}
+		}
+		w.Stop("fra-1")
+		w.Start("fra-1")
+		w.awaitIn("gru", inbox)
+	})
+}
