@@ -254,7 +254,7 @@ func (h *Host) DiskUsage(id uint32, from, to []byte) uint64 {
 	if h.s.err() != nil {
 		return 0
 	}
-	size, err := h.s.db.EstimateDiskUsage(key(tableData, id, string(from)), key(tableData, id, string(to)))
+	size, err := h.s.estimateDiskUsage(key(tableData, id, string(from)), key(tableData, id, string(to)))
 	if err != nil {
 		return 0 // the next read or write reports the error
 	}

@@ -73,7 +73,7 @@ func (s *store) purge(ctx context.Context, group uint32) error {
 	if !s.disk.space.fits(0) { // each attempt would add tables that cannot be compacted
 		return errNoSpace
 	}
-	pinned := s.db.Metrics().Snapshots.PinnedKeys
+	pinned := s.metrics().Snapshots.PinnedKeys
 	spans := [][2][]byte{
 		{key(tableLog, group, ""), tableEnd(tableLog, group)}, {key(tableData, group, ""), tableEnd(tableData, group)},
 		{{tableNote}, {tableNote + 1}},
@@ -87,7 +87,7 @@ func (s *store) purge(ctx context.Context, group uint32) error {
 			return err
 		}
 	}
-	if s.db.Metrics().Snapshots.PinnedKeys != pinned {
+	if s.metrics().Snapshots.PinnedKeys != pinned {
 		return errors.New("an open reader of the store can still see the removed data")
 	}
 	return s.awaitTableDeletion(ctx, before)

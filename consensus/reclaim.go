@@ -15,7 +15,7 @@ func (h *Host) Reclaim(ctx context.Context) error {
 	if err := h.down(); err != nil {
 		return err
 	}
-	if h.s.db.Metrics().Levels[0].Sublevels > maxSublevels/2 { // more flushes would stop all writes
+	if h.s.metrics().Levels[0].Sublevels > maxSublevels/2 { // more flushes would stop all writes
 		return errNoSpace
 	}
 	for _, g := range h.all() {
@@ -32,7 +32,7 @@ func (h *Host) StoredBytes() uint64 {
 	if h.down() != nil {
 		return 0
 	}
-	m := h.s.db.Metrics()
+	m := h.s.metrics()
 	return m.Table.Local.LiveSize + m.WAL.Size
 }
 

@@ -35,6 +35,7 @@ type store struct {
 	stall       stallDetector
 	held        sync.WaitGroup // calls of Hold; close waits for them
 	longReads   atomic.Int32   // calls of Hold and exports; purge waits for them
+	statsSlot   chan struct{}  // see metrics
 	trust       Trust
 	failpoints  failpoints
 	opts        *pebble.Options
@@ -97,6 +98,7 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: walFS{FS: cfg.FS}}
 	s.failed, s.disk.fail = make(chan struct{}), s.fail
 	s.failpoints = cfg.failpoints
+	s.statsSlot = make(chan struct{}, 1)
 	s.disk.space = spaceGuard{fs: cfg.FS, dir: dir, failed: s.failed}
 	if cfg.NoSync {
 		s.write = pebble.NoSync
