@@ -111,7 +111,8 @@ func (g *group) successor(r *instance, node string) (string, error) {
 	}
 	best := Replica{}
 	for _, n := range all {
-		if n.Voter && n.Node != g.h.cfg.Node && r.mayTransferTo(n, last) && n.Match > best.Match {
+		isOtherVoter := n.Voter && n.Node != g.h.cfg.Node
+		if isOtherVoter && r.mayTransferTo(n, last) && n.Match > best.Match {
 			best = n
 		}
 	}

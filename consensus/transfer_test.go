@@ -146,23 +146,29 @@ func (m muted) Write(b []byte) (int, error) {
 	return m.Stream.Write(b)
 }
 
+// startWithStreamsToB starts three voters, and wraps the streams to the node b.
+func startWithStreamsToB(t *testing.T, wrap func(Stream) Stream) *cluster {
+	c := newCluster(t, nil, "a", "b", "c")
+	c.config = func(cfg *Config) {
+		from := cfg.Node
+		cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
+			s, err := c.dial(from, to, snapshot)
+			if to == "b" && err == nil {
+				s = wrap(s)
+			}
+			return s, err
+		}
+	}
+	c.startAll(threeVoters)
+	return c
+}
+
 // During a transfer to a node that receives nothing, commands wait a few seconds at most, and then
 // commit on the old leader.
 func TestTransferHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dropping atomic.Bool
-		c := newCluster(t, nil, "a", "b", "c")
-		c.config = func(cfg *Config) {
-			from := cfg.Node
-			cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
-				s, err := c.dial(from, to, snapshot)
-				if to == "b" && err == nil {
-					s = muted{s, &dropping}
-				}
-				return s, err
-			}
-		}
-		c.startAll(threeVoters)
+		c := startWithStreamsToB(t, func(s Stream) Stream { return muted{s, &dropping} })
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		c.mustPropose("a", 1, 10, "m")
@@ -199,18 +205,7 @@ func (w withoutLargeWrites) Write(b []byte) (int, error) {
 func TestTransferIsNotRepeatedWithoutProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dropping atomic.Bool
-		c := newCluster(t, nil, "a", "b", "c")
-		c.config = func(cfg *Config) {
-			from := cfg.Node
-			cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
-				s, err := c.dial(from, to, snapshot)
-				if to == "b" && err == nil {
-					s = withoutLargeWrites{s, &dropping}
-				}
-				return s, err
-			}
-		}
-		c.startAll(threeVoters)
+		c := startWithStreamsToB(t, func(s Stream) Stream { return withoutLargeWrites{s, &dropping} })
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		c.mustPropose("a", 1, 10, "m")

@@ -11,8 +11,9 @@ import (
 	"github.com/starling-im/starling/mesh"
 )
 
-// scope selects the nodes that are asked about an app's users: those of this node's region and two
-// others, or all if home is "".
+// scope selects the nodes that are asked for the sessions of an app's users. If home is "", these are
+// all nodes. Otherwise they are those in home, away and this node's region, and at sites, whose sessions
+// no inbox records.
 type scope struct{ app, home, away string }
 
 // scopeOf limits the question to the regions where a user connects, if the app has locality. With a
@@ -24,7 +25,7 @@ func (s *Service) scopeOf(ctx context.Context, app, user string) scope {
 
 func (s *Service) connectedUsers(in scope, users []string) []string {
 	regions := []string{s.cfg.Cluster.Region, in.home, in.away}
-	selected := func(m mesh.Member) bool { return in.home == "" || slices.Contains(regions, m.Region) }
+	selected := func(m mesh.Member) bool { return in.home == "" || m.Site || slices.Contains(regions, m.Region) }
 	args := peerop.ConnectedUsersArgs{App: in.app, Users: users}
 	connected, _ := query.GatherAmong(s.cfg.Tasks.Context(), s.cfg.Registry, peerop.ConnectedUsers, args, selected)
 	return connected

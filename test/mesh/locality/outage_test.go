@@ -51,6 +51,28 @@ func TestPushNeedsNoOtherRegion(t *testing.T) {
 	})
 }
 
+func TestSessionAtASiteDelaysAPush(t *testing.T) {
+	providers := pushtest.New()
+	withProviders := func(w *world) { w.also(func(n *simcluster.NodeSetup) { n.Env.Transport = providers }) }
+	inWorld(t, threeRegions, withProviders, func(t *testing.T, w *world) {
+		box := w.AddSite("plant", 1, "demo")[0]
+		pushes := &simcluster.PushWorld{World: w.World, Providers: providers, Seen: map[string]int{}}
+		pushes.Configure(providers.Setup())
+		w.connect("bo", "sin-1")
+		time.Sleep(5 * time.Second)
+		w.awaitIn("sin", client.InboxRoom("bo"))
+		w.hangUp()
+		phone := pushes.Device("bo", provider.FCM)
+		w.connect("bo", box)
+		w.Say(w.connect("ann", "sin-1"), client.DirectRoom("ann", "bo"), "hello", 1)
+		pushes.Expect("with a session at the site", 20*time.Second, phone)
+		time.Sleep(time.Minute)
+		if len(providers.Received(phone)) == 0 {
+			t.Error("the unread message was never pushed")
+		}
+	})
+}
+
 func TestRevocationReachesAMovedUser(t *testing.T) {
 	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
 		user := w.named("ann", "fra", client.InboxRoom)
