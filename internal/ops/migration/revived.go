@@ -22,6 +22,9 @@ const (
 	revivedInterval = 5 * time.Second
 	// maxRecoveryHold is the longest that a recovered group refuses events while it is checked.
 	maxRecoveryHold = 30 * time.Second
+	// linkGrace is how long a check waits for a group that it cannot reach. A survivor is often recovered
+	// just after its start, when it has not linked to the other nodes yet.
+	linkGrace = 10 * time.Second
 	// revivedPasses is how often the other groups are searched. One pass misses a room that moves from a
 	// group that it has yet to visit to one that it has passed.
 	revivedPasses = 2
@@ -41,6 +44,7 @@ type revivedRooms struct {
 // revivedCheck is the progress for one epoch of a recovered group.
 type revivedCheck struct {
 	epoch     uint64
+	began     time.Time
 	passes    int                // that have begun
 	unchecked map[uint32]room.ID // the last room checked in each unfinished group
 }
@@ -93,7 +97,7 @@ func (r *revivedRooms) run(ctx context.Context) {
 func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 	progress := r.checks[group]
 	if progress == nil || progress.epoch != epoch {
-		progress = &revivedCheck{epoch: epoch, unchecked: map[uint32]room.ID{}}
+		progress = &revivedCheck{epoch: epoch, began: time.Now(), unchecked: map[uint32]room.ID{}}
 		r.checks[group] = progress
 	}
 	if len(progress.unchecked) == 0 && progress.passes < revivedPasses {
@@ -110,6 +114,7 @@ func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 	done := true
 	for other := range progress.unchecked {
 		if r.cfg.Router.GroupCutOff(other) {
+			done = done && time.Since(progress.began) > linkGrace
 			continue
 		}
 		if err := r.checkAgainst(ctx, group, other, progress); err != nil {
