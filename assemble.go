@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/sitegate"
 	"github.com/starling-im/starling/internal/core/space"
@@ -105,21 +106,22 @@ type assembly struct {
 	door      *edge.Door
 	sandbox   *sandbox.Pool
 
-	tracer    *tracing.Tracer
-	cluster   *cluster.Cluster
-	space     *space.Monitor
-	peers     *peer.Peers
-	gate      *sitegate.Gate
-	registry  *query.Registry
-	keyring   *keyring.Ring
-	keys      *replica.Keys
-	replicas  *replica.Replicas
-	router    *router.Router
-	upstream  *upstream.Upstream
-	directory *dirsync.Directory
-	consumers *consumers.Set
-	store     *appstore.Store
-	streams   *streams.Service
+	tracer      *tracing.Tracer
+	cluster     *cluster.Cluster
+	space       *space.Monitor
+	peers       *peer.Peers
+	gate        *sitegate.Gate
+	registry    *query.Registry
+	keyring     *keyring.Ring
+	keys        *replica.Keys
+	replicas    *replica.Replicas
+	router      *router.Router
+	upstream    *upstream.Upstream
+	directory   *dirsync.Directory
+	consumers   *consumers.Set
+	store       *appstore.Store
+	revocations *revocations.Mirror
+	streams     *streams.Service
 
 	usage       *usage.Meter
 	tenants     *tenant.Service
@@ -281,6 +283,10 @@ func (a *assembly) buildCore() {
 	a.directory = add(a, dirsync.New(dirsync.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Log: a.log,
 		DataDir: cfg.Data, Initial: cfg.firstDirectory, Stop: a.stop, BeforeChange: a.hooks.BeforeDirectoryChange,
+	}))
+	a.revocations = add(a, revocations.New(revocations.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Directory: a.directory, Log: a.log,
+		Throttle: func(app string) error { return a.usage.ThrottleChange(app) }, Stop: a.stop,
 	}))
 	a.store = add(a, appstore.New(appstore.Config{Cluster: a.cluster, Keys: a.keys, Router: a.router, Directory: a.directory, Log: a.log, DataDir: cfg.Data}))
 	a.buildStreams()

@@ -97,7 +97,7 @@ func (a *assembly) buildFeatures() error {
 		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
 	a.moderation = moderation.New(moderation.Config{
-		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		SignOut: func(ctx context.Context, app, user string) error { return a.signIns.SignOutUser(ctx, app, user) },
 	})
 	a.buildLimited()
@@ -125,11 +125,11 @@ func (a *assembly) buildFeatures() error {
 	}))
 	a.local = add(a, localstore.New(localstore.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router}))
 	a.homes = add(a, home.New(home.Config{
-		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
 		Local: a.local, Log: a.log, ClaimLimited: a.limited.Claim,
 	}))
 	a.profiles = add(a, profile.New(profile.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage, Directory: a.directory, Local: a.local,
 		Keyring: a.keyring, Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
 		RemoveErasedInbox: func(ctx context.Context, app, user string) error {
@@ -140,7 +140,7 @@ func (a *assembly) buildFeatures() error {
 	a.buildSignIns()
 	a.buildCalls()
 	a.tenants = add(a, tenant.New(tenant.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push, SignIns: a.signIns,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push, SignIns: a.signIns,
 		TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport, SetTURN: a.calls.SetTURN,
 		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
 		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
@@ -148,7 +148,7 @@ func (a *assembly) buildFeatures() error {
 		Recheck:    func(app string) int { return a.door.Recheck(app) },
 	}))
 	a.sso = sso.New(sso.Config{
-		Cluster: a.cluster, Registry: a.registry, Store: a.store, SignIns: a.signIns, Log: a.log,
+		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Store: a.store, SignIns: a.signIns, Log: a.log,
 		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest,
 	})
 	a.buildConversations()
@@ -163,7 +163,7 @@ func (a *assembly) signedIn(app, user, id string) (bool, error) {
 
 func (a *assembly) buildSignIns() {
 	a.signIns = add(a, signin.New(signin.Config{
-		Cluster: a.cluster, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
 		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, CheckUser: a.moderation.CheckUser,
 		Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 	}))
@@ -171,7 +171,7 @@ func (a *assembly) buildSignIns() {
 
 func (a *assembly) buildCalls() {
 	a.calls = add(a, call.New(call.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Store: a.store, Tasks: &a.tasks, Log: a.log,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Store: a.store, Tasks: &a.tasks, Log: a.log,
 		Usage: a.usage, Address: a.cfg.callAddress(), WatchSignIn: a.signIns.Watch,
 		OfflineError:   func() error { return a.peers.OfflineError(wire.CodeUnavailable) },
 		Revoked:        func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
@@ -204,7 +204,7 @@ func (a *assembly) buildLimited() {
 
 func (a *assembly) buildAttachments() (err error) {
 	a.attachments, err = attachment.New(attachment.Config{
-		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
 		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring, Space: a.space,
 		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, SiteAccess: a.limited.Access, CatchUp: a.directory.CatchUp,
 		Replicas: a.replicas, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
@@ -272,7 +272,7 @@ func (a *assembly) buildPush() {
 		},
 	})
 	a.push = push.New(push.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 		SignedIn: func(app, user, id string) (bool, error) { return a.signIns.MayNotify(app, user, id) },
@@ -287,14 +287,18 @@ func (a *assembly) buildPush() {
 func (a *assembly) buildConversations() {
 	details := rooms.New(rooms.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage, Profiles: a.profiles})
 	a.inbox = add(a, inbox.New(inbox.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
 		FilterPending: a.webhooks.FilterPending, OnScheduled: func(c *room.Command, at int64) { a.retention.NoteAuthorized(c, at) },
 	}))
 	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
 	a.retention = add(a, retention.New(retention.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
-		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, RevokeUser: a.tenants.RevokeErased, ScanSpeedup: a.hooks.ScanSpeedup,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
+		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
+		RevokeUser: func(ctx context.Context, app, user, by string) error {
+			a.sso.ForgetAccount(ctx, app, user)
+			return a.tenants.RevokeErased(ctx, app, user, by)
+		},
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
 	linkpreview.New(linkpreview.Config{

@@ -199,6 +199,7 @@ func (a *assembly) buildOps() {
 	a.recovery = add(a, recovery.New(recovery.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree, BeforeRecovery: a.moves.BeforeRecovery,
+		ExportSignIn: a.signIns.Export,
 	}))
 	a.drain = add(a, drain.New(drain.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,

@@ -11,7 +11,7 @@ import (
 )
 
 func profileOf(p admin.Profile) *apiv1.Profile {
-	return &apiv1.Profile{User: p.User, Name: p.Name, Avatar: p.Avatar, Fields: p.Fields, Version: p.Version, Restricted: p.Restricted, Stale: p.Stale}
+	return &apiv1.Profile{User: p.User, Name: p.Name, Avatar: p.Avatar, Fields: p.Fields, Version: p.Version, Restricted: p.Restricted, Stale: p.Stale, Deactivated: p.Deactivated}
 }
 
 func (service) GetProfile(ctx context.Context, r *apiv1.GetProfileRequest) (*apiv1.Profile, error) {
@@ -55,7 +55,7 @@ func (service) SetAvatar(ctx context.Context, r *apiv1.SetAvatarRequest) (*apiv1
 }
 
 func (service) ListUsers(ctx context.Context, r *apiv1.ListUsersRequest) (*apiv1.ListUsersResponse, error) {
-	page, err := query(ctx, admin.ListUsers, admin.ListUsersArgs{Query: r.Query, Cursor: r.PageToken, Limit: r.Limit})
+	page, err := query(ctx, admin.ListUsers, admin.ListUsersArgs{Query: r.Query, Cursor: r.PageToken, Limit: r.Limit, Suspended: r.Suspended})
 	list := &apiv1.ListUsersResponse{NextPageToken: page.Cursor, Incomplete: page.Incomplete}
 	for _, p := range page.Users {
 		list.Users = append(list.Users, profileOf(p))

@@ -80,11 +80,11 @@ func (r *restoration) loadClusterErasures(ctx context.Context, app string) error
 	return err
 }
 
-// loadErasedFrom collects the erasures in one layer, except those of successors of the restored apps.
+// loadErasedFrom collects the erasures and revocations in one layer, except those of successors of the restored apps.
 func (r *restoration) loadErasedFrom(ctx context.Context, a *Archive, layer *Manifest, successors map[string]bool) error {
 	indexed := map[room.ID]bool{} // an object can also hold the log of a replaced app
 	wanted, err := a.objectsOf(ctx, layer, func(id room.ID) bool {
-		if id.Room == room.ErasedRoom && !successors[id.App] {
+		if (id.Room == room.ErasedRoom || id.Room == room.RevocationsRoom) && !successors[id.App] {
 			indexed[id] = true
 		}
 		return indexed[id]
@@ -102,8 +102,11 @@ func (r *restoration) loadErasedFrom(ctx context.Context, a *Archive, layer *Man
 				if err != nil {
 					return err
 				}
-				event := e.Room()
-				erasurelog.Note(r.erasedUsers(part.App), &event)
+				if event := e.Room(); part.Room == room.ErasedRoom {
+					erasurelog.Note(r.erasedUsers(part.App), &event)
+				} else if err := r.noteRevocations(part.App, &event); err != nil {
+					return err
+				}
 			}
 		}
 		return p.err
@@ -120,18 +123,53 @@ func (r *restoration) erasedUsers(app string) room.Erased {
 
 // skipErasedRooms excludes deleted rooms and erased users' inboxes, unless they were used again
 // afterwards. It also excludes an app's erasure log if the target cluster already has one.
-func (r *restoration) skipErasedRooms() {
+func (r *restoration) skipErasedRooms(ctx context.Context, a *Archive, m *Manifest) error {
+	erased := map[room.ID]int64{}
 	for app, users := range r.users {
 		for name, until := range users.Rooms() {
 			if id := (room.ID{App: app, Room: name}); r.archived[id].state.TS <= until {
-				delete(r.archived, id)
-				delete(r.archived, room.ID{App: app, Room: room.Companion(name)})
+				erased[id] = until
 			}
 		}
+	}
+	if err := r.spareImportedRooms(ctx, a, m, erased); err != nil {
+		return err
+	}
+	for id := range erased {
+		delete(r.archived, id)
+		delete(r.archived, room.ID{App: id.App, Room: room.Companion(id.Room)})
 	}
 	for _, app := range r.erasureApps {
 		delete(r.archived, room.ID{App: app, Room: room.ErasedRoom})
 	}
+	return nil
+}
+
+// spareImportedRooms removes from erased the rooms that an import has created anew, with old timestamps.
+func (r *restoration) spareImportedRooms(ctx context.Context, a *Archive, m *Manifest, erased map[room.ID]int64) error {
+	suspect := func(id room.ID) bool {
+		_, listed := erased[id]
+		return listed && r.archived[id].state.Head > 0 && r.archived[id].state.Access != room.Inbox
+	}
+	wanted, err := a.objectsOf(ctx, m, suspect)
+	if err != nil {
+		return err
+	}
+	return a.scan(ctx, m, wanted, func(p dataObject) error {
+		for _, part := range p.parts {
+			id := room.ID{App: part.App, Room: part.Room}
+			if !suspect(id) || !r.archived[id].in(p.layer) || part.AfterSeq > 0 || len(part.Events) == 0 {
+				continue
+			}
+			if first, err := wire.DecodeEvent(part.Events[0]); err == nil && new(first.Room()).CommitTime() > erased[id] {
+				delete(erased, id)
+			}
+		}
+		if isDamaged(p.err) {
+			return nil
+		}
+		return p.err
+	})
 }
 
 // redact removes erased users' content from a room's events. It tracks in members the erased users

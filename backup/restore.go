@@ -33,6 +33,9 @@ type RestoreOptions struct {
 	MergeSettings bool
 	// IntoNewApp restores the rooms of an app that the cluster has deleted into a new app of its name.
 	IntoNewApp bool
+	// KeepSignIns keeps the devices of the backup signed in, unless a backup or the cluster knows that they
+	// were signed out. Later sign-outs are undone. Without it, a restore signs all devices out.
+	KeepSignIns bool
 	// DryRun changes nothing, and returns what the restore would do with apps and rooms.
 	DryRun bool
 	// Homes are regions, separated by commas. They replace each list of home regions of which the cluster
@@ -56,6 +59,9 @@ type Restored struct {
 	Unknown []string `json:"unknown,omitempty"`
 	// UnfinishedErasures counts the erasures that the cluster refused to finish in the restored rooms.
 	UnfinishedErasures int `json:"unfinished_erasures,omitzero"`
+	// SignIns counts the devices and invitations of the restored users, and KeptSignIns those that still work.
+	SignIns     int `json:"sign_ins,omitzero"`
+	KeptSignIns int `json:"kept_sign_ins,omitzero"`
 	// Files is the result for attachments.
 	Files RestoredFiles `json:"files,omitzero"`
 	// Settings says what became of each app's keys and settings.
@@ -99,6 +105,7 @@ type restoration struct {
 	held map[room.ID]*wire.Part // the last parts of inboxes that open at the end: see runInOrder
 	// unerased has the erased users whose messages in a room are empty, but not deleted.
 	unerased map[roomUser]bool
+	signIns  map[room.ID]map[string]string // the values of the sign-ins in each inbox, by ID
 }
 
 // Restore imports the apps and rooms of backup m into a cluster. Restored rooms get a new epoch,
@@ -114,7 +121,7 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 	now := time.Now().UnixMilli()
 	r := &restoration{waiting: newBudget(maxQueuedBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
 	r.done.Apps, r.done.Failed, r.held = []string{}, []Failure{}, map[room.ID]*wire.Part{}
-	r.unerased = map[roomUser]bool{}
+	r.unerased, r.signIns = map[roomUser]bool{}, map[room.ID]map[string]string{}
 	if !o.Until.IsZero() {
 		r.until = o.Until.UnixMilli()
 	}
@@ -124,8 +131,13 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 	if err := r.restoreApps(ctx, m); err != nil {
 		return &r.done, err
 	}
-	r.skipErasedRooms()
-	if err := r.runInOrder(ctx, a, m); err != nil || o.DryRun {
+	if err := r.skipErasedRooms(ctx, a, m); err != nil {
+		return &r.done, err
+	}
+	if err := r.runInOrder(ctx, a, m); err != nil {
+		return &r.done, err
+	}
+	if err := r.restoreSignIns(ctx); err != nil || o.DryRun {
 		return &r.done, err
 	}
 	if err := r.restoreFiles(ctx, a, m); err != nil {
@@ -145,15 +157,17 @@ func (r *restoration) prepare(ctx context.Context, a *Archive, m *Manifest) (err
 	switch r.caller, err = callerOf(ctx, r.mesh); {
 	case err != nil:
 		return err
-	case r.caller == nil && (r.DryRun || r.MergeSettings):
-		return errors.New("the node's release supports neither a dry run nor merging settings: upgrade it")
+	case r.caller == nil && (r.DryRun || r.MergeSettings || r.KeepSignIns):
+		return errors.New("the node's release cannot make a dry run, merge settings or keep sign-ins: upgrade it")
 	case r.DryRun:
 		r.mesh = dryMesh{r.mesh, r.caller}
 	}
 	if r.archived, err = a.rooms(ctx, m); err != nil {
 		return err
 	}
-	maps.DeleteFunc(r.archived, func(id room.ID, _ archivedRoom) bool { return r.skipped[id.App] })
+	maps.DeleteFunc(r.archived, func(id room.ID, _ archivedRoom) bool {
+		return r.skipped[id.App] || id.Room == room.RevocationsRoom // see restoreRevocationLog
+	})
 	if err := r.loadErased(ctx, a, m); err != nil {
 		return fmt.Errorf("cannot read the list of erased users: %w", err)
 	}
@@ -258,6 +272,7 @@ func (r *restoration) failed(id room.ID, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.done.Failures++
+	delete(r.signIns, id)
 	if len(r.done.Failed) < maxFailures {
 		r.done.Failed = append(r.done.Failed, Failure{id.App, id.Room, why})
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/ops/recovery/appmerge"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -19,6 +20,8 @@ type selectedApp struct {
 	archivedApp
 	revocations map[string]directory.Expelled   // by user
 	suspensions map[string]directory.Suspension // by user
+	logged      map[entry.Key]entry.Entry       // from its revocation log
+	signInSalt  string                          // in the newest backup
 	report      appmerge.Report
 	paused      bool
 	// erased are the erasures that apply to all rooms of the cluster's app. If that is another app
@@ -38,8 +41,8 @@ func (r *restoration) selectApps(ctx context.Context, a *Archive, m *Manifest) e
 			r.skipped[app.Name] = true
 			r.done.Settings = append(r.done.Settings, admin.RestoredApp{App: app.Name, Action: admin.AppSkipped})
 		} else if r.App == "" || r.App == app.Name {
-			app.Restoring = ""
-			r.apps[app.Name] = &selectedApp{archivedApp: app, revocations: map[string]directory.Expelled{}, suspensions: map[string]directory.Suspension{}}
+			app.Restoring, app.RevocationLog, app.KeptSignIns = "", false, false
+			r.apps[app.Name] = &selectedApp{archivedApp: app, revocations: map[string]directory.Expelled{}, suspensions: map[string]directory.Suspension{}, logged: map[entry.Key]entry.Entry{}}
 			r.apps[app.Name].learn(app)
 		}
 	}
@@ -67,6 +70,7 @@ func (s *selectedApp) learn(later archivedApp) bool {
 		deleted = append(deleted, appmerge.NotIn(later.App, appmerge.Records(s.Keys...))...)
 	}
 	s.App = s.report.DropDeletedKeys(s.App, deleted)
+	s.signInSalt = cmp.Or(later.History.SignInSalt, s.signInSalt)
 	for _, u := range later.History.Suspensions {
 		if u.At > s.suspensions[u.User].At {
 			s.suspensions[u.User] = u
@@ -110,7 +114,7 @@ func (r *restoration) restoreApps(ctx context.Context, m *Manifest) error {
 		}
 		result.Items, app.paused = append(result.Items, app.report...), result.Paused
 		r.done.Settings = append(r.done.Settings, result)
-		if err := r.restoreRevocations(ctx, app); err != nil {
+		if err := cmp.Or(r.restoreRevocations(ctx, app), r.restoreRevocationLog(ctx, app)); err != nil {
 			return fmt.Errorf("cannot restore the revocations of app %s: %w", app.Name, err)
 		}
 		if err := r.restoreSuspensions(ctx, app); err != nil {

@@ -137,10 +137,10 @@ func replay(state room.State, id room.ID, p *wire.Part, until int64) (after room
 		if err != nil {
 			return state, nil, err
 		}
-		if e.TsMs > until {
+		event := e.Room()
+		if event.CommitTime() > until {
 			return state, applied[:i], nil
 		}
-		event := e.Room()
 		state, err = state.Next(id, &event)
 		if err != nil {
 			return state, nil, err

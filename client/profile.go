@@ -36,6 +36,8 @@ type Profile struct {
 	Version uint64 `json:"version"`
 	// Restricted means that a residency rule keeps the profile out of the node's region.
 	Restricted bool `json:"restricted,omitzero"`
+	// Deactivated means that the user is suspended.
+	Deactivated bool `json:"deactivated,omitzero"`
 	// Stale means that this is the node's copy, because the user's inbox is unreachable.
 	Stale bool `json:"stale,omitzero"`
 }
@@ -165,6 +167,8 @@ type UserQuery struct {
 	Cursor string
 	// Limit is at most 200; 0 = 50.
 	Limit int
+	// Suspended lists only suspended users. It needs a token with act_as; other tokens never list them.
+	Suspended bool
 }
 
 // UserPage is a page of users.
@@ -181,7 +185,11 @@ type UserPage struct {
 // ListUsers lists or searches the app's users. It fails with ErrForbidden if the app's setting
 // user_search leaves that to the backend.
 func (c *Client) ListUsers(ctx context.Context, q UserQuery) (page UserPage, err error) {
-	err = c.profileQuery(ctx, &page, "users.list", q.Text, q.Cursor, strconv.Itoa(q.Limit))
+	args := []string{q.Text, q.Cursor, strconv.Itoa(q.Limit)}
+	if q.Suspended {
+		args = append(args, "suspended")
+	}
+	err = c.profileQuery(ctx, &page, "users.list", args...)
 	return page, err
 }
 

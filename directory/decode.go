@@ -93,8 +93,8 @@ func (d document) change() (Change, *Refusal) {
 		c.RaiseLevel = d.Level
 	case opAppEnd, opAppsRelease, opAppReplace:
 		c.EndApp, c.ReleaseApps, c.ReplaceApp = d.Deletion, d.Released, AppReplacement{d.App, d.Was}
-	case opHomesSet, opDelegate, opSuspend:
-		c.SetHomes, c.Delegate, c.Suspend = d.Homes, d.Delegation, d.Suspensions
+	case opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
+		c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery = d.Homes, d.Delegation, d.Suspensions, d.Recovery
 	case opSitePut, opSiteRemove:
 		c.PutSite, c.RemoveSite = d.Site, d.SiteRemoval
 	default:

@@ -78,6 +78,8 @@ type Change struct {
 	Delegate Delegation
 	// Suspend suspends users, or lifts their suspensions. It needs feature level 4.
 	Suspend Suspensions
+	// ConfirmRecovery lets rooms be created again after a recovery with loss. It needs feature level 5.
+	ConfirmRecovery Recovery
 }
 
 // The values of Change.Reconcile.
@@ -138,6 +140,9 @@ const (
 	opHomesSet    = "homes.set"
 	opDelegate    = "delegate"
 	opSuspend     = "users.suspend"
+
+	// Since feature level 5.
+	opRecoveryConfirm = "recovery.confirm"
 )
 
 // op returns the operation of c, or "" unless exactly one field is set.
@@ -157,7 +162,7 @@ func (c Change) op() string {
 		{opAppSet, c.SetApp}, {opKeyPut, c.PutKey}, {opKeyDelete, c.DeleteKey}, {opHookPut, c.PutHook}, {opUserExpel, c.Expel},
 		{opLevelRaise, c.RaiseLevel}, {opAppEnd, c.EndApp}, {opAppsRelease, c.ReleaseApps}, {opAppReplace, c.ReplaceApp},
 		{opSecretPut, c.PutSecret}, {opSitePut, c.PutSite}, {opSiteRemove, c.RemoveSite},
-		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend},
+		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend}, {opRecoveryConfirm, c.ConfirmRecovery},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -215,6 +220,7 @@ type document struct {
 	Delegation Delegation `json:"delegation,omitzero"`
 
 	Suspensions Suspensions `json:"suspensions,omitzero"`
+	Recovery    Recovery    `json:"recovery,omitzero"`
 }
 
 // Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
@@ -262,8 +268,8 @@ func documentOf(c Change) document {
 		d.V, d.Level = 7, c.RaiseLevel
 	case opAppEnd, opAppsRelease:
 		d.V, d.Deletion, d.Released = 8, c.EndApp, c.ReleaseApps
-	case opHomesSet, opDelegate, opSuspend:
-		d.V, d.Homes, d.Delegation, d.Suspensions = 8, c.SetHomes, c.Delegate, c.Suspend
+	case opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
+		d.V, d.Homes, d.Delegation, d.Suspensions, d.Recovery = 8, c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery
 	case opSitePut, opSiteRemove:
 		d.V, d.Site, d.SiteRemoval = 8, c.PutSite, c.RemoveSite
 	case opSecretPut:

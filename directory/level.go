@@ -41,7 +41,7 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
-	case c.SetApp.needsLevel5(), c.PutApp.needsLevel5(), c.ReplaceApp.App.needsLevel5():
+	case c.SetApp.needsLevel5(), c.PutApp.needsLevel5(), c.ReplaceApp.App.needsLevel5(), d.Op == opRecoveryConfirm:
 		return LevelRelease05
 	case c.PutSite.Limited, c.SetHomes.InInboxes, d.Op == opSuspend:
 		return LevelDerivedLists
@@ -57,7 +57,9 @@ func (c Change) Level() Level {
 
 func (s Settings) needsLevel4() bool { return s.LinkPreviews || s.Calls || s.TURNURLs != "" }
 
-func (s Settings) needsLevel5() bool { return s.Locality || s.AnyRegion }
+func (s Settings) needsLevel5() bool {
+	return s.Locality || s.AnyRegion || s.RevocationLog || s.KeptSignIns
+}
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.

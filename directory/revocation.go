@@ -22,7 +22,8 @@ type Expelled struct {
 }
 
 // maxRevocations limits an app's revocations. Beyond it, the oldest are dropped. Erasures are
-// counted separately, so that a bulk erasure lets no disconnected user back in.
+// counted separately, so that a bulk erasure lets no disconnected user back in. From feature level 5,
+// nodes copy all of them to the app's revocation log, which drops none.
 const maxRevocations = 1000
 
 // Expel returns a session revocation for a user, with the user ID hashed; see [Expelled].

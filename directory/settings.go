@@ -45,7 +45,8 @@ type Settings struct {
 	UserSearch string `json:"user_search,omitzero"`
 	// LockProfiles keeps users from changing their own profiles. Since directory format 7.
 	LockProfiles bool `json:"lock_profiles,omitzero"`
-	// IgnoreProfileClaims keeps the name and picture claims of tokens out of profiles. Since directory format 7.
+	// IgnoreProfileClaims keeps the name and picture claims of tokens out of profiles, and disregards the
+	// home claims of issuers. Since directory format 7.
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
 	// Restoring names the backup of an unfinished restore. Meanwhile the app's bots, functions and
 	// scheduled messages wait. Since directory format 8.
@@ -60,6 +61,10 @@ type Settings struct {
 	Locality bool `json:"locality,omitzero"`
 	// AnyRegion lets Locality use all regions, and not only the app's home regions. It needs feature level 5.
 	AnyRegion bool `json:"any_region,omitzero"`
+	// RevocationLog makes nodes mirror the app's log of revocations. KeptSignIns makes them look up device
+	// secrets that another cluster has issued. Nodes set both, no change clears them, and they need feature level 5.
+	RevocationLog bool `json:"revocation_log,omitzero"`
+	KeptSignIns   bool `json:"kept_sign_ins,omitzero"`
 }
 
 // Quota limits an app's use of resources across the cluster. A zero field means no limit.

@@ -39,6 +39,8 @@ type snapshot struct {
 	Homes map[string]appHomes `json:"homes,omitempty"`
 
 	Suspensions map[string]appSuspensions `json:"suspensions,omitempty"` // since feature level 4
+
+	Recoveries map[uint32]uint64 `json:"recoveries,omitempty"` // since feature level 5
 }
 
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
@@ -46,7 +48,7 @@ type snapshot struct {
 func (s *State) Snapshot() ([]byte, error) {
 	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.directoryReplicas, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level, Secret: s.secret}
 	d.Deletions, d.Released, d.Sites = s.deletions, s.released, s.Sites()
-	d.Homes, d.Suspensions = s.homes, s.suspensions
+	d.Homes, d.Suspensions, d.Recoveries = s.homes, s.suspensions, s.recoveries
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -127,7 +129,7 @@ func Restore(b []byte, rank Rank) (*State, error) {
 	}
 	s.version, s.placement, s.paused, s.directoryReplicas = d.Version, d.Placement, d.Paused, d.Root
 	s.gossip, s.level, s.secret = d.Gossip, d.Level, d.Secret
-	s.deletions, s.released = cloneOrNil(d.Deletions), d.Released
+	s.deletions, s.released, s.recoveries = cloneOrNil(d.Deletions), d.Released, d.Recoveries
 	if s.level > MaxLevel {
 		return nil, newerLevel(s.level)
 	}

@@ -35,6 +35,7 @@ type State struct {
 	sites             map[string]Site
 	homes             map[string]appHomes       // by app
 	suspensions       map[string]appSuspensions // by app
+	recoveries        map[uint32]uint64         // see ConfirmedEpoch
 
 	// Indexes derived from the fields above.
 	keys    map[string]Key
@@ -150,7 +151,7 @@ func (s *State) apply(c Change) *Refusal {
 		s.nodes[c.PutNode.ID] = c.PutNode
 	case opNodeDelete:
 		r = s.deleteNode(c.DeleteNode)
-	case opExceptionPut, opExceptionDelete, opRoomMove, opUserExpel, opHomesSet, opDelegate, opSuspend:
+	case opExceptionPut, opExceptionDelete, opRoomMove, opUserExpel, opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
 		return s.applyFrequent(c)
 	case opIssuerPut, opIssuerDelete, opAppSet, opKeyPut, opKeyDelete, opHookPut:
 		r = s.changeApp(c)
@@ -208,6 +209,8 @@ func (s *State) applyFrequent(c Change) *Refusal {
 		return s.suspend(c.Suspend)
 	case opDelegate:
 		return s.delegate(c.Delegate)
+	case opRecoveryConfirm:
+		return s.confirmRecovery(c.ConfirmRecovery)
 	}
 	return s.setUserHomes(c.SetHomes, false)
 }
@@ -268,7 +271,7 @@ func (s *State) same(t *State) bool {
 		s.level == t.level && s.secret == t.secret && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.directoryReplicas, t.directoryReplicas) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&
 		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.revocations, t.revocations) &&
-		reflect.DeepEqual(s.suspensions, t.suspensions)
+		reflect.DeepEqual(s.suspensions, t.suspensions) && maps.Equal(s.recoveries, t.recoveries)
 }
 
 // putApp stores a copy of a. Empty lists become nil, as they are after a snapshot.
@@ -277,6 +280,8 @@ func (s *State) putApp(a App) {
 	added := a.DeletedKeys
 	a.DeletedKeys = s.apps[a.Name].DeletedKeys // so that no change revives a deleted key
 	a = a.WithDeletedKeys(added)
+	a.RevocationLog = a.RevocationLog || s.apps[a.Name].RevocationLog
+	a.KeptSignIns = a.KeptSignIns || s.apps[a.Name].KeptSignIns
 	a.Rules, a.Keys, a.Issuers = cloneOrNil(a.Rules), cloneOrNil(a.Keys), cloneOrNil(a.Issuers)
 	for i, r := range a.Rules {
 		a.Rules[i].Class = r.normalized()

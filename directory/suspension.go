@@ -51,6 +51,16 @@ func (s *State) SuspendedSince(app, user string) int64 {
 	return max(0, users[hashUser(user)])
 }
 
+// SuspensionOf returns the record of a user's last suspension. At is 0 if there is none.
+func (s *State) SuspensionOf(app, user string) Suspension {
+	users := s.suspensions[app]
+	if len(users) == 0 {
+		return Suspension{}
+	}
+	hash := hashUser(user)
+	return Suspension{hash, max(users[hash], -users[hash]), users[hash] < 0}
+}
+
 // Suspended reports whether a user is suspended from an app.
 func (s *State) Suspended(app, user string) bool { return s.SuspendedSince(app, user) > 0 }
 

@@ -21,6 +21,8 @@ type App struct {
 	// Devices is the limit on a user's devices; "" = none. A session claims its device slot when it
 	// begins, so users' sessions end when the app gets another limit.
 	Devices string
+	// IgnoreIssuerHomes disregards the home claim in the tokens of issuers.
+	IgnoreIssuerHomes bool
 }
 
 // A Credential is the verified authority of a caller that has no session, such as an HTTP request.

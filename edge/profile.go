@@ -43,7 +43,7 @@ func (d *Door) reportProfile(c *caller) {
 	if p.Name+p.Picture != "" && d.cfg.OnProfileClaims != nil {
 		d.cfg.OnProfileClaims(c.Identity, p)
 	}
-	if c.claims.Home != "" && d.cfg.OnHomeClaim != nil {
+	if ignored := c.claims.issuer != "" && c.app.IgnoreIssuerHomes; c.claims.Home != "" && !ignored && d.cfg.OnHomeClaim != nil {
 		d.cfg.OnHomeClaim(c.Identity, c.claims.Home, p.Issued)
 	}
 }

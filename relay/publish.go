@@ -37,7 +37,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	}
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
-		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room(),
+		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room().WithoutNodeFields(),
 		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt),
 	}
 	if p.Detail.GetSentMs() != 0 { // imported history does not depend on current membership

@@ -15,9 +15,16 @@ const KnowledgeUser = "starling/knowledge"
 // encrypted like StoreRoom, but obeys the app's residency rules.
 var KnowledgeRoom = DirectID(KnowledgeUser, KnowledgeUser)
 
+// RevocationsUser is the system user that writes to RevocationsRoom.
+const RevocationsUser = "starling/revocations"
+
+// RevocationsRoom logs an app's revocations, suspensions and sign-outs. It is hidden and encrypted like
+// StoreRoom, and needs feature level 5.
+var RevocationsRoom = DirectID(RevocationsUser, RevocationsUser)
+
 // NodesOnly reports whether a room is an internal one that only nodes may access: [StoreRoom],
-// [KnowledgeRoom] or a [Companion].
+// [KnowledgeRoom], [RevocationsRoom] or a [Companion].
 func NodesOnly(room string) bool {
 	_, companion := CompanionOf(room)
-	return companion || room == StoreRoom || room == KnowledgeRoom
+	return companion || room == StoreRoom || room == KnowledgeRoom || room == RevocationsRoom
 }

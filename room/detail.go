@@ -31,6 +31,12 @@ type Detail struct {
 	// Sent is the original time, in Unix milliseconds, of an event imported from another system.
 	// Imported events trigger no notifications. Sent is not part of the payload hash.
 	Sent uint64
+	// ImportedAt is when the room stored an event that has Sent; see [Event.CommitTime]. In a command, any
+	// value but 0 makes the room set it. It needs feature level 5, and is not part of the payload hash.
+	ImportedAt uint64
+	// FileTags identify the files of a message or an edit, also after its deletion. They are opaque to
+	// this package, need feature level 5, and are not part of the payload hash.
+	FileTags string
 
 	Stream *Stream // of a streamed message, and of the edits that restart or end it
 
@@ -55,6 +61,8 @@ const (
 	RangeEvents = 1000
 	// LongestTTL is the maximum of Detail.TTL: ten years, in seconds.
 	LongestTTL = 10 * 365 * 24 * 3600
+	// FileTagsBytes limits Detail.FileTags.
+	FileTagsBytes = 128
 	// lastSeq is above all seqs: JSON carries no greater number exactly.
 	lastSeq = 1 << 53
 )
@@ -85,6 +93,8 @@ const (
 	fieldAttachments
 	fieldForward
 	fieldVisibility // a number wrapped in a string
+	fieldImportedAt // a number wrapped in a string
+	fieldFileTags
 )
 
 // numbers are the fields that are not strings.
@@ -144,7 +154,7 @@ func (d *Detail) append(dst []byte) []byte {
 	if d.Visibility != 0 {
 		dst = appendString(append(dst, byte(fieldVisibility)), string(binary.AppendUvarint(nil, uint64(d.Visibility))))
 	}
-	return d.appendThreadFields(dst)
+	return d.appendThreadFields(d.appendNodeFields(dst))
 }
 
 // decodeDetail decodes what append made. ok is false for any other input.
@@ -179,6 +189,11 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 		case f == fieldVisibility:
 			value := scanner{rest: []byte(s.text())}
 			texts.Visibility = Visibility(value.number())
+		case f == fieldImportedAt:
+			value := scanner{rest: []byte(s.text())}
+			texts.ImportedAt = value.number()
+		case f == fieldFileTags:
+			texts.FileTags = s.text()
 		case f >= fieldAlsoInRoom:
 			texts.decodeThreadField(f, s.text())
 		default:
@@ -188,22 +203,20 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 	}
 	d = n.detail()
 	d.AlsoInRoom, d.ThreadState, d.ThreadCounts = texts.AlsoInRoom, texts.ThreadState, texts.ThreadCounts
-	d.Visibility = texts.Visibility
+	d.Visibility, d.ImportedAt, d.FileTags = texts.Visibility, texts.ImportedAt, texts.FileTags
 	d.Subject, d.Key, d.Mentions, d.Conversation, d.Sent = texts.Subject, texts.Key, texts.Mentions, texts.Conversation, texts.Sent
 	d.Stream, d.Metadata, d.Attachments, d.Forward = texts.Stream, texts.Metadata, texts.Attachments, texts.Forward
 	return d, string(d.append(nil)) == b // accept only the canonical encoding
 }
 
-// withoutSent returns d with Sent cleared, or nil if it has no other field.
+// withoutSent returns d without Sent and the fields that nodes add, or nil if it has no other field.
 func (d *Detail) withoutSent() *Detail {
-	if !d.Imported() {
+	if d = d.WithoutNodeFields(); !d.Imported() {
 		return d
 	}
 	rest := *d
-	if rest.Sent = 0; len(rest.append(nil)) == 0 {
-		return nil
-	}
-	return &rest
+	rest.Sent = 0
+	return rest.orNil()
 }
 
 // Imported reports whether d belongs to history imported from another system. d may be nil.
@@ -221,8 +234,8 @@ func bits(all ...field) (set uint32) {
 
 // fieldRules has an entry for each kind that creates an event.
 var fieldRules = [...]fieldRule{
-	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward, fieldKey)}, Action: {optional: messageFields | bits(fieldForward)}, Join: {optional: bits(fieldVisibility)}, Leave: {optional: bits(fieldSubject)}, Create: {},
-	Edit:    {required: bits(fieldTarget), optional: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata, fieldKey)},
+	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward, fieldKey, fieldFileTags)}, Action: {optional: messageFields | bits(fieldForward, fieldFileTags)}, Join: {optional: bits(fieldVisibility)}, Leave: {optional: bits(fieldSubject)}, Create: {},
+	Edit:    {required: bits(fieldTarget), optional: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata, fieldKey, fieldFileTags)},
 	Recall:  {required: bits(fieldTarget), optional: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
 	React:   {required: bits(fieldTarget, fieldKey), optional: bits(fieldUndo)},
 	Pin:     {required: bits(fieldTarget), optional: bits(fieldUndo)},
@@ -261,6 +274,9 @@ func (c *Command) checkDetail() *Refusal {
 			size += int(n)
 		}
 		b = b[1+size:]
+	}
+	if c.Detail.Imported() {
+		has &^= bits(fieldImportedAt)
 	}
 	switch s := fieldRules[c.Kind]; {
 	case c.Detail != nil && has == 0:
@@ -302,8 +318,10 @@ func (d *Detail) wellFormed() *Refusal {
 		return refuse(CodeBadRequest, "invalid range: must be ascending and cover at most %d events", RangeEvents)
 	case d.Role > Owner, d.Everyone > Owner:
 		return refuse(CodeBadRequest, "unknown role: %v", max(d.Role, d.Everyone))
-	case max(d.Until, d.Sent) > maxTS:
-		return refuse(CodeBadRequest, "time %d is out of range", max(d.Until, d.Sent))
+	case max(d.Until, d.Sent, d.ImportedAt) > maxTS:
+		return refuse(CodeBadRequest, "time %d is out of range", max(d.Until, d.Sent, d.ImportedAt))
+	case len(d.FileTags) > FileTagsBytes:
+		return refuse(CodeTooLarge, "the file tags have %d bytes, the limit is %d", len(d.FileTags), FileTagsBytes)
 	case d.TTL > LongestTTL:
 		return refuse(CodeBadRequest, "ttl is %d s, the limit is %d", d.TTL, LongestTTL)
 	case d.Here && d.Everyone == 0:

@@ -17,6 +17,7 @@ func (e *Event) strip(id ID) {
 	if d := e.Detail; d != nil {
 		// Keep the mentions: the mentioned users' inboxes must learn of the deletion.
 		e.Detail = &Detail{Target: d.Target, ReplyTo: d.ReplyTo, Thread: d.Thread, Mentions: d.Mentions, Everyone: d.Everyone, Here: d.Here, Sent: d.Sent}
+		e.Detail.ImportedAt, e.Detail.FileTags = d.ImportedAt, d.FileTags
 		if e.Kind.isMessage() { // a replayed erasure must match this event again
 			e.Detail.Subject, e.Detail.AlsoInRoom = d.Subject, d.AlsoInRoom
 		}
@@ -145,12 +146,12 @@ func (x Erased) Forget(id ID, e *Event) bool {
 		}
 		return shows
 	}
-	if e.Kind == Describe && e.Content != "" && gone(d.Subject, e.TS) {
+	if e.Kind == Describe && e.Content != "" && gone(d.Subject, e.CommitTime()) {
 		e.strip(id)
 		return true
 	}
 	for _, user := range [...]string{e.User, d.Subject, d.origin()} {
-		if _, some := e.erasureFor(user); gone(user, e.TS) && (some || e.Kind == Edit && e.Removed == "") {
+		if _, some := e.erasureFor(user); gone(user, e.CommitTime()) && (some || e.Kind == Edit && e.Removed == "") {
 			e.strip(id)
 			return true
 		}
@@ -171,7 +172,7 @@ func (x Erased) Follow(id ID, e *Event, present Erased) {
 		return
 	}
 	for _, user := range append(Parties(id.Room), e.User, subject) {
-		if until, erased := x[user]; erased && e.TS <= until {
+		if until, erased := x[user]; erased && e.CommitTime() <= until {
 			present[user] = until
 		}
 	}

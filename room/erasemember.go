@@ -46,7 +46,7 @@ func Leaving(r Reader, decode func([]byte) (Event, error), id ID, user string, b
 		came, _ = loadEvent(r, decode, id, follows)
 	}
 	switch _, in := Private(id.Room, user); {
-	case !ok || s.Deleted || s.Access == Inbox || came.TS > before:
+	case !ok || s.Deleted || s.Access == Inbox || came.CommitTime() > before:
 		return c, false
 	case s.Access == Direct && (!in || is.Joined > 0 && t.noMessagesAfter(is.Joined)):
 		return c, false

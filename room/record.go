@@ -26,6 +26,10 @@ const (
 	RecordSignIns = "sign-ins"
 	// RecordRegion has the region where the user connects. It needs feature level 5.
 	RecordRegion = "region"
+	// RecordAccount binds the user to an account of an identity provider. RecordSubjects, in the inboxes
+	// of system users, maps such accounts to users. Both need feature level 5.
+	RecordAccount  = "account"
+	RecordSubjects = "subjects"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
@@ -35,9 +39,13 @@ const (
 	MaxSignIns             = 32
 	maxProfileRecords      = 8
 	maxNotificationRecords = 8
+	maxSubjectRecords      = 20_000
 )
 
-var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords, RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1}
+var recordLimits = map[string]int{
+	RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords,
+	RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1, RecordAccount: 1, RecordSubjects: maxSubjectRecords,
+}
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
 // it if value is empty. Only nodes can send the command.

@@ -160,7 +160,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 		if s.TS-sent > maxImportDisorder {
 			return s, Outcome{Refusal: refuse(CodeTooOld, "room %s has newer events: import history only into a new room or after the room's last event, or send the message without a time", c.ID.Room)}
 		}
-		now = min(now, sent)
+		c.Detail, now = c.Detail.importedAt(now), min(now, sent)
 	}
 	s.TS = max(s.TS, min(now, maxTS))
 	person, refusal := s.applyRules(c, s.TS, f)

@@ -1640,8 +1640,13 @@ type Detail struct {
 	// this member. In a set event, the node adds it if the value is enforced.
 	Visibility Visibility `protobuf:"varint,30,opt,name=visibility,proto3,enum=starling.v1.Visibility" json:"visibility,omitempty"`
 	// With thread: the reply is also a message of the room's timeline.
-	AlsoInRoom    bool         `protobuf:"varint,40,opt,name=also_in_room,json=alsoInRoom,proto3" json:"also_in_room,omitempty"`
-	ThreadState   *ThreadState `protobuf:"bytes,41,opt,name=thread_state,json=threadState,proto3" json:"thread_state,omitempty"`
+	AlsoInRoom  bool         `protobuf:"varint,40,opt,name=also_in_room,json=alsoInRoom,proto3" json:"also_in_room,omitempty"`
+	ThreadState *ThreadState `protobuf:"bytes,41,opt,name=thread_state,json=threadState,proto3" json:"thread_state,omitempty"`
+	// With sent_ms: when the room stored the event. Only nodes set it.
+	ImportedMs int64 `protobuf:"varint,42,opt,name=imported_ms,json=importedMs,proto3" json:"imported_ms,omitempty"`
+	// Keyed hashes of the files that the message names, which outlast its
+	// deletion. Only nodes set and interpret them.
+	FileTags      []byte `protobuf:"bytes,43,opt,name=file_tags,json=fileTags,proto3" json:"file_tags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1819,6 +1824,20 @@ func (x *Detail) GetAlsoInRoom() bool {
 func (x *Detail) GetThreadState() *ThreadState {
 	if x != nil {
 		return x.ThreadState
+	}
+	return nil
+}
+
+func (x *Detail) GetImportedMs() int64 {
+	if x != nil {
+		return x.ImportedMs
+	}
+	return 0
+}
+
+func (x *Detail) GetFileTags() []byte {
+	if x != nil {
+		return x.FileTags
 	}
 	return nil
 }
@@ -6661,7 +6680,7 @@ const file_im_proto_rawDesc = "" +
 	"\aregions\x18\n" +
 	" \x03(\tR\aregions\x12\x14\n" +
 	"\x05quota\x18\v \x01(\tR\x05quota\x12!\n" +
-	"\foffline_site\x18< \x01(\tR\vofflineSite\"\xe6\x05\n" +
+	"\foffline_site\x18< \x01(\tR\vofflineSite\"\xa4\x06\n" +
 	"\x06Detail\x12\x1d\n" +
 	"\n" +
 	"target_seq\x18\x01 \x01(\x04R\ttargetSeq\x12\x19\n" +
@@ -6688,7 +6707,10 @@ const file_im_proto_rawDesc = "" +
 	"visibility\x12 \n" +
 	"\falso_in_room\x18( \x01(\bR\n" +
 	"alsoInRoom\x12;\n" +
-	"\fthread_state\x18) \x01(\v2\x18.starling.v1.ThreadStateR\vthreadState\"X\n" +
+	"\fthread_state\x18) \x01(\v2\x18.starling.v1.ThreadStateR\vthreadState\x12\x1f\n" +
+	"\vimported_ms\x18* \x01(\x03R\n" +
+	"importedMs\x12\x1b\n" +
+	"\tfile_tags\x18+ \x01(\fR\bfileTags\"X\n" +
 	"\aForward\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +

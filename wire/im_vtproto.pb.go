@@ -1146,6 +1146,22 @@ func (m *Detail) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.FileTags) > 0 {
+		i -= len(m.FileTags)
+		copy(dAtA[i:], m.FileTags)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.FileTags)))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xda
+	}
+	if m.ImportedMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ImportedMs))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xd0
+	}
 	if m.ThreadState != nil {
 		size, err := m.ThreadState.MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -6173,6 +6189,13 @@ func (m *Detail) SizeVT() (n int) {
 		l = m.ThreadState.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.ImportedMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ImportedMs))
+	}
+	l = len(m.FileTags)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -10998,6 +11021,59 @@ func (m *Detail) UnmarshalVT(dAtA []byte) error {
 			}
 			if err := m.ThreadState.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 				return err
+			}
+			iNdEx = postIndex
+		case 42:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ImportedMs", wireType)
+			}
+			m.ImportedMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ImportedMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 43:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FileTags", wireType)
+			}
+			var byteLen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				byteLen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if byteLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + byteLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.FileTags = append(m.FileTags[:0], dAtA[iNdEx:postIndex]...)
+			if m.FileTags == nil {
+				m.FileTags = []byte{}
 			}
 			iNdEx = postIndex
 		default:

@@ -15,5 +15,5 @@ var (
 	// UserOnline counts a user's connections on all nodes.
 	UserOnline = Define[ConnectionsArgs, int](Spec{Name: "users.online", Permission: AppRead})
 	// DisconnectUser closes a user's sessions and revokes the tokens issued so far.
-	DisconnectUser = Define[ConnectionsArgs, DisconnectedInfo](Spec{Name: "users.disconnect", Permission: ServerManage, Audit: AuditFirstArg, Throttled: true})
+	DisconnectUser = Define[ConnectionsArgs, DisconnectedInfo](Spec{Name: "users.disconnect", Permission: ServerManage, Audit: AuditFirstArg})
 )

@@ -4,7 +4,7 @@ import "github.com/starling-im/starling/directory"
 
 var (
 	// SuspendUser locks a user out of an app, or lifts that suspension.
-	SuspendUser = Define[SuspendUserArgs, Suspension](Spec{Name: "users.suspend", Permission: AppManage, Audit: AuditLeadingArgs, Throttled: true})
+	SuspendUser = Define[SuspendUserArgs, Suspension](Spec{Name: "users.suspend", Permission: AppManage, Audit: AuditLeadingArgs})
 	// Suspensions returns those of the given users who are suspended.
 	Suspensions = Define[SuspensionsArgs, []Suspension](Spec{Name: "users.suspended", Permission: AppRead})
 	// RestoreSuspensions adds the suspensions of a backup, except those that have changed since.

@@ -56,6 +56,8 @@ type Profile struct {
 	// Restricted means that a residency rule keeps the profile out of the node's region, so that
 	// only User is set.
 	Restricted bool `json:"restricted,omitzero"`
+	// Deactivated means that the user is suspended.
+	Deactivated bool `json:"deactivated,omitzero"`
 	// Stale means that this is the node's copy, with the changes that wait there until the user's
 	// inbox is reachable.
 	Stale bool `json:"stale,omitzero"`
@@ -114,6 +116,8 @@ type ListUsersArgs struct {
 	Query  string `arg:"optional"`
 	Cursor string `arg:"optional"` // UserPage.Cursor of the previous page, for the same query
 	Limit  uint32 `arg:"optional"`
+	// Suspended lists only suspended users, whom only the backend can list.
+	Suspended bool `arg:"flag=suspended"`
 }
 
 // UserPage is the result of ListUsers.

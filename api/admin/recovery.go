@@ -14,6 +14,9 @@ var (
 	// RecoverGroup reports what is left of a group. With the operator's consent it
 	// restarts the group from the replica with the newest log, which may lose data.
 	RecoverGroup = Define[RecoverGroupArgs, RecoverInfo](Spec{Name: "groups.recover", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// ConfirmLoss lets rooms be created although recoveries could not search all groups for the rooms
+	// that exist. It returns the recovered groups for which rooms were waiting.
+	ConfirmLoss = Define[NoArgs, []uint32](Spec{Name: "groups.confirm-loss", Permission: OperatorManage, Audit: AuditAllArgs})
 	// RecoveredFiles lists the files of events that were salvaged from lost replicas.
 	RecoveredFiles = Define[NoArgs, []RecoveredInfo](Spec{Name: "groups.recovered", Permission: OperatorRead})
 )

@@ -13,6 +13,11 @@ var (
 	RestoreApp = Define[RestoreAppArgs, RestoredApp](Spec{Name: "restore.app", Permission: OperatorManage, Audit: AuditLeadingArgs, Bulk: true})
 	// RestoreRevocations adds session revocations to an app, and returns how many were new.
 	RestoreRevocations = Define[RestoreRevocationsArgs, int](Spec{Name: "restore.revocations", Permission: OperatorManage, Audit: AuditFirstArg})
+	// RestoreRevocationLog adds entries to an app's log of revocations. It needs feature level 5.
+	RestoreRevocationLog = Define[RestoreRevocationLogArgs, struct{}](Spec{Name: "restore.revocation-log", Permission: OperatorManage, Audit: AuditFirstArg})
+	// RestoreSignIns signs devices in again, and returns how many. It skips those that are known to
+	// have been signed out. It needs feature level 5.
+	RestoreSignIns = Define[RestoreSignInsArgs, int](Spec{Name: "restore.sign-ins", Permission: OperatorManage, Audit: AuditFirstArg})
 	// CompareRooms returns RoomAbsent, RoomPresent or a problem for each room of a backup.
 	CompareRooms = Define[CompareRoomsArgs, []string](Spec{Name: "restore.compare", Permission: OperatorManage, Audit: AuditFirstArg})
 	// EndRestore ends the pause that RestoreApp began, and reports whether there was one.
@@ -41,6 +46,8 @@ type AppHistory struct {
 	InboxHomes bool `json:"inbox_homes,omitzero"`
 	// Suspensions include the lifted ones.
 	Suspensions []directory.Suspension `json:"suspensions,omitempty"`
+	// SignInSalt changes when a site of the app is stolen, which signs all devices out.
+	SignInSalt string `json:"sign_in_salt,omitzero"`
 	// Pins has the regions of the rooms that operators have moved, by room, if the app has locality.
 	Pins map[string]string `json:"pins,omitempty"`
 }
@@ -127,6 +134,28 @@ const (
 type RestoreRevocationsArgs struct {
 	App         string
 	Revocations []directory.Expelled `arg:"json"`
+}
+
+// RestoreRevocationLogArgs are the arguments of [RestoreRevocationLog].
+type RestoreRevocationLogArgs struct {
+	App string
+	// Entries has the format of a message of room.RevocationsRoom.
+	Entries string
+}
+
+// RestoreSignInsArgs are the arguments of [RestoreSignIns].
+type RestoreSignInsArgs struct {
+	App string
+	// Salt is the last AppHistory.SignInSalt that a backup knows.
+	Salt    string
+	Devices []ArchivedSignIn `arg:"json"`
+}
+
+// ArchivedSignIn is a record of room.RecordSignIns in a backup.
+type ArchivedSignIn struct {
+	User  string `json:"user"`
+	ID    string `json:"id"`
+	Value string `json:"value"`
 }
 
 // CompareRoomsArgs are the arguments of [CompareRooms].

@@ -11,6 +11,8 @@ type SSOSettings struct {
 	URLs []string `json:"urls"`
 	// Scopes replace the default scopes. openid is always requested.
 	Scopes []string `json:"scopes,omitempty"`
+	// Prompt replaces the parameter prompt of login requests. "none" omits it.
+	Prompt string `json:"prompt,omitempty"`
 	// UserClaim holds the user's ID, or the name in the console; "" = sub.
 	UserClaim string `json:"user_claim,omitempty"`
 
@@ -44,6 +46,8 @@ type SSOInfo struct {
 	SSOSettings
 	// RedirectURIs must be registered at the provider.
 	RedirectURIs []string `json:"redirect_uris"`
+	// Warnings, from PutSSO, name what may keep people from signing in or staying signed in.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // SSOArgs are the arguments of SSO and DeleteSSO. The system app stands for the console.
@@ -55,7 +59,22 @@ type PutSSOArgs struct {
 	Settings SSOSettings `arg:"json"`
 }
 
+// BindAccountArgs are the arguments of BindAccount.
+type BindAccountArgs struct {
+	App, User string
+	// Subject is the claim sub of the user's new account. Without it, the next account that signs in
+	// with the user's ID gets the user.
+	Subject string `arg:"optional"`
+}
+
 var (
+	// TrySSO returns the address of a trial login, which shows its claims and signs nobody in.
+	TrySSO = Define[SSOArgs, string](Spec{Name: "sso.try", Permission: OperatorRead})
+	// BindAccount transfers or releases the binding of a user to an account at the app's provider. It
+	// needs feature level 5.
+	BindAccount = Define[BindAccountArgs, struct{}](Spec{Name: "sso.bind", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// ReleaseAccounts releases all bindings of an app, and ends its single sign-ons. It needs feature level 5.
+	ReleaseAccounts = Define[SSOArgs, struct{}](Spec{Name: "sso.release", Permission: OperatorManage, Audit: AuditFirstArg})
 	// SSO returns the settings of a login.
 	SSO = Define[SSOArgs, SSOInfo](Spec{Name: "sso", Permission: OperatorRead})
 	// PutSSO reads the issuer's discovery document, and adds or replaces a login.

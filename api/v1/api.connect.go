@@ -1672,8 +1672,8 @@ type UserServiceClient interface {
 	// Ends a user's sessions and calls on all reachable nodes, and on the others
 	// within 2 seconds of their learning of the change. It also removes the
 	// user's push devices. To reconnect, the user needs a token with a later iat.
-	// The limit is 60 calls per minute per app and node, shared with changes to
-	// settings and hooks. Requires the scope manage.
+	// Requires the scope manage. Below feature level 5, the limit is 60 calls per
+	// minute per app and node, shared with changes to settings and hooks.
 	DisconnectUser(context.Context, *DisconnectUserRequest) (*DisconnectUserResponse, error)
 	// Erases a user permanently: removes the user from all rooms and deletes
 	// their inbox, messages, reactions and the room settings they set (such as a
@@ -1837,8 +1837,8 @@ type UserServiceHandler interface {
 	// Ends a user's sessions and calls on all reachable nodes, and on the others
 	// within 2 seconds of their learning of the change. It also removes the
 	// user's push devices. To reconnect, the user needs a token with a later iat.
-	// The limit is 60 calls per minute per app and node, shared with changes to
-	// settings and hooks. Requires the scope manage.
+	// Requires the scope manage. Below feature level 5, the limit is 60 calls per
+	// minute per app and node, shared with changes to settings and hooks.
 	DisconnectUser(context.Context, *DisconnectUserRequest) (*DisconnectUserResponse, error)
 	// Erases a user permanently: removes the user from all rooms and deletes
 	// their inbox, messages, reactions and the room settings they set (such as a

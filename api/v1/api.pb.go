@@ -10091,7 +10091,8 @@ type AppSettings struct {
 	UserSearch *string `protobuf:"bytes,12,opt,name=user_search,json=userSearch,proto3,oneof" json:"user_search,omitempty"`
 	// Users cannot change their own profiles.
 	LockProfiles *bool `protobuf:"varint,13,opt,name=lock_profiles,json=lockProfiles,proto3,oneof" json:"lock_profiles,omitempty"`
-	// The name and picture claims of tokens are not copied into profiles.
+	// The name and picture claims of tokens are not copied into profiles, and the
+	// home claim of an issuer's token is ignored.
 	IgnoreProfileClaims *bool `protobuf:"varint,14,opt,name=ignore_profile_claims,json=ignoreProfileClaims,proto3,oneof" json:"ignore_profile_claims,omitempty"`
 	// Nodes fetch the pages that messages link to, so that clients can show
 	// previews. Needs feature level 4.

@@ -49,8 +49,8 @@ const (
 type ModerationServiceClient interface {
 	// Suspends a user, or lifts the suspension. The user's sessions end, and all
 	// of their tokens get the error forbidden. Repeating a call changes nothing.
-	// The limit is 60 calls per minute per app and node, shared with changes to
-	// settings and hooks. Requires the scope manage and feature level 4.
+	// Requires the scope manage and feature level 4. Below level 5, the limit is 60
+	// calls per minute per app and node, shared with changes to settings and hooks.
 	SuspendUser(context.Context, *SuspendUserRequest) (*Suspension, error)
 	// Returns the suspended ones among up to 200 users. Requires the scope read.
 	GetSuspensions(context.Context, *GetSuspensionsRequest) (*GetSuspensionsResponse, error)
@@ -129,8 +129,8 @@ func (c *moderationServiceClient) ListAuditEntries(ctx context.Context, req *Lis
 type ModerationServiceHandler interface {
 	// Suspends a user, or lifts the suspension. The user's sessions end, and all
 	// of their tokens get the error forbidden. Repeating a call changes nothing.
-	// The limit is 60 calls per minute per app and node, shared with changes to
-	// settings and hooks. Requires the scope manage and feature level 4.
+	// Requires the scope manage and feature level 4. Below level 5, the limit is 60
+	// calls per minute per app and node, shared with changes to settings and hooks.
 	SuspendUser(context.Context, *SuspendUserRequest) (*Suspension, error)
 	// Returns the suspended ones among up to 200 users. Requires the scope read.
 	GetSuspensions(context.Context, *GetSuspensionsRequest) (*GetSuspensionsResponse, error)

@@ -39,6 +39,8 @@ type Profile struct {
 	// A residency rule keeps the profile out of this node's region, so only user
 	// is set.
 	Restricted bool `protobuf:"varint,6,opt,name=restricted,proto3" json:"restricted,omitempty"`
+	// The user is suspended, and reads no messages.
+	Deactivated bool `protobuf:"varint,7,opt,name=deactivated,proto3" json:"deactivated,omitempty"`
 	// The profile is this node's copy, with the changes that wait here until the
 	// user's inbox is reachable.
 	Stale         bool `protobuf:"varint,20,opt,name=stale,proto3" json:"stale,omitempty"`
@@ -114,6 +116,13 @@ func (x *Profile) GetVersion() uint64 {
 func (x *Profile) GetRestricted() bool {
 	if x != nil {
 		return x.Restricted
+	}
+	return false
+}
+
+func (x *Profile) GetDeactivated() bool {
+	if x != nil {
+		return x.Deactivated
 	}
 	return false
 }
@@ -436,7 +445,9 @@ type ListUsersRequest struct {
 	// The most users to return: 50 by default, at most 200.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The next_page_token of the previous response, for the same query.
-	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Lists only suspended users. Requires act_as. Without act_as, no list has them.
+	Suspended     bool `protobuf:"varint,4,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -490,6 +501,13 @@ func (x *ListUsersRequest) GetPageToken() string {
 		return x.PageToken
 	}
 	return ""
+}
+
+func (x *ListUsersRequest) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
 }
 
 // A page of users.
@@ -561,7 +579,7 @@ var File_profiles_proto protoreflect.FileDescriptor
 
 const file_profiles_proto_rawDesc = "" +
 	"\n" +
-	"\x0eprofiles.proto\x12\x0fstarling.api.v1\"\x92\x02\n" +
+	"\x0eprofiles.proto\x12\x0fstarling.api.v1\"\xb4\x02\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -570,7 +588,8 @@ const file_profiles_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\x04R\aversion\x12\x1e\n" +
 	"\n" +
 	"restricted\x18\x06 \x01(\bR\n" +
-	"restricted\x12\x14\n" +
+	"restricted\x12 \n" +
+	"\vdeactivated\x18\a \x01(\bR\vdeactivated\x12\x14\n" +
 	"\x05stale\x18\x14 \x01(\bR\x05stale\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -597,12 +616,13 @@ const file_profiles_proto_rawDesc = "" +
 	"\a_avatar\"<\n" +
 	"\x10SetAvatarRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\fR\x05image\"]\n" +
+	"\x05image\x18\x02 \x01(\fR\x05image\"{\n" +
 	"\x10ListUsersRequest\x12\x14\n" +
 	"\x05query\x18\x01 \x01(\tR\x05query\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"\x8b\x01\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x1c\n" +
+	"\tsuspended\x18\x04 \x01(\bR\tsuspended\"\x8b\x01\n" +
 	"\x11ListUsersResponse\x12.\n" +
 	"\x05users\x18\x01 \x03(\v2\x18.starling.api.v1.ProfileR\x05users\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n" +

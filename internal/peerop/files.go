@@ -32,6 +32,8 @@ var LocateFile = define[LocateFileArgs, []FileLocation]("files.here")
 type FileRoom struct {
 	Node string `json:"node"` // "" = the shared bucket
 	Room string `json:"room"`
+	// More, in one of a store's rooms, means that it has not listed all of them.
+	More bool `json:"more,omitzero"`
 }
 
 // FileRooms returns the rooms that have an attachment in the receiving node's store.

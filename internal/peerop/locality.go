@@ -1,6 +1,9 @@
 package peerop
 
-import "github.com/starling-im/starling/api/admin"
+import (
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+)
 
 // These operations need feature level 5, and do not cross the uplink of a site.
 var (
@@ -79,3 +82,6 @@ type EraseInRoomArgs struct {
 	Until        int64
 	OnlyRestored bool `arg:"flag=only-restored"`
 }
+
+// UnconfirmedRecoveries returns the recoveries for which new rooms wait, as far as the receiving node knows.
+var UnconfirmedRecoveries = define[admin.NoArgs, []directory.Recovery]("groups.unconfirmed.here")

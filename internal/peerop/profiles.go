@@ -31,6 +31,9 @@ type UserScan struct {
 	Limit  int  `json:"limit"`
 	Budget int  `json:"budget"`
 	Guests bool `json:"guests,omitzero"` // include guests who have an inbox
+	// These select by suspension. Older releases ignore them.
+	OmitSuspended bool `json:"omit_suspended,omitzero"`
+	OmitActive    bool `json:"omit_active,omitzero"`
 	// Names asks for ScannedUsers.Named instead of profiles. Older releases answer without it.
 	Names []string `json:"names,omitempty"`
 }

@@ -31,7 +31,7 @@ type SiteView struct {
 	Delta   []delta.Step `json:"delta,omitempty"`
 	Digest  string       `json:"digest,omitzero"`
 	Version uint64       `json:"version,omitzero"`
-	// Heads changes when the knowledge or the erasure log of one of the site's apps does.
+	// Heads changes when the knowledge, the erasure log or the revocation log of one of the site's apps does.
 	Heads string `json:"heads,omitzero"`
 	// Unconfirmed means that the called node may be missing changes, so the caller should try another.
 	Unconfirmed bool `json:"unconfirmed,omitzero"`

@@ -14,6 +14,10 @@ type Login struct {
 	SiteGraceSeconds uint32 `json:"site_grace_seconds"`
 	// Refreshed is set once the refresh token has worked.
 	Refreshed bool `json:"refreshed,omitzero"`
+	// Bound is set once User is known to belong to Subject.
+	Bound bool `json:"bound,omitzero"`
+	// Proof, from FinishLogin, authorizes BindLogin. It is empty if that is not needed.
+	Proof []byte `json:"proof,omitempty"`
 	// Ended means that the user must sign in again.
 	Ended bool `json:"ended,omitzero"`
 }
@@ -29,7 +33,7 @@ type LoginArgs struct {
 // HasLoginArgs are the arguments of HasLogin.
 type HasLoginArgs struct{ App string }
 
-// RefreshLoginArgs are the arguments of RefreshLogin.
+// RefreshLoginArgs are the arguments of RefreshLogin and BindLogin.
 type RefreshLoginArgs struct {
 	App   string
 	Login Login `arg:"json"`
@@ -42,6 +46,8 @@ var (
 	StartLogin = define[LoginArgs, string]("sso.start.here")
 	// FinishLogin redeems an authorization code for a user of the chat.
 	FinishLogin = define[LoginArgs, Login]("sso.finish.here")
+	// BindLogin binds the user of a new login to its subject.
+	BindLogin = define[RefreshLoginArgs, struct{}]("sso.bind.here")
 	// RefreshLogin asks the provider about a user. If it does not answer, Login.Confirmed stays the same.
 	RefreshLogin = define[RefreshLoginArgs, Login]("sso.refresh.here")
 )

@@ -25,7 +25,7 @@ const (
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
-var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore", "streams"}
+var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "revocations", "appstore", "streams"}
 
 // peerFolders hold the packages that may import others of their own folder and layer.
 var peerFolders = []string{"internal/feature", "internal/ops", "internal/gateway"}
@@ -61,7 +61,7 @@ var layers = map[int][]string{
 	layerContract: {
 		"grant",
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
-		"internal/core/clock", "internal/core/origin", "internal/tasks/keyed", "internal/testkit/egress",
+		"internal/core/clock", "internal/core/origin", "internal/core/revocations/entry", "internal/tasks/keyed", "internal/testkit/egress",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
 		"internal/feature/retention/erasurelog",
 		"internal/feature/knowledge/doctext", "internal/feature/search/fulltext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",

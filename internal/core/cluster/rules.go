@@ -11,11 +11,15 @@ import (
 
 // AllowsTransit reports whether a room's content may pass through the memory of
 // nodes in a region: where disks may hold it, or where a rule of its app allows it.
-// An app's store is configuration, and reaches all regions as the directory does.
 func (c *Cluster) AllowsTransit(id room.ID, group uint32, region string) bool {
 	state := c.State()
 	g, ok := state.Group(group)
-	return !ok || g.Allows(region) || id.Room == room.StoreRoom || state.Transits(id.App, id.Room)
+	return !ok || g.Allows(region) || isAppConfiguration(id.Room) || state.Transits(id.App, id.Room)
+}
+
+// isAppConfiguration reports whether a room reaches all regions, as the directory does.
+func isAppConfiguration(name string) bool {
+	return name == room.StoreRoom || name == room.RevocationsRoom
 }
 
 // CheckTransit returns an error that lists the allowed regions if a room's content must not pass through this node.

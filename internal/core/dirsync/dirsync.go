@@ -59,6 +59,7 @@ type Directory struct {
 	cfg      Config
 	watchers []Watcher
 	outcomes outcomes
+	journal  journal
 	// held are the groups with data on this node at startup.
 	held []uint32
 
@@ -72,6 +73,9 @@ type Directory struct {
 	encoding chan struct{} // holds a token for each call of encodeView
 	watch    atomic.Pointer[siteWatch]
 	waiting  atomic.Int64 // the requests that depend on watch
+
+	announced func(app string) string
+	woken     atomic.Pointer[chan struct{}] // closed and replaced by WakeSites
 
 	// Only a site node uses these.
 	installing chan struct{} // holds a token, from the start of Run, while no view is being installed
@@ -102,6 +106,7 @@ type Applied struct {
 // New returns a Directory. Call Load, then Open, then Run.
 func New(cfg Config) *Directory {
 	d := &Directory{cfg: cfg, publishing: make(chan struct{}, 1), installing: make(chan struct{}, 1)}
+	d.journal.added = make(chan struct{}, 1)
 	d.serveSites()
 	d.serveLevels()
 	cfg.Router.CheckPendingWith(d.holdPending)
@@ -128,6 +133,7 @@ func (d *Directory) Run(ctx context.Context) (err error) {
 	loops.Go(func() { d.locateLoop(ctx) })
 	loops.Go(func() { d.raiseLoop(ctx) })
 	loops.Go(func() { d.watchForSites(ctx) })
+	loops.Go(func() { d.writeJournal(ctx) })
 	d.startDirectoryGroup()
 	d.startGroups()
 	for ctx.Err() == nil {
@@ -267,13 +273,14 @@ func (d *Directory) apply(ctx context.Context, current cluster.Copy, event []byt
 	current.Seq, current.State = e.Seq, applied.New
 	if e.Seq <= j.to {
 		d.skip(j, e.Seq, applied)
+		j.log = append(j.log, journalEntryOf(e, applied))
 		// An epoch is the time of its recovery, and reuses the seqs of lost changes.
 		if e.Seq > d.cfg.Cluster.Copy().Seq || uint64(e.TsMs) >= current.Epoch {
 			j.recordNew(applied, change, e.ClientMsgId)
 		}
 	}
 	if e.Seq == j.to && j.replaced && j.rounds < maxResubmitRounds {
-		if err := d.resubmit(ctx, j, current.State); err != nil {
+		if err := d.resubmit(ctx, j, current); err != nil {
 			return current, err
 		}
 	}
@@ -281,8 +288,10 @@ func (d *Directory) apply(ctx context.Context, current cluster.Copy, event []byt
 	case e.Seq < j.to:
 		return current, nil
 	case e.Seq == j.to:
-		err = d.land(j, current)
+		d.record(j.log, d.cfg.Cluster.Copy().Seq)
+		j.log, err = nil, d.land(j, current)
 	default:
+		d.record([]journalEntry{journalEntryOf(e, applied)}, 0)
 		err = d.step(current, applied)
 	}
 	if err != nil {

@@ -30,6 +30,9 @@ type jump struct {
 	createdAfter map[string]uint64
 	// rounds counts the calls of Directory.resubmit.
 	rounds int
+	// log has the skipped events, and repeated is set once the lost changes of the journal have been repeated.
+	log      []journalEntry
+	repeated bool
 }
 
 // skip records a change that does not become visible by itself.

@@ -49,8 +49,25 @@ func (j *jump) recordNew(a Applied, proposed directory.Change, id string) {
 }
 
 // resubmit submits what the recovered directory has lost, and extends the jump to include it.
-func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.State) error {
+func (d *Directory) resubmit(ctx context.Context, j *jump, recovered cluster.Copy) error {
 	j.rounds++
+	lost, err := d.planRepetition(j, recovered)
+	state := recovered.State
+	if err == nil {
+		state, err = d.repeat(ctx, j, lost, state, concernsNodes)
+	}
+	if err == nil {
+		state, err = d.resubmitApps(ctx, j, state)
+	}
+	if err == nil {
+		_, err = d.repeat(ctx, j, lost, state, func(c directory.Change) bool { return !concernsNodes(c) })
+	}
+	j.repeated = true
+	return err
+}
+
+// resubmitApps submits the lost apps, groups and deletions, and returns the expected state.
+func (d *Directory) resubmitApps(ctx context.Context, j *jump, recovered *directory.State) (*directory.State, error) {
 	old := d.cfg.Cluster.State()
 	for _, changes := range slices.Concat(j.lostDeletions(old, recovered), lostKeyDeletions(old, recovered), j.lostChanges(old, recovered)) {
 		for _, change := range changes {
@@ -70,13 +87,13 @@ func (d *Directory) resubmit(ctx context.Context, j *jump, recovered *directory.
 			ack, err := d.cfg.Router.ProposeWait(attempt, 0, c)
 			cancel()
 			if err != nil {
-				return wire.AsError(err)
+				return nil, wire.AsError(err)
 			}
 			d.cfg.Log.Warn("resubmitted a change that the recovery of the directory had lost", "app", app, "groups", change.AddGroups)
 			j.to = max(j.to, ack.Seq)
 		}
 	}
-	return nil
+	return recovered, nil
 }
 
 // lostChanges returns the changes that add the groups and apps that only old has. Within each list,

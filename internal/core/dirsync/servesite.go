@@ -22,6 +22,7 @@ const viewWait = 12 * time.Second
 func (d *Directory) serveSites() {
 	d.served.byNode, d.encoding = map[string][]servedView{}, make(chan struct{}, maxConcurrentViews)
 	d.watch.Store(&siteWatch{replaced: make(chan struct{})})
+	d.woken.Store(new(make(chan struct{})))
 	query.Handle(d.cfg.Registry, peerop.SiteDirectory, d.serveReadableView)
 	query.Handle(d.cfg.Registry, peerop.SiteChange, d.serveChange)
 }
@@ -59,7 +60,7 @@ func (d *Directory) serveView(ctx context.Context, p relay.Peer, a peerop.SiteDi
 		}
 	}
 	for {
-		changed, watch, wait := d.cfg.Cluster.Changed(), d.watch.Load(), viewWait
+		changed, woken, watch, wait := d.cfg.Cluster.Changed(), *d.woken.Load(), d.watch.Load(), viewWait
 		current := d.cfg.Cluster.Copy()
 		if !current.Interim && after(current.Epoch, current.Seq, result.Epoch, result.Seq) {
 			var err error
@@ -68,7 +69,7 @@ func (d *Directory) serveView(ctx context.Context, p relay.Peer, a peerop.SiteDi
 			}
 		}
 		if site, _ := current.State.SiteOfNode(p.Node); long {
-			if result.Heads, result.Unconfirmed = watch.headsOf(site), watch.unconfirmed; !watch.unconfirmed {
+			if result.Heads, result.Unconfirmed = d.headsOf(watch, site), watch.unconfirmed; !watch.unconfirmed {
 				wait = cluster.LongPollTimeout
 			}
 		}
@@ -78,6 +79,7 @@ func (d *Directory) serveView(ctx context.Context, p relay.Peer, a peerop.SiteDi
 		select {
 		case <-changed:
 		case <-watch.replaced:
+		case <-woken:
 		case <-time.After(wait - time.Since(start)):
 			return result, nil
 		case <-ctx.Done():

@@ -29,10 +29,20 @@ type siteWatch struct {
 // watchedRooms are the rooms of each app that a site follows without a subscription.
 var watchedRooms = []string{room.KnowledgeRoom, room.ErasedRoom}
 
+// AnnounceToSites adds a value for each app to peerop.SiteView.Heads. Call it before Run, and
+// [Directory.WakeSites] after each change of a value.
+func (d *Directory) AnnounceToSites(head func(app string) string) { d.announced = head }
+
+// WakeSites makes the waiting requests of sites look at the values of [Directory.AnnounceToSites] again.
+func (d *Directory) WakeSites() { close(*d.woken.Swap(new(make(chan struct{})))) }
+
 // headsOf returns peerop.SiteView.Heads for a site.
-func (w *siteWatch) headsOf(site directory.Site) string {
+func (d *Directory) headsOf(w *siteWatch, site directory.Site) string {
 	var all []byte
 	for _, app := range site.Apps {
+		if d.announced != nil {
+			all = append(all, d.announced(app)...)
+		}
 		for _, name := range watchedRooms {
 			all = fmt.Appendln(all, w.heads[room.ID{App: app, Room: name}])
 		}

@@ -47,6 +47,7 @@ type Replicas struct {
 	purges     sync.Map // group to *purgeCache
 	applyTimes sync.Map // see applyTime
 	held       sync.Map // group to the time.Time at which its HoldEvents ends
+	searched   sync.Map // group to the epoch of its MarkSearched
 }
 
 // New returns a Replicas without a store; see [Replicas.Attach].

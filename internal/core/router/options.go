@@ -20,6 +20,14 @@ func (rt *Router) addSalt(c *room.Command) {
 	}
 }
 
+// askForImportTime makes the room record when it stores imported history, once every replica supports that.
+func (rt *Router) askForImportTime(c *room.Command) {
+	if c.Detail.Imported() && rt.cfg.Cluster.Supports(directory.LevelRelease05) {
+		d := *c.Detail
+		d.ImportedAt, c.Detail = 1, &d
+	}
+}
+
 // setOptions selects the current rules for a client's command, or the older ones while the
 // feature level is lower. Imported history is stored exactly as it is described.
 func (rt *Router) setOptions(c *room.Command) {

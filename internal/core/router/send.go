@@ -191,6 +191,7 @@ func (rt *Router) sendTo(found Location, c room.Command, generation uint64, done
 	}
 	rt.cfg.Keys.Encrypt(&c)
 	rt.addSalt(&c)
+	rt.askForImportTime(&c)
 	rt.deriveLists(&c)
 	c.Placement = loc.Placement
 	if loc.Exists {

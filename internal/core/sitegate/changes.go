@@ -14,8 +14,8 @@ import (
 // through one node.
 const changeRate, changeBurst = 5, 500
 
-// changeOps are the operations that may change the directory.
-var changeOps = []string{peerop.SiteChange.Name, peerop.DisconnectUser.Name, peerop.ClaimUsers.Name, peerop.StoreHomes.Name}
+// changeOps are the operations that may change the directory or a log of revocations.
+var changeOps = []string{peerop.SiteChange.Name, peerop.DisconnectUser.Name, peerop.ClaimUsers.Name, peerop.StoreHomes.Name, peerop.AppendRevocations.Name}
 
 func (g *Gate) limitChanges(site string, q *wire.Query) error {
 	if slices.Contains(changeOps, q.GetWhat()) && !g.account(site).changes.Allow() {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
@@ -83,7 +84,7 @@ func init() {
 		limitedRules[r.name] = limitedRule{fromSite: anyArgs[*wire.Query], toSite: anyArgs[*wire.Query]}
 	}
 	// These return only what the identity provider tells the holder of a code or a refresh token.
-	for _, name := range []string{peerop.HasLogin.Name, peerop.StartLogin.Name, peerop.FinishLogin.Name, peerop.RefreshLogin.Name} {
+	for _, name := range []string{peerop.HasLogin.Name, peerop.StartLogin.Name, peerop.FinishLogin.Name, peerop.BindLogin.Name, peerop.RefreshLogin.Name} {
 		limitedRules[name] = limitedRule{fromSite: anyArgs[*wire.Query]}
 	}
 	// These name no room and no user, or return what all users may see.
@@ -103,7 +104,15 @@ func init() {
 	limitFiles()
 }
 
+// onlySignOuts allows the sign-outs of devices, whose IDs a site knows only for its own users.
+func onlySignOuts(_ *limit, a peerop.AppendRevocationsArgs) bool {
+	entries, err := entry.Decode(a.Entries)
+	return err == nil && every(entries, func(e entry.Entry) bool { return e.Kind == entry.SignOut })
+}
+
 func limitUsers() {
+	limitOp(peerop.RevocationPage, anyArgs, nil) // it has only hashes
+	limitOp(peerop.AppendRevocations, onlySignOuts, nil)
 	limitOp(peerop.MemberRooms, ownUser[peerop.MemberRoomsArgs]("User"), anyArgs)
 	limitOp(peerop.SyncCall, ownUser[peerop.SyncCallArgs]("User"), anyArgs)
 	limitOp(peerop.ListedRooms, ownUser[peerop.ListedRoomsArgs]("User"), anyArgs)

@@ -40,6 +40,7 @@ var appRules = []rule{
 	ofApp(peerop.HasLogin, fromSite),
 	ofApp(peerop.StartLogin, fromSite),
 	ofApp(peerop.FinishLogin, fromSite),
+	ofApp(peerop.BindLogin, fromSite),
 	ofApp(peerop.RefreshLogin, fromSite),
 	ofApp(peerop.EraseFiles, bothWays),
 	ofApp(peerop.LocateFile, bothWays),
@@ -70,6 +71,8 @@ var appRules = []rule{
 	ofApp(peerop.ClaimUsers, fromSite),
 	ofApp(peerop.HomeOfUser, fromSite),
 	ofApp(peerop.SiteAccess, bothWays),
+	ofApp(peerop.RevocationPage, fromSite),
+	ofApp(peerop.AppendRevocations, fromSite),
 	allow(peerop.SearchGroup, bothWays, func(s scope, a peerop.SearchGroupArgs, _ direction) bool {
 		return s.reaches(a.Request.App, a.Request.Group)
 	}),

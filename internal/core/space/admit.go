@@ -40,7 +40,7 @@ func FilesRefused() error {
 // markers and administration go on.
 func addsContent(c *room.Command) bool {
 	switch {
-	case c.ID.App == directory.SystemApp, c.ID.Room == room.ErasedRoom, c.ID.Room == room.StoreRoom:
+	case c.ID.App == directory.SystemApp, c.ID.Room == room.ErasedRoom, c.ID.Room == room.StoreRoom, c.ID.Room == room.RevocationsRoom:
 		return false
 	case c.Kind == room.Adopt:
 		return true

@@ -104,8 +104,11 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 	if !ok || !g.holds(withSiteKeys(state, app, g), upload) || s.cfg.Revoked(l.App, g.User).UnixMilli() > g.Revoked {
 		return errURLRevoked
 	}
-	if !g.Backend && state.Suspended(l.App, g.User) {
+	if !g.Backend && s.cfg.Revocations.Suspended(l.App, g.User) {
 		return errURLRevoked
+	}
+	if err := s.cfg.Revocations.Ready(l.App); err != nil {
+		return err
 	}
 	if g.IssuerKey != "" {
 		if err := s.cfg.CheckIssuerKey(app, g.IssuerKey); wire.Code(err) == wire.CodeOverloaded {

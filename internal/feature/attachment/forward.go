@@ -40,21 +40,16 @@ func (s *Service) PreSend() router.Step { return router.Step{Name: "attachment",
 
 func (s *Service) plan(c room.Command) (router.Plan, error) {
 	var link router.WaitFunc
+	c.Detail = s.withTags(&c)
 	if sender := senderOf(&c); sender.Peer != nil && destination(&c).Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
-		quoted := quotedInFields(&c, refs)
 		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" || isRestricted(&c) {
 			// A backend reads every room, and may be quoting a user's text. Only a file
 			// message or an attachment shows that it means to share the file.
 			refs = slices.DeleteFunc(refs, func(r reference) bool { return !r.explicit })
 		}
-		if len(refs)+len(quoted) > 0 {
-			link = func(c room.Command) (room.Command, error) {
-				if err := s.linkAll(sender, c, refs); err != nil {
-					return c, err
-				}
-				return c, s.checkQuotes(*sender.Peer, c, quoted)
-			}
+		if len(refs) > 0 {
+			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(sender, c, refs) }
 		}
 	}
 	return router.Plan{Command: c, Wait: link}, nil
@@ -99,6 +94,9 @@ func senderOf(c *room.Command) router.Forwarder {
 // errFilesHidden means that a file was not found during an outage. Its room may well have it.
 var errFilesHidden = wire.Errorf(wire.CodeUnavailable, "the nodes or the bucket that may have it are unreachable").After(time.Second)
 
+// errTooManySources means that the sender may have the file from a room that was not examined.
+var errTooManySources = wire.Errorf(wire.CodeTooMany, "it is in too many rooms to search them all: forward its message, or upload it again")
+
 // linkAll gives a room the files of a message, which waits for them up to maxStall. A message with a
 // file that the sender cannot read is sent like any other text, and grants no access.
 func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []reference) error {
@@ -115,11 +113,16 @@ func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []refere
 			s.cfg.Log.Warn("sending a message whose attachment cannot be reached", "app", c.ID.App, "err", err)
 		case isTransient(err):
 			return &wire.Error{Code: wire.CodeUnavailable, Message: "cannot attach file " + ref.ID + ": " + err.Error()}
-		case c.Kind == room.Later || err == errFileDeleted || err == errFileAbsent || wire.Code(err) == wire.CodeUnavailable:
+		case c.Kind == room.Later || err == errFileDeleted || err == errFileAbsent || !isDenial(err):
 			return &wire.Error{Code: wire.Code(err), Message: "cannot attach file " + ref.ID + ": " + wire.AsError(err).Message}
 		}
 	}
 	return nil
+}
+
+// isDenial reports whether the sender lacks access to a file or to the room, which then refuses the message itself.
+func isDenial(err error) bool {
+	return slices.Contains([]string{wire.CodeNotFound, wire.CodeForbidden, wire.CodeDeleted}, wire.Code(err))
 }
 
 func isTransient(err error) bool {
@@ -183,7 +186,7 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 	var err error
 	if !isRestricted(&c) {
 		source, err = s.findSource(ctx, p, ref.ID, isStored(&c))
-		if err == errFilesHidden && (!ref.explicit || r.File != "") {
+		if (err == errFilesHidden || err == errTooManySources) && (!ref.explicit || r.File != "") {
 			err = nil // only an attachment that the room lacks waits for the bucket
 		}
 	}
@@ -244,6 +247,9 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, sto
 	} else if s.bucket != nil {
 		transient = errFilesHidden
 	}
+	if transient == nil && mayBeCutShort(rooms) {
+		transient = errTooManySources
+	}
 	listed := map[string]bool{}
 	rooms = slices.DeleteFunc(rooms, func(source peerop.FileRoom) bool {
 		repeated := listed[source.Room]
@@ -265,6 +271,11 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, sto
 		}
 	}
 	return peerop.FileRoom{}, transient
+}
+
+// mayBeCutShort reports whether a store may have more rooms than it has listed.
+func mayBeCutShort(rooms []peerop.FileRoom) bool {
+	return slices.ContainsFunc(rooms, func(r peerop.FileRoom) bool { return r.More })
 }
 
 func (s *Service) readableHeadSoon(ctx context.Context, p relay.Peer, id room.ID) (uint64, error) {
@@ -301,7 +312,7 @@ func (s *Service) fileRooms(ctx context.Context, _ relay.Peer, a peerop.LocateFi
 }
 
 func roomsInStore(ctx context.Context, st *store, a peerop.LocateFileArgs) ([]peerop.FileRoom, error) {
-	rooms, err := st.files.Rooms(ctx, a.App, a.FileID, maxForwardSources)
+	rooms, err := st.files.Rooms(ctx, a.App, a.FileID, 2*maxForwardSources) // the result omits some of the records read
 	if len(rooms) == 0 {
 		return nil, err
 	}
@@ -309,7 +320,9 @@ func roomsInStore(ctx context.Context, st *store, a peerop.LocateFileArgs) ([]pe
 	for i, name := range rooms {
 		found[i] = peerop.FileRoom{Node: st.node, Room: name}
 	}
-	return query.Fit(found), nil
+	found = query.Fit(found[:min(len(found), maxForwardSources)])
+	found[0].More = len(found) < len(rooms)
+	return found, nil
 }
 
 // linkFile handles peerop.LinkFile.

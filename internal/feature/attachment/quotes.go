@@ -21,8 +21,7 @@ func shares(e *room.Event, r files.Record) bool {
 	return slices.ContainsFunc(references(e.Type, e.Content, e.Detail), func(ref reference) bool { return ref.explicit && ref.ID == r.File })
 }
 
-// followsDeletion reports whether all messages with the file were deleted before the quote at seq, or
-// may have been.
+// followsDeletion reports whether all messages with the file were deleted before the quote at seq.
 func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, error) {
 	r := q.record
 	if r.Deleted || q.lateQuote > 0 && seq >= q.lateQuote {
@@ -58,15 +57,15 @@ func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, 
 		}
 	}
 	if !late {
-		return q.followsUntraced(ctx, seq, newest, index)
+		return q.followsUnindexed(ctx, seq, newest, index)
 	}
 	q.lateQuote, q.found.Gone = seq, true
 	return true, nil
 }
 
-// followsUntraced reports whether the quote at seq follows the deletion of a message that may have
-// been that of an upload, because the index has not seen its content. weigh handles that doubt.
-func (q *search) followsUntraced(ctx context.Context, seq uint64, u files.Upload, index *peerop.FileMentions) (bool, error) {
+// followsUnindexed reports whether the quote at seq follows the deletion of an upload's message whose
+// content the index has not seen.
+func (q *search) followsUnindexed(ctx context.Context, seq uint64, u files.Upload, index *peerop.FileMentions) (bool, error) {
 	for after := max(q.record.After, u.Head); ; {
 		if after >= index.Forgotten {
 			after = max(after, index.Head)
@@ -80,13 +79,13 @@ func (q *search) followsUntraced(ctx context.Context, seq uint64, u files.Upload
 		}
 		for _, stored := range page.Events {
 			e := stored.Room()
-			if after = e.Seq; authorOf(e.User, e.Detail) != u.User || e.Seq > index.Forgotten && e.Seq <= index.Head {
+			if after = e.Seq; authorOf(e.User, e.Detail) != u.User || !q.service.hadFile(&e, q.file.File) {
 				continue
 			}
 			if by, err := q.deletedBy(ctx, e); err != nil {
 				return false, err
 			} else if by > 0 && by < seq {
-				q.lateQuote, q.deleted = seq, append(q.deleted, e)
+				q.lateQuote, q.found.Gone = seq, true
 				return true, nil
 			}
 		}

@@ -55,7 +55,7 @@ type roomIndex struct {
 	byFile      map[contentID][]mention  // sorted
 	byMessage   map[uint64][]fileMention // with those of the message's edits
 	size        int
-	// A deleted event has lost its content. Up to forgotten, it may have had any file.
+	// A deleted event has lost its content. Up to forgotten, a search must read its tags.
 	deleted   []fileMention
 	forgotten uint64
 }

@@ -1,7 +1,6 @@
 package attachment
 
 import (
-	"cmp"
 	"context"
 	"io/fs"
 	"slices"
@@ -15,8 +14,7 @@ import (
 // firstPageEvents is how many events a search reads before it asks the index.
 const firstPageEvents = 8
 
-// These keys mark the context of a check of a file's use. In doubt, a download refuses the file, a
-// backup omits it, and a review keeps it.
+// These keys mark the context of a check of a file's use.
 type (
 	downloadKey struct{}
 	backupKey   struct{}
@@ -59,22 +57,17 @@ type search struct {
 
 	found     files.Found
 	deleted   []room.Event // the uploader's deleted messages that weigh has yet to see
-	doubtful  uint64       // the first of them that may have had the file, and was ignored
 	lateQuote uint64       // the first quote that follows the deletion of the file
 }
 
-// weigh decides whether a deleted message had the file. The message has lost its content, and the
-// index may not have seen it. That doubt stops downloads until the file is sent, but deletes nothing.
+// weigh decides whether a deleted message had the file. Below feature level 5 messages have no tags, so
+// one that the index has not seen stops downloads until the file is sent.
 func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
+	cautious := q.upload.Said || !q.service.tagsFiles() && (ctx.Value(downloadKey{}) != nil || ctx.Value(backupKey{}) != nil)
 	for _, e := range q.deleted {
-		switch {
-		case slices.Contains(index.Seqs, e.Seq):
+		indexed := e.Seq > index.Forgotten && e.Seq <= index.Head
+		if slices.Contains(index.Seqs, e.Seq) || q.service.hadFile(&e, q.file.File) || cautious && !indexed {
 			q.found.Gone = true
-		case e.Seq > index.Forgotten && e.Seq <= index.Head:
-		case q.upload.Said || ctx.Value(downloadKey{}) != nil || ctx.Value(backupKey{}) != nil:
-			q.found.Gone = true
-		default:
-			q.doubtful = cmp.Or(q.doubtful, e.Seq)
 		}
 	}
 	q.deleted = nil
@@ -107,12 +100,9 @@ func (q *search) scan(ctx context.Context) error {
 	}
 	for {
 		if q.weigh(ctx, index); len(page.Events) == 0 || !page.HasMore {
-			if q.doubtful > 0 && !q.found.Gone {
-				q.found.Upto = q.doubtful - 1 // later searches must see it too
-			}
 			return nil
 		}
-		if q.upload.Said || q.found.Gone || q.doubtful > 0 || q.found.Upto >= index.Forgotten {
+		if q.upload.Said || q.found.Gone || q.found.Upto >= index.Forgotten {
 			q.found.Upto = max(q.found.Upto, index.Head)
 		}
 		if page, err = q.advance(ctx, wire.PageEvents); err != nil || q.found.Seq > 0 {

@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -40,12 +41,13 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Cluster  *cluster.Cluster
-	Registry *query.Registry
-	Keys     *replica.Keys
-	Router   *router.Router
-	Tasks    *tasks.Group
-	Log      *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Keys        *replica.Keys
+	Router      *router.Router
+	Tasks       *tasks.Group
+	Log         *slog.Logger
 
 	// DataDir is the node's data folder.
 	DataDir string

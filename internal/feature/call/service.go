@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/call/turnrelay"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -55,15 +56,16 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Cluster  *cluster.Cluster
-	Registry *query.Registry
-	Replicas *replica.Replicas
-	Keys     *replica.Keys
-	Router   *router.Router
-	Store    *appstore.Store
-	Tasks    *tasks.Group
-	Log      *slog.Logger
-	Usage    *usage.Meter
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Replicas    *replica.Replicas
+	Keys        *replica.Keys
+	Router      *router.Router
+	Store       *appstore.Store
+	Tasks       *tasks.Group
+	Log         *slog.Logger
+	Usage       *usage.Meter
 
 	// Address is the host:port at which clients reach this node's relay.
 	Address string
@@ -150,7 +152,7 @@ func (s *Service) checkAllowed(id room.ID) error {
 	if !s.enabled(id.App) {
 		return wire.Errorf(wire.CodeForbidden, "calls are turned off in app %q", id.App)
 	}
-	if slices.ContainsFunc(room.Parties(id.Room), func(user string) bool { return s.cfg.Cluster.State().Suspended(id.App, user) }) {
+	if slices.ContainsFunc(room.Parties(id.Room), func(user string) bool { return s.cfg.Revocations.Suspended(id.App, user) }) {
 		return errBarred
 	}
 	return nil

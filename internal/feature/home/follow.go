@@ -232,6 +232,6 @@ func (s *Service) RegionOf(ctx context.Context, id room.ID) (region string, _ er
 // beingErased reports whether a user's rooms must stay, because one that moves could escape the
 // erasure. A successor's home ends that.
 func (s *Service) beingErased(app, user string, h record) bool {
-	at := s.erasedAt(app, user)
+	at := s.cfg.Revocations.ErasedAt(app, user, s.cfg.Cluster.Now().UnixMilli())
 	return at > 0 && h.At <= at+1
 }

@@ -109,21 +109,10 @@ func (s *Service) read(ctx context.Context, app, user string, linearizable bool)
 		}
 		h.version = events[0].Seq
 	}
-	if at := s.erasedAt(app, user); at > 0 && at+1 >= h.At { // as the directory removes a home
+	if at := s.cfg.Revocations.ErasedAt(app, user, s.cfg.Cluster.Now().UnixMilli()); at > 0 && at+1 >= h.At { // as the directory removes a home
 		return record{At: at + 1, version: h.version}, nil
 	}
 	return h, nil
-}
-
-// erasedAt returns when the erasure of a user began, or 0 if there is no recent one.
-func (s *Service) erasedAt(app, user string) int64 {
-	hash, now := directory.NewUserHome(user, "", 0).User, s.cfg.Cluster.Now().UnixMilli()
-	for _, e := range s.cfg.Cluster.State().Revocations(app) {
-		if e.Erasure && e.User == hash && e.Until >= now {
-			return e.Before
-		}
-	}
-	return 0
 }
 
 // write replaces the record of the version that h was read with. Unless h is ready, the user's rooms

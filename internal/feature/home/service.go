@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/peerop"
@@ -31,14 +32,15 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	Cluster   *cluster.Cluster
-	Registry  *query.Registry
-	Directory *dirsync.Directory
-	Replicas  *replica.Replicas
-	Router    *router.Router
-	Consumers *consumers.Set
-	Local     *localstore.Store
-	Log       *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Directory   *dirsync.Directory
+	Replicas    *replica.Replicas
+	Router      *router.Router
+	Consumers   *consumers.Set
+	Local       *localstore.Store
+	Log         *slog.Logger
 	// ClaimLimited takes the place of a change of the directory at a limited site.
 	ClaimLimited func(ctx context.Context, app string, users []string) error
 }

@@ -150,7 +150,7 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 		return dec.Err()
 	}
 	rt, c := s.cfg.Router, d.Command()
-	if s.cfg.Cluster.State().Suspended(c.ID.App, c.User) {
+	if s.cfg.Revocations.Suspended(c.ID.App, c.User) {
 		return nil // it must not appear when the suspension is lifted
 	}
 	if s.cfg.Cluster.Reserved(c.ID) {

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
@@ -21,16 +22,17 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	Cluster  *cluster.Cluster
-	Registry *query.Registry
-	Replicas *replica.Replicas
-	Keys     *replica.Keys
-	Router   *router.Router
-	Hub      *relay.Hub
-	Local    *localstore.Store
-	Lists    *conversations.Service
-	Tasks    *tasks.Group
-	Log      *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Replicas    *replica.Replicas
+	Keys        *replica.Keys
+	Router      *router.Router
+	Hub         *relay.Hub
+	Local       *localstore.Store
+	Lists       *conversations.Service
+	Tasks       *tasks.Group
+	Log         *slog.Logger
 
 	// ShowRoom describes a room to a reader, with the page of its users that follows
 	// after (rooms.Service.Show).

@@ -1,9 +1,9 @@
 // Package moderation suspends users from an app, and keeps the app's audit log.
 //
-// Suspensions are in the directory, so that each node enforces them without a request, also while it
-// is cut off. Package edge refuses the user's tokens ([Service.CheckUser]), package tenant ends open
+// Package revocations mirrors suspensions, so that each node enforces them without a request, also while
+// it is cut off. Package edge refuses the user's tokens ([Service.CheckUser]), package tenant ends open
 // sessions, and [Service.PreSend] refuses what others send in the user's name. File URLs, push and
-// scheduled messages ask directory.State.Suspended.
+// scheduled messages ask revocations.Mirror.Suspended.
 //
 // The audit log is a room, [AuditRoom], so it is replicated, moved, backed up and deleted like any other.
 package moderation
@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
@@ -24,12 +25,13 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	Cluster   *cluster.Cluster
-	Registry  *query.Registry
-	Directory *dirsync.Directory
-	Router    *router.Router
-	Tasks     *tasks.Group
-	Log       *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Directory   *dirsync.Directory
+	Router      *router.Router
+	Tasks       *tasks.Group
+	Log         *slog.Logger
 	// SignOut ends the device secrets of a user.
 	SignOut func(ctx context.Context, app, user string) error
 }
@@ -56,7 +58,7 @@ func (s *Service) PreSend() router.Step {
 		switch {
 		case c.ID.Room == AuditRoom:
 			return router.Plan{}, wire.Errorf(wire.CodeForbidden, "the audit log cannot be changed")
-		case s.cfg.Cluster.State().Suspended(c.ID.App, c.User) && isUserContent(&c):
+		case s.cfg.Revocations.Suspended(c.ID.App, c.User) && isUserContent(&c):
 			return router.Plan{}, errSuspended
 		}
 		return router.Plan{Command: c}, nil

@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/rand"
 	"strings"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/origin"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -20,6 +22,8 @@ const (
 	maxSuspensionReasonBytes = 1024
 	// maxSuspensionLookups limits the users in one admin.Suspensions.
 	maxSuspensionLookups = 200
+	// logTimeout is how long a suspension waits for the app's log before it goes to the directory.
+	logTimeout = 4 * time.Second
 )
 
 // errSuspended has a code after which all released clients stop reconnecting.
@@ -27,10 +31,10 @@ var errSuspended = wire.Errorf(wire.CodeForbidden, "the user is suspended from t
 
 // CheckUser is edge.Config.CheckUser.
 func (s *Service) CheckUser(app, user string) error {
-	if s.cfg.Cluster.State().Suspended(app, user) {
+	if s.cfg.Revocations.Suspended(app, user) {
 		return errSuspended
 	}
-	return nil
+	return s.cfg.Revocations.Ready(app)
 }
 
 // isUserContent reports whether a command shows others something new from its user. The backend can
@@ -61,19 +65,43 @@ func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.SuspendUser
 	if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "suspending users"); err != nil {
 		return none, err
 	}
-	at := max(s.cfg.Cluster.Now().UnixMilli(), s.cfg.Cluster.State().SignedOutAt(a.App, a.User)+1) // only a newer time ends sign-ins
-	record := directory.NewSuspension(a.User, at, a.Undo)
-	if err := s.change(ctx, p, directory.Suspensions{App: a.App, Users: []directory.Suspension{record}, Force: true}); err != nil {
+	if err := s.cfg.Revocations.Admit(p); err != nil {
 		return none, err
 	}
-	entry := admin.AuditEntry{By: p.User, Action: "SuspendUser", Fields: map[string]string{"user": a.User}, Reason: a.Reason}
+	if err := s.storeSuspension(ctx, p, a); err != nil {
+		return none, err
+	}
+	audited := admin.AuditEntry{By: p.User, Action: "SuspendUser", Fields: map[string]string{"user": a.User}, Reason: a.Reason}
 	if a.Undo {
-		entry.Fields["undo"] = "true"
-	} else if err := s.cfg.SignOut(ctx, a.App, a.User); err != nil { // the directory's record refuses them meanwhile
+		audited.Fields["undo"] = "true"
+	} else if err := s.cfg.SignOut(ctx, a.App, a.User); err != nil { // the suspension refuses them meanwhile
 		s.cfg.Log.Warn("cannot remove the sign-ins of a suspended user", "app", a.App, "code", wire.Code(err))
 	}
-	s.Record(a.App, entry)
-	return admin.Suspension{User: a.User, Since: s.cfg.Cluster.State().SuspendedSince(a.App, a.User)}, nil
+	s.Record(a.App, audited)
+	return admin.Suspension{User: a.User, Since: s.cfg.Revocations.SuspendedSince(a.App, a.User)}, nil
+}
+
+// storeSuspension writes to the app's revocation log or, if that is unavailable, to the directory.
+func (s *Service) storeSuspension(ctx context.Context, p relay.Peer, a admin.SuspendUserArgs) error {
+	log := s.cfg.Revocations
+	record := func() directory.Suspension { // only a newer time ends sign-ins
+		return directory.NewSuspension(a.User, max(s.cfg.Cluster.Now().UnixMilli(), log.SignedOutAt(a.App, a.User)+1), a.Undo)
+	}
+	unchanged := func() bool { return log.Suspended(a.App, a.User) != a.Undo }
+	if a.App != directory.SystemApp && log.Reachable(a.App) {
+		attempt, cancel := context.WithTimeout(ctx, logTimeout)
+		defer cancel()
+		err := log.Sync(attempt, a.App) // another node's clock may have been ahead
+		if err == nil && !unchanged() {
+			err = log.Append(attempt, a.App, entry.OfSuspension(record()))
+		}
+		if err == nil || wire.Code(err) == wire.CodeTooMany {
+			return err
+		}
+	}
+	// Force compares with the directory's own record, which the log may have superseded.
+	force := log.Suspended(a.App, a.User) == s.cfg.Cluster.State().Suspended(a.App, a.User)
+	return s.change(ctx, p, directory.Suspensions{App: a.App, Users: []directory.Suspension{record()}, Force: force})
 }
 
 // restore handles admin.RestoreSuspensions.
@@ -95,7 +123,7 @@ func (s *Service) suspensions(_ context.Context, _ relay.Peer, a admin.Suspensio
 		return nil, cluster.NoApp(a.App)
 	}
 	for _, user := range a.Users {
-		if since := state.SuspendedSince(a.App, user); since > 0 {
+		if since := s.cfg.Revocations.SuspendedSince(a.App, user); since > 0 {
 			found = append(found, admin.Suspension{User: user, Since: since})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
@@ -57,6 +58,9 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs)
 	if app, _ := s.cfg.Cluster.State().App(p.App); !isBackend(p) && !app.UsersMaySearch() {
 		return none, wire.Errorf(wire.CodeForbidden, "only the backend of app %q may list its users; allow users with: edge-node apps set %s --user-search users", p.App, p.App)
 	}
+	if a.Suspended && !isBackend(p) {
+		return none, wire.Errorf(wire.CodeForbidden, "only the backend of app %q may list its suspended users", p.App)
+	}
 	if a.Limit > admin.MaxUserPage {
 		return none, wire.Errorf(wire.CodeBadRequest, "invalid limit %d: must be at most %d", a.Limit, admin.MaxUserPage)
 	}
@@ -71,6 +75,12 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs)
 		return none, err
 	}
 	scan := peerop.UserScan{Query: strings.TrimSpace(a.Query), Limit: int(cmp.Or(a.Limit, admin.DefaultUserPage)), Guests: isBackend(p)}
+	scan.OmitSuspended, scan.OmitActive = !isBackend(p), a.Suspended
+	if a.Suspended {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease05, "listing suspended users"); err != nil {
+			return none, err
+		}
+	}
 	groups := s.cfg.Cluster.GroupsOf(p.App)
 	scan.Budget = max(scanBudget/max(len(groups), 1), admin.MaxUserPage)
 	return page(groups, scan, at, func(group uint32, scan peerop.UserScan) (peerop.ScannedUsers, error) {

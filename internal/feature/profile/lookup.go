@@ -49,6 +49,7 @@ func (s *Service) profiles(ctx context.Context, p relay.Peer, a admin.ProfilesAr
 			if p.Guest {
 				found.Profile.Fields = nil
 			}
+			found.Profile.Deactivated = s.cfg.Revocations.Suspended(p.App, users[i])
 			list.Profiles = append(list.Profiles, *found.Profile)
 		case found.Unavailable:
 			list.Unavailable = append(list.Unavailable, users[i])

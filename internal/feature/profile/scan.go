@@ -33,6 +33,10 @@ func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsers
 	}
 	var x *scanner
 	x = newScanner(a.App, a.Scan, func(r consensus.Reader, user string, wanted func(name string) bool) (admin.Profile, bool, error) {
+		suspended := s.cfg.Revocations.Suspended(a.App, user)
+		if suspended && a.Scan.OmitSuspended || !suspended && a.Scan.OmitActive {
+			return admin.Profile{}, false, nil
+		}
 		stored, restricted, err := s.readRecord(r, inboxOf(a.App, user), cmp.Or(x.departed[user], a.Group), a.Region)
 		if !wanted(stored.name()) {
 			return admin.Profile{}, false, err
@@ -40,7 +44,9 @@ func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsers
 		if !room.InboxInUse(r, replica.DecodeEvent, inboxOf(a.App, user)) {
 			return admin.Profile{}, false, err
 		}
-		return s.viewAt(r, a.App, user, &stored, restricted), true, err
+		profile := s.viewAt(r, a.App, user, &stored, restricted)
+		profile.Deactivated = suspended
+		return profile, true, err
 	})
 	x.found.Incomplete = s.cfg.Replicas.Host().Fresh(a.Group).IsZero() // the replica may be empty
 	if x.wantsIndex() {

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
@@ -25,13 +26,14 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	Cluster  *cluster.Cluster
-	Registry *query.Registry
-	Replicas *replica.Replicas
-	Keys     *replica.Keys
-	Router   *router.Router
-	Tasks    *tasks.Group
-	Log      *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Replicas    *replica.Replicas
+	Keys        *replica.Keys
+	Router      *router.Router
+	Tasks       *tasks.Group
+	Log         *slog.Logger
 	// Keyring signs the URLs of avatars.
 	Keyring *keyring.Ring
 	// NoRateLimits lifts the limits on how often a user may edit and search.

@@ -81,7 +81,7 @@ func (s *Service) deliver(job delivery) (r report) {
 
 // suspended reports whether the owner of an inbox is suspended. The devices stay registered.
 func (s *Service) suspended(inbox room.ID) bool {
-	return s.cfg.Cluster.State().Suspended(inbox.App, ownerOf(inbox))
+	return s.cfg.Revocations.Suspended(inbox.App, ownerOf(inbox))
 }
 
 // outcome is the result of a request, with fields as in report.

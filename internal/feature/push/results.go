@@ -102,7 +102,7 @@ func (s *Service) listResults(ctx context.Context, p relay.Peer, a admin.PushRes
 	all := query.Gather(ctx, s.cfg.Registry, peerop.PushResults, peerop.PushResultsArgs{App: p.App, User: a.User})
 	// A node may have missed a revocation, or have been waiting for a provider at that time.
 	now := s.cfg.Cluster.Now().UnixMilli()
-	since := max(now-maxResultAge.Milliseconds(), s.cfg.Cluster.State().Expelled(p.App, a.User, now))
+	since := max(now-maxResultAge.Milliseconds(), s.cfg.Revocations.RevokedAt(p.App, a.User, now))
 	all = slices.DeleteFunc(all, func(r admin.PushResult) bool { return r.TimeMs <= since })
 	slices.SortStableFunc(all, func(a, b admin.PushResult) int { return cmp.Compare(b.TimeMs, a.TimeMs) })
 	return append([]admin.PushResult{}, all[:min(len(all), maxUserResults)]...), nil

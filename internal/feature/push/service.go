@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
@@ -40,16 +41,17 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Cluster   *cluster.Cluster
-	Registry  *query.Registry
-	Replicas  *replica.Replicas
-	Keys      *replica.Keys
-	Router    *router.Router
-	Consumers *consumers.Set
-	Sender    *provider.Sender
-	Tasks     *tasks.Group
-	Failures  *failures.Tracker
-	Log       *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Replicas    *replica.Replicas
+	Keys        *replica.Keys
+	Router      *router.Router
+	Consumers   *consumers.Set
+	Sender      *provider.Sender
+	Tasks       *tasks.Group
+	Failures    *failures.Tracker
+	Log         *slog.Logger
 
 	Setup    *setup.Service
 	Profiles *profile.Service

@@ -43,7 +43,7 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 		return admin.ErasedInfo{}, err
 	}
 	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error {
-		if a.OnlyRestored && !mayBeRestored(info.State, newRoomEpoch-1) { // its old timestamps may come from a later import
+		if a.OnlyRestored && !mayBeRestored(info.State, newRoomEpoch-1) { // its old timestamps may come from an import below feature level 5
 			return nil
 		}
 		return e.eraseRoom(ctx, info)

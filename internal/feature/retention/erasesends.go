@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/clock"
-	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -33,11 +33,19 @@ const (
 )
 
 // checkAfterRevocation covers a cut that was too short to be noticed.
-func (s *Service) checkAfterRevocation(change dirsync.Applied) {
+func (s *Service) checkAfterRevocation(app string) {
 	s.site.mu.Lock()
 	defer s.site.mu.Unlock()
-	if a := s.site.apps[change.Change.Expel.App]; a != nil {
+	if a := s.site.apps[app]; a != nil {
 		a.schedule(siteCheckDelay)
+	}
+}
+
+// logChanged announces an erasure, as a change of the directory would.
+func (s *Service) logChanged(app string, added []entry.Entry) {
+	if slices.ContainsFunc(added, func(e entry.Entry) bool { return e.Kind == entry.Erasure }) {
+		s.checkAfterRevocation(app)
+		s.cfg.Cluster.Notify(false)
 	}
 }
 

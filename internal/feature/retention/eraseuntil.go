@@ -38,13 +38,13 @@ func (e *eraser) limitTo(a admin.EraseUserArgs) error {
 }
 
 // decodeUntil returns a decoder for room.Erasing and room.Leaving, which makes the events after a
-// time look as if they concerned nobody. A room's timestamps never decrease, so no resulting range
+// time look as if they concerned nobody. A room's commit times never decrease, so no resulting range
 // includes such an event.
 func decodeUntil(until int64) replica.Decoder {
 	return func(encoded []byte) (room.Event, error) {
 		e, err := replica.DecodeEvent(encoded)
-		if e.TS > until {
-			e = room.Event{Seq: e.Seq, TS: e.TS, Kind: room.Leave}
+		if e.CommitTime() > until {
+			e = room.Event{Seq: e.Seq, TS: e.CommitTime(), Kind: room.Leave}
 		}
 		return e, err
 	}
@@ -95,7 +95,7 @@ func hasEventUntil(r room.Reader, id room.ID, after uint64, until int64) bool {
 		return false
 	}
 	e, err := replica.DecodeEvent(events[0])
-	return err == nil && e.TS <= until
+	return err == nil && e.CommitTime() <= until
 }
 
 // eraseInbox removes the user's inbox from the group, unless it is newer than the erasure.

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/inbox"
@@ -25,15 +26,16 @@ import (
 
 // Config lists what a Service needs.
 type Config struct {
-	Cluster   *cluster.Cluster
-	Registry  *query.Registry
-	Replicas  *replica.Replicas
-	Keys      *replica.Keys
-	Router    *router.Router
-	Directory *dirsync.Directory
-	Consumers *consumers.Set
-	Tasks     *tasks.Group
-	Log       *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Replicas    *replica.Replicas
+	Keys        *replica.Keys
+	Router      *router.Router
+	Directory   *dirsync.Directory
+	Consumers   *consumers.Set
+	Tasks       *tasks.Group
+	Log         *slog.Logger
 
 	// Fanout reports whether inboxes have received a room's events.
 	Fanout *inbox.Fanout
@@ -87,7 +89,8 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.ReencryptNodes, s.reencryptNodes)
 	query.Handle(reg, peerop.ReencryptNode, s.reencryptNode)
 	cfg.Cluster.OnAppEnded(s.reencrypting.endApp)
-	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom, After: s.checkAfterRevocation})
+	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom, After: func(a dirsync.Applied) { s.checkAfterRevocation(a.Change.Expel.App) }})
+	cfg.Revocations.OnChange(s.logChanged)
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: finishConsumer, Visit: s.finishErasures, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentFinishes, WaitsForRestore: true,
 		Wants: func(directory.App, *room.Command) bool { return false }, // appendRecord marks its commands

@@ -117,7 +117,7 @@ func (s *Service) writeUse(ctx context.Context, rec record) error {
 
 // exchange returns a token for a device secret.
 func (s *Service) exchange(ctx context.Context, c code) (string, error) {
-	if s.cfg.CheckUser(c.app, c.user) != nil {
+	if s.cfg.Revocations.Suspended(c.app, c.user) {
 		return "", errSuspended
 	}
 	unlock, err := s.lock(ctx, c.ref)
@@ -142,7 +142,7 @@ func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 	switch {
 	case readOnly:
 	case isEnded(err):
-		_ = s.remove(ctx, c.ref) // otherwise the provider refuses the next exchange too
+		_ = s.endSignIn(ctx, rec) // otherwise the provider refuses the next exchange too
 	case err != nil:
 		if state, tooLarge := p.encrypt(c); p.State != "" && p != was && tooLarge == nil {
 			rec.Provider = state
@@ -155,7 +155,7 @@ func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 		if err == errChanged { // by a sign-out, or by another tab's exchange at another node
 			_, _, err = s.readDevice(ctx, c)
 		}
-	case s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Used)) >= useInterval:
+	case s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Used)) >= useInterval, rec.Durable != s.isDurable(rec.ref):
 		_ = s.writeUse(ctx, rec) // a full disk must not lock users out
 	}
 	if err != nil {

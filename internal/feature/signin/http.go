@@ -49,6 +49,12 @@ var statuses = map[*wire.Error]int{
 	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
 }
 
+// SignedOutCookie marks a browser whose user has ended a single sign-on. The session at the provider
+// goes on, so the next login must ask who is there.
+func SignedOutCookie(maxAge int) *http.Cookie {
+	return &http.Cookie{Name: "__Host-starling-signed-out", Value: "1", MaxAge: maxAge, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+}
+
 // ServeHTTP serves devices. Secrets are in the body, which proxies do not log.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
@@ -90,7 +96,14 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 		}
 		return err
 	case "end":
-		if _, err = s.removeIf(ctx, c.ref, func(rec record) bool { return hmac.Equal(rec.Hash, c.hash()) }); err == nil {
+		_, err = s.removeIf(ctx, c.ref, func(rec record) bool {
+			isDevice := hmac.Equal(rec.Hash, c.hash())
+			if isDevice && rec.Provider != "" {
+				http.SetCookie(w, SignedOutCookie(int(deviceIdleLife.Seconds())))
+			}
+			return isDevice
+		})
+		if err == nil {
 			w.WriteHeader(http.StatusNoContent)
 		}
 		return err
@@ -104,13 +117,19 @@ func (s *Service) admit(r *http.Request, secret string) (code, error) {
 		return code{}, err
 	}
 	c, genuine := s.parse(secret)
-	_, knownApp := s.cfg.Cluster.State().App(c.app)
+	app, knownApp := s.cfg.Cluster.State().App(c.app)
+	if err := s.cfg.Revocations.Ready(c.app); err != nil {
+		return c, err
+	}
 	switch from, _ := netip.ParseAddrPort(r.RemoteAddr); {
 	case !knownApp && c.app != "" && s.cfg.Cluster.AtSite():
 		return c, wire.Errorf(wire.CodeUnavailable, "this site does not serve the app: use another node")
 	case genuine && s.bySecret.allow(secret+strconv.FormatBool(r.PathValue("action") == "end")): // a copy of the secret must not prevent its end
 		return c, nil
 	case !genuine && s.byAddress.allow(from.Addr().String()):
+		if app.KeptSignIns && len(c.id) == idLength && checkUserID(c.user) == nil { // the cluster of a backup may have made its tag
+			return c, nil
+		}
 		return c, errInvalid
 	}
 	return c, errTooOften

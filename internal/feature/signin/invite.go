@@ -85,6 +85,11 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), requestTimeout)
 	defer cancel()
 	defer context.AfterFunc(request, cancel)()
+	if s.cfg.Revocations.Reachable(i.App) && !s.cfg.Cluster.AtSite() { // a sign-out that this node has yet to receive would end it
+		attempt, cancel := context.WithTimeout(ctx, signOutTimeout)
+		_ = s.cfg.Revocations.Sync(attempt, i.App)
+		cancel()
+	}
 	c := code{ref{i.App, i.User, rand.Text()[:idLength]}, rand.Text()}
 	rec = record{
 		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1), Seen: s.signedOutAt(c.ref),
@@ -172,5 +177,5 @@ func (s *Service) makeSpace(ctx context.Context, next record) (epoch uint64, _ e
 	if i := slices.IndexFunc(records, func(rec record) bool { return !s.valid(rec) }); i >= 0 {
 		return epoch, s.remove(ctx, records[i].ref)
 	}
-	return epoch, s.remove(ctx, slices.MinFunc(records, func(a, b record) int { return cmp.Compare(a.Used, b.Used) }).ref)
+	return epoch, s.endSignIn(ctx, slices.MinFunc(records, func(a, b record) int { return cmp.Compare(a.Used, b.Used) }))
 }

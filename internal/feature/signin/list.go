@@ -60,7 +60,7 @@ func (s *Service) removeIf(ctx context.Context, r ref, match func(record) bool) 
 	for i, rec := range records {
 		if match(rec) {
 			found = true
-			removals.Go(func() { errs[i] = s.remove(ctx, rec.ref) })
+			removals.Go(func() { errs[i] = s.endSignIn(ctx, rec) })
 		}
 	}
 	removals.Wait()

@@ -30,8 +30,10 @@ type record struct {
 	Undated bool `json:"undated,omitzero"`
 	// Seen is the result of signedOutAt at its creation. Any newer sign-out ends it, whatever the clocks say.
 	Seen int64 `json:"seen,omitzero"`
-	// Epoch is that of the inbox. A recovery with data loss ends the sign-in, because it may have lost a sign-out.
-	Epoch uint64 `json:"epoch"`
+	// Epoch is that of the inbox. A recovery with data loss ends the sign-in, because it may have lost a
+	// sign-out or the use of an invitation. Durable exempts a device; see Service.isDurable.
+	Epoch   uint64 `json:"epoch"`
+	Durable bool   `json:"durable,omitzero"`
 
 	ref
 	version uint64 // the seq of its event; 0 if it is not stored
@@ -78,10 +80,20 @@ func (s *Service) decode(r ref, e room.Event, epoch uint64) (record, error) {
 	if !known && e.Content != "" {
 		return rec, wire.Errorf(wire.CodeNewerFormat, "a sign-in has the unknown format %.2q", e.Content)
 	}
-	if stored := rec; decrypt(s.recordKey(rec.ref), value, &stored) && stored.Epoch == epoch {
+	if stored := rec; decrypt(s.recordKey(rec.ref), value, &stored) && (stored.Epoch == epoch || stored.isDurableDevice()) {
+		stored.Epoch = epoch
 		return stored, nil
 	}
 	return rec, nil
+}
+
+func (r record) isDurableDevice() bool { return r.Durable && r.Used != 0 }
+
+// isDurable reports whether a sign-out would reach the app's revocation log, and so outlast the inbox.
+// That of an offline site can be lost with the site.
+func (s *Service) isDurable(r ref) bool {
+	_, atSite := s.cfg.Cluster.State().SiteOfGroup(s.cfg.Router.LikelyGroup(r.inbox()))
+	return s.cfg.Revocations.Enabled() && !atSite
 }
 
 func (s *Service) errCutOff(r ref) error {
@@ -105,6 +117,7 @@ func (s *Service) readOne(ctx context.Context, r ref, linearizable bool) (record
 var errChanged = wire.Errorf(wire.CodeUnavailable, "the sign-in has just changed").After(cluster.RetryDelay)
 
 func (s *Service) write(ctx context.Context, rec record) error {
+	rec.Durable = s.isDurable(rec.ref)
 	value := recordVersion + encrypt(s.recordKey(rec.ref), rec)
 	_, err := s.cfg.Router.SendWait(ctx, room.PutRecord(rec.app, rec.user, room.RecordSignIns, rec.id, value).IfVersion(rec.version))
 	if wire.Code(err) == wire.CodeConflict {
@@ -127,13 +140,15 @@ func (s *Service) remove(ctx context.Context, r ref) error {
 
 // signedOutAt returns the time of a user's last sign-out, which counts even if the records remain.
 func (s *Service) signedOutAt(r ref) int64 {
-	return max(s.cfg.Cluster.State().SignedOutAt(r.app, r.user), s.cfg.Revoked(r.app, r.user).UnixMilli(), s.queuedSignOut(r))
+	return max(s.cfg.Revocations.SignedOutAt(r.app, r.user), s.cfg.Revoked(r.app, r.user).UnixMilli(), s.queuedSignOut(r))
 }
 
 // revoked is also true for the zero record.
 func (s *Service) revoked(rec record) bool {
 	state := s.cfg.Cluster.State()
-	return rec.Created == 0 || rec.Seen < s.signedOutAt(rec.ref) || state.Leaked(rec.app, rec.Signer) || state.Leaked(directory.SystemApp, rec.Signer)
+	signedOut := rec.Seen < s.signedOutAt(rec.ref) || s.cfg.Revocations.SignedOut(rec.app, rec.user, rec.id)
+	leaked := state.Leaked(rec.app, rec.Signer) || state.Leaked(directory.SystemApp, rec.Signer)
+	return rec.Created == 0 || signedOut || leaked
 }
 
 // valid reports whether a sign-in can be used. A clock that may have jumped ahead signs no device out.

@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/home"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
@@ -40,17 +41,18 @@ var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, If:
 
 // Config configures a Service.
 type Config struct {
-	Cluster   *cluster.Cluster
-	Registry  *query.Registry
-	Directory *dirsync.Directory
-	Router    *router.Router
-	Hub       *relay.Hub
-	Keyring   *keyring.Ring
-	Homes     *home.Service
-	Local     *localstore.Store
-	Tasks     *tasks.Group
-	Log       *slog.Logger
-	TokenLife time.Duration
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Directory   *dirsync.Directory
+	Router      *router.Router
+	Hub         *relay.Hub
+	Keyring     *keyring.Ring
+	Homes       *home.Service
+	Local       *localstore.Store
+	Tasks       *tasks.Group
+	Log         *slog.Logger
+	TokenLife   time.Duration
 	// ClaimLimited makes this node's limited site the home of new users.
 	ClaimLimited func(ctx context.Context, app string, users []string) error
 	// Revoked is edge.Config.Expelled, and CheckUser is edge.Config.CheckUser.
@@ -79,6 +81,7 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
 	query.Handle(cfg.Registry, admin.SignIns, s.list)
 	query.Handle(cfg.Registry, admin.EndSignIn, s.end)
+	query.Handle(cfg.Registry, admin.RestoreSignIns, s.restore)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
 	return s
 }

@@ -9,11 +9,12 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/wire"
 )
 
-// The directory's record of a revocation ends a user's sign-ins at once, but is not kept for ever. So
+// A revocation ends a user's sign-ins at once, but below feature level 5 it is not kept for ever. So
 // their records are removed too. If the inbox is unreachable, that waits on this node's disk.
 
 const (
@@ -21,6 +22,8 @@ const (
 	signOutTimeout = 2 * time.Second
 	// lookupTimeout limits the time by which RevocationLife delays a revocation.
 	lookupTimeout = 250 * time.Millisecond
+	// signOutLife outlasts any sign-in that is not used again.
+	signOutLife = deviceIdleLife + maxInvitationLife
 	// signOutRetryDelay is the pause between two attempts.
 	signOutRetryDelay = 5 * time.Second
 )
@@ -45,6 +48,22 @@ func (s *Service) SignOutUser(ctx context.Context, app, user string) error {
 	return s.cfg.Local.Flush()
 }
 
+// endSignIn removes one sign-in. It first logs that, so that no recovery or restore brings it back.
+func (s *Service) endSignIn(ctx context.Context, rec record) error {
+	if log := s.cfg.Revocations; log.Enabled() && !s.revoked(rec) {
+		now := s.cfg.Cluster.Clock.Latest()
+		e := entry.Entry{Key: entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(rec.user, rec.id)}, At: now.UnixMilli(), Until: now.Add(signOutLife).UnixMilli()}
+		attempt, cancel := context.WithTimeout(ctx, signOutTimeout)
+		defer cancel()
+		if !log.Reachable(rec.app) || log.Append(attempt, rec.app, e) != nil {
+			if err := log.Remember(rec.app, e); err != nil {
+				s.cfg.Log.Error("cannot log the sign-out of a device; a recovery with loss could undo it", "app", rec.app, "err", err)
+			}
+		}
+	}
+	return s.remove(ctx, rec.ref)
+}
+
 // RevocationLife returns how long the directory must keep a user's revocation for the sake of sign-ins.
 // If the user may have any, it outlasts them, because the removal of their records can fail.
 func (s *Service) RevocationLife(ctx context.Context, app, user string) time.Duration {
@@ -59,7 +78,7 @@ func (s *Service) RevocationLife(ctx context.Context, app, user string) time.Dur
 	if a, _ := c.State().App(app); len(records) == 0 && !(unsure && a.ChatPage) {
 		return 0
 	}
-	return deviceIdleLife + maxInvitationLife
+	return signOutLife
 }
 
 func (s *Service) removeUpTo(ctx context.Context, r ref, at int64) error {

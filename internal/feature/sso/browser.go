@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
@@ -93,7 +94,9 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request, app, step string
 	case "start":
 		next, err = s.start(w, r.WithContext(ctx), app)
 	case "callback":
-		next, err = callback(w, r.WithContext(ctx), app, finish)
+		if next, err = s.callback(w, r.WithContext(ctx), app, finish); err == nil && next == "" {
+			return
+		}
 	default:
 		http.NotFound(w, r)
 		return
@@ -123,11 +126,20 @@ func (s *Service) start(w http.ResponseWriter, r *http.Request, app string) (str
 	if err != nil {
 		return "", err
 	}
+	if _, err := r.Cookie(signin.SignedOutCookie(0).Name); err == nil {
+		next = withPrompt(next, "login")
+	}
 	pending := slices.DeleteFunc(r.Cookies(), func(c *http.Cookie) bool { return !strings.HasPrefix(c.Name, cookiePrefix) })
 	for ; len(pending) >= maxPendingLogins; pending = pending[1:] { // browsers send the oldest first
 		setCookie(w, pending[0].Name, "", -1)
 	}
 	saved := url.Values{"secret": {a.Secret}, "origin": {a.Origin}}
+	if ticket := r.URL.Query().Get("trial"); ticket != "" {
+		if err := s.checkTicket(app, ticket); err != nil {
+			return "", err
+		}
+		saved.Set("trial", ticket)
+	}
 	view := page.Query().Get("room")
 	if app == directory.SystemApp {
 		view = page.EscapedFragment()
@@ -144,8 +156,9 @@ func setCookie(w http.ResponseWriter, name, value string, maxAge int) {
 	http.SetCookie(w, &http.Cookie{Name: name, Value: value, MaxAge: maxAge, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 }
 
-// callback finishes the login that this browser has started, and returns the page's address.
-func callback(w http.ResponseWriter, r *http.Request, app string, finish finisher) (string, error) {
+// callback finishes the login that this browser has started, and returns the page's address. It
+// answers a trial itself, and then returns "".
+func (s *Service) callback(w http.ResponseWriter, r *http.Request, app string, finish finisher) (string, error) {
 	answer := r.URL.Query()
 	var saved url.Values
 	if cookie, err := r.Cookie(cookiePrefix + answer.Get("state")); err == nil {
@@ -158,8 +171,17 @@ func callback(w http.ResponseWriter, r *http.Request, app string, finish finishe
 		return "", refused("the state is wrong: this sign-in was started in another browser, was already used or has expired")
 	case a.Code == "":
 		return "", refused("the identity provider has refused the sign-in (%.40q) %.300s", answer.Get("error"), answer.Get("error_description"))
+	case saved.Has("trial"):
+		report, err := s.finishTrial(r.Context(), a, saved.Get("trial"))
+		if err == nil {
+			writeTrial(w, report)
+		}
+		return "", err
 	}
 	rest, err := finish(r.Context(), a, saved.Get("view"))
+	if _, absent := r.Cookie(signin.SignedOutCookie(0).Name); err == nil && absent == nil && app != directory.SystemApp {
+		http.SetCookie(w, signin.SignedOutCookie(-1))
+	}
 	return pageOf(app) + rest, err
 }
 

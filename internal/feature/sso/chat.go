@@ -30,12 +30,18 @@ func (s *Service) ServeChat(w http.ResponseWriter, r *http.Request, app, step st
 		if err != nil {
 			return "", err
 		}
+		proven := login
+		login.Proof = nil
 		invitation := signin.Invitation{App: app, User: login.User, Home: login.Home, Life: handOverTimeout, Provider: new(stored(login))}
 		code, err := s.cfg.SignIns.Invite(ctx, invitation)
 		if err != nil && login.Home != "" {
 			s.cfg.Log.Info("cannot sign a user in with the claimed home; trying without it", "app", app, "err", err)
 			invitation.Home = ""
 			code, err = s.cfg.SignIns.Invite(ctx, invitation)
+		}
+		if err == nil && proven.Proof != nil {
+			proven.RefreshToken = ""
+			_, err = query.Call(ctx, s.cfg.Registry, s.loginNode(app), peerop.BindLogin, peerop.RefreshLoginArgs{App: app, Login: proven})
 		}
 		if view != "" {
 			view = "?room=" + url.QueryEscape(view)
@@ -60,21 +66,38 @@ func (s *Service) finishChatLogin(ctx context.Context, _ relay.Peer, a peerop.Lo
 	if err != nil {
 		return none, err
 	}
+	login, err := s.chatLogin(ctx, a.App, p, c, refreshToken)
+	if err != nil {
+		return none, err
+	}
+	if !login.Bound && s.binds() {
+		login.Proof = s.proofOf(a.App, login)
+	}
+	return login, nil
+}
+
+// chatLogin returns the login of a person whom the provider has just authenticated.
+func (s *Service) chatLogin(ctx context.Context, app string, p *provider, c claims, refreshToken string) (login peerop.Login, _ error) {
 	user, err := c.user(p.UserClaim)
-	if err != nil {
-		return none, err
+	if err == nil {
+		login, err = s.admit(p, c, user, refreshToken)
 	}
-	login, err := s.admit(p, c, user, refreshToken)
-	if err != nil {
-		return none, err
+	if err == nil {
+		err = s.checkUser(app, user)
 	}
-	return login, s.checkUser(a.App, login.User)
+	if err == nil {
+		err = s.identify(ctx, app, p, &login)
+	}
+	if err == nil && login.User != user {
+		err = s.checkUser(app, login.User)
+	}
+	return login, err
 }
 
 // admit returns the login for fresh claims, if the settings allow the user in.
 func (s *Service) admit(p *provider, c claims, user, refreshToken string) (_ peerop.Login, err error) {
 	if len(p.Allow) > 0 && !slices.ContainsFunc(p.Allow, c.match) {
-		err = refused("the account %.140q may not use this chat: ask its administrator for access", user)
+		err = refused("the account %.140q may not use this chat: ask its administrator for access%s", user, c.omittedGroups())
 	}
 	return peerop.Login{
 		Settings: p.ID, Subject: c.text("sub"), RefreshToken: refreshToken, User: user, Name: c.text(p.NameClaim), Home: c.text(p.HomeClaim),

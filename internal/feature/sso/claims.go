@@ -75,7 +75,15 @@ func (c claims) user(claim string) (string, error) {
 	case len(values) == 1:
 		return values[0], nil
 	case claim == "email":
-		return "", refused("the identity provider has no verified email address for your account")
+		return "", refused("the identity provider has no verified email address for your account. Its administrator must send email_verified: in Entra ID add the optional claims email and xms_edov, and in Authentik change the email scope mapping")
 	}
 	return "", refused("the identity provider must send one value in the claim %q, which identifies users", claim)
+}
+
+// omittedGroups explains a refusal if Entra ID has left out the groups, as it does above 200.
+func (c claims) omittedGroups() string {
+	if c.find("_claim_names.groups") == nil && c.text("hasgroups") != "true" {
+		return ""
+	}
+	return ". The identity provider has omitted your groups because there are too many: its administrator can send only the groups that are assigned to the application"
 }

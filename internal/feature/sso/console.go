@@ -30,6 +30,10 @@ func (s *Service) finishConsoleLogin(ctx context.Context, a peerop.LoginArgs) (n
 	if err != nil {
 		return none, err
 	}
+	return s.consoleSession(p, c)
+}
+
+func (s *Service) consoleSession(p *provider, c claims) (none peerop.ConsoleSession, _ error) {
 	name, err := c.user(p.UserClaim)
 	if err != nil {
 		return none, err
@@ -39,5 +43,5 @@ func (s *Service) finishConsoleLogin(ctx context.Context, a peerop.LoginArgs) (n
 			return peerop.ConsoleSession{Name: name, App: r.App, AppID: app.ID, Role: r.Role, Lacks: p.Lacks, Login: p.ID}, nil
 		}
 	}
-	return none, refused("the account %.100q has no console role: none of its claims matches a --role of edge-node sso put", name)
+	return none, refused("the account %.100q has no console role: none of its claims matches a --role of edge-node sso put%s", name, c.omittedGroups())
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -74,7 +75,41 @@ func (p *provider) loginURL(a peerop.LoginArgs) (string, error) {
 	if p.Issuer == googleIssuer && a.App != directory.SystemApp { // it has no offline_access, and gives a refresh token only on consent
 		options = append(options, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
 	}
-	return p.oauth(redirectURI(a.Origin, a.App)).AuthCodeURL(derive(a, "state"), options...), nil
+	address := p.oauth(redirectURI(a.Origin, a.App)).AuthCodeURL(derive(a, "state"), options...)
+	switch {
+	case p.Prompt == "none":
+	case p.Prompt != "":
+		address = withPrompt(address, p.Prompt)
+	case slices.Contains(p.Scopes, oidc.ScopeOfflineAccess) && !isMicrosoft(p.Issuer): // OpenID Connect Core, section 11
+		address = withPrompt(address, "consent")
+	}
+	return address, nil
+}
+
+// microsoftHosts end the host names of Entra ID. It needs no prompt for a refresh token. With prompt=consent,
+// a tenant that forbids user consent refuses its users, although an administrator has consented.
+var microsoftHosts = []string{".microsoftonline.com", ".microsoftonline.us", ".microsoftonline.cn", ".chinacloudapi.cn", ".windows.net", ".ciamlogin.com", ".b2clogin.com"}
+
+func isMicrosoft(issuer string) bool {
+	u, err := url.Parse(issuer)
+	return err == nil && slices.ContainsFunc(microsoftHosts, func(suffix string) bool { return strings.HasSuffix(u.Hostname(), suffix) })
+}
+
+// withPrompt adds a value to the parameter prompt of a login request.
+func withPrompt(address, value string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return address
+	}
+	if value == "login" && u.Host == strings.TrimPrefix(googleIssuer, "https://") { // it does not know that value
+		value = "select_account"
+	}
+	query := u.Query()
+	if values := strings.Fields(query.Get("prompt")); !slices.Contains(values, value) {
+		query.Set("prompt", strings.Join(append(values, value), " "))
+	}
+	u.RawQuery = query.Encode()
+	return u.String()
 }
 
 // redeem exchanges an authorization code for verified claims.
@@ -109,7 +144,8 @@ var userRefusals = []string{"invalid_grant", "access_denied", "interaction_requi
 
 // tokenError describes an error of the token endpoint without its body, which may repeat secrets.
 // The code is forbidden only if the provider has refused the user, and not the client or all requests.
-func tokenError(err error) error {
+// moreRefusals extends userRefusals.
+func tokenError(err error, moreRefusals ...string) error {
 	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if !ok {
 		return wire.Errorf(wire.CodeUnavailable, "cannot reach the identity provider: %.300s", err.Error())
@@ -117,7 +153,7 @@ func tokenError(err error) error {
 	switch status, code := answer.Response.StatusCode, answer.ErrorCode; {
 	case code == "invalid_client" || code == "unauthorized_client" || status == http.StatusUnauthorized && code != "invalid_grant":
 		return wire.Errorf(wire.CodeUnavailable, "the identity provider refuses the client ID or the client secret (%.40q)", code)
-	case status > http.StatusForbidden || !slices.Contains(userRefusals, code):
+	case status > http.StatusForbidden || !slices.Contains(slices.Concat(userRefusals, moreRefusals), code):
 		return wire.Errorf(wire.CodeUnavailable, "the identity provider has failed with HTTP status %d (%.40q)", status, code)
 	default:
 		return refused("the identity provider has refused the sign-in (%.40q)", code)

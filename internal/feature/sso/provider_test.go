@@ -3,10 +3,15 @@ package sso
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
+	"github.com/coreos/go-oidc/v3/oidc"
+
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/peerop"
 )
 
@@ -61,5 +66,31 @@ func TestForgedLoginSharesNoResult(t *testing.T) {
 	r.of(peerop.RefreshLoginArgs{Login: peerop.Login{RefreshToken: "seen", Ended: true}})
 	if r.of(peerop.RefreshLoginArgs{Login: peerop.Login{RefreshToken: "seen"}}).login.Ended {
 		t.Error("the forged login has ended the real one")
+	}
+}
+
+func TestScopesAndPrompt(t *testing.T) {
+	offered := []string{"profile", "email", "groups", "offline_access"}
+	for _, c := range []struct {
+		issuer, prompt string
+		scopes         []string
+		want           string // the scope, the prompt and the warnings
+	}{
+		{"https://id.a.test", "", nil, "openid profile email offline_access groups|consent|[]"},
+		{"https://id.a.test", "none", nil, "groups||[]"},
+		{"https://id.a.test", "select_account", nil, "|select_account|"},
+		{"https://id.a.test", "", []string{"groups", "email"}, "openid groups email||[--scopes lacks offline_access"},
+		{"https://login.microsoftonline.com/tenant/v2.0", "", nil, "groups||[Entra ID verifies no address"},
+	} {
+		p := &provider{remote: (&oidc.ProviderConfig{AuthURL: c.issuer}).NewProvider(t.Context())}
+		p.SSOSettings = admin.SSOSettings{
+			Issuer: c.issuer, Prompt: c.prompt, Scopes: c.scopes, URLs: []string{"https://chat.test"}, UserClaim: "email", Allow: []admin.SSOMatch{{Claim: "groups", Value: "staff"}},
+		}
+		warnings := p.chooseScopes("demo", offered)
+		address, err := p.loginURL(peerop.LoginArgs{App: "demo", Origin: "https://chat.test"})
+		u, _ := url.Parse(address)
+		if got := fmt.Sprintf("%s|%s|%v", u.Query().Get("scope"), u.Query().Get("prompt"), warnings); err != nil || !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s, %v", c, got, err)
+		}
 	}
 }

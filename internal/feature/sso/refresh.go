@@ -84,7 +84,7 @@ func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.P
 
 // refreshOnce handles peerop.RefreshLogin. Many providers accept a refresh token only once, so a
 // second tab, or a node that could not store the new token, gets the first result again.
-func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.RefreshLoginArgs) (peerop.Login, error) {
+func (s *Service) refreshOnce(ctx context.Context, caller relay.Peer, a peerop.RefreshLoginArgs) (peerop.Login, error) {
 	if err := s.providers.Ready(ctx, a.App); err != nil {
 		return a.Login, err
 	}
@@ -94,8 +94,11 @@ func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.Refres
 		return a.Login, nil
 	case a.Login.Settings == "" || s.validID(a.App, &p.settings) != a.Login.Settings:
 		return peerop.Login{Ended: true}, nil
-	case a.Login.RefreshToken == "":
-		return a.Login, nil
+	}
+	site, _ := s.cfg.Cluster.State().SiteOfNode(caller.Node) // a limited one could name any user
+	checked := s.checkDevice(ctx, a.App, p, a.Login, !site.Limited)
+	if checked.Ended || checked.RefreshToken == "" {
+		return checked, nil
 	}
 	r := s.refreshes.of(a)
 	select {
@@ -108,8 +111,9 @@ func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.Refres
 		return r.login, nil
 	}
 	var err error
+	r.login.Bound = checked.Bound
 	// The caller may leave, but the new refresh token must not be lost.
-	if r.login, err = s.refresh(context.WithoutCancel(ctx), p, r.login); r.login.Ended {
+	if r.login, err = s.refresh(context.WithoutCancel(ctx), a.App, p, r.login); r.login.Ended {
 		s.cfg.Log.Info("the identity provider has ended a sign-in", "app", a.App, "err", err)
 	} else if err != nil {
 		s.warnings.Do(func() {
@@ -121,12 +125,12 @@ func (s *Service) refreshOnce(ctx context.Context, _ relay.Peer, a peerop.Refres
 
 // refresh asks the provider about a login. An error is the reason why it has ended, or else comes with
 // its newest refresh token.
-func (s *Service) refresh(ctx context.Context, p *provider, login peerop.Login) (peerop.Login, error) {
+func (s *Service) refresh(ctx context.Context, app string, p *provider, login peerop.Login) (peerop.Login, error) {
 	ctx, cancel := p.requestContext(ctx)
 	defer cancel()
 	token, err := p.oauth("").TokenSource(ctx, &oauth2.Token{RefreshToken: login.RefreshToken}).Token()
 	if err != nil {
-		if err = tokenError(err); wire.Code(err) == wire.CodeForbidden {
+		if err = tokenError(err, "invalid_request"); wire.Code(err) == wire.CodeForbidden { // as Dex and Zitadel refuse a dead token
 			return peerop.Login{Ended: true}, err
 		}
 		return login, err
@@ -142,15 +146,17 @@ func (s *Service) refresh(ctx context.Context, p *provider, login peerop.Login) 
 	if err != nil {
 		return login, err
 	}
-	// The user claim is optional in this response too.
-	if user, err := c.user(p.UserClaim); c.text("sub") != login.Subject || err == nil && user != login.User {
+	user, _ := c.user(p.UserClaim) // optional in this response too
+	if renamed := user != "" && user != login.User; c.text("sub") != login.Subject || renamed && !login.Bound {
 		return peerop.Login{Ended: true}, refused("the account has another user ID now")
 	}
 	next, err := s.admit(p, c, login.User, token.RefreshToken)
 	if err != nil {
 		return peerop.Login{Ended: true}, err
 	}
-	next.Refreshed = true
+	if next.Refreshed, next.Bound = true, login.Bound; !next.Bound && user == login.User {
+		next = s.checkDevice(ctx, app, p, next, true)
+	}
 	return next, nil
 }
 

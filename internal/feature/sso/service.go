@@ -19,7 +19,9 @@ import (
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks/keyed"
@@ -29,11 +31,13 @@ import (
 
 // Config is what a Service needs.
 type Config struct {
-	Cluster  *cluster.Cluster
-	Registry *query.Registry
-	Store    *appstore.Store
-	SignIns  *signin.Service
-	Log      *slog.Logger
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Store     *appstore.Store
+	SignIns   *signin.Service
+	Log       *slog.Logger
 	// Transport reaches the issuer's host, which an operator has chosen; nil = the default of net/http.
 	// Outbound reaches the other hosts that the issuer names, under the address rules of hooks.
 	Transport, Outbound http.RoundTripper
@@ -61,6 +65,10 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.SSO, s.show)
 	query.Handle(cfg.Registry, admin.PutSSO, s.put)
 	query.Handle(cfg.Registry, admin.DeleteSSO, s.delete)
+	query.Handle(cfg.Registry, admin.TrySSO, s.try)
+	query.Handle(cfg.Registry, admin.BindAccount, s.bindAccount)
+	query.Handle(cfg.Registry, admin.ReleaseAccounts, s.releaseAccounts)
+	query.Handle(cfg.Registry, peerop.BindLogin, s.bindLogin)
 	query.Handle(cfg.Registry, peerop.HasLogin, func(_ context.Context, _ relay.Peer, a peerop.HasLoginArgs) (bool, error) {
 		return s.SettingsID(a.App) != "", nil
 	})

@@ -28,8 +28,8 @@ const (
 	defaultSiteGraceSeconds = 10 * 24 * 60 * 60
 )
 
-// settings is the stored document. After a deletion it has only its format, which tells a removed
-// login from settings that a node has not received.
+// settings is the stored document. After a deletion it has no ID, but still a format, which tells a
+// removed login from settings that a node has not received.
 type settings struct {
 	Format int `json:"format"`
 	// ID is random. It changes whenever the existing sign-ins must end.
@@ -45,6 +45,10 @@ type settings struct {
 	// Signer is the fingerprint of that key, and Salt was the app's directory.State.SignInSalt.
 	Signer string `json:"signer,omitempty"`
 	Salt   string `json:"salt,omitempty"`
+	// Era rises when all bindings of users to accounts are released. It outlasts a deletion.
+	Era uint64 `json:"era,omitzero"`
+	// DeletedIssuer is the issuer of a deleted login.
+	DeletedIssuer string `json:"deleted_issuer,omitempty"`
 	// IssuerMAC is the result of Service.issuerMAC.
 	IssuerMAC []byte `json:"issuer_mac,omitempty"`
 }
@@ -88,7 +92,7 @@ func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.SSOArgs) (no
 		return none, err
 	}
 	return none, s.providers.Update(ctx, a.App, func(d *settings) error {
-		*d = settings{Format: settingsFormat}
+		*d = settings{Format: settingsFormat, Era: d.Era, DeletedIssuer: cmp.Or(d.Issuer, d.DeletedIssuer)}
 		return nil
 	})
 }
@@ -106,10 +110,12 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 	if encoded, _ := json.Marshal(d.info(a.App)); len(encoded) > maxInfoBytes { // only strings and numbers
 		return none, wire.TooLarge("the configuration", uint64(len(encoded)), maxInfoBytes)
 	}
-	if err := s.discover(ctx, a.App, &d); err != nil {
+	warnings, err := s.discover(ctx, a.App, &d)
+	if err != nil {
 		return none, err
 	}
-	return d.info(a.App), s.providers.Update(ctx, a.App, func(old *settings) error {
+	info := d.info(a.App)
+	err = s.providers.Update(ctx, a.App, func(old *settings) error {
 		if err := d.checkReplaces(old); err != nil && a.App != directory.SystemApp {
 			return err
 		}
@@ -118,9 +124,26 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 		if s.validID(a.App, old) != "" && d.sameClient(old) && d.UserClaim == old.UserClaim && sameRights {
 			d.ID = old.ID
 		}
+		if info.Warnings = warnings; a.App != directory.SystemApp && s.binds() {
+			info.Warnings = slices.Concat(warnings, d.inheritBindings(old))
+		}
 		*old = d
 		return nil
 	})
+	return info, err
+}
+
+// inheritBindings keeps the bindings of users to accounts, and says what a new issuer does to them. Where
+// subjects are the user IDs, a login that was deleted leaves none to its successor.
+func (d *settings) inheritBindings(old *settings) (warnings []string) {
+	switch d.Era = old.Era; {
+	case cmp.Or(old.Issuer, old.DeletedIssuer, d.Issuer) == d.Issuer:
+		return nil
+	case old.DeletedIssuer != "" && d.UserClaim == "sub":
+		d.Era++
+		return []string{"the issuer is new: an account gets the existing user whose ID is its subject"}
+	}
+	return []string{"the issuer is new, so existing users are refused until you run edge-node sso transfer or edge-node sso release --all"}
 }
 
 // checkReplaces refuses what a forgotten flag would do to a chat's login.
@@ -175,6 +198,9 @@ func prepareClient(d *settings) error {
 			return invalid("invalid URL %.200q: use https://HOST or https://HOST:PORT", address)
 		}
 		d.URLs[i] = originOf(u)
+	}
+	if !slices.Contains([]string{"", "none", "consent", "login", "select_account"}, d.Prompt) {
+		return invalid("invalid prompt %.40q: must be none, consent, login or select_account", d.Prompt)
 	}
 	d.UserClaim = cmp.Or(d.UserClaim, "sub")
 	if slices.ContainsFunc(d.matches(), func(m admin.SSOMatch) bool { return m.Claim == "" || m.Value == "" }) {

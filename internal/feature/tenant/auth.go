@@ -36,7 +36,7 @@ func edgeKey(k directory.Key) edge.Key {
 // App returns the properties of an app to which its sessions are bound.
 func (s *Service) App(name string) (edge.App, bool) {
 	a, ok := s.cfg.Cluster.State().App(name)
-	return edge.App{ID: a.ID, Devices: a.Devices}, ok
+	return edge.App{ID: a.ID, Devices: a.Devices, IgnoreIssuerHomes: a.IgnoreProfileClaims}, ok
 }
 
 // IssuerByClaims returns the issuer of a token with the given claims.
@@ -83,7 +83,7 @@ func (s *Service) Takes(app, origin string) bool {
 // time if no token from before a revocation can still be valid.
 func (s *Service) Expelled(app, user string) time.Time {
 	now := s.cfg.Cluster.Now().UnixMilli()
-	stored := s.cfg.Cluster.State().Expelled(app, user, now)
+	stored := s.cfg.Revocations.RevokedAt(app, user, now)
 	at := max(stored, s.pending.latest(app, user, now))
 	if at == 0 {
 		return time.Time{}

@@ -32,7 +32,7 @@ func (s *Service) directoryChanged(a dirsync.Applied) {
 		}
 		if deleted {
 			s.pending.removeApp(was.Name)
-			s.erasures.Delete(was.Name)
+			s.limiters.Delete(was.Name)
 		}
 	}
 }

@@ -1,19 +1,17 @@
 package tenant
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/files"
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
@@ -23,12 +21,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// The directory stores session revocations and distributes them to all nodes. While
-// it has no leader, each node that has received a revocation enforces it from memory
-// and keeps trying to store it.
+// The app's revocation log, or else the directory, stores session revocations and distributes them to
+// all nodes. While neither is reachable, each node that has received a revocation enforces it and
+// keeps trying to store it.
 
 const (
-	// maxPendingRevocations limits the revocations in memory. The oldest are dropped.
+	// maxPendingRevocations is the number of unstored revocations from which a node begins no more.
 	maxPendingRevocations = 10_000
 	// revocationRetryInterval is how often a node tries to store them.
 	revocationRetryInterval = 5 * time.Second
@@ -36,24 +34,26 @@ const (
 	revocationTimeout = 4 * time.Second
 	// erasureRevocationTimeout is how long an erasure waits for its revocation.
 	erasureRevocationTimeout = time.Second
-	// erasureRevocationRate (per second) and erasureRevocationBurst limit the revocations that the
-	// erasures of one app add to the directory's log through this node.
-	erasureRevocationRate, erasureRevocationBurst = 2, 120
+	// logTimeout is how long a revocation waits for the app's log before it goes to the directory.
+	logTimeout = 2 * time.Second
+	// directoryRate (per second) and directoryBurst limit the revocations that one app adds to the
+	// directory's log through this node, unless the limit on its backend's changes covers them.
+	directoryRate, directoryBurst = 2, 120
 )
 
-// pendingRevocations are those that the directory has not stored yet, oldest first.
+// pendingRevocations are those that have not been stored yet, oldest first.
 type pendingRevocations struct {
 	mu   sync.Mutex
 	list []peerop.SessionRevocation
 }
 
-// add adds a revocation unless the directory has it. stored is called under the
+// add adds a revocation unless it is stored. stored is called under the
 // lock, so that a concurrent remove cannot leave a stored revocation in the list.
 func (p *pendingRevocations) add(r peerop.SessionRevocation, stored func() bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !stored() {
-		p.list = append(p.list[max(0, len(p.list)+1-maxPendingRevocations):], r)
+		p.list = append(p.list, r)
 	}
 }
 
@@ -71,6 +71,16 @@ func (p *pendingRevocations) removeApp(app string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.list = slices.DeleteFunc(p.list, func(r peerop.SessionRevocation) bool { return r.App == app })
+}
+
+// checkSpace refuses a further revocation, because none may be dropped.
+func (p *pendingRevocations) checkSpace() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.list) < maxPendingRevocations {
+		return nil
+	}
+	return wire.Errorf(wire.CodePendingFull, "%d revocations are waiting to be stored, which is the limit", len(p.list)).After(time.Minute)
 }
 
 func (p *pendingRevocations) snapshot() []peerop.SessionRevocation {
@@ -93,10 +103,13 @@ func (p *pendingRevocations) latest(app, user string, now int64) (at int64) {
 }
 
 // disconnect handles admin.DisconnectUser. It closes the user's sessions on all
-// reachable nodes; the directory informs the others. It also removes the user's push devices and sign-ins.
+// reachable nodes; the stored revocation informs the others. It also removes the user's push devices and sign-ins.
 func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.ConnectionsArgs) (info admin.DisconnectedInfo, _ error) {
 	if err := (room.ID{App: a.User, Room: a.User}).Validate(); err != nil { // user names follow the rules of room names
 		return info, cluster.WireError(err)
+	}
+	if err := cmp.Or(s.cfg.Revocations.Admit(p), s.pending.checkSpace()); err != nil {
+		return info, err
 	}
 	r, closed := s.revoke(ctx, p.App, a.User, p.User, false)
 	info.Sessions = closed
@@ -135,7 +148,7 @@ func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool
 		now = s.cfg.LastIssued()
 	}
 	// Only a newer revocation ends the sign-ins since the last one, whose node's clock may have been ahead.
-	next := time.UnixMilli(max(s.cfg.Cluster.State().SignedOutAt(app, user), s.Expelled(app, user).UnixMilli()) + 1)
+	next := time.UnixMilli(max(s.cfg.Revocations.SignedOutAt(app, user), s.Expelled(app, user).UnixMilli()) + 1)
 	if next.After(now) && next.Sub(now) < 2*edge.SiteClockSkew {
 		now = next
 	}
@@ -150,8 +163,10 @@ func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool
 
 // RevokeErased ends the sessions of a user who is being erased, and revokes the tokens issued so far.
 func (s *Service) RevokeErased(ctx context.Context, app, user, by string) error {
-	limiter, _ := s.erasures.LoadOrStore(app, rate.NewLimiter(erasureRevocationRate, erasureRevocationBurst))
-	if limiter.(*rate.Limiter).Wait(ctx) != nil {
+	if err := s.pending.checkSpace(); err != nil {
+		return err
+	}
+	if s.needsDirectory(directory.Expelled{App: app, Erasure: true}) && s.limiterOf(app).Wait(ctx) != nil {
 		return wire.Errorf(wire.CodeRateLimited, "too many users of app %q are being erased; retry later", app).After(time.Second)
 	}
 	// The erasure does not wait long for other nodes: retryRevocations completes the revocation.
@@ -178,64 +193,9 @@ const systemRevocationLife = 12 * time.Hour
 // disconnectLocal handles peerop.DisconnectUser.
 func (s *Service) disconnectLocal(_ context.Context, _ relay.Peer, a peerop.DisconnectUserArgs) ([]int, error) {
 	r := a.Revocation
-	s.pending.add(r, func() bool { return s.cfg.Cluster.State().Knows(r.Expelled) })
+	s.pending.add(r, func() bool { return s.cfg.Revocations.Knows(r.Expelled) })
 	s.cfg.Push.ForgetResults(r.Expelled)
 	return []int{s.cfg.Disconnect(r.App, r.Is)}, nil
-}
-
-// revocationStored closes the sessions that a stored revocation covers. If it was
-// pending here, they are closed already, and any open ones have newer tokens.
-func (s *Service) revocationStored(e directory.Expelled) {
-	if !s.pending.remove(e) {
-		s.cfg.Push.ForgetResults(e)
-		s.cfg.Disconnect(e.App, e.Is)
-	}
-}
-
-// storeRevocation stores r. The directory then drops the revocations that end before r's time, which may
-// be wrong. So an unconfirmed node stores a time that drops none, and keeps r pending.
-func (s *Service) storeRevocation(ctx context.Context, r peerop.SessionRevocation) error {
-	e, state := r.Expelled, s.cfg.Cluster.State()
-	now, confirmed := s.cfg.Cluster.Clock.Confirmed()
-	if !confirmed {
-		for _, other := range state.Revocations(e.App) {
-			if other.User != e.User && other.Until >= now.UnixMilli() {
-				e.Before = min(e.Before, other.Until)
-			}
-		}
-	} else if e.Before > now.Add(2*edge.SiteClockSkew).UnixMilli() { // the clock was ahead
-		e.Before = now.UnixMilli()
-	}
-	if e == r.Expelled {
-		return s.cfg.Directory.Change(ctx, r.ID, r.By, directory.Change{Expel: e})
-	}
-	if !state.Knows(e) {
-		if err := s.cfg.Directory.Change(ctx, rand.Text(), r.By, directory.Change{Expel: e}); err != nil {
-			return err
-		}
-	}
-	if confirmed {
-		s.pending.remove(r.Expelled)
-	}
-	return nil
-}
-
-// retryRevocations stores pending revocations in the directory until ctx ends.
-func (s *Service) retryRevocations(ctx context.Context) {
-	for ctx.Err() == nil {
-		backoff.Sleep(ctx, revocationRetryInterval)
-		for _, r := range s.pending.snapshot() {
-			callCtx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
-			err := s.storeRevocation(callCtx, r)
-			cancel()
-			if err != nil && wire.AsError(err).Retryable {
-				break
-			}
-			if err != nil { // the app was deleted
-				s.revocationStored(r.Expelled)
-			}
-		}
-	}
 }
 
 // LongIssuerTokens is edge.Config.LongIssuerTokens. Older releases keep a revocation only for

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
@@ -22,11 +23,12 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	Cluster   *cluster.Cluster
-	Registry  *query.Registry
-	Replicas  *replica.Replicas
-	Directory *dirsync.Directory
-	Log       *slog.Logger
+	Cluster     *cluster.Cluster
+	Revocations *revocations.Mirror
+	Registry    *query.Registry
+	Replicas    *replica.Replicas
+	Directory   *dirsync.Directory
+	Log         *slog.Logger
 
 	// TokenLife is the longest lifetime of a token that the node accepts.
 	TokenLife time.Duration
@@ -59,7 +61,7 @@ type Service struct {
 	keySets  *keyset.Cache // set by Open
 	pending  pendingRevocations
 	epoch    uint64   // of the directory at its last change
-	erasures sync.Map // *rate.Limiter by app
+	limiters sync.Map // see limiterOf
 }
 
 // New returns a Service, and registers its operations and its directory watcher.
@@ -82,6 +84,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.DisconnectUser, s.disconnect)
 	query.Handle(reg, peerop.DisconnectUser, s.disconnectLocal)
 	cfg.Cluster.OnAppEnded(s.recheck) // a replaced directory can have the next app before its watchers run
+	cfg.Revocations.OnChange(s.logChanged)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
 	return s
 }

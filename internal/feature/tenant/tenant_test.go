@@ -65,12 +65,15 @@ func TestPendingRevocationAppliesUntilItExpiresOrIsStored(t *testing.T) {
 	}
 }
 
-func TestPendingRevocationsDropTheOldest(t *testing.T) {
+func TestPendingRevocationsRefuseAtTheLimit(t *testing.T) {
 	var p pendingRevocations
-	for i := range maxPendingRevocations + 2 {
+	for i := range maxPendingRevocations {
+		if err := p.checkSpace(); err != nil {
+			t.Fatalf("with %d pending: %v", i, err)
+		}
 		p.add(peerop.SessionRevocation{ID: strconv.Itoa(i)}, func() bool { return false })
 	}
-	if list := p.snapshot(); len(list) != maxPendingRevocations || list[0].ID != "2" {
-		t.Errorf("%d are pending, starting with %q", len(list), list[0].ID)
+	if list := p.snapshot(); list[0].ID != "0" || wire.Code(p.checkSpace()) != wire.CodePendingFull {
+		t.Errorf("%d are pending, starting with %q; a further one gets %v", len(list), list[0].ID, p.checkSpace())
 	}
 }

@@ -77,6 +77,8 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.RebalanceRooms, s.rebalanceRooms)
 	query.Handle(reg, peerop.DelegateRooms, s.delegateRooms)
 	query.Handle(reg, peerop.MovedRooms, s.revived.movedRooms)
+	query.Handle(reg, peerop.UnconfirmedRecoveries, s.unconfirmedRecoveries)
+	query.Handle(reg, admin.ConfirmLoss, s.confirmLoss)
 	query.Handle(reg, peerop.BusyRooms, s.busyRooms)
 	query.Handle(reg, admin.PreviewLocality, s.previewLocality)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.observeDelegations})

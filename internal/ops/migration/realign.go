@@ -59,15 +59,22 @@ func (r *realigner) run(ctx context.Context) {
 		if !c.Copy().Recovered() || r.cfg.Replicas.Host().Leader(0) != c.Node {
 			continue
 		}
-		if r.changed.Swap(false) {
+		unconfirmed := r.cfg.Replicas.UnconfirmedEpoch(0)
+		if r.changed.Swap(false) || unconfirmed != 0 && r.unsearched == nil {
 			clear(r.asked)
 			r.beginSearch()
 		}
 		r.askGroups(ctx)
-		if r.search(ctx) || time.Since(r.began) > realignPatience {
-			if err := r.advance(ctx); err != nil && ctx.Err() == nil {
-				r.cfg.Log.Warn("cannot raise the placement version of the recovered directory; retrying", "err", err)
-			}
+		searched := r.search(ctx)
+		if !searched && time.Since(r.began) <= realignPatience {
+			continue
+		}
+		err := r.advance(ctx)
+		if landed := unconfirmed < c.Copy().Epoch && !r.changed.Load(); err == nil && searched && landed {
+			err = confirmRecovery(ctx, r.cfg, directory.SystemApp, directory.Recovery{Epoch: unconfirmed})
+		}
+		if err != nil && ctx.Err() == nil {
+			r.cfg.Log.Warn("cannot finish the search of the recovered directory; retrying", "err", err)
 		}
 	}
 }

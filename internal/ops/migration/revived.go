@@ -56,7 +56,7 @@ func newRevivedRooms(cfg *Config, m *migrator) *revivedRooms {
 func (r *revivedRooms) applies(group uint32) bool {
 	c := r.cfg.Cluster
 	isOrdinary := slices.ContainsFunc(c.OrdinaryGroups(), func(g directory.Group) bool { return g.ID == group })
-	return isOrdinary && len(c.OrdinaryGroups()) > 1 && c.Supports(directory.LevelRelease05)
+	return isOrdinary && c.Supports(directory.LevelRelease05)
 }
 
 // expect keeps a group that is about to be recovered from accepting events for a revived copy.
@@ -93,7 +93,8 @@ func (r *revivedRooms) run(ctx context.Context) {
 	}
 }
 
-// check continues the check of a recovered group, and lets it accept events once only unreachable groups remain.
+// check continues the check of a recovered group. The group accepts events once only unreachable groups
+// remain, and creates rooms once none does.
 func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 	progress := r.checks[group]
 	if progress == nil || progress.epoch != epoch {
@@ -108,9 +109,6 @@ func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 			}
 		}
 	}
-	if len(progress.unchecked) == 0 {
-		return
-	}
 	done := true
 	for other := range progress.unchecked {
 		if r.cfg.Router.GroupCutOff(other) {
@@ -124,6 +122,16 @@ func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 	}
 	if done {
 		r.cfg.Replicas.ReleaseEvents(group)
+	}
+	if len(progress.unchecked) > 0 || progress.passes < revivedPasses {
+		return
+	}
+	r.cfg.Replicas.MarkSearched(group, epoch)
+	if r.cfg.Router.GroupCutOff(0) {
+		return
+	}
+	if err := confirmRecovery(ctx, r.cfg, directory.SystemApp, directory.Recovery{Group: group, Epoch: epoch}); err != nil {
+		r.cfg.Log.Debug("cannot confirm the recovery of a group yet", "group", group, "err", err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -213,9 +214,22 @@ func (s *Service) readParts(r consensus.Reader, req *wire.Copy) (parts []*wire.P
 		if _, exists := s.cfg.Cluster.State().App(id.App); exists && err != nil { // a site drops a deleted app's keys
 			return nil, err
 		}
+		s.exportSignIns(id, events)
 		if !add(&wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, Events: events}) {
 			break
 		}
 	}
 	return parts, nil
+}
+
+// exportSignIns rewrites in place the events with the records of devices.
+func (s *Service) exportSignIns(id room.ID, events [][]byte) {
+	for i, encoded := range events {
+		if wire.EventKind(encoded) != wire.Kind_KIND_RECORD {
+			continue
+		}
+		if e, err := replica.DecodeEvent(encoded); err == nil && s.cfg.ExportSignIn(id, &e) {
+			events[i] = replica.EncodeEvent(&e)
+		}
+	}
 }

@@ -147,6 +147,6 @@ func (s *Service) exportHistory(ctx context.Context, _ relay.Peer, a admin.AppHi
 	return admin.AppHistory{
 		Revocations: state.Revocations(a.App), Homes: state.UserHomes(a.App), InboxHomes: state.HomesInInboxes(a.App),
 		DeletedKeys: appendRecent(h.deletedKeys(state, app)), Suspensions: state.Suspensions(a.App), Pins: pinsOf(state, app),
-		NameDeleted: len(h.ended) > 0 || state.LastDeletionOf(a.App) > 0, Complete: err == nil,
+		NameDeleted: len(h.ended) > 0 || state.LastDeletionOf(a.App) > 0, Complete: err == nil, SignInSalt: state.SignInSalt(a.App),
 	}, nil
 }

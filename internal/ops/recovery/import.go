@@ -70,15 +70,27 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(events, isAccountRecord) {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease05, "restoring the accounts of a single sign-on"); err != nil {
+			return err
+		}
+	}
 	for i := range events {
 		e := &events[i]
-		e.DropSignIn(id) // no backup can know whether it has ended since
+		e.DropSignIn(id) // no backup can know whether it has ended since; see admin.RestoreSignIns
+		if !s.cfg.Cluster.Supports(directory.LevelRelease05) {
+			e.Detail = e.Detail.WithoutNodeFields()
+		}
 		if err := s.cfg.Keys.Require(&room.Command{ID: id, Kind: e.Kind, Content: e.Content, Detail: e.Detail}); err != nil {
 			return err
 		}
 		s.cfg.Keys.Ring().SealEvent(id, e, s.cfg.Cluster.Now())
 	}
 	return s.storePart(ctx, p, state, events, result)
+}
+
+func isAccountRecord(e room.Event) bool {
+	return e.Kind == room.Record && e.Detail != nil && (e.Detail.Key == room.RecordAccount || e.Detail.Key == room.RecordSubjects)
 }
 
 // storePart stores the checked events of a part, and opens the room after the last one.

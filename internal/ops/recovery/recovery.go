@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
 )
 
 // Config lists what a Service needs.
@@ -38,6 +39,8 @@ type Config struct {
 	CheckAppNameFree func(ctx context.Context, app string) error
 	// BeforeRecovery is migration.Service.BeforeRecovery.
 	BeforeRecovery func(group uint32)
+	// ExportSignIn is signin.Service.Export.
+	ExportSignIn func(inbox room.ID, e *room.Event) bool
 }
 
 // Service recovers groups and serves backups and restores.

@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 	"github.com/starling-im/starling/wire"
@@ -256,4 +257,18 @@ func (w *FunctionWorld) BackendClient() *client.Client {
 // Invitation returns the message that invites a user to a room.
 func Invitation(room, user string) client.Message {
 	return client.Message{Room: room, Kind: client.KindInvite, ID: "invite-" + user, Detail: &client.Detail{Subject: user}}
+}
+
+// FillRevocationLog revokes and suspends n users of an app who never connect.
+func (w *World) FillRevocationLog(app string, n int) {
+	w.T.Helper()
+	var entries []entry.Entry
+	now := time.Now().UnixMilli()
+	for i := range n {
+		user := fmt.Sprint("absent-", i)
+		entries = append(entries, entry.OfRevocation(directory.Expel(app, user, now, now+OneDay.Milliseconds())), entry.OfSuspension(directory.NewSuspension(user, now, false)))
+	}
+	for batch := range slices.Chunk(entries, entry.MaxBatch) {
+		OperateFirst(w, admin.RestoreRevocationLog, admin.RestoreRevocationLogArgs{App: app, Entries: entry.Encode(batch)})
+	}
 }

@@ -3549,7 +3549,7 @@ var file_im = /* @__PURE__ */ fileDesc(/* @__PURE__ */ btoa(`
 \x07regions
  (	\r
 quota\v (	
-\foffline_site< (	"\xA3
+\foffline_site< (	"\xCB
 Detail
 
 target_seq (
@@ -3574,7 +3574,9 @@ target_seq (
 
 visibility (2.starling.v1.Visibility
 \falso_in_room( (\b.
-\fthread_state) (\v2.starling.v1.ThreadState"A
+\fthread_state) (\v2.starling.v1.ThreadState
+\vimported_ms* (
+	file_tags+ (\f"A
 \x07Forward\f
 room (	\v
 seq (\f

@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -188,12 +189,12 @@ func expectAccess(t *testing.T, cells []accessCell, changed bool) {
 }
 
 // inRevocationWorld runs a test with an access point for each of three nodes.
-func inRevocationWorld(t *testing.T, issuers http.RoundTripper, test func(*testing.T, *simcluster.World, []*accessPoint)) {
+func inRevocationWorld(t *testing.T, survive geo.Survive, issuers http.RoundTripper, test func(*testing.T, *simcluster.World, []*accessPoint)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewWorld(t, "fra", "fra", "fra")
 		w.Other = edge.Key{ID: "operator-1", App: directory.SystemApp, Secret: []byte(strings.Repeat("other", 8))}
-		w.Before = func(n *simcluster.NodeSetup) { n.Env.Transport = issuers }
+		w.Survive, w.Before = survive, func(n *simcluster.NodeSetup) { n.Env.Transport = issuers }
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
 		var points []*accessPoint
@@ -212,7 +213,7 @@ func inRevocationWorld(t *testing.T, issuers http.RoundTripper, test func(*testi
 // Every way of being connected meets every way of losing authority, on a connected node and on one
 // that is cut off during the change. What has lost nothing stays connected.
 func TestRevocationMatrix(t *testing.T) {
-	inRevocationWorld(t, simcluster.NewProvider(), func(t *testing.T, w *simcluster.World, points []*accessPoint) {
+	inRevocationWorld(t, geo.SurviveRegion, simcluster.NewProvider(), func(t *testing.T, w *simcluster.World, points []*accessPoint) {
 		var holders []*accessHolder
 		var connected, cutOff []accessCell
 		for _, loss := range authorityLosses {
@@ -247,7 +248,7 @@ func TestRevocationByKeySet(t *testing.T) {
 	var issuer atomic.Pointer[simcluster.Provider]
 	issuer.Store(simcluster.NewProvider())
 	fetch := simcluster.Tripper(func(r *http.Request) (*http.Response, error) { return issuer.Load().RoundTrip(r) })
-	inRevocationWorld(t, fetch, func(t *testing.T, w *simcluster.World, points []*accessPoint) {
+	inRevocationWorld(t, geo.SurviveRegion, fetch, func(t *testing.T, w *simcluster.World, points []*accessPoint) {
 		h := newAccessHolder(w, authorityLoss{name: "issuer-key-dropped", holder: "issuer", ends: viaToken})
 		cells := append(points[1].connect(h), points[2].connect(h)...)
 		alice := w.DialWith(func(cfg *client.Config) {

@@ -134,7 +134,7 @@ func TestSignInTakesPushAndFileURLsWithIt(t *testing.T) {
 	})
 }
 
-func TestSignInLimitAndRevocationLife(t *testing.T) {
+func TestSignInLimit(t *testing.T) {
 	inConsole(t, []string{"fra"}, func(t *testing.T, w *simcluster.World, _ *simcluster.Words) {
 		d := w.SignInDesk(0)
 		for range room.MaxSignIns {
@@ -147,6 +147,16 @@ func TestSignInLimitAndRevocationLife(t *testing.T) {
 				t.Errorf("home %q: got %v, want a refusal that changes nothing", home, err)
 			}
 		}
+	})
+}
+
+// The directory drops expired revocations. The log of feature level 5 keeps all.
+func TestRevocationInDirectoryOutlastsDevices(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+		w.MaxFeatureLevel = 4
+		w.StartAll()
+		d := w.SignInDesk(0)
+		d.Redeems(d.Invitation(simcluster.InviteeID, ""))
 		for user, want := range map[string]bool{simcluster.InviteeID: true, "without-devices": false} {
 			d.Calls("200", "", "DisconnectUser", `{"user":"`+user+`"}`)
 			if kept := w.First().Directory().Expelled(d.App, user, time.Now().Add(100*simcluster.OneDay).UnixMilli()) > 0; kept != want {

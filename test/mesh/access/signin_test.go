@@ -130,7 +130,7 @@ func TestSignInsEnd(t *testing.T) {
 
 		last := d.Redeems(d.Invitation(simcluster.InviteeID, ""))
 		app, _ := w.First().Directory().App("demo")
-		app.ID = rand.Text()
+		app.ID, app.RevocationLog = rand.Text(), false
 		for _, c := range []directory.Change{{DeleteApp: app.Name}, {PutApp: app}} {
 			ok(t, w.First().Change(t.Context(), rand.Text(), c))
 			d.Asks("401", "token", last.Secret)

@@ -1,6 +1,7 @@
 package access_test
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -29,6 +30,8 @@ type oidcProvider struct {
 	// failure, if not 0, is the status of all responses under the path failing.
 	failure int
 	failing string
+	// deadGrant, if set, replaces the error invalid_grant.
+	deadGrant string
 	// others serves all other hosts.
 	others http.RoundTripper
 }
@@ -111,7 +114,7 @@ func (p *oidcProvider) token(r *http.Request) (int, any) {
 	delete(p.grants, presented)
 	account, enabled := p.accounts[g.Get("sub")]
 	if !enabled || r.Form.Has("code") && (g.Get("code_challenge") != encode(challenge[:]) || g.Get("redirect_uri") != r.FormValue("redirect_uri")) {
-		return 400, oidcClaims{"error": "invalid_grant", "error_description": presented}
+		return 400, oidcClaims{"error": cmp.Or(p.deadGrant, "invalid_grant"), "error_description": presented}
 	}
 	claims := oidcClaims{"iss": simcluster.OidcIssuer, "aud": client, "sub": g.Get("sub"), "nonce": g.Get("nonce"), "exp": p.now().Unix() + 300}
 	maps.Copy(claims, account)

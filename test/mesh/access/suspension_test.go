@@ -98,8 +98,10 @@ func TestSuspensionReachesSites(t *testing.T) {
 		_, err = simcluster.OperateOn(w.World, shop, admin.SuspendUser, admin.SuspendUserArgs{App: "demo", User: simcluster.TrollID, Undo: true})
 		w.CutSite("plant")
 		time.Sleep(20 * time.Second)
-		if wire.Code(err) != wire.CodeForbidden || !w.Nodes[shop].Node.Directory().Suspended("demo", simcluster.TrollID) {
-			t.Errorf("the limited site lacks the suspension, or could lift it: %v", err)
+		atShop := w.PeerIndex(shop)
+		status := w.StatusFor(w.KeyAt(atShop), edge.Claims{User: simcluster.TrollID, Home: "shop"}, atShop, "ListRooms", "{}")
+		if wire.Code(err) != wire.CodeForbidden || status != http.StatusForbidden {
+			t.Errorf("the limited site lacks the suspension (status %d), or could lift it: %v", status, err)
 		}
 		expectSuspended(w.FunctionWorld.BotWorld.World, "offline", 1, simcluster.TrollID, true)
 		w.ExpectSendAtBox("a suspended user", troll, false)

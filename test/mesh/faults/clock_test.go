@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
@@ -181,6 +182,8 @@ func TestClockWaitsForSilentPeers(t *testing.T) {
 func TestClockAheadKeepsRevocations(t *testing.T) {
 	simcluster.WithClocks(t, func(w *simcluster.ClockWorld) {
 		token := simcluster.TokenFor(w.T, w.Key, 30*time.Minute)
+		now := time.Now().UnixMilli() // as if the revocation log had been unreachable
+		w.MustChange(directory.Change{Expel: directory.Expel("demo", "carol", now, now+simcluster.OneDay.Milliseconds())})
 		for i, user := range []string{"mallory", "bob"} {
 			w.Reboot(time.Duration(i) * 8 * simcluster.OneDay)
 			_, err := w.First().Asked(w.T.Context(), simcluster.PushBackend, admin.DisconnectUser.Query(admin.ConnectionsArgs{User: user}))

@@ -137,10 +137,15 @@ func TestReturningVoterNoticesDirectoryRecovery(t *testing.T) {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			simcluster.WithCopies(t, "fra iad sin", func(t *testing.T, w *simcluster.World) {
 				w.BeginLoss()
-				w.MustChange(directory.Change{Reconcile: directory.Pause})
+				var unused string
+				for i, group := 0, uint32(0); group != 1; i++ {
+					unused = fmt.Sprint("unused-", i)
+					group, _ = w.First().Directory().Locate("demo", unused)
+				}
+				w.MustChange(directory.Change{MoveRoom: directory.Exception{App: "demo", Room: unused, Group: 2}}) // no node repeats it
 				w.RecoverFromSin(true, "fra-1", "iad-1")
 				for id, r := range w.Nodes {
-					if r.Node.Directory().Paused() {
+					if group, _ := r.Node.Directory().Locate("demo", unused); group == 2 {
 						t.Errorf("%s still has a change that was lost", id)
 					}
 				}

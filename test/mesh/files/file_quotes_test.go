@@ -1,8 +1,7 @@
 package files_test
 
 import (
-	"strconv"
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 
@@ -30,35 +29,58 @@ func TestQuoteKeepsUnsentUpload(t *testing.T) {
 	})
 }
 
-// After the restart, no node can tell whether the deleted message had the file.
-func TestQuoteOfUntracedUploadIsRefused(t *testing.T) {
+// After the restart, only their tags tell which of the deleted messages had a file. The bucket's outage
+// keeps the stores from noticing that earlier.
+func TestDeletedMessageRemembersItsFiles(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+		bucket := w.UseBucket("fra")
+		w.StartAll()
+		alice, bob := w.Dial("alice", 0), w.Dial("bob", 0)
+		defer simcluster.CloseAll(alice, bob)
+		unsent, gone, quoted := uploadLabeled(w, alice, "lobby", "unsent"), uploadLabeled(w, alice, "lobby", "gone"), uploadLabeled(w, alice, "lobby", "quoted")
+		bucket.Down.Store(true)
+		for _, text := range []string{"see yuo", gone.ID, quoted.ID} {
+			simcluster.Say(t, alice, simcluster.Recalling("lobby", simcluster.Say(t, alice, client.Message{Room: "lobby", Content: text})))
+		}
+		simcluster.Say(t, bob, client.Message{Room: "lobby", Content: quoted.ID})
+		restartInTurn(w, "fra-1")
+		bucket.Down.Store(false)
+		time.Sleep(10 * time.Second)
+		simcluster.Say(t, bob, client.Message{Room: "lobby", Content: `{"file_id": "` + unsent.ID + `"}`})
+		w.ExpectFile(bob, "lobby", unsent)
+		w.ExpectNoFile(bob, "lobby", gone.ID, wire.CodeNotFound, "has no file")
+		w.ExpectNoFile(bob, "lobby", quoted.ID, wire.CodeNotFound, "has no file")
+	})
+}
+
+// Only one of the rooms with the file is the sender's, and the search may not reach it.
+func TestFileInManyRoomsOpensOrIsRefused(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		w.StartAll()
-		alice, bob, backend := w.Dial("alice", 0), w.Dial("bob", 0), w.AsServer()
-		defer simcluster.CloseAll(alice, bob, backend)
-		f := uploadLabeled(w, alice, "lobby", "unsent")
-		simcluster.Say(t, alice, simcluster.Recalling("lobby", simcluster.Say(t, alice, client.Message{Room: "lobby", Content: "see yuo"})))
-		restartInTurn(w, "fra-1")
-		field := `{"file_id": "` + f.ID + `"}`
-		for _, text := range []string{f.ID, "what is " + field, `{"text":` + strconv.Quote(field) + `}`} {
-			simcluster.Say(t, bob, client.Message{Room: "lobby", Content: text})
+		backend := w.AsServer()
+		defer backend.Close()
+		f, _ := w.SendLabeled(backend, "lobby", "handbook")
+		attach := func(room, user string) error {
+			_, err := backend.Publish(t.Context(), client.Message{Room: room, ActAs: user, Detail: &client.Detail{Attachments: []client.File{f}}})
+			return err
 		}
-		for _, sender := range []*client.Client{bob, backend} {
-			for _, m := range []client.Message{{Room: "lobby", Content: field}, {Room: "lobby", Content: "look", Detail: &client.Detail{Metadata: []byte(field)}}} {
-				if _, err := sender.Publish(t.Context(), m); wire.Code(err) != wire.CodeNotFound || !strings.Contains(err.Error(), "upload it again") {
-					t.Errorf("sending %q returned %v", m.Content, err)
-				}
+		for i := range 300 {
+			name := fmt.Sprint("desk", i)
+			simcluster.Say(t, backend, client.Message{Room: name, Kind: client.KindCreate, Access: client.AccessGroup, ActAs: fmt.Sprint("user", i)})
+			ok(t, attach(name, ""))
+		}
+		simcluster.Say(t, backend, simcluster.Recalling("lobby", 1))
+		refused := 0
+		for i := 0; i < 300; i += 10 {
+			user := fmt.Sprint("user", i)
+			if err := attach(room.DirectID(user, "odo"), user); wire.Code(err) == wire.CodeTooMany {
+				refused++
+			} else {
+				ok(t, err)
+				w.ExpectFile(backend, room.DirectID(user, "odo"), f)
 			}
 		}
-		w.ExpectNoFile(bob, "lobby", f.ID, wire.CodeNotFound, "has no file")
-		uploadLabeled(w, alice, "lobby", "unsent")
-		simcluster.Say(t, backend, client.Message{Room: "lobby", Content: field})
-		w.ExpectFile(bob, "lobby", f)
-
-		gone, seq := w.SendLabeled(alice, "lobby", "gone")
-		simcluster.Say(t, alice, simcluster.Recalling("lobby", seq))
-		simcluster.Say(t, bob, client.Message{Room: "lobby", Content: `{"file_id": "` + gone.ID + `"}`})
-		w.ExpectNoFile(bob, "lobby", gone.ID, wire.CodeNotFound, "has no file")
+		t.Logf("%d of 30 sends were refused", refused)
 	})
 }
 

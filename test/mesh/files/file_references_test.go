@@ -173,8 +173,8 @@ func TestFileInBucketAtBadMoments(t *testing.T) {
 	})
 }
 
-// After a restart, nobody knows whether a deleted message had the file. It stays for its message.
-func TestFileIsKeptInDoubt(t *testing.T) {
+// The review after a restart sees a deleted message of the uploader, which did not have the file.
+func TestDraftOutlastsUnrelatedDeletion(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		w.StartAll()
 		alice := w.Dial("alice", 0)
@@ -188,7 +188,7 @@ func TestFileIsKeptInDoubt(t *testing.T) {
 		_, err := erase.Said(t.Context(), simcluster.Operating{World: w}, "demo", "bob")
 		ok(t, err)
 		w.AwaitFileCleanup()
-		w.ExpectNoFile(alice, "lobby", draft.ID, wire.CodeNotFound, "has no file")
+		w.ExpectFile(alice, "lobby", draft)
 		simcluster.Say(t, alice, draft.Message("lobby"))
 		w.ExpectFile(alice, "lobby", draft)
 	})

@@ -289,3 +289,25 @@ func profileBetween(t *testing.T, signals <-chan bool) {
 	}
 	<-signals
 }
+
+func TestSiteFetchesOnlyNewRevocations(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+		w.Survive = geo.SurviveNode
+		meter := meterUplink(w, "plant", false)
+		w.StartAll()
+		w.FillRevocationLog("demo", int(simcluster.Rounds(6_000, 200_000)))
+		box := w.PeerIndex(w.AddSite("plant", 1, "demo")[0])
+		time.Sleep(2 * time.Minute)
+		expectIdleUplink(w, meter)
+		meter.Store(0)
+		w.SetSuspended(simcluster.TrollID, true)
+		time.Sleep(time.Second)
+		used := meter.Load()
+		t.Logf("a suspension costs the uplink %d bytes", used)
+		for _, user := range []string{"absent-0", simcluster.TrollID} {
+			if status := w.StatusFor(w.Key, edge.Claims{User: user}, box, "GetProfiles", "{}"); status != 403 || used > 4000 {
+				t.Errorf("%s gets status %d after %d bytes", user, status, used)
+			}
+		}
+	})
+}

@@ -131,7 +131,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&userSearch, "user-search", admin.UserSearchAuto, "who can list and search users: auto, users or backend")
 	cli.Must(cmd.RegisterFlagCompletionFunc("user-search", cobra.FixedCompletions([]string{"auto", "users", "backend"}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.Flags().BoolVar(&lockProfiles, "lock-profiles", false, "forbid users to change their own profiles")
-	cmd.Flags().BoolVar(&ignoreClaims, "ignore-profile-claims", false, "do not copy the name and picture claims of tokens into profiles")
+	cmd.Flags().BoolVar(&ignoreClaims, "ignore-profile-claims", false, "do not copy the name and picture claims of tokens into profiles, and ignore an issuer's home claim")
 	cmd.Flags().BoolVar(&linkPreviews, "link-previews", false, "let nodes fetch the pages that messages link to, and show previews of them")
 	cmd.Flags().BoolVar(&calls, "calls", false, "let users make voice and video calls")
 	cmd.Flags().StringVar(&turnURLs, "turn-urls", "", "relay calls through this TURN server instead of the nodes, such as turn:turn.example.org:3478")

@@ -18,6 +18,7 @@ import (
 func (a *app) usersListCommand() *cobra.Command {
 	var u cli.UserFlags
 	var limit int
+	var suspended bool
 	cmd := &cobra.Command{
 		Use: "list [QUERY]", Short: "List or search the users of an app",
 		Long: `List the users of an app who have a profile or an inbox, sorted by ID. Each line has a
@@ -41,16 +42,17 @@ gets an inbox with their first conversation.`,
 				return err
 			}
 			defer c.Close()
-			return a.listUsers(cmd.Context(), c, append(args, "")[0], limit)
+			return a.listUsers(cmd.Context(), c, client.UserQuery{Text: append(args, "")[0], Suspended: suspended}, limit)
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
 	cmd.Flags().IntVar(&limit, "limit", 0, "maximum number of users (0 lists all)")
+	cmd.Flags().BoolVar(&suspended, "suspended", false, "list only suspended users")
 	return cmd
 }
 
-func (a *app) listUsers(ctx context.Context, c *client.Client, text string, limit int) (incomplete error) {
-	q := client.UserQuery{Text: text, Limit: admin.MaxUserPage}
+func (a *app) listUsers(ctx context.Context, c *client.Client, q client.UserQuery, limit int) (incomplete error) {
+	q.Limit = admin.MaxUserPage
 	for printed := 0; ; {
 		if limit > 0 {
 			q.Limit = min(limit-printed, admin.MaxUserPage)

@@ -36,9 +36,14 @@ interrupted, run it again, or give it up with "edge-node backup abandon-restore"
 Deleted keys, and the messages and files of erased users, are not restored if the cluster
 or a later backup records their deletion.
 
+A restore signs the restored users' devices out, because no backup can know of later
+sign-outs. --keep-sign-ins keeps the devices that no backup knows to be signed out.
+
 A backup can contain rules that restrict an app's rooms to certain regions. If the app
 would lack these rules, nothing is restored. Create the groups and the rules first, or
 pass --anywhere.`
+
+const keepSignInsHelp = "keep devices signed in; this undoes the sign-outs after the newest backup"
 
 func (a *app) backupRestoreCommand() *cobra.Command {
 	var f archiveFlags
@@ -74,6 +79,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "change nothing, and list the settings and rooms that would not be restored")
 	cmd.Flags().BoolVar(&o.MergeSettings, "merge-settings", false, "add to an existing app the keys and settings that only the backup has")
 	cmd.Flags().BoolVar(&o.IntoNewApp, "into-new-app", false, "restore a deleted app's rooms into the new app that has its name")
+	cmd.Flags().BoolVar(&o.KeepSignIns, "keep-sign-ins", false, keepSignInsHelp)
 	cmd.Flags().StringVar(&o.Homes, "homes", "", "home regions for apps whose original regions are not in this cluster, such as fra,iad")
 	cli.Must(cmd.RegisterFlagCompletionFunc("homes", a.CompleteFromContext((*home.Context).Regions)))
 	return cmd

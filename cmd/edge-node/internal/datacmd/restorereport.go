@@ -42,6 +42,7 @@ func (a *app) reportRestore(m *backup.Manifest, o backup.RestoreOptions, done *b
 	}
 	a.warnReplaced(m)
 	a.warnOfflineSites(m)
+	a.warnSignIns(o, done)
 	var problems []string
 	if done.Failures > 0 {
 		problems = append(problems, cli.PluralIs(done.Failures, "room")+" not restored")
@@ -123,6 +124,20 @@ func describeRoom(name string) string {
 		return "function state in room " + parent
 	}
 	return "room " + name
+}
+
+// warnSignIns says what the restore does to signed-in devices.
+func (a *app) warnSignIns(o backup.RestoreOptions, done *backup.Restored) {
+	const undone = "sign-outs after the newest backup are undone, so repeat them"
+	switch {
+	case done.SignIns == 0:
+	case !o.KeepSignIns:
+		a.Warn(fmt.Sprintf("the restore signs out all devices and invitations (%d): have your users sign in again, or run backup restore with --keep-sign-ins", done.SignIns))
+	case o.DryRun:
+		a.Warn("devices stay signed in; " + undone)
+	default:
+		a.Warn(fmt.Sprintf("%d of %d devices and invitations stay signed in; %s", done.KeptSignIns, done.SignIns, undone))
+	}
 }
 
 func (a *app) warnReplaced(m *backup.Manifest) {

@@ -28,17 +28,20 @@ func (r *SetupRestore) AddFlags(cmd *cobra.Command) {
 	f.StringVar(&r.flags.key, "restore-key", "", "key file for an encrypted archive")
 	f.StringVar(&r.flags.endpoint, "restore-endpoint", "", "URL of the archive's S3-compatible object store (default: AWS)")
 	f.StringVar(&r.at, "restore-at", "", "backup name, or a time such as 2026-01-31T12:00:00Z (default: the newest backup)")
+	f.BoolVar(&r.options.KeepSignIns, "keep-sign-ins", false, "with --restore: "+keepSignInsHelp)
 	cli.Must(cmd.MarkFlagDirname("restore"))
 }
 
 // Requested reports whether any of the flags is set.
-func (r *SetupRestore) Requested() bool { return r.flags != archiveFlags{} || r.at != "" }
+func (r *SetupRestore) Requested() bool {
+	return r.flags != archiveFlags{} || r.at != "" || r.options.KeepSignIns
+}
 
 // Open finds the backup and returns its apps. It uses a backup of the given app only if the archive has
 // none of all apps.
 func (r *SetupRestore) Open(ctx context.Context, app string) (apps []directory.App, err error) {
 	if r.flags.at == "" {
-		return nil, cli.Usagef("--restore-key, --restore-endpoint and --restore-at need --restore")
+		return nil, cli.Usagef("--restore-key, --restore-endpoint, --restore-at and --keep-sign-ins need --restore")
 	}
 	if r.archive, r.manifest, err = r.flags.findAt(ctx, r.at, &r.options); err != nil && app != "" {
 		r.options.App = app

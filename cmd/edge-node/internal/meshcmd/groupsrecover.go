@@ -77,6 +77,32 @@ resend the messages that you need.`,
 	}
 }
 
+func (a *app) confirmLossCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "confirm-loss", Short: "Let rooms be created although groups are unreachable after a recovery",
+		Long: `After a recovery, a room that seems not to exist may be in a group that is unreachable.
+New rooms and users therefore wait until every group outside sites has been searched.
+
+This command ends the wait. Use it if the missing groups will not return soon. A room
+of such a group can then start again empty, and hide its earlier messages.`,
+		Example: "  edge-node groups confirm-loss",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			groups, err := cli.CallOp(cmd.Context(), a.App, admin.ConfirmLoss, admin.NoArgs{})
+			switch {
+			case err != nil:
+			case a.JSON:
+				err = a.PrintJSON(map[string][]uint32{"groups": groups})
+			case len(groups) == 0:
+				_, err = fmt.Fprintln(a.Stdout, "no room is waiting")
+			default:
+				_, err = fmt.Fprintf(a.Stdout, "rooms can be created again; they were waiting after the recovery of groups %v\n", groups)
+			}
+			return err
+		},
+	}
+}
+
 // acceptLoss performs exactly the recovery that the preview showed.
 func (a *app) acceptLoss(ctx context.Context, group uint32, shown []byte) ([]byte, error) {
 	i, err := admin.RecoverGroup.Decode(shown)
@@ -110,6 +136,7 @@ func (a *app) showRecovery(answer []byte) error {
 	}
 	if i.Recovered {
 		fmt.Fprintf(a.Stdout, "recovered %s is the only voter, in epoch %d\n", i.Survivor.Node, i.Epoch)
+		fmt.Fprintln(a.Stdout, "new rooms wait until all groups outside sites are reachable; if some stay lost, run: edge-node groups confirm-loss")
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func Commands(shared *cli.App) []*cobra.Command {
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.putCommand(), a.showCommand(), a.deleteCommand())
+	cmd.AddCommand(a.putCommand(), a.tryCommand(), a.showCommand(), a.transferCommand(), a.releaseCommand(), a.deleteCommand())
 	for _, c := range cmd.Commands() {
 		c.Flags().StringVar(&a.chat, "app", "", "the login of this app's web chat")
 		c.Flags().BoolVar(&a.console, "console", false, "the login of the console")
@@ -69,6 +69,33 @@ func (a *app) showCommand() *cobra.Command {
 	}
 }
 
+func (a *app) tryCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "try", Short: "Print a link to a trial login",
+		Long: `Print a link that works for 30 minutes. Whoever opens it logs in at the provider, and then
+sees the claims received, the outcome of each rule and the user that they would be.
+Nobody is signed in. The link uses the first --url of the login.`,
+		Example: "  edge-node sso try --app demo",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			link, err := cli.CallOp(cmd.Context(), a.App, admin.TrySSO, admin.SSOArgs{App: a.target()})
+			if err != nil {
+				return err
+			}
+			return a.report(map[string]string{"url": link}, cli.Printable(link))
+		},
+	}
+}
+
+// report prints a result as JSON or as a line of text.
+func (a *app) report(result any, line string) error {
+	if a.JSON {
+		return a.PrintJSON(result)
+	}
+	_, err := fmt.Fprintln(a.Stdout, line)
+	return err
+}
+
 func (a *app) deleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete", Short: "Remove a login",
@@ -77,18 +104,18 @@ func (a *app) deleteCommand() *cobra.Command {
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := cli.CallOp(cmd.Context(), a.App, admin.DeleteSSO, admin.SSOArgs{App: a.target()})
-			if err == nil && a.JSON {
-				return a.PrintJSON(map[string]bool{"deleted": true})
+			if err != nil {
+				return err
 			}
-			if err == nil {
-				_, err = fmt.Fprintln(a.Stdout, "single sign-on is removed")
-			}
-			return err
+			return a.report(map[string]bool{"deleted": true}, "single sign-on is removed")
 		},
 	}
 }
 
 func (a *app) print(info admin.SSOInfo) error {
+	for _, warning := range info.Warnings {
+		a.Warn(warning)
+	}
 	if a.JSON {
 		return a.PrintJSON(info)
 	}
@@ -101,6 +128,7 @@ func (a *app) print(info admin.SSOInfo) error {
 	row("issuer", info.Issuer)
 	row("client ID", info.ClientID)
 	row("scopes", strings.Join(info.Scopes, ","))
+	row("prompt", info.Prompt)
 	row("user claim", info.UserClaim)
 	row("name claim", info.NameClaim)
 	row("home claim", info.HomeClaim)

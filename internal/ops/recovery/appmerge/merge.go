@@ -96,7 +96,8 @@ func (r *Report) Merge(app, archived directory.App) directory.App {
 		app.Rules = insertRule(app.Rules, rule)
 	}
 	archived.StoreVersion, archived.Restoring = "", "" // these are not the operator's settings
-	if archived.Guests && !app.Guests {                // the operator may have turned them off
+	archived.RevocationLog, archived.KeptSignIns = false, false
+	if archived.Guests && !app.Guests { // the operator may have turned them off
 		archived.Guests = false
 		r.Add(admin.ItemDiffers, "setting", "guests", "true in the backup")
 	}

@@ -3,6 +3,7 @@ import { handleOf, isOpaque, shortId } from '../core/names.js'
 import { hueOf, initialOf, printable } from '../core/text.js'
 import { useProfile } from '../hooks/profiles.js'
 import { replaceable } from '../ui/components.js'
+import { useLabels } from './labels.js'
 
 export interface AvatarProps {
   user: string
@@ -18,11 +19,13 @@ export const Avatar = replaceable('Avatar', function Avatar({ user, online }: Av
 
 /** A user's name, and the ID if it differs, because display names are not unique. A UUID shows only as a tag, beside a namesake. */
 export function Identity({ user, ambiguous }: { user: string; ambiguous?: boolean }): ReactNode {
-  const { name } = useProfile(user)
+  const { name, profile } = useProfile(user)
+  const labels = useLabels()
   return (
     <span className="starling-identity">
       <bdi>{name}</bdi>
       {name !== shortId(user) && (ambiguous || !isOpaque(user)) && <small dir="ltr">{handleOf(user)}</small>}
+      {profile?.deactivated && <small>{labels.deactivated}</small>}
     </span>
   )
 }

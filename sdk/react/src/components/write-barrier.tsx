@@ -17,8 +17,10 @@ export function useWriteBarrier(room: string): ReactNode {
   const labels = useLabels()
   const { rights, removed, unavailable, mutedUntil, otherUser = '' } = useRoom(room)
   const { reason } = useConnection()
+  const other = useProfile(otherUser)
   if (useBlocks().blocked.has(otherUser)) return <Blocked user={otherUser} />
   if (reason) return labels[reason]
+  if (other.profile?.deactivated) return labels.deactivatedUser(other.name)
   if (rights.send) return undefined
   if (rights.join) return <Join room={room} text={removed ? labels.removedFromRoom : labels.notAMember} />
   if (removed) return labels.removedFromRoom

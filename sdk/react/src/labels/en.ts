@@ -115,6 +115,8 @@ export const defaultLabels = {
   unblockUser: (name: string) => `Unblock ${name}`,
   blockWarning:
     'They can no longer message you directly, invite you or see when you are online. Their messages in shared rooms are hidden for you.',
+  deactivated: 'Deactivated',
+  deactivatedUser: (name: string) => `${name} is deactivated and reads no messages.`,
   youBlocked: (name: string) => `You have blocked ${name}.`,
   blockedMessage: 'Message from a blocked user',
   removedFromRoom: 'You are no longer in this room',

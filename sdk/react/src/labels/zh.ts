@@ -99,6 +99,8 @@ export const chineseLabels: AllLabels = {
   blockUser: (name) => `屏蔽 ${name}`,
   unblockUser: (name) => `取消屏蔽 ${name}`,
   blockWarning: '对方将无法给你发私信、邀请你或看到你的在线状态。对方在共同房间里的消息会对你隐藏。',
+  deactivated: '已停用',
+  deactivatedUser: (name) => `${name} 已停用，不会再查看消息。`,
   youBlocked: (name) => `你已屏蔽 ${name}。`,
   blockedMessage: '来自已屏蔽用户的消息',
   removedFromRoom: '你已不在这个房间',

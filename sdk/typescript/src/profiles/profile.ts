@@ -13,6 +13,8 @@ export interface Profile {
   known: boolean
   /** A residency rule keeps the profile out of the node's region, so its values are empty. */
   restricted: boolean
+  /** Set if the user is suspended, and so reads no messages. */
+  deactivated?: boolean
 }
 
 /** A change to a profile. What it leaves out stays as it is, and `''` removes a value. */

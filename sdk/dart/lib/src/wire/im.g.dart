@@ -255,7 +255,7 @@ final class Error extends WireMessage {
 }
 
 final class Detail extends WireMessage {
-  Detail({this.targetSeq = 0, this.uptoSeq = 0, this.replyTo = 0, this.thread = 0, this.subject = '', this.role = 0, this.untilMs = 0, this.key = '', this.undo = false, this.mentions, this.silent = false, this.ttlS = 0, this.conversation, this.sentMs = 0, this.stream, this.metadata = '', this.attachments = '', this.forward, this.visibility = 0, this.alsoInRoom = false, this.threadState});
+  Detail({this.targetSeq = 0, this.uptoSeq = 0, this.replyTo = 0, this.thread = 0, this.subject = '', this.role = 0, this.untilMs = 0, this.key = '', this.undo = false, this.mentions, this.silent = false, this.ttlS = 0, this.conversation, this.sentMs = 0, this.stream, this.metadata = '', this.attachments = '', this.forward, this.visibility = 0, this.alsoInRoom = false, this.threadState, this.importedMs = 0, this.fileTags = const []});
 
   int targetSeq;
   int uptoSeq;
@@ -278,6 +278,8 @@ final class Detail extends WireMessage {
   int visibility;
   bool alsoInRoom;
   ThreadState? threadState;
+  int importedMs;
+  List<int> fileTags;
 
   @override
   void readField(Reader r, int number) {
@@ -303,6 +305,8 @@ final class Detail extends WireMessage {
       case 30: visibility = r.int64();
       case 40: alsoInRoom = r.boolean();
       case 41: threadState = r.message(threadState ?? ThreadState());
+      case 42: importedMs = r.int64();
+      case 43: fileTags = r.bytes();
       default: r.skip();
     }
   }
@@ -330,6 +334,8 @@ final class Detail extends WireMessage {
     if (visibility != 0) w.int64(30, visibility);
     if (alsoInRoom) w.boolean(40, alsoInRoom);
     if (threadState case final v?) w.message(41, v);
+    if (importedMs != 0) w.int64(42, importedMs);
+    if (fileTags.isNotEmpty) w.bytes(43, fileTags);
   }
 }
 

@@ -300,6 +300,8 @@ extension Wire {
         var visibility: HistoryVisibility = .unknown
         var alsoInRoom: Bool = false
         @Indirect var threadState: Wire.ThreadState? = nil
+        var importedMs: Int = 0
+        var fileTags: [UInt8] = []
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.int64(&targetSeq)
@@ -323,6 +325,8 @@ extension Wire {
             case 30: try r.enumeration(&visibility)
             case 40: try r.bool(&alsoInRoom)
             case 41: try r.message(&threadState)
+            case 42: try r.int64(&importedMs)
+            case 43: try r.bytes(&fileTags)
             default: try r.skip()
             }
         }
@@ -348,6 +352,8 @@ extension Wire {
             w.enumeration(30, visibility)
             w.bool(40, alsoInRoom)
             w.message(41, threadState)
+            w.int64(42, importedMs)
+            w.bytes(43, fileTags)
         }
     }
 

@@ -1286,7 +1286,7 @@ export interface AppSettings {
     userSearch?: string;
     /** Users cannot change their own profiles. */
     lockProfiles?: boolean;
-    /** The name and picture claims of tokens are not copied into profiles. */
+    /** The name and picture claims of tokens are not copied into profiles, and the home claim of an issuer's token is ignored. */
     ignoreProfileClaims?: boolean;
     /** Nodes fetch the pages that messages link to, so that clients can show previews. Needs feature level 4. */
     linkPreviews?: boolean;
@@ -2704,6 +2704,8 @@ export interface Profile {
     version: number;
     /** A residency rule keeps the profile out of this node's region, so only user is set. */
     restricted: boolean;
+    /** The user is suspended, and reads no messages. */
+    deactivated: boolean;
     /** The profile is this node's copy, with the changes that wait here until the user's inbox is reachable. */
     stale: boolean;
 }
@@ -2754,6 +2756,8 @@ export interface ListUsersRequest {
     limit: number;
     /** The next_page_token of the previous response, for the same query. */
     pageToken: string;
+    /** Lists only suspended users. Requires act_as. Without act_as, no list has them. */
+    suspended: boolean;
 }
 /** A page of users. */
 export interface ListUsersResponse {
@@ -3490,7 +3494,7 @@ export interface UserService {
     getPresence(request?: Input<GetPresenceRequest>, options?: CallOptions): Promise<Presence>;
     /** Hides a user's presence and last-seen time from other users, or shows them again. */
     hidePresence(request?: Input<HidePresenceRequest>, options?: CallOptions): Promise<Ack>;
-    /** Ends a user's sessions and calls on all reachable nodes, and on the others within 2 seconds of their learning of the change. It also removes the user's push devices. To reconnect, the user needs a token with a later iat. The limit is 60 calls per minute per app and node, shared with changes to settings and hooks. Requires the scope manage. */
+    /** Ends a user's sessions and calls on all reachable nodes, and on the others within 2 seconds of their learning of the change. It also removes the user's push devices. To reconnect, the user needs a token with a later iat. Requires the scope manage. Below feature level 5, the limit is 60 calls per minute per app and node, shared with changes to settings and hooks. */
     disconnectUser(request?: Input<DisconnectUserRequest>, options?: CallOptions): Promise<DisconnectUserResponse>;
     /** Erases a user permanently: removes the user from all rooms and deletes their inbox, messages, reactions and the room settings they set (such as a title, but not room rules). Nodes purge the data from disk within two hours, or when they come back online. A new user with the same ID starts with no data. The user's sessions end and earlier tokens are refused, as after DisconnectUser. Repeat the call until done is true. Requires the scope manage. */
     eraseUser(request?: Input<EraseUserRequest>, options?: CallOptions): Promise<EraseUserResponse>;
@@ -3753,7 +3757,7 @@ export interface MemberService {
 }
 /** Locks users out of the whole app, and shows who did what. Requires act_as. */
 export interface ModerationService {
-    /** Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the error forbidden. Repeating a call changes nothing. The limit is 60 calls per minute per app and node, shared with changes to settings and hooks. Requires the scope manage and feature level 4. */
+    /** Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the error forbidden. Repeating a call changes nothing. Requires the scope manage and feature level 4. Below level 5, the limit is 60 calls per minute per app and node, shared with changes to settings and hooks. */
     suspendUser(request?: Input<SuspendUserRequest>, options?: CallOptions): Promise<Suspension>;
     /** Returns the suspended ones among up to 200 users. Requires the scope read. */
     getSuspensions(request?: Input<GetSuspensionsRequest>, options?: CallOptions): Promise<GetSuspensionsResponse>;

@@ -7257,7 +7257,8 @@ class AppSettings(Message_[_AppSettingsFields]):
             optional bool lock_profiles = 13;
             ```
         ignore_profile_claims:
-            The name and picture claims of tokens are not copied into profiles.
+            The name and picture claims of tokens are not copied into profiles, and the
+            home claim of an issuer's token is ignored.
 
             ```proto
             optional bool ignore_profile_claims = 14;

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from protobuf import DescFile
 
 
-_ProfileFields: TypeAlias = Literal["user", "name", "avatar", "fields", "version", "restricted", "stale"]
+_ProfileFields: TypeAlias = Literal["user", "name", "avatar", "fields", "version", "restricted", "deactivated", "stale"]
 
 class Profile(Message[_ProfileFields]):
     """
@@ -65,6 +65,12 @@ class Profile(Message[_ProfileFields]):
             ```proto
             bool restricted = 6;
             ```
+        deactivated:
+            The user is suspended, and reads no messages.
+
+            ```proto
+            bool deactivated = 7;
+            ```
         stale:
             The profile is this node's copy, with the changes that wait here until the
             user's inbox is reachable.
@@ -74,7 +80,7 @@ class Profile(Message[_ProfileFields]):
             ```
     """
 
-    __slots__ = ("user", "name", "avatar", "fields", "version", "restricted", "stale")
+    __slots__ = ("user", "name", "avatar", "fields", "version", "restricted", "deactivated", "stale")
 
     if TYPE_CHECKING:
 
@@ -87,6 +93,7 @@ class Profile(Message[_ProfileFields]):
             fields: dict[str, str] | None = None,
             version: int = 0,
             restricted: bool = False,
+            deactivated: bool = False,
             stale: bool = False,
         ) -> None:
             pass
@@ -97,6 +104,7 @@ class Profile(Message[_ProfileFields]):
         fields: dict[str, str]
         version: int
         restricted: bool
+        deactivated: bool
         stale: bool
 
 _GetProfileRequestFields: TypeAlias = Literal["user"]
@@ -319,7 +327,7 @@ class SetAvatarRequest(Message[_SetAvatarRequestFields]):
         user: str
         image: bytes
 
-_ListUsersRequestFields: TypeAlias = Literal["query", "limit", "page_token"]
+_ListUsersRequestFields: TypeAlias = Literal["query", "limit", "page_token", "suspended"]
 
 class ListUsersRequest(Message[_ListUsersRequestFields]):
     """
@@ -349,9 +357,15 @@ class ListUsersRequest(Message[_ListUsersRequestFields]):
             ```proto
             string page_token = 3;
             ```
+        suspended:
+            Lists only suspended users. Requires act_as. Without act_as, no list has them.
+
+            ```proto
+            bool suspended = 4;
+            ```
     """
 
-    __slots__ = ("query", "limit", "page_token")
+    __slots__ = ("query", "limit", "page_token", "suspended")
 
     if TYPE_CHECKING:
 
@@ -361,12 +375,14 @@ class ListUsersRequest(Message[_ListUsersRequestFields]):
             query: str = "",
             limit: int = 0,
             page_token: str = "",
+            suspended: bool = False,
         ) -> None:
             pass
 
         query: str
         limit: int
         page_token: str
+        suspended: bool
 
 _ListUsersResponseFields: TypeAlias = Literal["users", "next_page_token", "incomplete"]
 
@@ -419,7 +435,7 @@ class ListUsersResponse(Message[_ListUsersResponseFields]):
 
 
 _DESC = file_desc(
-    b'\n\x0eprofiles.proto\x12\x0fstarling.api.v1"\x92\x02\n\x07Profile\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06avatar\x18\x03 \x01(\tR\x06avatar\x12<\n\x06fields\x18\x04 \x03(\x0b2$.starling.api.v1.Profile.FieldsEntryR\x06fields\x12\x18\n\x07version\x18\x05 \x01(\x04R\x07version\x12\x1e\n\nrestricted\x18\x06 \x01(\x08R\nrestricted\x12\x14\n\x05stale\x18\x14 \x01(\x08R\x05stale\x1a9\n\x0bFieldsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\'\n\x11GetProfileRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"@\n\x12GetProfilesRequest\x12\x14\n\x05users\x18\x01 \x03(\tR\x05users\x12\x14\n\x05fresh\x18\x02 \x01(\x08R\x05fresh"\x87\x01\n\x13GetProfilesResponse\x124\n\x08profiles\x18\x01 \x03(\x0b2\x18.starling.api.v1.ProfileR\x08profiles\x12\x18\n\x07unknown\x18\x02 \x03(\tR\x07unknown\x12 \n\x0bunavailable\x18\x03 \x03(\tR\x0bunavailable"\x90\x02\n\x14UpdateProfileRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x17\n\x04name\x18\x02 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1b\n\x06avatar\x18\x03 \x01(\tH\x01R\x06avatar\x88\x01\x01\x12I\n\x06fields\x18\x04 \x03(\x0b21.starling.api.v1.UpdateProfileRequest.FieldsEntryR\x06fields\x12\x14\n\x05clear\x18\x05 \x01(\x08R\x05clear\x1a9\n\x0bFieldsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x07\n\x05_nameB\t\n\x07_avatar"<\n\x10SetAvatarRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n\x05image\x18\x02 \x01(\x0cR\x05image"]\n\x10ListUsersRequest\x12\x14\n\x05query\x18\x01 \x01(\tR\x05query\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"\x8b\x01\n\x11ListUsersResponse\x12.\n\x05users\x18\x01 \x03(\x0b2\x18.starling.api.v1.ProfileR\x05users\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n\nincomplete\x18\x03 \x01(\x08R\nincomplete2\xa6\x03\n\x0eProfileService\x12J\n\nGetProfile\x12".starling.api.v1.GetProfileRequest\x1a\x18.starling.api.v1.Profile\x12X\n\x0bGetProfiles\x12#.starling.api.v1.GetProfilesRequest\x1a$.starling.api.v1.GetProfilesResponse\x12P\n\rUpdateProfile\x12%.starling.api.v1.UpdateProfileRequest\x1a\x18.starling.api.v1.Profile\x12H\n\tSetAvatar\x12!.starling.api.v1.SetAvatarRequest\x1a\x18.starling.api.v1.Profile\x12R\n\tListUsers\x12!.starling.api.v1.ListUsersRequest\x1a".starling.api.v1.ListUsersResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
+    b'\n\x0eprofiles.proto\x12\x0fstarling.api.v1"\xb4\x02\n\x07Profile\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06avatar\x18\x03 \x01(\tR\x06avatar\x12<\n\x06fields\x18\x04 \x03(\x0b2$.starling.api.v1.Profile.FieldsEntryR\x06fields\x12\x18\n\x07version\x18\x05 \x01(\x04R\x07version\x12\x1e\n\nrestricted\x18\x06 \x01(\x08R\nrestricted\x12 \n\x0bdeactivated\x18\x07 \x01(\x08R\x0bdeactivated\x12\x14\n\x05stale\x18\x14 \x01(\x08R\x05stale\x1a9\n\x0bFieldsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\'\n\x11GetProfileRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"@\n\x12GetProfilesRequest\x12\x14\n\x05users\x18\x01 \x03(\tR\x05users\x12\x14\n\x05fresh\x18\x02 \x01(\x08R\x05fresh"\x87\x01\n\x13GetProfilesResponse\x124\n\x08profiles\x18\x01 \x03(\x0b2\x18.starling.api.v1.ProfileR\x08profiles\x12\x18\n\x07unknown\x18\x02 \x03(\tR\x07unknown\x12 \n\x0bunavailable\x18\x03 \x03(\tR\x0bunavailable"\x90\x02\n\x14UpdateProfileRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x17\n\x04name\x18\x02 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1b\n\x06avatar\x18\x03 \x01(\tH\x01R\x06avatar\x88\x01\x01\x12I\n\x06fields\x18\x04 \x03(\x0b21.starling.api.v1.UpdateProfileRequest.FieldsEntryR\x06fields\x12\x14\n\x05clear\x18\x05 \x01(\x08R\x05clear\x1a9\n\x0bFieldsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x07\n\x05_nameB\t\n\x07_avatar"<\n\x10SetAvatarRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n\x05image\x18\x02 \x01(\x0cR\x05image"{\n\x10ListUsersRequest\x12\x14\n\x05query\x18\x01 \x01(\tR\x05query\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken\x12\x1c\n\tsuspended\x18\x04 \x01(\x08R\tsuspended"\x8b\x01\n\x11ListUsersResponse\x12.\n\x05users\x18\x01 \x03(\x0b2\x18.starling.api.v1.ProfileR\x05users\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n\nincomplete\x18\x03 \x01(\x08R\nincomplete2\xa6\x03\n\x0eProfileService\x12J\n\nGetProfile\x12".starling.api.v1.GetProfileRequest\x1a\x18.starling.api.v1.Profile\x12X\n\x0bGetProfiles\x12#.starling.api.v1.GetProfilesRequest\x1a$.starling.api.v1.GetProfilesResponse\x12P\n\rUpdateProfile\x12%.starling.api.v1.UpdateProfileRequest\x1a\x18.starling.api.v1.Profile\x12H\n\tSetAvatar\x12!.starling.api.v1.SetAvatarRequest\x1a\x18.starling.api.v1.Profile\x12R\n\tListUsers\x12!.starling.api.v1.ListUsersRequest\x1a".starling.api.v1.ListUsersResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
     [],
     {
         "Profile": Profile,

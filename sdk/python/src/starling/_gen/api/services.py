@@ -857,8 +857,8 @@ class UserService:
     ) -> pb.DisconnectUserResponse:
         """Ends a user's sessions and calls on all reachable nodes, and on the others within 2 seconds of their
         learning of the change. It also removes the user's push devices. To reconnect, the user needs a token with
-        a later iat. The limit is 60 calls per minute per app and node, shared with changes to settings and hooks.
-        Requires the scope manage.
+        a later iat. Requires the scope manage. Below feature level 5, the limit is 60 calls per minute per app
+        and node, shared with changes to settings and hooks.
         """
         return self._transport.call(Method("starling.api.v1.UserService/DisconnectUser", pb.DisconnectUserResponse, "once"), _build(pb.DisconnectUserRequest, user=user))
 
@@ -2341,8 +2341,8 @@ class ModerationService:
         reason: str = "",
     ) -> pb.Suspension:
         """Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the
-        error forbidden. Repeating a call changes nothing. The limit is 60 calls per minute per app and node,
-        shared with changes to settings and hooks. Requires the scope manage and feature level 4.
+        error forbidden. Repeating a call changes nothing. Requires the scope manage and feature level 4. Below
+        level 5, the limit is 60 calls per minute per app and node, shared with changes to settings and hooks.
 
         Args:
             undo: Lifts the suspension.
@@ -2453,6 +2453,7 @@ class ProfileService:
         query: str = "",
         limit: int = 0,
         page_token: str = "",
+        suspended: bool = False,
     ) -> pb.ListUsersResponse:
         """Lists or searches the app's users. The app setting user_search decides whether users may call it.
 
@@ -2461,8 +2462,9 @@ class ProfileService:
                 Chinese, Japanese, Korean and Thai it may be anywhere.
             limit: The most users to return: 50 by default, at most 200.
             page_token: The next_page_token of the previous response, for the same query.
+            suspended: Lists only suspended users. Requires act_as. Without act_as, no list has them.
         """
-        return self._transport.call(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token))
+        return self._transport.call(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token, suspended=suspended))
 
     def iter_users(
         self,
@@ -2470,6 +2472,7 @@ class ProfileService:
         query: str = "",
         limit: int = 0,
         page_token: str = "",
+        suspended: bool = False,
     ) -> Generator[pb.Profile, None, None]:
         """Yields the items of all pages of `list_users`.
 
@@ -2478,8 +2481,9 @@ class ProfileService:
                 Chinese, Japanese, Korean and Thai it may be anywhere.
             limit: The most users to return: 50 by default, at most 200.
             page_token: The next_page_token of the previous response, for the same query.
+            suspended: Lists only suspended users. Requires act_as. Without act_as, no list has them.
         """
-        return self._transport.items(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token), Paging("users", "page_token", "next_page_token"))
+        return self._transport.items(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token, suspended=suspended), Paging("users", "page_token", "next_page_token"))
 
 
 class PushService:
@@ -3926,8 +3930,8 @@ class AsyncUserService:
     ) -> pb.DisconnectUserResponse:
         """Ends a user's sessions and calls on all reachable nodes, and on the others within 2 seconds of their
         learning of the change. It also removes the user's push devices. To reconnect, the user needs a token with
-        a later iat. The limit is 60 calls per minute per app and node, shared with changes to settings and hooks.
-        Requires the scope manage.
+        a later iat. Requires the scope manage. Below feature level 5, the limit is 60 calls per minute per app
+        and node, shared with changes to settings and hooks.
         """
         return await self._transport.call(Method("starling.api.v1.UserService/DisconnectUser", pb.DisconnectUserResponse, "once"), _build(pb.DisconnectUserRequest, user=user))
 
@@ -5410,8 +5414,8 @@ class AsyncModerationService:
         reason: str = "",
     ) -> pb.Suspension:
         """Suspends a user, or lifts the suspension. The user's sessions end, and all of their tokens get the
-        error forbidden. Repeating a call changes nothing. The limit is 60 calls per minute per app and node,
-        shared with changes to settings and hooks. Requires the scope manage and feature level 4.
+        error forbidden. Repeating a call changes nothing. Requires the scope manage and feature level 4. Below
+        level 5, the limit is 60 calls per minute per app and node, shared with changes to settings and hooks.
 
         Args:
             undo: Lifts the suspension.
@@ -5522,6 +5526,7 @@ class AsyncProfileService:
         query: str = "",
         limit: int = 0,
         page_token: str = "",
+        suspended: bool = False,
     ) -> pb.ListUsersResponse:
         """Lists or searches the app's users. The app setting user_search decides whether users may call it.
 
@@ -5530,8 +5535,9 @@ class AsyncProfileService:
                 Chinese, Japanese, Korean and Thai it may be anywhere.
             limit: The most users to return: 50 by default, at most 200.
             page_token: The next_page_token of the previous response, for the same query.
+            suspended: Lists only suspended users. Requires act_as. Without act_as, no list has them.
         """
-        return await self._transport.call(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token))
+        return await self._transport.call(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token, suspended=suspended))
 
     def iter_users(
         self,
@@ -5539,6 +5545,7 @@ class AsyncProfileService:
         query: str = "",
         limit: int = 0,
         page_token: str = "",
+        suspended: bool = False,
     ) -> AsyncGenerator[pb.Profile, None]:
         """Yields the items of all pages of `list_users`.
 
@@ -5547,8 +5554,9 @@ class AsyncProfileService:
                 Chinese, Japanese, Korean and Thai it may be anywhere.
             limit: The most users to return: 50 by default, at most 200.
             page_token: The next_page_token of the previous response, for the same query.
+            suspended: Lists only suspended users. Requires act_as. Without act_as, no list has them.
         """
-        return self._transport.items(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token), Paging("users", "page_token", "next_page_token"))
+        return self._transport.items(Method("starling.api.v1.ProfileService/ListUsers", pb.ListUsersResponse, "read"), _build(pb.ListUsersRequest, query=query, limit=limit, page_token=page_token, suspended=suspended), Paging("users", "page_token", "next_page_token"))
 
 
 class AsyncPushService:

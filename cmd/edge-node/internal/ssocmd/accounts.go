@@ -1,0 +1,126 @@
+package ssocmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/internal/textfile"
+)
+
+func (a *app) transferCommand() *cobra.Command {
+	var file string
+	cmd := &cobra.Command{
+		Use: "transfer [USER SUBJECT]", Short: "Bind users to other accounts at the provider",
+		Long: `Give a user, with all conversations, to the account that has SUBJECT in its claim sub. The
+user's devices are signed out. A refused login and "edge-node sso try" show the subject.
+
+After a change of the provider, pass a CSV file with a user and a subject in each line.
+It may begin with the line user,subject. Repeating a transfer changes nothing.`,
+		Example: "  edge-node sso transfer ana@example.com 8f14e45f --app demo\n  edge-node sso transfer --file accounts.csv --app demo",
+		Args:    cobra.ArbitraryArgs, ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 2 && file == "" && args[1] != "" {
+				return a.bind(cmd.Context(), "transferred", []admin.BindAccountArgs{{User: args[0], Subject: args[1]}})
+			}
+			if len(args) > 0 || file == "" {
+				return cli.Usagef("pass either USER and SUBJECT, or --file")
+			}
+			text, err := textfile.Read(file)
+			if err != nil {
+				return err
+			}
+			transfers, err := parseTransfers(text)
+			if err != nil {
+				return fmt.Errorf("%s: %w", file, err)
+			}
+			return a.bind(cmd.Context(), "transferred", transfers)
+		},
+	}
+	cmd.Flags().StringVar(&file, "file", "", "CSV file of users and subjects")
+	cli.Must(cmd.MarkFlagFilename("file"))
+	return cmd
+}
+
+// parseTransfers reads the whole file first, so that a mistake in it changes nothing.
+func parseTransfers(text []byte) (transfers []admin.BindAccountArgs, _ error) {
+	r := csv.NewReader(bytes.NewReader(text))
+	r.FieldsPerRecord, r.TrimLeadingSpace = -1, true
+	if first, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n")); !bytes.Contains(first, []byte(",")) && bytes.Contains(first, []byte(";")) {
+		r.Comma = ';' // as spreadsheets save it in many countries
+	}
+	users, subjects := map[string]bool{}, map[string]bool{}
+	for {
+		fields, err := r.Read()
+		if errors.Is(err, io.EOF) && len(transfers) == 0 {
+			return nil, errors.New("the file has no user")
+		} else if errors.Is(err, io.EOF) {
+			return transfers, nil
+		} else if err != nil {
+			return nil, err
+		}
+		line, _ := r.FieldPos(0)
+		fields = append(fields, "")
+		user, subject, rest := strings.TrimSpace(fields[0]), strings.TrimSpace(fields[1]), strings.TrimSpace(strings.Join(fields[2:], ""))
+		isHeader := len(transfers) == 0 && strings.EqualFold(user+","+subject, "user,subject")
+		switch {
+		case isHeader, user+subject+rest == "":
+		case user == "" || subject == "" || rest != "":
+			return nil, fmt.Errorf("line %d must have a user and a subject, separated by a comma", line)
+		case users[user] || subjects[subject]:
+			return nil, fmt.Errorf("line %d repeats a user or a subject", line)
+		default:
+			users[user], subjects[subject] = true, true
+			transfers = append(transfers, admin.BindAccountArgs{User: user, Subject: subject})
+		}
+	}
+}
+
+func (a *app) releaseCommand() *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use: "release [USER...]", Short: "Unbind users from their accounts at the provider",
+		Long: `Unbind users, and sign their devices out. The next account that signs in with a user's ID
+gets that user, with all conversations. To give a newcomer an empty user instead, erase
+the old one. With --all, devices are signed out within 71 minutes.`,
+		Example: "  edge-node sso release ana@example.com --app demo\n  edge-node sso release --all --app demo",
+		Args:    cobra.ArbitraryArgs, ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, users []string) error {
+			if all == (len(users) > 0) {
+				return cli.Usagef("pass either USER or --all")
+			}
+			if all {
+				if _, err := cli.CallOp(cmd.Context(), a.App, admin.ReleaseAccounts, admin.SSOArgs{App: a.target()}); err != nil {
+					return err
+				}
+				return a.report(map[string]bool{"all": true}, "released all users")
+			}
+			var releases []admin.BindAccountArgs
+			for _, user := range users {
+				releases = append(releases, admin.BindAccountArgs{User: user})
+			}
+			return a.bind(cmd.Context(), "released", releases)
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "release all users, as after a change of the provider")
+	return cmd
+}
+
+// bind makes the changes in order, and stops at the first error.
+func (a *app) bind(ctx context.Context, verb string, changes []admin.BindAccountArgs) error {
+	for i, change := range changes {
+		change.App = a.target()
+		if _, err := cli.CallOp(ctx, a.App, admin.BindAccount, change); err != nil {
+			return fmt.Errorf("%s %d of %d users, and stopped at %q: %w", verb, i, len(changes), change.User, err)
+		}
+	}
+	return a.report(map[string]int{verb: len(changes)}, verb+" "+cli.Plural(len(changes), "user"))
+}

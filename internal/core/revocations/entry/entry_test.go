@@ -1,0 +1,36 @@
+package entry
+
+import (
+	"encoding/base64"
+	"slices"
+	"testing"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/wire"
+)
+
+func TestEncoding(t *testing.T) {
+	revocation := directory.Expel("demo", "ana", 5, 1<<45)
+	entries := []Entry{OfRevocation(revocation), OfSuspension(directory.NewSuspension("bo", 7, true)), {Key{SignOut, DeviceID("bo", "phone")}, 1, 2}}
+	text := Encode(entries)
+	got, err := Decode(text)
+	if err != nil || !slices.Equal(got, entries) || got[0].Expelled("demo") != revocation || got[1].ID != UserID("bo") || !got[1].Lifted() {
+		t.Fatalf("got %v, %v", got, err)
+	}
+	whole, _ := base64.RawStdEncoding.DecodeString(Encode(entries[:1]))
+	for size := 2; size < len(whole); size++ {
+		if _, err := Decode(base64.RawStdEncoding.EncodeToString(whole[:size])); err == nil {
+			t.Errorf("%d of %d bytes were accepted", size, len(whole))
+		}
+	}
+	if _, err := Decode("Ag"); wire.Code(err) != wire.CodeNewerFormat {
+		t.Errorf("format 2: %v", err)
+	}
+}
+
+func TestSuspensionWinsATie(t *testing.T) {
+	suspended, lifted := OfSuspension(directory.NewSuspension("bo", 7, false)), OfSuspension(directory.NewSuspension("bo", 7, true))
+	if suspended.Merge(lifted) != suspended || lifted.Merge(suspended) != suspended || lifted.Merge(Entry{}) != lifted {
+		t.Error("the result depends on the order")
+	}
+}

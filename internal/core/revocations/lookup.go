@@ -1,0 +1,83 @@
+package revocations
+
+import (
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
+)
+
+// Times are in Unix milliseconds.
+
+// logged is what a table has about a user. Missing entries are zero.
+type logged struct{ revocation, erasure, suspension entry.Entry }
+
+func (m *Mirror) about(app, user string) (found logged) {
+	t := m.table(app)
+	if t == nil {
+		return found
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if len(t.rows) == 0 {
+		return found
+	}
+	id := entry.UserID(user)
+	get := func(kind entry.Kind) entry.Entry { return t.entryLocked(entry.Key{Kind: kind, ID: id}) }
+	return logged{get(entry.Revocation), get(entry.Erasure), get(entry.Suspension)}
+}
+
+func inForce(e entry.Entry, now int64) int64 {
+	if e.Until < now {
+		return 0
+	}
+	return e.At
+}
+
+// RevokedAt returns when a user's tokens were last revoked, or 0 if all of those have expired by now.
+func (m *Mirror) RevokedAt(app, user string, now int64) int64 {
+	found := m.about(app, user)
+	return max(inForce(found.revocation, now), inForce(found.erasure, now), m.cfg.Cluster.State().Expelled(app, user, now))
+}
+
+// ErasedAt returns when the erasure of a user began, or 0 if there is no recent one.
+func (m *Mirror) ErasedAt(app, user string, now int64) int64 {
+	at := inForce(m.about(app, user).erasure, now)
+	for _, r := range m.cfg.Cluster.State().Revocations(app) {
+		if r.Erasure && r.Until >= now && r.Is(user) {
+			at = max(at, r.Before)
+		}
+	}
+	return at
+}
+
+// SignedOutAt returns the time of a user's last revocation or change of suspension, or 0.
+func (m *Mirror) SignedOutAt(app, user string) int64 {
+	found := m.about(app, user)
+	return max(found.revocation.At, found.erasure.At, found.suspension.At, m.cfg.Cluster.State().SignedOutAt(app, user))
+}
+
+// SuspendedSince returns when a user was suspended, or 0 if the user is not.
+func (m *Mirror) SuspendedSince(app, user string) int64 {
+	e := m.about(app, user).suspension
+	if s := m.cfg.Cluster.State().SuspensionOf(app, user); s.At > 0 {
+		e = entry.OfSuspension(s).Merge(e)
+	}
+	if e.Lifted() {
+		return 0
+	}
+	return e.At
+}
+
+// Suspended reports whether a user is suspended from an app.
+func (m *Mirror) Suspended(app, user string) bool { return m.SuspendedSince(app, user) > 0 }
+
+// SignedOut reports whether a user's device was signed out.
+func (m *Mirror) SignedOut(app, user, signIn string) bool {
+	t := m.table(app)
+	return t != nil && t.entry(entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(user, signIn)}).At > 0
+}
+
+// Knows reports whether the node has a revocation, or a later one for the same user.
+func (m *Mirror) Knows(r directory.Expelled) bool {
+	t := m.table(r.App)
+	return t != nil && t.entry(entry.OfRevocation(r).Key).At >= r.Before || m.cfg.Cluster.State().Knows(r)
+}
