@@ -36,6 +36,8 @@ type Config struct {
 	Expelled func(app, user string) time.Time
 	// CheckUser returns a forbidden error if a user is suspended from an app. It may be nil.
 	CheckUser func(app, user string) error
+	// CheckBackend returns an error while the node cannot accept an app's tokens with act_as. It may be nil.
+	CheckBackend func(app string) error
 	// Quota returns an error if the app may not have another connection on this node. open is its
 	// current number of connections. If Quota is nil, no app has a quota.
 	Quota func(app string, open int) error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"strings"
 	"sync"
 
 	"github.com/starling-im/starling/consensus"
@@ -26,13 +27,21 @@ type journalEntry struct {
 	Stamp  string          `json:"stamp,omitzero"`
 	Change json.RawMessage `json:"change,omitempty"`
 
-	at int64 // the time of the event; not stored
+	// These are not stored.
+	at      int64    // the time of the event
+	changed []string // the subjects that it has overwritten
 }
 
 func journalEntryOf(e *wire.Event, a Applied) journalEntry {
 	entry := journalEntry{seq: e.Seq, MsgID: e.MsgId, at: e.TsMs}
-	if a.New != a.Old && isRepeatable(a.Old, a.Change) {
+	if a.New == a.Old {
+		return entry
+	}
+	if isRepeatable(a.Old, a.Change) {
 		entry.ID, entry.Stamp, entry.Change = e.ClientMsgId, e.Type, directory.Encode(a.Change)
+	}
+	if isRepair := strings.HasPrefix(e.ClientMsgId, repeatedPrefix) || strings.HasPrefix(e.ClientMsgId, resubmittedPrefix); !isRepair {
+		entry.changed = changedSubjects(a)
 	}
 	return entry
 }

@@ -3,9 +3,7 @@ package dirsync
 import (
 	"cmp"
 	"context"
-	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/starling-im/starling/directory"
@@ -31,44 +29,10 @@ func isRepeatable(before *directory.State, c directory.Change) bool {
 		return before.IsSite(c.PutSite.Name)
 	case c.Join.Token != "":
 		return !before.IsSite(c.Join.Node.Region)
+	case c.PutToken.ID != "":
+		return !before.IsSite(c.PutToken.Region)
 	}
 	return len(subjectsOf(c)) > 0 || cmp.Or(c.Expel.App, c.Suspend.App, c.SetHomes.App, c.RevokeNode) != ""
-}
-
-// subjectsOf returns what a change overwrites, as paths that end with a slash. The changes without a
-// subject merge by themselves.
-func subjectsOf(c directory.Change) (subjects []string) {
-	add := func(parts ...string) {
-		if parts[len(parts)-1] == "" {
-			return
-		}
-		for i, part := range parts {
-			parts[i] = strconv.Quote(part) + "/"
-		}
-		subjects = append(subjects, strings.Join(parts, ""))
-	}
-	app := c.App()
-	add("app", cmp.Or(c.PutApp.Name, c.ReplaceApp.App.Name))
-	add("app", app, "key", cmp.Or(c.PutKey.Key.ID, c.DeleteKey.Key.ID))
-	add("app", app, "issuer", cmp.Or(c.PutIssuer.Issuer.URL, c.DeleteIssuer.Issuer.URL))
-	add("app", app, "hook", c.PutHook.Hook.Name)
-	add("app", app, "rule", cmp.Or(c.PutRule.Rule.Pattern, c.DeleteRule.Rule.Pattern))
-	add("room", app, cmp.Or(c.PutException.Room, c.DeleteException.Room))
-	now, was := reflect.ValueOf(c.SetApp.Settings), reflect.ValueOf(c.SetApp.Was)
-	for i := range now.NumField() {
-		if !now.Field(i).Equal(was.Field(i)) {
-			add("app", app, "setting", now.Type().Field(i).Name)
-		}
-	}
-	add("node", cmp.Or(c.PutNode.ID, c.Join.Node.ID, c.DeleteNode, c.LeaveNode, c.StayNode))
-	add("token", cmp.Or(c.PutToken.ID, c.DeleteToken))
-	add("site", cmp.Or(c.PutSite.Name, c.RemoveSite.Name))
-	for name, set := range map[string]bool{"reconcile": c.Reconcile != "", "gossip": c.PutGossip.Version > 0, "secret": c.PutSecret != directory.SecretState{}} {
-		if set {
-			add(name)
-		}
-	}
-	return subjects
 }
 
 // repetition is the lost changes that a node has yet to repeat.
@@ -86,20 +50,36 @@ func (d *Directory) planRepetition(j *jump, recovered cluster.Copy) (r repetitio
 		return r, err
 	}
 	for _, e := range j.log {
-		sinceRecovery := e.seq >= r.lost[0].seq || uint64(e.at) >= recovered.Epoch
-		isRepair := strings.HasPrefix(e.ID, repeatedPrefix) || strings.HasPrefix(e.ID, resubmittedPrefix)
-		if change, err := directory.Decode(e.Change); err == nil && sinceRecovery && !isRepair {
-			r.newer = append(r.newer, subjectsOf(change)...)
+		if sinceRecovery := e.seq >= r.lost[0].seq || uint64(e.at) >= recovered.Epoch; sinceRecovery {
+			r.newer = append(r.newer, e.changed...)
 		}
 	}
 	return r, err
 }
 
 func (r repetition) isOverwritten(c directory.Change) bool {
-	return slices.ContainsFunc(subjectsOf(c), func(subject string) bool {
-		return slices.ContainsFunc(r.newer, func(newer string) bool { return strings.HasPrefix(subject, newer) || strings.HasPrefix(newer, subject) })
-	})
+	return slices.ContainsFunc(subjectsOf(c), func(subject string) bool { return overlaps(subject, r.newer) })
 }
+
+// settingsToRepeat returns a lost change of settings without those that have changed since. It also leaves
+// out a shorter retention, which would delete messages that were sent under the recovered one.
+func (d *Directory) settingsToRepeat(r repetition, state *directory.State, s directory.AppSettings) directory.AppSettings {
+	app, _ := state.App(s.App)
+	shorter := map[string]bool{"KeepS": isShorter(s.KeepS, app.KeepS), "KeepMessages": isShorter(s.KeepMessages, app.KeepMessages)}
+	eachChangedSetting(&s.Settings, s.Was, func(name string, undo func()) {
+		if overlaps(subjectPath("app", s.App, "setting", name), r.newer) {
+			d.cfg.Log.Warn("not repeating a setting that the recovery of the directory has lost, because a newer one replaces it", "app", s.App, "setting", name)
+			undo()
+		} else if shorter[name] {
+			d.cfg.Log.Warn("not repeating a shorter retention that the recovery of the directory has lost: set it again with edge-node apps set", "app", s.App, "setting", name)
+			undo()
+		}
+	})
+	return s
+}
+
+// isShorter compares two limits of retention, of which 0 means none.
+func isShorter(limit, than uint32) bool { return limit != 0 && (than == 0 || limit < than) }
 
 // repeat submits the selected lost changes, extends the jump to include them, and returns the expected state.
 func (d *Directory) repeat(ctx context.Context, j *jump, r repetition, state *directory.State, selected func(directory.Change) bool) (*directory.State, error) {
@@ -109,7 +89,9 @@ func (d *Directory) repeat(ctx context.Context, j *jump, r repetition, state *di
 		if err != nil || !selected(change) || !isForSameApp(old, state, change, e.Stamp) {
 			continue
 		}
-		if r.isOverwritten(change) {
+		if change.SetApp.App != "" {
+			change.SetApp = d.settingsToRepeat(r, state, change.SetApp)
+		} else if r.isOverwritten(change) {
 			d.cfg.Log.Warn("not repeating a change that the recovery of the directory has lost, because a newer one replaces it", "subjects", subjectsOf(change))
 			continue
 		}

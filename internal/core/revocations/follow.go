@@ -46,7 +46,7 @@ func (m *Mirror) follow(ctx context.Context, t *table) {
 		changed, before := m.cfg.Cluster.Changed(), t.at()
 		if err := m.catchUp(ctx, t); err != nil {
 			m.cfg.Log.Debug("cannot update an app's revocations; using this node's copy and retrying", "app", t.app, "err", err)
-			m.askOtherNodes(ctx, t)
+			m.askOtherNodes(ctx, t, failures)
 			backoff.Sleep(ctx, m.retryDelay(failures))
 			failures++
 			continue

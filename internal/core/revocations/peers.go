@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
 )
 
 // maxPageEntries keeps a page below 40 kB.
@@ -50,18 +51,25 @@ func (m *Mirror) fetchFromUplink(ctx context.Context, t *table, newest bool) err
 	return m.fetch(ctx, t, node, newest)
 }
 
-// askOtherNodes takes the place of an unreachable log: at a site from the site's other nodes, and on
-// a new ordinary node from any other.
-func (m *Mirror) askOtherNodes(ctx context.Context, t *table) {
+// askOtherNodes takes the place of an unreachable log. A site node asks the site's other nodes. An ordinary
+// node asks all others until it has a copy, and then one in each round, which may still reach the log.
+func (m *Mirror) askOtherNodes(ctx context.Context, t *table, round int) {
 	c := m.cfg.Cluster
+	var nodes []string
 	for _, member := range c.View().Members {
 		wanted := member.Region == c.Region
 		if !c.AtSite() {
-			wanted = !t.isComplete() && !c.InSite(member.ID)
+			wanted = !c.InSite(member.ID)
 		}
 		if wanted && member.ID != c.Node && c.Reachable(member.ID) {
-			_ = m.fetch(ctx, t, member.ID, false) // the next round retries
+			nodes = append(nodes, member.ID)
 		}
+	}
+	if len(nodes) > 0 && !c.AtSite() && t.isComplete() {
+		nodes = nodes[round%len(nodes):][:1]
+	}
+	for _, node := range nodes {
+		_ = m.fetch(ctx, t, node, false) // the next round retries
 	}
 }
 
@@ -74,6 +82,9 @@ func (m *Mirror) fetch(ctx context.Context, t *table, node string, newest bool) 
 		cancel()
 		if err != nil {
 			return err
+		}
+		if app, _ := m.cfg.Cluster.State().App(t.app); page.Epoch == 0 && app.RevocationLog && !t.isComplete() {
+			return wire.Errorf(wire.CodeUnavailable, "node %s has not read the revocations of app %q yet", node, t.app)
 		}
 		if outdated := page.Epoch == 0 || page.Epoch < at.Epoch && !m.cfg.Cluster.BeyondUplink(node); outdated {
 			break

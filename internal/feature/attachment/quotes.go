@@ -79,13 +79,17 @@ func (q *search) followsUnindexed(ctx context.Context, seq uint64, u files.Uploa
 		}
 		for _, stored := range page.Events {
 			e := stored.Room()
-			if after = e.Seq; authorOf(e.User, e.Detail) != u.User || !q.service.hadFile(&e, q.file.File) {
+			tagged := q.service.hadFile(&e, q.file.File)
+			indexed := e.Seq > index.Forgotten && e.Seq <= index.Head
+			mayHaveHad := tagged || !indexed && !q.service.tagsFiles()
+			if after = e.Seq; authorOf(e.User, e.Detail) != u.User || !mayHaveHad {
 				continue
 			}
 			if by, err := q.deletedBy(ctx, e); err != nil {
 				return false, err
 			} else if by > 0 && by < seq {
-				q.lateQuote, q.found.Gone = seq, true
+				q.lateQuote, q.deleted = seq, append(q.deleted, e) // weigh decides
+				q.found.Gone = q.found.Gone || tagged
 				return true, nil
 			}
 		}

@@ -1,6 +1,7 @@
 package attachment
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"slices"
@@ -57,6 +58,7 @@ type search struct {
 
 	found     files.Found
 	deleted   []room.Event // the uploader's deleted messages that weigh has yet to see
+	doubtful  uint64       // the first of them that has no tags and may have had the file
 	lateQuote uint64       // the first quote that follows the deletion of the file
 }
 
@@ -68,6 +70,8 @@ func (q *search) weigh(ctx context.Context, index *peerop.FileMentions) {
 		indexed := e.Seq > index.Forgotten && e.Seq <= index.Head
 		if slices.Contains(index.Seqs, e.Seq) || q.service.hadFile(&e, q.file.File) || cautious && !indexed {
 			q.found.Gone = true
+		} else if !indexed && !q.service.tagsFiles() {
+			q.doubtful = cmp.Or(q.doubtful, e.Seq)
 		}
 	}
 	q.deleted = nil
@@ -100,6 +104,9 @@ func (q *search) scan(ctx context.Context) error {
 	}
 	for {
 		if q.weigh(ctx, index); len(page.Events) == 0 || !page.HasMore {
+			if q.doubtful > 0 && !q.found.Gone {
+				q.found.Upto = q.doubtful - 1 // later searches must see it too
+			}
 			return nil
 		}
 		if q.upload.Said || q.found.Gone || q.found.Upto >= index.Forgotten {

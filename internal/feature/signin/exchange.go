@@ -76,7 +76,7 @@ func (s *Service) ConfirmWith(confirm func(context.Context, Exchange) (Provider,
 // redeem turns an invitation into a device. The secret depends on the device's nonce, so only that
 // device can repeat the request.
 func (s *Service) redeem(ctx context.Context, invitation code, nonce, name string) (device code, token string, err error) {
-	device = code{invitation.ref, base64URL.EncodeToString(derive([]byte(invitation.secret), "device", nonce))}
+	device = code{ref: invitation.ref, secret: base64URL.EncodeToString(derive([]byte(invitation.secret), "device", nonce))}
 	var p Provider
 	var rec record
 	err = retries.Do(ctx, func() (err error) {
@@ -118,6 +118,9 @@ func (s *Service) writeUse(ctx context.Context, rec record) error {
 // exchange returns a token for a device secret.
 func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 	if s.cfg.Revocations.Suspended(c.app, c.user) {
+		if c.unverified { // anybody can make one up, and must not learn who is suspended
+			return "", ErrEnded
+		}
 		return "", errSuspended
 	}
 	unlock, err := s.lock(ctx, c.ref)

@@ -35,7 +35,7 @@ const (
 )
 
 var (
-	errInvalid    = wire.Errorf(wire.CodeUnauthenticated, "the invitation or device secret is not valid: check that it is complete")
+	errInvalid    = wire.Errorf(wire.CodeUnauthenticated, "the invitation or device secret is not valid: check that it is complete, or sign in again")
 	errBadRequest = wire.Errorf(wire.CodeBadRequest, "the body must be a JSON object with secret and, to redeem it, a random nonce of at least %d bytes and a device name of at most %d without control characters", minNonceBytes, maxDeviceNameBytes)
 	errNoAction   = wire.Errorf(wire.CodeNotFound, "unknown action: must be redeem, token or end")
 	errTooOften   = wire.Errorf(wire.CodeRateLimited, "too many sign-in requests: retry in a second")
@@ -75,6 +75,12 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	succeeded := false
+	defer func() {
+		if c.unverified && !succeeded {
+			s.byAddress.allow(addressOf(r))
+		}
+	}()
 	// A closed tab must not interrupt the replacement of a refresh token.
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), requestTimeout)
 	defer cancel()
@@ -90,7 +96,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 		return err
 	case "token":
 		token, err := s.exchange(ctx, c)
-		if err == nil {
+		if succeeded = err == nil; succeeded {
 			w.Header().Set("Content-Type", "text/plain")
 			_, _ = io.WriteString(w, token)
 		}
@@ -121,18 +127,24 @@ func (s *Service) admit(r *http.Request, secret string) (code, error) {
 	if err := s.cfg.Revocations.Ready(c.app); err != nil {
 		return c, err
 	}
-	switch from, _ := netip.ParseAddrPort(r.RemoteAddr); {
+	wellFormed := len(c.id) == idLength && checkUserID(c.user) == nil
+	c.unverified = !genuine && app.KeptSignIns && wellFormed // the cluster of a backup may have made its tag
+	switch {
 	case !knownApp && c.app != "" && s.cfg.Cluster.AtSite():
 		return c, wire.Errorf(wire.CodeUnavailable, "this site does not serve the app: use another node")
 	case genuine && s.bySecret.allow(secret+strconv.FormatBool(r.PathValue("action") == "end")): // a copy of the secret must not prevent its end
 		return c, nil
-	case !genuine && s.byAddress.allow(from.Addr().String()):
-		if app.KeptSignIns && len(c.id) == idLength && checkUserID(c.user) == nil { // the cluster of a backup may have made its tag
-			return c, nil
-		}
+	case c.unverified && s.byAddress.isOpen(addressOf(r)) && s.bySecret.allow(secret): // serve counts a failure
+		return c, nil
+	case !genuine && !c.unverified && s.byAddress.allow(addressOf(r)):
 		return c, errInvalid
 	}
 	return c, errTooOften
+}
+
+func addressOf(r *http.Request) string {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return from.Addr().String()
 }
 
 // limiter hashes keys to at most limiterBuckets rate limits, so its memory is bounded.
@@ -143,7 +155,12 @@ type limiter struct {
 
 func newLimiter() *limiter { return &limiter{seed: maphash.MakeSeed()} }
 
-func (l *limiter) allow(key string) bool {
+func (l *limiter) allow(key string) bool { return l.bucket(key).Allow() }
+
+// isOpen reports whether allow would succeed.
+func (l *limiter) isOpen(key string) bool { return l.bucket(key).Tokens() >= 1 }
+
+func (l *limiter) bucket(key string) *rate.Limiter {
 	bucket, _ := l.buckets.LoadOrStore(maphash.String(l.seed, key)%limiterBuckets, rate.NewLimiter(signInRate, signInBurst))
-	return bucket.(*rate.Limiter).Allow()
+	return bucket.(*rate.Limiter)
 }

@@ -90,7 +90,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 		_ = s.cfg.Revocations.Sync(attempt, i.App)
 		cancel()
 	}
-	c := code{ref{i.App, i.User, rand.Text()[:idLength]}, rand.Text()}
+	c := code{ref: ref{i.App, i.User, rand.Text()[:idLength]}, secret: rand.Text()}
 	rec = record{
 		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1), Seen: s.signedOutAt(c.ref),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),

@@ -33,6 +33,8 @@ func (r ref) inbox() room.ID { return room.ID{App: r.app, Room: room.InboxID(r.u
 type code struct {
 	ref
 	secret string
+	// unverified means that another cluster may have issued it, so only its record shows whether it is genuine.
+	unverified bool
 }
 
 // hash is what the record keeps of the secret.
@@ -74,7 +76,7 @@ func (s *Service) parse(text string) (c code, ok bool) {
 	}
 	app, _ := base64URL.DecodeString(parts[1]) // the comparison finds any error
 	user, _ := base64URL.DecodeString(parts[2])
-	c = code{ref{string(app), string(user), parts[3]}, parts[4]}
+	c = code{ref: ref{string(app), string(user), parts[3]}, secret: parts[4]}
 	_, exists := s.cfg.Cluster.State().App(c.app)
 	return c, hmac.Equal([]byte(s.format(c)), []byte(text)) && exists && c.id != "" && c.app != directory.SystemApp
 }

@@ -38,7 +38,7 @@ func (s *Service) identify(ctx context.Context, app string, p *provider, login *
 	a := p.account(login.Subject)
 	return retries.Do(ctx, func() error {
 		claimed, err := s.bindingOf(ctx, app, login.User)
-		if login.Bound = claimed.account == a; err != nil || login.Bound {
+		if login.Bound = claimed.isOf(a); err != nil || login.Bound {
 			return err
 		}
 		user, _, err := s.userOf(ctx, app, a)
@@ -84,7 +84,7 @@ func (s *Service) bindLogin(ctx context.Context, _ relay.Peer, a peerop.RefreshL
 	return none, retries.Do(ctx, func() error {
 		b, err := s.bindingOf(ctx, a.App, login.User)
 		switch {
-		case err != nil || b.account == account:
+		case err != nil || b.isOf(account):
 			return err
 		case b.excludes(account):
 			return errTaken(login.User, login.Subject)
@@ -105,12 +105,16 @@ func (s *Service) checkDevice(ctx context.Context, app string, p *provider, logi
 	b, err := s.bindingOf(ctx, app, login.User)
 	switch {
 	case err != nil:
-	case b.version > 0 && b.account != a:
+	case b.version > 0 && !b.isOf(a):
 		return peerop.Login{Ended: true}
 	case b.version > 0:
 		login.Bound = true
-	default:
-		login.Bound = mayBind && s.replaceBinding(ctx, app, login.User, b, a) == nil
+	case mayBind:
+		other, _, err := s.userOf(ctx, app, a)
+		if other != "" && other != login.User { // the account has signed in under a new user claim since
+			return peerop.Login{Ended: true}
+		}
+		login.Bound = err == nil && s.replaceBinding(ctx, app, login.User, b, a) == nil
 	}
 	return login
 }
@@ -131,15 +135,15 @@ func (s *Service) bindAccount(ctx context.Context, caller relay.Peer, a admin.Bi
 	return none, retries.Do(ctx, func() error {
 		b, err := s.bindingOf(ctx, a.App, a.User)
 		switch {
-		case err != nil || b.version > 0 && b.account == next:
+		case err != nil || b.version > 0 && b.isOf(next):
 			return err
 		case !b.hasInbox:
 			return wire.Errorf(wire.CodeNotFound, "app %q has no user %q", a.App, a.User)
 		}
-		if a.Subject != "" { // the account may have got an empty user by signing in
+		if a.Subject != "" { // the account may have another user, which must not go to the next one with that ID
 			other, was, err := s.userOf(ctx, a.App, next)
 			if other != "" {
-				err = s.rebind(ctx, caller, a.App, other, was, account{Era: p.Era})
+				err = s.rebind(ctx, caller, a.App, other, was, account{Era: p.Era, Hash: nobody})
 			}
 			if err != nil {
 				return err
@@ -164,7 +168,7 @@ func (s *Service) releaseAccounts(ctx context.Context, _ relay.Peer, a admin.SSO
 		return none, err
 	}
 	return none, s.providers.Update(ctx, a.App, func(d *settings) error {
-		if d.Era++; d.ID != "" {
+		if d.beginEra(s.cfg.Cluster.Clock.Latest()); d.ID != "" {
 			d.ID = rand.Text()
 		}
 		return nil

@@ -51,8 +51,15 @@ type binding struct {
 	hasInbox bool
 }
 
+// nobody is the hash in the binding of a user whose account was transferred to another user. No account has it.
+const nobody = "-"
+
+// isOf reports whether the user belongs to a. A binding has a later era than the settings on a node that is
+// behind, or after they were restored from an older backup. It then still counts.
+func (b binding) isOf(a account) bool { return b.Hash == a.Hash && b.Era >= a.Era }
+
 // excludes reports whether the user belongs to another account than a.
-func (b binding) excludes(a account) bool { return b.Hash != "" && b.Era == a.Era && b.account != a }
+func (b binding) excludes(a account) bool { return b.Hash != "" && b.Era >= a.Era && b.Hash != a.Hash }
 
 // readRecord returns the zero event if there is no such record.
 func (s *Service) readRecord(ctx context.Context, app, user, collection, name string) (_ room.Event, hasInbox bool, _ error) {
@@ -83,7 +90,7 @@ func (s *Service) userOf(ctx context.Context, app string, a account) (string, bi
 		return "", binding{}, err
 	}
 	b, err := s.bindingOf(ctx, app, pointer.Content)
-	if err != nil || b.account != a {
+	if err != nil || !b.isOf(a) {
 		return "", binding{}, err
 	}
 	return pointer.Content, b, nil
@@ -91,7 +98,7 @@ func (s *Service) userOf(ctx context.Context, app string, a account) (string, bi
 
 // replaceBinding binds a user whose binding is still old. An account without a hash releases the user.
 func (s *Service) replaceBinding(ctx context.Context, app, user string, old binding, a account) error {
-	if a.Hash != "" { // first, because a pointer alone has no effect
+	if a.Hash != "" && a.Hash != nobody { // first, because a pointer alone has no effect
 		if _, err := s.cfg.Router.SendWait(ctx, room.PutRecord(app, a.shard(), room.RecordSubjects, a.Hash, user)); err != nil {
 			return err
 		}
@@ -106,7 +113,7 @@ func (s *Service) replaceBinding(ctx context.Context, app, user string, old bind
 
 // dropPointer removes the pointer of an account to a user, if it can. One that stays has no effect.
 func (s *Service) dropPointer(ctx context.Context, app, user string, a account) {
-	if len(a.Hash) < 2 {
+	if a.Hash == "" || a.Hash == nobody {
 		return
 	}
 	if pointer, _, _ := s.readRecord(ctx, app, a.shard(), room.RecordSubjects, a.Hash); pointer.Content == user {

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -30,6 +31,9 @@ const (
 
 // maxRefreshes limits the recent results that a node keeps.
 const maxRefreshes = 4096
+
+// errOtherUser ends an unbound device. Its user ID may have gone to another person, so it binds nobody.
+var errOtherUser = refused("the account has another user ID now")
 
 func (s *Service) age(login peerop.Login) time.Duration {
 	return s.cfg.Cluster.Clock.Latest().Sub(time.UnixMilli(login.Confirmed))
@@ -56,7 +60,7 @@ func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.P
 		}
 		login.SiteGraceSeconds = p.SiteGraceSeconds
 	}
-	node := s.nodeFor(e.User)
+	node := s.nodeFor(e.User, room.ID{App: e.App, Room: room.InboxID(e.User)})
 	cutOff := s.cfg.Cluster.InSite(node)
 	if login.RefreshToken == "" && !cutOff && s.age(login) > unrefreshableLifetime {
 		return none, signin.ErrEnded
@@ -95,8 +99,9 @@ func (s *Service) refreshOnce(ctx context.Context, caller relay.Peer, a peerop.R
 	case a.Login.Settings == "" || s.validID(a.App, &p.settings) != a.Login.Settings:
 		return peerop.Login{Ended: true}, nil
 	}
-	site, _ := s.cfg.Cluster.State().SiteOfNode(caller.Node) // a limited one could name any user
-	checked := s.checkDevice(ctx, a.App, p, a.Login, !site.Limited)
+	site, _ := s.cfg.Cluster.State().SiteOfNode(caller.Node)
+	trusted := !site.Limited // a limited site could name any user
+	checked := s.checkDevice(ctx, a.App, p, a.Login, trusted && a.Login.RefreshToken == "")
 	if checked.Ended || checked.RefreshToken == "" {
 		return checked, nil
 	}
@@ -113,8 +118,11 @@ func (s *Service) refreshOnce(ctx context.Context, caller relay.Peer, a peerop.R
 	var err error
 	r.login.Bound = checked.Bound
 	// The caller may leave, but the new refresh token must not be lost.
-	if r.login, err = s.refresh(context.WithoutCancel(ctx), a.App, p, r.login); r.login.Ended {
+	if r.login, err = s.refresh(context.WithoutCancel(ctx), a.App, p, r.login, trusted); r.login.Ended {
 		s.cfg.Log.Info("the identity provider has ended a sign-in", "app", a.App, "err", err)
+		if trusted && !checked.Bound && err != errOtherUser { // the person may have left, and a successor must not get the user
+			s.checkDevice(ctx, a.App, p, a.Login, true)
+		}
 	} else if err != nil {
 		s.warnings.Do(func() {
 			s.cfg.Log.Warn("cannot confirm sign-ins at the identity provider; they continue for a grace period", "app", a.App, "issuer", p.Issuer, "err", err)
@@ -125,7 +133,7 @@ func (s *Service) refreshOnce(ctx context.Context, caller relay.Peer, a peerop.R
 
 // refresh asks the provider about a login. An error is the reason why it has ended, or else comes with
 // its newest refresh token.
-func (s *Service) refresh(ctx context.Context, app string, p *provider, login peerop.Login) (peerop.Login, error) {
+func (s *Service) refresh(ctx context.Context, app string, p *provider, login peerop.Login, trusted bool) (peerop.Login, error) {
 	ctx, cancel := p.requestContext(ctx)
 	defer cancel()
 	token, err := p.oauth("").TokenSource(ctx, &oauth2.Token{RefreshToken: login.RefreshToken}).Token()
@@ -148,13 +156,13 @@ func (s *Service) refresh(ctx context.Context, app string, p *provider, login pe
 	}
 	user, _ := c.user(p.UserClaim) // optional in this response too
 	if renamed := user != "" && user != login.User; c.text("sub") != login.Subject || renamed && !login.Bound {
-		return peerop.Login{Ended: true}, refused("the account has another user ID now")
+		return peerop.Login{Ended: true}, errOtherUser
 	}
 	next, err := s.admit(p, c, login.User, token.RefreshToken)
 	if err != nil {
 		return peerop.Login{Ended: true}, err
 	}
-	if next.Refreshed, next.Bound = true, login.Bound; !next.Bound && user == login.User {
+	if next.Refreshed, next.Bound = true, login.Bound; !next.Bound && (user == login.User || trusted) {
 		next = s.checkDevice(ctx, app, p, next, true)
 	}
 	return next, nil

@@ -11,6 +11,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -26,6 +27,7 @@ import (
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks/keyed"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -45,6 +47,8 @@ type Config struct {
 	Secret []byte
 	// Reserved reports whether a user ID belongs to a bot or a guest.
 	Reserved func(app, user string) (bool, error)
+	// Suspended reports whether a user is suspended from an app.
+	Suspended func(app, user string) bool
 }
 
 // Service serves logins and their settings.
@@ -109,15 +113,25 @@ func (s *Service) providerOf(ctx context.Context, app string) (*provider, error)
 }
 
 // nodeFor returns the node that talks to the provider about a key. Nodes with the same links agree on it.
-func (s *Service) nodeFor(key string) string {
-	return geo.Rank(key, s.cfg.Cluster.Coordinators())[0]
+// It prefers one that the residency rules let read the binding in an inbox.
+func (s *Service) nodeFor(key string, inbox room.ID) string {
+	ranked := geo.Rank(key, s.cfg.Cluster.Coordinators())
+	if inbox.Room == "" || !s.binds() {
+		return ranked[0]
+	}
+	group, view := s.cfg.Router.LikelyGroup(inbox), s.cfg.Cluster.View()
+	allowed := slices.IndexFunc(ranked, func(node string) bool {
+		member, _ := view.Member(node)
+		return s.cfg.Cluster.AllowsTransit(inbox, group, member.Region)
+	})
+	return ranked[max(allowed, 0)]
 }
 
 // loginNode returns the node that serves a login of an app. A site uses its uplink while it has one,
 // because it may lack the settings or a route to the provider.
 func (s *Service) loginNode(app string) string {
 	if site, ok := s.cfg.Cluster.State().Site(s.cfg.Cluster.Region); ok && site.HasApp(app) {
-		return s.nodeFor(app)
+		return s.nodeFor(app, room.ID{})
 	}
 	return s.cfg.Cluster.Node
 }

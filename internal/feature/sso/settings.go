@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
@@ -125,7 +126,7 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 			d.ID = old.ID
 		}
 		if info.Warnings = warnings; a.App != directory.SystemApp && s.binds() {
-			info.Warnings = slices.Concat(warnings, d.inheritBindings(old))
+			info.Warnings = slices.Concat(warnings, d.inheritBindings(old, s.cfg.Cluster.Clock.Latest()))
 		}
 		*old = d
 		return nil
@@ -135,16 +136,19 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (no
 
 // inheritBindings keeps the bindings of users to accounts, and says what a new issuer does to them. Where
 // subjects are the user IDs, a login that was deleted leaves none to its successor.
-func (d *settings) inheritBindings(old *settings) (warnings []string) {
+func (d *settings) inheritBindings(old *settings, now time.Time) (warnings []string) {
 	switch d.Era = old.Era; {
 	case cmp.Or(old.Issuer, old.DeletedIssuer, d.Issuer) == d.Issuer:
 		return nil
 	case old.DeletedIssuer != "" && d.UserClaim == "sub":
-		d.Era++
+		d.beginEra(now)
 		return []string{"the issuer is new: an account gets the existing user whose ID is its subject"}
 	}
 	return []string{"the issuer is new, so existing users are refused until you run edge-node sso transfer or edge-node sso release --all"}
 }
+
+// beginEra releases all bindings. An era is a time, so that it follows those that a restore has undone.
+func (d *settings) beginEra(now time.Time) { d.Era = max(d.Era+1, uint64(now.UnixMilli())) }
 
 // checkReplaces refuses what a forgotten flag would do to a chat's login.
 func (d *settings) checkReplaces(old *settings) error {

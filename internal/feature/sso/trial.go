@@ -92,6 +92,9 @@ func (s *Service) verdict(ctx context.Context, app string, p *provider, c claims
 	if err != nil {
 		return "refused: " + wire.AsError(err).Message
 	}
+	if s.cfg.Suspended(app, login.User) {
+		return fmt.Sprintf("refused: the user %q is suspended", login.User)
+	}
 	return fmt.Sprintf("signs in as %q", login.User)
 }
 

@@ -120,8 +120,10 @@ func (r *realigner) askGroups(ctx context.Context) {
 func (r *realigner) search(ctx context.Context) (done bool) {
 	done = true
 	for group := range r.unsearched {
-		if _, offline := r.cfg.Cluster.CutOffSite(group); !offline {
-			done = !r.cfg.Router.GroupCutOff(group) && r.searchGroup(ctx, group, "", r.unsearched) && done
+		site, offline := r.cfg.Cluster.CutOffSite(group)
+		cutOff := r.cfg.Router.GroupCutOff(group)
+		if offline = offline || site != "" && cutOff; !offline {
+			done = !cutOff && r.searchGroup(ctx, group, "", r.unsearched) && done
 		} else if node := r.copyHolder(group); node != "" {
 			done = r.searchGroup(ctx, group, node, r.unsearchedCopies) && done
 		}

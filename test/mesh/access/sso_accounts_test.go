@@ -54,6 +54,7 @@ func TestAccountBelongsToOnePerson(t *testing.T) {
 		w.bind(anaAddress, "2") // a repetition
 		w.renew(0, 200, second)
 		w.expectTaken("1", anaAddress)
+		w.expectTaken("6", "new@example.com") // the account's former user is not free
 
 		w.bind(anaAddress, "")
 		w.renew(0, 401, second)
@@ -79,13 +80,31 @@ func TestAccountBelongsToOnePerson(t *testing.T) {
 	})
 }
 
+// unboundDevice signs in, and leaves the user as release 0.4.0 would.
+func (w *ssoWorld) unboundDevice(subject, address string) ssoDevice {
+	w.T.Helper()
+	device := w.expectUser(subject, address, address)
+	_, err := w.First().Parts.Router.SendWait(w.T.Context(), room.PutRecord("demo", address, room.RecordAccount, "sso", ""))
+	ok(w.T, err)
+	return device
+}
+
+// The device was last used before its owner's address changed, and the address is another person's by now.
+func TestDormantDeviceTakesNoUser(t *testing.T) {
+	withSSO(t, []string{"fra"}, func(_ *testing.T, w *ssoWorld) {
+		w.configure("demo", admin.SSOSettings{UserClaim: "email"})
+		dormant := w.unboundDevice("1", anaAddress)
+		w.expectUser("1", "ana.berg@example.com", "ana.berg@example.com")
+		w.renew(0, 401, dormant)
+		w.expectUser("2", anaAddress, anaAddress)
+		w.expectUser("1", "ana.berg@example.com", "ana.berg@example.com")
+	})
+}
+
 func TestEarlierDeviceBindsItsUser(t *testing.T) {
 	withSSO(t, []string{"fra"}, func(t *testing.T, w *ssoWorld) {
 		w.configure("demo", admin.SSOSettings{UserClaim: "email"})
-		device := w.expectUser("1", anaAddress, anaAddress)
-		// Without its record, the user is as release 0.4.0 has left it.
-		_, err := w.First().Parts.Router.SendWait(t.Context(), room.PutRecord("demo", anaAddress, room.RecordAccount, "sso", ""))
-		ok(t, err)
+		device := w.unboundDevice("1", anaAddress)
 		w.provider.change(func() { delete(w.provider.accounts, "1") })
 		w.renew(0, 401, device)
 		w.expectTaken("2", anaAddress)
@@ -122,6 +141,9 @@ func TestSSORefusalsNameTheirCause(t *testing.T) {
 		try(`Rule groups=staff does not match ["guests"]`)
 		claims["groups"] = "staff"
 		try(`signs in as "` + anaAddress)
+		w.SetSuspended(anaAddress, true)
+		try("is suspended")
+		w.SetSuspended(anaAddress, false)
 		w.shows(0, 403, strings.Replace(link, "trial=", "trial=1", 1), "has expired")
 
 		w.provider.change(func() { w.provider.deadGrant = "invalid_request" })

@@ -38,8 +38,7 @@ func TestReturningNodesRepeatLostChanges(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				w.MustChange(directory.Change{DeleteIssuer: directory.AppIssuer{App: "demo", Issuer: directory.Issuer{URL: simcluster.ProviderURL}}})
 				set(directory.Settings{}, directory.Settings{Guests: true})
-				set(directory.Settings{EditS: 5}, directory.Settings{})
-				set(directory.Settings{KeepS: 60}, directory.Settings{})
+				set(directory.Settings{EditS: 5, KeepS: 7200, KeepMessages: 9, Quota: directory.Quota{Sends: 50, Stored: 60}}, directory.Settings{})
 				w.AddKey("demo", "added")
 				w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "eu/*", Homes: []string{"fra"}}}})
 				w.MustChange(directory.Change{SetHomes: directory.UserHomes{App: "demo", Homes: []directory.UserHome{directory.NewUserHome("mira", "iad", 1)}}})
@@ -47,13 +46,17 @@ func TestReturningNodesRepeatLostChanges(t *testing.T) {
 				before := w.First().Directory()
 
 				w.RecoverFromSin(true)
-				set(directory.Settings{KeepS: 3600}, directory.Settings{})
+				set(directory.Settings{KeepS: 3600, Quota: directory.Quota{Sends: 70}}, directory.Settings{})
+				recovered, _ := w.Nodes["sin-1"].Node.Directory().App("demo")
+				recovered.RecallS = 8
+				w.MustChange(directory.Change{PutApp: recovered})
 				for _, node := range order {
 					w.Start(node)
 					time.Sleep(20 * time.Second)
 				}
 				want, _ := before.App("demo")
-				want.KeepS = 3600
+				want.KeepS, want.Quota.Sends, want.RecallS = 3600, 70, 8
+				want.KeepMessages = 0 // a shorter retention is not repeated
 				for id, n := range w.Nodes {
 					after := n.Node.Directory()
 					if got, _ := after.App("demo"); !reflect.DeepEqual(got, want) || !after.Paused() || len(after.UserHomes("demo")) != 1 {

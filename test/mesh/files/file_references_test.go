@@ -2,6 +2,7 @@ package files_test
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
@@ -173,25 +175,35 @@ func TestFileInBucketAtBadMoments(t *testing.T) {
 	})
 }
 
-// The review after a restart sees a deleted message of the uploader, which did not have the file.
+// The review after a restart sees a deleted message of the uploader, which did not have the file. Below
+// level 5 nothing shows that, so the draft is kept but does not open until it is sent.
 func TestDraftOutlastsUnrelatedDeletion(t *testing.T) {
-	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
-		w.StartAll()
-		alice := w.Dial("alice", 0)
-		defer simcluster.CloseAll(alice)
-		draft := uploadLabeled(w, alice, "lobby", "draft")
-		simcluster.Say(t, alice, simcluster.Recalling("lobby", simcluster.Say(t, alice, client.Message{Room: "lobby", Content: "see yuo"})))
-		restartInTurn(w, "fra-1")
-		bob := w.Dial("bob", 0)
-		uploadLabeled(w, bob, "lobby", "draft")
-		simcluster.CloseAll(bob)
-		_, err := erase.Said(t.Context(), simcluster.Operating{World: w}, "demo", "bob")
-		ok(t, err)
-		w.AwaitFileCleanup()
-		w.ExpectFile(alice, "lobby", draft)
-		simcluster.Say(t, alice, draft.Message("lobby"))
-		w.ExpectFile(alice, "lobby", draft)
-	})
+	for _, level := range []directory.Level{directory.LevelDerivedLists, directory.LevelRelease05} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+				w.MaxFeatureLevel = int(level)
+				w.StartAll()
+				alice := w.Dial("alice", 0)
+				defer simcluster.CloseAll(alice)
+				draft := uploadLabeled(w, alice, "lobby", "draft")
+				simcluster.Say(t, alice, simcluster.Recalling("lobby", simcluster.Say(t, alice, client.Message{Room: "lobby", Content: "see yuo"})))
+				restartInTurn(w, "fra-1")
+				bob := w.Dial("bob", 0)
+				uploadLabeled(w, bob, "lobby", "draft")
+				simcluster.CloseAll(bob)
+				_, err := erase.Said(t.Context(), simcluster.Operating{World: w}, "demo", "bob")
+				ok(t, err)
+				w.AwaitFileCleanup()
+				if level == directory.LevelRelease05 {
+					w.ExpectFile(alice, "lobby", draft)
+				} else {
+					w.ExpectNoFile(alice, "lobby", draft.ID, wire.CodeNotFound, "has no file")
+				}
+				simcluster.Say(t, alice, draft.Message("lobby"))
+				w.ExpectFile(alice, "lobby", draft)
+			})
+		})
+	}
 }
 
 // The files are removed so that no review asks for them: only the new leader's scan can find them.

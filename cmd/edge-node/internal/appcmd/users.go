@@ -147,6 +147,9 @@ func (a *app) printUser(u shownUser) error {
 	}
 	row("user", u.User)
 	row("known", yesNo(u.Known))
+	if u.Deactivated {
+		row("suspended", "yes")
+	}
 	row("name", u.Name)
 	row("avatar", u.Avatar)
 	for _, key := range slices.Sorted(maps.Keys(u.Fields)) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/internal/textfile"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *app) transferCommand() *cobra.Command {
@@ -22,14 +24,20 @@ func (a *app) transferCommand() *cobra.Command {
 		Use: "transfer [USER SUBJECT]", Short: "Bind users to other accounts at the provider",
 		Long: `Give a user, with all conversations, to the account that has SUBJECT in its claim sub. The
 user's devices are signed out. A refused login and "edge-node sso try" show the subject.
+If the account has another user, nobody can sign in as that one until you release,
+transfer or erase it.
 
 After a change of the provider, pass a CSV file with a user and a subject in each line.
 It may begin with the line user,subject. Repeating a transfer changes nothing.`,
 		Example: "  edge-node sso transfer ana@example.com 8f14e45f --app demo\n  edge-node sso transfer --file accounts.csv --app demo",
 		Args:    cobra.ArbitraryArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 2 && file == "" && args[1] != "" {
-				return a.bind(cmd.Context(), "transferred", []admin.BindAccountArgs{{User: args[0], Subject: args[1]}})
+			if len(args) == 2 && file == "" {
+				transfer := admin.BindAccountArgs{User: strings.TrimSpace(args[0]), Subject: strings.TrimSpace(args[1])}
+				if err := checkSubject(transfer.Subject); err != nil {
+					return cli.Usagef("%v", err)
+				}
+				return a.bind(cmd.Context(), "transferred", []admin.BindAccountArgs{transfer})
 			}
 			if len(args) > 0 || file == "" {
 				return cli.Usagef("pass either USER and SUBJECT, or --file")
@@ -50,6 +58,19 @@ It may begin with the line user,subject. Repeating a transfer changes nothing.`,
 	return cmd
 }
 
+// damagedCell matches what a spreadsheet makes of a long number or of a failed lookup.
+var damagedCell = regexp.MustCompile(`^(\d([.,]\d+)?E\+\d+|#[A-Z/0-9]+[!?]?)$`)
+
+func checkSubject(subject string) error {
+	if subject == "" {
+		return errors.New("the subject is empty")
+	}
+	if damagedCell.MatchString(subject) {
+		return fmt.Errorf("the subject %q was damaged by a spreadsheet: format its column as text, and export it again", subject)
+	}
+	return nil
+}
+
 // parseTransfers reads the whole file first, so that a mistake in it changes nothing.
 func parseTransfers(text []byte) (transfers []admin.BindAccountArgs, _ error) {
 	r := csv.NewReader(bytes.NewReader(text))
@@ -57,7 +78,7 @@ func parseTransfers(text []byte) (transfers []admin.BindAccountArgs, _ error) {
 	if first, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n")); !bytes.Contains(first, []byte(",")) && bytes.Contains(first, []byte(";")) {
 		r.Comma = ';' // as spreadsheets save it in many countries
 	}
-	users, subjects := map[string]bool{}, map[string]bool{}
+	users, subjects := map[string]int{}, map[string]int{} // their lines
 	for {
 		fields, err := r.Read()
 		if errors.Is(err, io.EOF) && len(transfers) == 0 {
@@ -75,10 +96,15 @@ func parseTransfers(text []byte) (transfers []admin.BindAccountArgs, _ error) {
 		case isHeader, user+subject+rest == "":
 		case user == "" || subject == "" || rest != "":
 			return nil, fmt.Errorf("line %d must have a user and a subject, separated by a comma", line)
-		case users[user] || subjects[subject]:
-			return nil, fmt.Errorf("line %d repeats a user or a subject", line)
+		case checkSubject(subject) != nil:
+			return nil, fmt.Errorf("line %d: %w", line, checkSubject(subject))
+		case users[user] != 0 && users[user] == subjects[subject]: // the same line again
+		case users[user] != 0:
+			return nil, fmt.Errorf("line %d repeats the user %q of line %d", line, user, users[user])
+		case subjects[subject] != 0:
+			return nil, fmt.Errorf("line %d repeats the subject %q of line %d", line, subject, subjects[subject])
 		default:
-			users[user], subjects[subject] = true, true
+			users[user], subjects[subject] = line, line
 			transfers = append(transfers, admin.BindAccountArgs{User: user, Subject: subject})
 		}
 	}
@@ -114,13 +140,23 @@ the old one. With --all, devices are signed out within 71 minutes.`,
 	return cmd
 }
 
-// bind makes the changes in order, and stops at the first error.
+// bind makes the changes in order. It skips unknown users, and stops at any other error.
 func (a *app) bind(ctx context.Context, verb string, changes []admin.BindAccountArgs) error {
+	if _, err := cli.CallOp(ctx, a.App, admin.SSO, admin.SSOArgs{App: a.target()}); err != nil {
+		return err // so that not_found below is about a user
+	}
+	var unknown []string
 	for i, change := range changes {
 		change.App = a.target()
-		if _, err := cli.CallOp(ctx, a.App, admin.BindAccount, change); err != nil {
-			return fmt.Errorf("%s %d of %d users, and stopped at %q: %w", verb, i, len(changes), change.User, err)
+		if _, err := cli.CallOp(ctx, a.App, admin.BindAccount, change); wire.Code(err) == wire.CodeNotFound {
+			unknown = append(unknown, change.User)
+		} else if err != nil {
+			return fmt.Errorf("%s %d of %d users, and stopped at %q: %w", verb, i-len(unknown), len(changes), change.User, err)
 		}
+	}
+	if len(unknown) > 0 {
+		return fmt.Errorf("%s %d of %d users; the app has no user %q: IDs are case-sensitive, and a file's header must be user,subject",
+			verb, len(changes)-len(unknown), len(changes), unknown)
 	}
 	return a.report(map[string]int{verb: len(changes)}, verb+" "+cli.Plural(len(changes), "user"))
 }

@@ -15,6 +15,9 @@ func TestParseTransfers(t *testing.T) {
 		"user,subject\n":                                    "has no user",
 		"ana,1\nbo\n":                                       "line 2 must have",
 		"ana,1,x\n":                                         "line 1 must have",
+		"ana,1\nana,1\nbo,2":                                both,
+		"ana,1.08234E+20\n":                                 "damaged by a spreadsheet",
+		"ana,#N/A\n":                                        "damaged by a spreadsheet",
 		"ana,1\nbo,1\n":                                     "line 2 repeats",
 		"ana,\"1\n":                                         "quoted-field",
 	} {
