@@ -28,7 +28,7 @@ const (
 	// Active connections are limited per hook instead, because hooks of several apps may share a
 	// host.
 	idleTimeout = 30 * time.Second
-	idleConns   = 64
+	idleConns   = maxRoomsAtOnce
 )
 
 // Content types of a single event and of a batch.

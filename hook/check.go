@@ -31,7 +31,7 @@ func (c *Courier) Check() error {
 				here++
 			}
 		}
-		if here != queues[at] || e.working < 0 || e.working > RoomsAtOnce {
+		if here != queues[at] || e.working < 0 || e.working > maxRoomsAtOnce {
 			return fmt.Errorf("inconsistent counts: %d rooms are in the queue of webhook %v, %d are marked as queued, and %d deliveries are in progress", here, at, queues[at], e.working)
 		}
 	}

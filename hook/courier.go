@@ -58,6 +58,7 @@ type Courier struct {
 	mu        sync.Mutex
 	table     *consumer.Table[*roomState]
 	endpoints map[hookKey]*endpoint
+	working   int                     // deliveries in progress to all endpoints
 	lookups   map[string][]*roomState // inboxes awaiting a presence lookup, by app
 }
 

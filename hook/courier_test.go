@@ -140,12 +140,14 @@ func (s *store) Keep(_ uint32, o room.Owed, done func(error)) {
 // internet simulates endpoints that fail, hang or record requests.
 type internet struct {
 	mu       sync.Mutex
-	behavior map[string]string // by host: fail, hang, slow, or nothing
+	behavior map[string]string // by host: fail, hang, slow, busy, or nothing
 	calls    map[string]int
 	got      map[string]int // events, once each
 	seen     map[string]bool
 	late     time.Duration // the longest delivery latency to good.example; see sent
 	sent     map[string]time.Time
+	workers  chan struct{} // of a busy endpoint
+	longest  time.Duration // of its requests
 }
 
 func (n *internet) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -164,6 +166,14 @@ func (n *internet) RoundTrip(r *http.Request) (*http.Response, error) {
 		n.mu.Unlock()
 		time.Sleep(10 * time.Millisecond)
 		n.mu.Lock()
+	case "busy":
+		n.mu.Unlock()
+		start := time.Now()
+		n.workers <- struct{}{}
+		time.Sleep(200 * time.Millisecond)
+		<-n.workers
+		n.mu.Lock()
+		n.longest = max(n.longest, time.Since(start))
 	case "hang":
 		n.mu.Unlock()
 		<-r.Context().Done()

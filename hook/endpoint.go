@@ -23,6 +23,7 @@ type endpoint struct {
 	hookKey
 	ready      []*roomState
 	working    int
+	window     window
 	failures   int // rooms that have failed in a row
 	tries      int // backoffs since the last success
 	backingOff bool
@@ -49,7 +50,7 @@ func (c *Courier) endpoint(at hookKey) *endpoint {
 
 // start launches deliveries for queued rooms, up to the endpoint's concurrency limit.
 func (c *Courier) start(e *endpoint) {
-	limit := RoomsAtOnce
+	limit := min(e.window.size(), max(RoomsAtOnce, e.working+maxWidenedRequests-c.working))
 	if e.failures >= TripsAfter {
 		limit = 1
 	}
@@ -58,6 +59,7 @@ func (c *Courier) start(e *endpoint) {
 		e.ready = e.ready[1:]
 		l.cursors[e.hook].state = busy
 		e.working++
+		c.working++
 		c.table.Go(func(ctx context.Context) { c.serve(ctx, e, l) })
 	}
 }
@@ -67,7 +69,10 @@ func (c *Courier) serve(ctx context.Context, e *endpoint, l *roomState) {
 	err := c.deliver(ctx, e, l)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.working--
+	c.working--
+	if e.working--; e.working == 0 && len(e.ready) == 0 {
+		e.window.extra = 0
+	}
 	x := l.cursors[e.hook]
 	switch {
 	case ctx.Err() != nil:
@@ -91,6 +96,7 @@ func (c *Courier) failed(e *endpoint, l *roomState, x *cursor, err error) {
 		e.failures++
 	}
 	e.failure = err
+	e.window.failed()
 	x.tries++
 	if e.failures < TripsAfter {
 		if e.waiting < RoomsWaiting {
@@ -185,9 +191,7 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *roomState, next task
 			return b
 		})
 		if body != nil {
-			call, cancel := context.WithTimeout(ctx, DeliverWithin)
-			_, err := c.caller.Call(call, l.ID.App, next.hook, id, body)
-			cancel()
+			err := c.call(ctx, e, next.hook, id, body)
 			switch tooLarge := statusOf(err).code == http.StatusRequestEntityTooLarge; {
 			case tooLarge && packed > 1:
 				batch = packed / 2
@@ -204,6 +208,23 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *roomState, next task
 		}
 		events = events[n:]
 	}
+	return nil
+}
+
+// call makes one request, and adapts the endpoint's window to it. It is called without mu.
+func (c *Courier) call(ctx context.Context, e *endpoint, h directory.Hook, id string, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, DeliverWithin)
+	defer cancel()
+	c.mu.Lock()
+	start, running := time.Now(), e.working
+	c.mu.Unlock()
+	if _, err := c.caller.Call(ctx, e.app, h, id, body); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.window.succeeded(time.Since(start), running, len(e.ready) > 0)
+	c.start(e)
 	return nil
 }
 

@@ -4,7 +4,8 @@ import "time"
 
 // Limits of hooks. docs/reference/limits.md describes what happens when each is reached.
 const (
-	// RoomsAtOnce limits the concurrent requests to one webhook. Each is for a different room.
+	// RoomsAtOnce is the number of concurrent requests with which a webhook starts. It gets more while it
+	// keeps up. Each is for a different room.
 	RoomsAtOnce = 8
 	// RoomsWaiting limits the rooms queued in memory for one webhook. Further rooms are found later
 	// by a scan of the store.
