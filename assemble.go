@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/query"
@@ -26,6 +27,7 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/sitegate"
 	"github.com/starling-im/starling/internal/core/space"
+	"github.com/starling-im/starling/internal/core/space/budget"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
@@ -121,6 +123,7 @@ type assembly struct {
 	consumers   *consumers.Set
 	store       *appstore.Store
 	revocations *revocations.Mirror
+	index       *index.Index
 	streams     *streams.Service
 
 	usage       *usage.Meter
@@ -269,6 +272,7 @@ func (a *assembly) buildCore() {
 		Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space,
 		FeedsFrom: func(id room.ID, group uint32) bool { return a.upstream.FeedsFrom(id, group) },
 	}))
+	a.buildIndex()
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
 		Tasks: &a.tasks, Log: a.log, AutoGroups: a.cfg.GroupsPerRegion == 0, SkipRoomLookup: a.hooks.SkipRoomLookup,
@@ -312,4 +316,14 @@ func (c Config) sharedSettings() map[string]string {
 		"scaling_lead":              cmp.Or(c.scalingLead(), predict.DefaultLead).String(),
 		health.ShiftSetting:         fmt.Sprint(c.ShiftLeaders),
 	}
+}
+
+func (a *assembly) buildIndex() {
+	a.index = add(a, index.New(index.Config{
+		Store: index.ReplicaStore(a.replicas), Ring: a.keys.Ring, Now: a.cluster.Now, Log: a.log, Delay: a.hooks.IndexDelay,
+		Decrypter: func(id room.ID) index.Decrypter { return a.keys.Decrypter(id) },
+		Enabled:   func() bool { return a.cluster.Supports(directory.LevelRelease05) }, // an older release would not purge it
+		DiskShort: func() bool { return a.cluster.OwnDiskLevel() > budget.Normal },
+	}))
+	a.replicas.Observe(a.index.Observer())
 }

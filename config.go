@@ -66,7 +66,7 @@ type Config struct {
 	// ShiftLeaders is written only if set, because older releases refuse the key.
 	ShiftLeaders bool `koanf:"shift_leaders" help:"move leadership off a node whose disk or links degrade, one node at a time; must be set on all nodes"`
 	// SearchCacheMB is written only if set, because older releases refuse the key.
-	SearchCacheMB int `koanf:"search_cache_mb" help:"memory for the filters that speed up message search, in MiB; 0 = 64"`
+	SearchCacheMB int `koanf:"search_cache_mb" help:"has no effect: search uses a stored index"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.

@@ -92,7 +92,7 @@ func (a *assembly) countFanOut(id room.ID, event []byte, clients int) {
 func (a *assembly) buildFeatures() error {
 	a.usage = add(a, usage.New(usage.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Admission: a.admission, Log: a.log,
-		Keyring: a.keyring, NoUserDefaults: a.cfg.Limits == Bench,
+		Keyring: a.keyring, NoUserDefaults: a.cfg.Limits == Bench, StoragePause: a.hooks.StoragePause,
 		Connections: func() map[string]int { return a.door.Apps() },
 		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
@@ -149,7 +149,7 @@ func (a *assembly) buildFeatures() error {
 	}))
 	a.sso = sso.New(sso.Config{
 		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Store: a.store, SignIns: a.signIns, Log: a.log,
-		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest,
+		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest, Suspended: a.revocations.Suspended,
 	})
 	a.buildConversations()
 	a.router.SetPreSend(a.wrapForTests(a.preSendSteps())...)
@@ -207,7 +207,7 @@ func (a *assembly) buildAttachments() (err error) {
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
 		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring, Space: a.space,
 		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, SiteAccess: a.limited.Access, CatchUp: a.directory.CatchUp,
-		Replicas: a.replicas, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
+		Replicas: a.replicas, Index: a.index, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 		SignedIn:       a.signedIn,
 		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
 		Closed:         func() error { return a.drain.Closed() },
@@ -285,7 +285,7 @@ func (a *assembly) buildPush() {
 
 // buildConversations builds the features that work on rooms and inboxes.
 func (a *assembly) buildConversations() {
-	details := rooms.New(rooms.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage, Profiles: a.profiles})
+	details := rooms.New(rooms.Config{Cluster: a.cluster, Index: a.index, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage, Profiles: a.profiles})
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
@@ -294,7 +294,7 @@ func (a *assembly) buildConversations() {
 	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
 	a.retention = add(a, retention.New(retention.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
-		Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
+		Index: a.index, Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
 		RevokeUser: func(ctx context.Context, app, user, by string) error {
 			a.sso.ForgetAccount(ctx, app, user)
 			return a.tenants.RevokeErased(ctx, app, user, by)
@@ -312,8 +312,8 @@ func (a *assembly) buildConversations() {
 	}))
 	add(a, search.New(search.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Peers: a.peers,
-		Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
+		Index: a.index, Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
 		Users: a.usage.Users(), Profiles: a.profiles, FindMembers: details.FindMembers,
-		Scan: scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
+		Scan: scan.Config{PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
 	}))
 }

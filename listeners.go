@@ -28,6 +28,8 @@ func (a *assembly) buildListeners() error {
 	cfg := a.cfg
 	a.signals = relay.NewSignals(relay.SignalsConfig{
 		Self: cfg.Node, Parent: a.upstream.SignalParent, Clean: a.webhooks.Filter, Seen: a.inbox.LastSeen, MaySee: a.blocks.MaySee, Sent: a.hooks.OnAggregate,
+		Place: a.upstream.InboxPlace, ParentAt: a.upstream.PresenceParent,
+		BatchRenewals: func() bool { return a.cluster.Supports(directory.LevelRelease05) },
 		Send: func(node string, f *wire.Frame, below int) bool {
 			link := a.peers.Link(node)
 			return link != nil && link.Offer(f, below)
@@ -42,7 +44,7 @@ func (a *assembly) buildListeners() error {
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, CheckKeyUser: a.limited.CheckKeyUser, IssuerByClaims: a.tenants.IssuerByClaims, CheckUser: a.moderation.CheckUser,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled, App: a.tenants.App, Fingerprint: directory.Fingerprint,
 		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,
-		Quota: a.usage.AdmitConnection, UserQuota: a.usage.AdmitUserConnection,
+		Quota: a.usage.AdmitConnection, UserQuota: a.usage.AdmitUserConnection, CheckBackend: a.revocations.Ready,
 		OnToken: a.retention.NoteToken,
 
 		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now, UnknownSince: a.cluster.Clock.UnknownSince,

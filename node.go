@@ -106,9 +106,9 @@ func (n *Node) openStore() (*consensus.Host, error) {
 	a := n.parts
 	return consensus.Open(consensus.Config{
 		Node: a.cfg.Node, Dir: a.cfg.Data, FS: a.env.FS, NoSync: a.cfg.NoSync, Files: min(a.env.Files/8, 1000),
-		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2,
+		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2, RetainedBytes: a.hooks.SnapshotEvery * 256,
 		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
-		Admit: a.space.AdmitReplication, Lazy: a.cluster.IsSiteCopy,
+		Admit: a.space.AdmitReplication, Lazy: a.cluster.IsSiteCopy, Reachable: a.cluster.Reachable,
 		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.cluster.Clock.Stamp, Log: a.log,
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)
@@ -277,7 +277,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
 		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
-		Refusals: a.refusals, NoCallAddress: a.cfg.lacksCallAddress(),
+		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(),
 		LoadAnomalies: func() (list []peerop.Anomaly) {
 			for _, x := range a.predict.Anomalies() {
 				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})

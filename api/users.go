@@ -71,22 +71,21 @@ func (service) ExportUser(ctx context.Context, r *apiv1.ExportUserRequest) (*api
 		return nil, cmp.Or(err, error(wire.Errorf(wire.CodeUnavailable, "no replica of groups %v is reachable", missing)))
 	}
 	if after > 0 { // in the midst of a room
-		if err := e.room(ctx, room, after); err != nil || e.page.NextPageToken != "" {
+		if err := e.room(ctx, room, after, nil); err != nil || e.page.NextPageToken != "" {
 			return e.page, err
 		}
 	}
-	for next := room; ; {
-		var rooms []*apiv1.Room
-		if rooms, next, err = roomsAfter(ctx, next); err != nil {
-			return nil, err
+	for {
+		rooms, err := query(ctx, admin.InvolvedRooms, admin.InvolvedRoomsArgs{User: r.User, After: room})
+		if err != nil || len(rooms) == 0 {
+			return e.page, err
 		}
 		for _, is := range rooms {
-			if err := e.room(ctx, is.Room, 0); err != nil || e.page.NextPageToken != "" {
+			if room = is.Room; strings.HasPrefix(room, inboxes) {
+				room = max(room, lastInbox)
+			} else if err := e.room(ctx, room, 0, is.Gaps); err != nil || e.page.NextPageToken != "" {
 				return e.page, err
 			}
-		}
-		if next == "" {
-			return e.page, nil
 		}
 	}
 }
@@ -100,8 +99,9 @@ type export struct {
 
 // room adds what there is of the user in a room after a seq. If the page is full it says where
 // the next one begins.
-func (e *export) room(ctx context.Context, room string, after uint64) error {
+func (e *export) room(ctx context.Context, room string, after uint64, gaps admin.Gaps) error {
 	for {
+		after = gaps.Skip(after)
 		p, err := exactHistory(ctx, &wire.History{Room: room, AfterSeq: after, Linearizable: true})
 		if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeDeleted {
 			return nil // it is not for the caller any more

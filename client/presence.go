@@ -38,6 +38,9 @@ type Presence struct {
 	// when an offline user was last online, or zero if never. A user with hidden presence looks
 	// like one who was never online. Each must not block, and is never called concurrently.
 	Each func(user string, state State, lastSeen time.Time)
+	// Refused, if set, is called each time a node refuses all or part of this. After a retryable error,
+	// such as ErrTooMany from a node that lacks the capacity, the client tries again.
+	Refused func(error)
 }
 
 // Values for [SeenBy]: who can see a user's presence state and last-seen time.
@@ -100,10 +103,13 @@ func (l *link) sendPresence() {
 		return
 	}
 	p.generation++
-	generation := p.generation
+	generation, refused := p.generation, p.current.Refused
 	p.sent = l.c.ProfileCache().watchList(p.current.Watch)
 	maps.DeleteFunc(p.last, func(user string, _ *wire.UserState) bool { return !slices.Contains(p.sent, user) })
 	l.session.Call(&wire.Frame{Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State(p.current.Own), Watch: p.sent}}}, func(_ *wire.Frame, err error) {
+		if err != nil && refused != nil && l.ctx.Err() == nil {
+			go refused(err) // p.mu may be held
+		}
 		if err == nil || !wire.AsError(err).Retryable {
 			return
 		}

@@ -112,6 +112,7 @@ func (h *Host) maintenanceLoop() {
 		}
 		for _, g := range h.all() {
 			g.compactLog()
+			g.measureLags()
 			g.fsm.flushIfDue(false)
 			g.checkRemoval()
 		}

@@ -1,5 +1,9 @@
 package consensus
 
+import (
+	"slices"
+)
+
 // sizes are the encoded sizes of consecutive entries, in bytes.
 type sizes struct {
 	each  []uint32
@@ -30,10 +34,13 @@ func sum(each []uint32) (all uint64) {
 }
 
 // compactLog takes a snapshot if the entries since the last one exceed Config.SnapshotBytes. Raft
-// itself only counts entries.
+// itself only counts entries. It also drops what was retained for a replica that no longer needs it.
 func (g *group) compactLog() {
 	g.snaps.mu.Lock()
 	covered := g.snaps.meta.Index
+	if g.retained.isActive() && !g.h.s.stall.stalled() {
+		_ = g.truncateLog(covered) // an error has broken the store
+	}
 	g.snaps.mu.Unlock()
 	if g.logs.bytesAfter(covered) <= g.h.cfg.SnapshotBytes || g.fsm.position().index <= covered || g.h.s.stall.stalled() {
 		return
@@ -51,24 +58,32 @@ func (l *logStore) bytesAfter(index uint64) uint64 {
 	case l.first == 0 || index < l.first:
 		return l.sizes.total
 	}
-	return sum(l.sizes.each[index+1-l.first:])
+	n := int(index + 1 - l.first)
+	if n < len(l.sizes.each)/2 {
+		return l.sizes.total - sum(l.sizes.each[:n])
+	}
+	return sum(l.sizes.each[n:])
 }
 
-// trim removes entries that the snapshot at an index covers, until no more than
-// keep bytes of log are left.
-func (l *logStore) trim(covered, keep uint64) error {
+// trailingStart returns the index of the first entry that the log keeps in any case: those after the
+// snapshot at covered, and the newest ones up to a number and a size.
+func (l *logStore) trailingStart(covered, entries, bytes uint64) uint64 {
 	l.mu.RLock()
-	first, upTo, left := l.first, l.first, l.sizes.total
-	for _, size := range l.sizes.each {
-		if left <= keep || upTo > covered {
+	defer l.mu.RUnlock()
+	start, size := l.last+1, uint64(0)
+	for _, next := range slices.Backward(l.sizes.each) {
+		if size += uint64(next); size > bytes || l.last+1-start >= entries {
 			break
 		}
-		left -= uint64(size)
-		upTo++
+		start--
 	}
-	l.mu.RUnlock()
-	if upTo == first {
-		return nil
+	return min(start, covered+1)
+}
+
+// dropBefore removes the entries before an index.
+func (l *logStore) dropBefore(index uint64) error {
+	if first, _ := l.FirstIndex(); first != 0 && first < index {
+		return l.DeleteRange(first, index-1)
 	}
-	return l.DeleteRange(first, upTo-1)
+	return nil
 }

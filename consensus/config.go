@@ -53,8 +53,7 @@ const (
 	// minRedialDelay and maxRedialDelay bound the backoff after a stream has broken.
 	minRedialDelay = 50 * time.Millisecond
 	maxRedialDelay = time.Second
-	// installTimeout is how long a follower may take to install a snapshot
-	// that it has received.
+	// installTimeout is how long a follower may report no progress with a snapshot that it has received.
 	installTimeout = 10 * time.Minute
 	// drainTimeout is how long Close waits for in-flight commands.
 	drainTimeout = 300 * time.Millisecond
@@ -169,9 +168,15 @@ type Config struct {
 	// SnapshotBytes and TrailingBytes are SnapshotEvery and TrailingLogs in bytes. The size is
 	// checked every second, and the limit that is reached first applies. The defaults, 32 MiB and
 	// 16 MiB, together fit in a memtable, so most entries are deleted before they reach a table.
-	// For a follower more than 16 MiB behind, a snapshot of a typical group is no slower than the
-	// log. On a small disk the defaults are lower.
+	// On a small disk the defaults are lower.
 	SnapshotBytes, TrailingBytes uint64
+	// RetainedBytes is the size up to which the logs of all groups together keep further entries for
+	// replicas that are away or behind. A full disk and Scrub override it. The default is a twentieth
+	// of the disk and at most 4 GiB, or nothing if TrailingLogs or TrailingBytes is set.
+	RetainedBytes uint64
+	// Reachable, if set, reports whether a node is up. A follower keeps its log for a replica on a node
+	// that is not, because it may be the leader by the time that node returns.
+	Reachable func(node string) bool
 	// SnapshotInterval is how often SnapshotEvery is checked; default 30 s.
 	SnapshotInterval time.Duration
 	// BufferBytes is how much applied data all groups together keep in memory before they flush it
@@ -218,8 +223,11 @@ func (c Config) withDefaults() Config {
 	c.ProposeTimeout = cmp.Or(c.ProposeTimeout, 5*time.Second)
 	c.Depth = cmp.Or(c.Depth, 1)
 	c.SnapshotEvery = cmp.Or(c.SnapshotEvery, 8192)
-	c.TrailingLogs = cmp.Or(c.TrailingLogs, 2048)
 	disk := measureDisk(c.FS, c.Dir)
+	if c.TrailingLogs == 0 && c.TrailingBytes == 0 {
+		c.RetainedBytes = cmp.Or(c.RetainedBytes, min(cmp.Or(disk.Size/20, maxRetainedBytes), maxRetainedBytes))
+	}
+	c.TrailingLogs = cmp.Or(c.TrailingLogs, 2048)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, limitForDisk(disk, 32<<20, 2))
 	c.TrailingBytes = cmp.Or(c.TrailingBytes, limitForDisk(disk, 16<<20, 2))
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 30*time.Second)

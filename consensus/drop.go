@@ -17,7 +17,7 @@ const (
 )
 
 // groupTables are the tables that hold a replica's state.
-var groupTables = []byte{tableLog, tableStable, tableMeta, tableData}
+var groupTables = []byte{tableLog, tableStable, tableMeta, tableData, tableDerived}
 
 // Held returns the sorted IDs of the groups that have state on this node's disk. The caller should
 // start them after a restart.

@@ -151,7 +151,10 @@ func (t *snapshotStore) readFile(name string, fn func(k, v []byte) error) (posit
 		return position{}, err
 	}
 	defer z.Close()
-	return readExport(bufio.NewReaderSize(z, 64<<10), fn)
+	return readExport(bufio.NewReaderSize(z, 64<<10), func(k, v []byte) error {
+		t.records.Add(1)
+		return fn(k, v)
+	})
 }
 
 func readExport(r *bufio.Reader, fn func(k, v []byte) error) (position, error) {

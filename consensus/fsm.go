@@ -280,6 +280,7 @@ func (f *fsm) readSnapshot(snap *pebble.Snapshot, buffered runs, fn func(Reader)
 	v := newView(f.s, snap, f.group, buffered)
 	v.lookups = new(lookups)
 	defer v.lookups.close()
+	defer func() { f.s.keysRead.Add(v.keysRead) }()
 	return v.guard(func() {
 		fn(v)
 		v.release()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,8 @@ type group struct {
 	reads    barrierQueue
 	fresh    freshness
 	lazy     lazyState
+	retained retention
+	lags     lagTracker
 
 	epoch         uint64       // see epochs
 	epochProbed   atomic.Bool  // set once probeEpochs no longer prevents voting
@@ -115,6 +118,7 @@ func (h *Host) open(cfg Group) (*group, error) {
 		return nil, err
 	}
 	g.fsm.snaps, g.fsm.conf, g.snaps.flush = g.snaps, g.snaps.configuration(), g.fsm.flush
+	g.snaps.truncate = g.truncateLog
 	if err := g.fsm.replay(h.cfg.Machine); err != nil {
 		return nil, err
 	}
@@ -175,7 +179,7 @@ func (g *group) runOn(logs raft.LogStore) error {
 	c.BatchApplyCh = false
 	c.ShutdownOnRemove = false
 	c.NoSnapshotRestoreOnStart = true // the data is on disk, and newer
-	c.TrailingLogs = g.h.cfg.TrailingLogs
+	c.TrailingLogs = math.MaxUint64   // group.truncateLog does that
 	c.SnapshotThreshold = g.h.cfg.SnapshotEvery
 	c.SnapshotInterval = g.h.cfg.SnapshotInterval
 	c.NoLegacyTelemetry = true

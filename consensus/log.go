@@ -29,6 +29,9 @@ type logStore struct {
 	bytes       int         // of recent
 	// floor is the last entry that the snapshot covers, without its data.
 	floor raft.Log
+	// earlierFloor is an earlier floor. It counts while the log begins right after it, as it does for a
+	// replica that is being sent that snapshot.
+	earlierFloor raft.Log
 
 	ahead readAheadCache
 
@@ -122,11 +125,16 @@ func (l *logStore) readOne(index uint64, to *raft.Log) (found bool, err error) {
 func (l *logStore) atFloor(index uint64, to *raft.Log) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	if index == 0 || index != l.floor.Index {
-		return raft.ErrLogNotFound
+	switch {
+	case index == 0:
+	case index == l.floor.Index:
+		*to = l.floor
+		return nil
+	case index == l.earlierFloor.Index && index+1 == l.first:
+		*to = l.earlierFloor
+		return nil
 	}
-	*to = l.floor
-	return nil
+	return raft.ErrLogNotFound
 }
 
 // rebase strips the entries that the snapshot covers from a request that starts before the local
@@ -150,6 +158,9 @@ func (l *logStore) rebase(r *raft.AppendEntriesRequest) {
 func (l *logStore) setFloor(m raft.SnapshotMeta) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.floor.Index+1 == l.first {
+		l.earlierFloor = l.floor
+	}
 	l.floor = raft.Log{Index: m.Index, Term: m.Term, Type: logPlaceholder}
 }
 

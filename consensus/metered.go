@@ -68,34 +68,6 @@ func (t *transport) paceHeartbeat(node string, sent time.Time) {
 	}
 }
 
-// backlogBytes is the size up to which addBacklog fills a request: one second at 256 kbit/s.
-const backlogBytes = 32 << 10
-
-// addBacklog extends a full pipelined request for a metered link with further committed entries.
-// Commits do not wait for such a link, so a burst outruns it, and an idle Raft sends only one request
-// per CommitTimeout. Raft reads from r which entries were sent. If the link is too slow for r, Raft
-// leaves the pipeline and retries with requests of the usual size.
-func (t *transport) addBacklog(node string, r *raft.AppendEntriesRequest) {
-	if len(r.Entries) >= maxAppendEntries && t.h.metered(node) {
-		t.logs.addCommitted(r, backlogBytes)
-	}
-}
-
-// addCommitted extends r with committed entries up to a total size, which only a first entry may exceed.
-func (l *logStore) addCommitted(r *raft.AppendEntriesRequest, maxBytes int) {
-	size := 0
-	for _, e := range r.Entries {
-		size += logSize(e)
-	}
-	for index := r.PrevLogEntry + uint64(len(r.Entries)) + 1; index <= r.LeaderCommitIndex && size < maxBytes; index++ {
-		e := new(raft.Log)
-		if l.GetLog(index, e) != nil || size > 0 && size+logSize(e) > maxBytes {
-			return
-		}
-		r.Entries, size = append(r.Entries, e), size+logSize(e)
-	}
-}
-
 // aboutMeteredPeer reports whether a log message names a peer on a metered link. Such a link may be
 // down for weeks, and Raft would report that every second.
 func (l raftLogger) aboutMeteredPeer(args []any) bool {

@@ -29,7 +29,10 @@ type peer struct {
 	// breaks counts the streams in either direction that have ended.
 	breaks atomic.Uint64
 	beats  *heartbeatBatcher
-	packer *wire.Packer // uses the dictionaries named in the peer's current handshake
+	// copying is held while the peer is sent a snapshot. A second stream that waits for the receiver
+	// could use up the link's flow control window.
+	copying chan struct{}
+	packer  *wire.Packer // uses the dictionaries named in the peer's current handshake
 
 	mu             sync.Mutex
 	conn           *conn
@@ -67,7 +70,7 @@ func newPeer(h *Host, node string) *peer {
 	if h.cfg.RTT != nil {
 		packer.RTT = func() time.Duration { return h.cfg.RTT(node) }
 	}
-	p := &peer{h: h, node: node, packer: packer, nextID: rand.Uint64() | 1, waiting: map[uint64]*request{}}
+	p := &peer{h: h, node: node, packer: packer, copying: make(chan struct{}, 1), nextID: rand.Uint64() | 1, waiting: map[uint64]*request{}}
 	p.beats = newHeartbeatBatcher(p)
 	return p
 }

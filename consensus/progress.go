@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -23,6 +24,22 @@ type replicaProgress struct {
 	since       time.Time // first success after the last failure; zero after a failure
 	lastContact time.Time // time of the last response
 	match       uint64    // the last entry it is known to have
+	copied      uint64    // the index of the snapshot that it is sent or was just sent; else 0
+	copying     bool
+	copies      int // snapshots begun
+	backlog     int // the size up to which a request is filled with committed entries
+}
+
+// base returns the entry after which the replica continues, or 0 if that is unknown.
+func (n replicaProgress) base() uint64 { return cmp.Or(n.copied, n.match) }
+
+// update changes a replica's progress, unless the term is over.
+func (p *progress) update(node string, term uint64, change func(*replicaProgress)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := p.nodes[node]; n != nil && term == p.term {
+		change(n)
+	}
 }
 
 // observe records a replica's response.
@@ -55,9 +72,9 @@ func (p *progress) observe(node string, r *raft.AppendEntriesRequest, resp *raft
 		p.changed = nil
 	}
 	if k := len(r.Entries); k > 0 {
-		n.match = r.Entries[k-1].Index
+		n.match, n.copied = r.Entries[k-1].Index, 0
 	} else if r.PrevLogEntry > 0 {
-		n.match = r.PrevLogEntry
+		n.match, n.copied = r.PrevLogEntry, 0
 	}
 }
 
@@ -93,6 +110,8 @@ type Replica struct {
 	Heard time.Time
 	// Doubtful reports that the replica may have lost acknowledged writes; see Status.Doubt.
 	Doubtful bool
+	// NotGainingFor is how long the replica has been behind without getting closer, although it responds.
+	NotGainingFor time.Duration
 }
 
 // replicas lists the newest configuration of which this node knows.
@@ -107,6 +126,7 @@ func (g *group) replicas(r *instance) []Replica {
 		case leads:
 			n := g.trans.progress.get(at.Node, term)
 			at.Match, at.Heard, at.Doubtful = n.match, n.lastContact, g.trans.catchingUp.has(at.Node)
+			at.NotGainingFor = g.lags.notGainingFor(at.Node)
 			if g.inLazyContact(at.Node, term) {
 				at.Heard = time.Now()
 			}

@@ -45,7 +45,8 @@ func (g *group) truncateApplied() error {
 	if g.snaps.meta.Index < applied { // the log and the buffer may still hold removed data
 		return errors.New("the replica has restarted and has not caught up with its own log")
 	}
-	return g.logs.trim(g.snaps.meta.Index, 0)
+	g.retained.abandonAll()
+	return g.logs.dropBefore(g.snaps.meta.Index + 1)
 }
 
 // purgePollInterval is the polling interval of pollUntil.
@@ -65,7 +66,7 @@ func pollUntil(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
-// purge rewrites the tables that hold a group's log and data, and the node-local records.
+// purge rewrites the tables that hold a group's log, data and derived data, and the node-local records.
 func (s *store) purge(ctx context.Context, group uint32) error {
 	if err := pollUntil(ctx, func() (bool, error) { return s.longReads.Load() == 0, s.err() }); err != nil {
 		return err
@@ -76,7 +77,7 @@ func (s *store) purge(ctx context.Context, group uint32) error {
 	pinned := s.metrics().Snapshots.PinnedKeys
 	spans := [][2][]byte{
 		{key(tableLog, group, ""), tableEnd(tableLog, group)}, {key(tableData, group, ""), tableEnd(tableData, group)},
-		{{tableNote}, {tableNote + 1}},
+		{{tableNote}, {tableNote + 1}}, {key(tableDerived, group, ""), tableEnd(tableDerived, group)},
 	}
 	before, err := s.flushAndWipeWAL(ctx, spans)
 	if err != nil {

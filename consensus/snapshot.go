@@ -27,6 +27,8 @@ type snapshotStore struct {
 	group uint32
 	logs  *logStore
 	flush func() error // of the group's buffer
+	// truncate removes entries up to the given index that the log need not keep. It is called with mu held.
+	truncate func(covered uint64) error
 
 	mu       sync.Mutex
 	meta     raft.SnapshotMeta // ID "" = none
@@ -37,6 +39,8 @@ type snapshotStore struct {
 	needsRestart atomic.Bool
 	// installing is Status.Installing.
 	installing atomic.Bool
+	// records counts what was read from received files, to show progress.
+	records atomic.Uint64
 }
 
 // received is a snapshot file from another node, with its metadata.
@@ -114,52 +118,19 @@ func (t *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{&m}, t.s.err()
 }
 
-// Open exports the data into a file, whose size Raft must know beforehand, or
-// returns the file that is to be installed.
+// Open returns the metadata of a snapshot, and no data. fsm.Restore reads a received file itself, and
+// transport.InstallSnapshot exports the data once it knows that the receiver is there.
 func (t *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	t.mu.Lock()
-	if r := t.received; r != nil && r.meta.ID == id {
-		t.mu.Unlock()
-		return &r.meta, io.NopCloser(strings.NewReader("")), nil
-	}
+	defer t.mu.Unlock()
 	m := t.meta
-	t.mu.Unlock()
+	if t.received != nil && t.received.meta.ID == id {
+		m = t.received.meta
+	}
 	if m.ID != id {
 		return nil, nil, fmt.Errorf("snapshot %s no longer exists", id)
 	}
-	release, err := t.h.slot(t.h.sending)
-	if err != nil {
-		return nil, nil, err
-	}
-	name := t.newFile("export")
-	if err := t.export(name); err != nil {
-		release()
-		return nil, nil, err
-	}
-	f, err := t.h.cfg.FS.Open(t.path(name))
-	if err != nil {
-		release()
-		return nil, nil, t.s.fail(err)
-	}
-	info, err := f.Stat()
-	if err != nil {
-		release()
-		return nil, nil, t.s.fail(err)
-	}
-	m.Size = info.Size()
-	return &m, &exported{f, func() { _ = t.h.cfg.FS.Remove(t.path(name)); release() }}, nil
-}
-
-// exported is a snapshot file that is deleted when it is closed.
-type exported struct {
-	vfs.File
-	done func()
-}
-
-func (e *exported) Close() error {
-	err := e.File.Close()
-	e.done()
-	return err
+	return &m, io.NopCloser(strings.NewReader("")), nil
 }
 
 // newFile returns a name for a file of the group.
@@ -187,7 +158,7 @@ func (t *snapshotStore) record(m raft.SnapshotMeta) error {
 	}
 	t.meta = m
 	t.logs.setFloor(m)
-	return t.logs.trim(m.Index, t.h.cfg.TrailingBytes)
+	return t.truncate(m.Index)
 }
 
 // install replaces the group's data with the received snapshot. A marker stays on disk while the

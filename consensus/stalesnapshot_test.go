@@ -22,7 +22,7 @@ func TestStaleSnapshotDoesNotBlockLeader(t *testing.T) {
 		defer link.Close()
 		head := &wire.InstallSnapshot{Term: r.CurrentTerm() - 1, SizeBytes: 1 << 20, Configuration: raft.EncodeConfiguration(r.GetConfiguration().Configuration())}
 		go func() {
-			reply, err := c.host(leader).receive("c", &wire.RaftMessage{Group: 1, Id: 1, Body: &wire.RaftMessage_Snapshot{Snapshot: head}}, data)
+			reply, err := c.host(leader).receive("c", &wire.RaftMessage{Group: 1, Id: 1, Body: &wire.RaftMessage_Snapshot{Snapshot: head}}, data, nil)
 			if got, _ := reply.(*raft.InstallSnapshotResponse); got == nil || got.Success || got.Term <= head.Term {
 				t.Errorf("the reply is %+v, %v", reply, err)
 			}

@@ -1,9 +1,7 @@
 package consensus
 
 import (
-	"context"
 	"errors"
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,8 +59,8 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raf
 	if r.PrevLogEntry == 0 && len(r.Entries) == 0 {
 		defer t.paceHeartbeat(string(id), time.Now())
 	}
-	done := make(chan error, 1)
-	t.append(t.h.peer(string(id)), r, to, func(err error) { done <- err })
+	done, adapt := make(chan error, 1), t.fitBacklog(string(id), r, false)
+	t.append(t.h.peer(string(id)), r, to, func(err error) { adapt(err == nil && to.Success); done <- err })
 	return <-done
 }
 
@@ -216,63 +214,6 @@ func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.T
 	return err
 }
 
-// InstallSnapshot sends a snapshot over a stream of its own: one frame, the
-// bytes, and the answer comes back as one frame.
-func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, r *raft.InstallSnapshotRequest, to *raft.InstallSnapshotResponse, data io.Reader) error {
-	if !t.h.cfg.Trust.Shares(string(id), t.group) {
-		return errNotShared
-	}
-	ctx, cancel := context.WithTimeout(t.h.ctx, dialTimeout)
-	defer cancel()
-	s, err := t.h.cfg.Dial(ctx, string(id), true)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	defer context.AfterFunc(t.h.ctx, func() { _ = s.Close() })()
-	head := wire.AppendMessage(nil, &wire.RaftMessage{Group: t.group, Epoch: t.epoch, Id: 1, Body: &wire.RaftMessage_Snapshot{Snapshot: &wire.InstallSnapshot{
-		Term: r.Term, LastLogIndex: r.LastLogIndex, LastLogTerm: r.LastLogTerm,
-		Configuration: r.Configuration, ConfigurationIndex: r.ConfigurationIndex, SizeBytes: uint64(r.Size),
-	}}})
-	w := deadlineStream{s}
-	if _, err := w.Write(head); err != nil {
-		return err
-	}
-	if _, err := io.Copy(w, data); err != nil {
-		return err
-	}
-	if err := s.SetReadDeadline(time.Now().Add(installTimeout)); err != nil {
-		return err
-	}
-	m, err := wire.NewReader(s, wire.NodeFrame).Raft()
-	if err != nil {
-		return err
-	}
-	reply := m.GetSnapshotReply()
-	if reply == nil {
-		return wire.Errorf(wire.CodeInternal, "%s did not install the snapshot: %s", id, m.Error)
-	}
-	*to = raft.InstallSnapshotResponse{RPCHeader: header(string(id)), Term: reply.Term, Success: reply.Success}
-	return nil
-}
-
-// deadlineStream fails a read or write that blocks for wire.WriteStall.
-type deadlineStream struct{ s Stream }
-
-func (s deadlineStream) Write(b []byte) (int, error) {
-	if err := s.s.SetWriteDeadline(time.Now().Add(wire.WriteStall)); err != nil {
-		return 0, err
-	}
-	return s.s.Write(b)
-}
-
-func (s deadlineStream) Read(b []byte) (int, error) {
-	if err := s.s.SetReadDeadline(time.Now().Add(wire.WriteStall)); err != nil {
-		return 0, err
-	}
-	return s.s.Read(b)
-}
-
 // AppendEntriesPipeline lets the leader send requests without waiting for earlier responses.
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	if t.lazyGroup(string(id)) != nil {
@@ -323,12 +264,12 @@ func (l *pipeline) AppendEntries(r *raft.AppendEntriesRequest, to *raft.AppendEn
 	case <-l.t.h.ctx.Done():
 		return nil, errClosed
 	}
-	l.t.addBacklog(l.p.node, r)
+	adapt := l.t.fitBacklog(l.p.node, r, true)
 	f := &appendFuture{start: time.Now(), req: r, resp: to}
 	l.mu.Lock()
 	l.order = append(l.order, f)
 	l.mu.Unlock()
-	l.t.append(l.p, r, to, func(err error) { l.finish(f, err) })
+	l.t.append(l.p, r, to, func(err error) { adapt(err == nil && to.Success); l.finish(f, err) })
 	return f, nil
 }
 

@@ -20,6 +20,7 @@ type view struct {
 	buf      []byte    // scratch space for the current key
 	closer   io.Closer // of the value that Get returned last
 	lookups  *lookups  // nil unless r is a snapshot
+	keysRead uint64
 }
 
 // stopped is the panic value of a view whose storage has failed. Reader methods return no errors,
@@ -75,6 +76,7 @@ func (v *view) release() {
 
 func (v *view) Get(k []byte) ([]byte, bool) {
 	v.release()
+	v.keysRead++
 	if r, ok := v.buffered.get(k); ok {
 		return r.value(), !r.deleted
 	}
@@ -111,6 +113,7 @@ func (v *view) Scan(from, to []byte, fn func(key, value []byte) bool) {
 			if err != nil {
 				v.stop(err)
 			}
+			v.keysRead++
 			if more = fn(k, value); !more {
 				return
 			}
@@ -118,6 +121,7 @@ func (v *view) Scan(from, to []byte, fn func(key, value []byte) bool) {
 	}
 	for r := range v.buffered.between(from, to).walk(ascending) {
 		if storedBefore(&r); more && !r.deleted {
+			v.keysRead++
 			more = fn(r.key(), r.value())
 		}
 		if !more {
@@ -161,7 +165,7 @@ func (v *view) iter(from, to []byte) *pebble.Iterator {
 	v.release()
 	o := pebble.IterOptions{LowerBound: append(v.prefix[:len(v.prefix):len(v.prefix)], from...)}
 	if to == nil {
-		o.UpperBound = tableEnd(tableData, v.group)
+		o.UpperBound = prefixEnd(v.prefix)
 	} else {
 		o.UpperBound = append(v.prefix[:len(v.prefix):len(v.prefix)], to...)
 	}

@@ -13,7 +13,7 @@ import (
 func (x *Signals) flush(g *subjectState, now time.Time) {
 	g.flushed, g.lagging = now, false
 	g.state.tick(now)
-	maps.DeleteFunc(g.children, func(_ string, c *child) bool { return now.Sub(c.receivedAt) >= g.state.lease.ttl })
+	maps.DeleteFunc(g.children, func(_ string, c *child) bool { return now.Sub(c.receivedAt) >= g.state.lease.childTTL })
 	g.gone = g.over && g.idle()
 	x.sendToParent(g, now)
 	x.scheduleLookup(g, now)
@@ -77,6 +77,7 @@ func (x *Signals) sendToParent(g *subjectState, now time.Time) {
 	is := g.class(len(talks) > 0, counts)
 	if !x.cfg.Send(parent, f, is.backlogLimit(maxAggregateBacklog)) {
 		x.slow(g, is)
+		g.over = over && g.about.User == "" // the parent would remember for minutes what a returning child knows
 		return
 	}
 	g.sentVersion, g.sentAt = upto, now
@@ -138,6 +139,12 @@ func (g *subjectState) next(now time.Time) time.Time {
 	}
 	if g.lagging {
 		sooner(now.Add(renewalDelay))
+	}
+	if g.viewDue.After(now) {
+		sooner(g.viewDue)
+	}
+	if g.broadcast != nil && g.isOffline() { // it can become dormant afterwards
+		sooner(turn)
 	}
 	if at.Before(turn) {
 		return turn

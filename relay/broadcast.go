@@ -229,11 +229,16 @@ func (x *Signals) notifyListeners(g *subjectState, now time.Time) {
 		return
 	}
 	v := g.visibleView()
-	batch := &g.state.batch
-	if !v.same(g.view) || g.edition == 0 || batch.dirty || len(v.typing) > 0 && now.Sub(g.viewAt) >= roomLease.renew {
+	changed, due := !v.same(g.view), g.viewAt.Add(g.pauseBefore(v))
+	needsRenewal := len(v.typing) > 0 && now.Sub(g.viewAt) >= roomLease.renew
+	urgent := g.edition == 0 || g.state.batch.dirty || needsRenewal
+	switch g.viewDue = (time.Time{}); {
+	case urgent, changed && !now.Before(due):
 		g.view, g.viewAt = v, now
 		g.edition++
 		g.dirty = true
+	case changed: // a new listener gets what the others have
+		v, g.viewDue = g.view, due
 	}
 	settling := g.about.User != "" && now.Sub(g.since) < offlineGracePeriod
 	if settling && v.sessions == 0 {

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"errors"
 	"fmt"
 )
 
@@ -9,11 +10,11 @@ import (
 func (x *Signals) Check() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if err := x.apps.check(); err != nil {
+	if err := x.checkBudgets(); err != nil {
 		return fmt.Errorf("signals: %w", err)
 	}
-	if len(x.all) != x.apps.held || len(x.due) != len(x.all) {
-		return fmt.Errorf("signals: %d rooms and users are tracked, but the counter is %d and the timer queue has %d", len(x.all), x.apps.held, len(x.due))
+	if len(x.due) != len(x.all) || len(x.dormant.ring) != len(x.dormant.by) {
+		return fmt.Errorf("signals: %d subjects are active and %d dormant, but the timer queue has %d and the sweep %d", len(x.all), len(x.dormant.by), len(x.due), len(x.dormant.ring))
 	}
 	bytes := 0
 	for i, g := range x.due {
@@ -34,6 +35,29 @@ func (x *Signals) Check() error {
 		return fmt.Errorf("live messages use %d bytes, but the byte counter is %d", bytes, x.liveBytes.held)
 	}
 	return nil
+}
+
+// checkBudgets verifies that the budgets count exactly the subjects and their listeners.
+func (x *Signals) checkBudgets() error {
+	used := map[*signalBudget]int{&x.rooms: 0, &x.users: 0}
+	count := func(about Subject, listeners int) {
+		b := x.budgetOf(about)
+		used[b] += b.subjectBytes + listeners*b.listenerBytes
+	}
+	for about, g := range x.all {
+		count(about, len(g.audience))
+	}
+	for i, d := range x.dormant.ring {
+		if count(d.about, len(d.watchers)); int(d.index) != i || x.all[d.about] != nil {
+			return fmt.Errorf("the dormant user %+v is active, or at the wrong position", d.about)
+		}
+	}
+	for b, bytes := range used {
+		if bytes != b.held {
+			return fmt.Errorf("the subjects of a budget use %d bytes, but its counter is %d", bytes, b.held)
+		}
+	}
+	return errors.Join(x.rooms.check(), x.users.check())
 }
 
 // check verifies the listener counts and the limits on ephemeral messages.

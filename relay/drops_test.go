@@ -111,10 +111,10 @@ func TestSlowNodeDropsTypingFirst(t *testing.T) {
 	})
 }
 
-// The last eighth of the subjects is not available to typing and presence.
+// The last eighth of the subjects is not available to typing, and presence has a budget of its own.
 func TestTypingCannotUseReservedCapacity(t *testing.T) {
 	x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }})
-	x.apps = newAppBudget(8)
+	x.rooms = newSignalBudget(8, 1, 0)
 	for k := range 7 {
 		if !x.listen(Subject{App: fmt.Sprint(k), Room: "r"}, listenerKey{NewSession(SessionConfig{}), 1}) {
 			t.Fatalf("no capacity for subject %d", k)
@@ -122,16 +122,14 @@ func TestTypingCannotUseReservedCapacity(t *testing.T) {
 	}
 	about := Subject{App: "new", Room: "r"}
 	x.typing(about, "bob", true)
-	if x.setUserState(Subject{App: "new", User: "bob"}, wire.State_STATE_ONLINE, 0) || x.all[about] != nil {
-		t.Error("typing or presence used the reserved capacity")
+	if !x.setUserState(Subject{App: "new", User: "bob"}, wire.State_STATE_ONLINE, 0) || x.all[about] != nil {
+		t.Error("typing used the reserved capacity, or presence was refused")
 	}
 	x.live(about, &wire.Line{User: "bob", Content: "hi"})
 	if x.all[about] == nil {
 		t.Error("an ephemeral message could not use the reserved capacity")
 	}
-	for _, is := range []class{classTyping, classPresence} {
-		if got := x.Stats().Dropped[is.drop(dropFull)]; got != 1 {
-			t.Errorf("%d of %s were dropped", got, classes[is])
-		}
+	if got := x.Stats().Dropped[classTyping.drop(dropFull)]; got != 1 {
+		t.Errorf("%d typing signals were dropped", got)
 	}
 }

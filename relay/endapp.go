@@ -31,6 +31,11 @@ func (h *Hub) EndApp(app string) {
 func (x *Signals) EndApp(app string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	for about, d := range x.dormant.by {
+		if about.App == app {
+			x.revive(d)
+		}
+	}
 	for about, g := range x.all {
 		if about.App != app {
 			continue

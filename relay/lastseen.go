@@ -34,7 +34,7 @@ type inboxLookups struct {
 func (x *Signals) Look(about Subject) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if g := x.all[about]; g != nil {
+	if g := x.find(about); g != nil {
 		g.lookupAt = time.Time{}
 		x.wake(g, 0)
 	}
@@ -72,7 +72,7 @@ func (x *Signals) runLookups() {
 			x.mu.Unlock()
 			is, err := x.cfg.Seen(g.about, online, int64(at))
 			x.mu.Lock()
-			if err == nil {
+			if g.lookupFailed = err != nil; err == nil {
 				x.applySeen(g, is)
 			}
 			updates := g.unsavedLastSeen()

@@ -10,7 +10,7 @@ import (
 func (x *Signals) live(about Subject, is *wire.Line) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	g := x.getOrCreate(about, classLive)
+	g := x.getOrCreate(about, classLive, true)
 	if g == nil {
 		return
 	}

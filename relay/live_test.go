@@ -89,8 +89,8 @@ func TestLiveReachesCurrentSubscribers(t *testing.T) {
 		time.Sleep(time.Second)
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if len(x.all) != 0 || x.liveBytes.held != 0 || x.apps.held != 0 {
-			t.Errorf("%d rooms and %d bytes are left, %d held", len(x.all), x.liveBytes.held, x.apps.held)
+		if len(x.all) != 0 || x.liveBytes.held != 0 || x.rooms.held != 0 {
+			t.Errorf("%d rooms and %d bytes are left, %d held", len(x.all), x.liveBytes.held, x.rooms.held)
 		}
 	})
 }
@@ -156,7 +156,7 @@ func TestCountsWrap(t *testing.T) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		about := Subject{App: "demo", Room: "r"}
-		g := x.getOrCreate(about, classLive)
+		g := x.getOrCreate(about, classLive, true)
 		bob := []*wire.Line{{User: "bob", Content: "hi"}}
 		x.receiveLive(g, "sin", false, &wire.Talk{Node: "iad", BeganMs: 5, Upto: 1, Lines: bob})
 		x.receiveLive(g, "sin", false, &wire.Talk{Node: "sin", BeganMs: 5, Upto: math.MaxUint64})
@@ -245,7 +245,7 @@ func TestAppsShareSignalSubjects(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
 		x := startSignals(t)
-		x.apps = newAppBudget(8)
+		x.rooms = newSignalBudget(8, 1, 0)
 		session := func(app string) *peer {
 			return start(t, SessionConfig{Peer: Peer{App: app, User: "u"}, Hub: hub, Backend: new(backend), Signals: x})
 		}

@@ -12,14 +12,15 @@ import (
 
 // A lease sets the lifetime of a node's presence state.
 type lease struct {
-	renew time.Duration // how often a node resends its state
-	ttl   time.Duration // age at which the state expires
+	renew    time.Duration // how often a node resends its state
+	ttl      time.Duration // age at which the state expires
+	childTTL time.Duration // how long a child gets updates after its last message
 }
 
 // The leases for rooms and for users. Typing is also resent to clients every roomLease.renew.
 var (
-	roomLease = lease{renew: 4 * time.Second, ttl: 10 * time.Second}
-	userLease = lease{renew: 15 * time.Second, ttl: 45 * time.Second}
+	roomLease = lease{renew: 4 * time.Second, ttl: 10 * time.Second, childTTL: 10 * time.Second}
+	userLease = lease{renew: 15 * time.Second, ttl: 45 * time.Second, childTTL: 3 * maxSweepTime}
 )
 
 const (
@@ -196,8 +197,13 @@ type view struct {
 }
 
 func (v view) same(o view) bool {
-	return v.others == o.others && v.sessions == o.sessions && v.users == o.users && v.away == o.away && v.seen == o.seen && v.profile == o.profile &&
-		slices.Equal(v.typing, o.typing)
+	sameCounts := v.sessions == o.sessions && v.users == o.users && v.away == o.away
+	sameUser := v.seen == o.seen && v.profile == o.profile
+	return sameCounts && sameUser && v.sameTyping(o)
+}
+
+func (v view) sameTyping(o view) bool {
+	return v.others == o.others && slices.Equal(v.typing, o.typing)
 }
 
 // view sums the states of all nodes.

@@ -83,7 +83,7 @@ func TestRefreshWithFewerRights(t *testing.T) {
 		if f := p.recv(); f.Id != 12 || f.GetError().GetCode() != wire.CodeForbidden {
 			t.Errorf("got %v", f)
 		}
-		if n := len(signals.all[Subject{App: "demo", User: "bob"}].listeners); n > 0 {
+		if n := signals.users.listeners; n > 0 {
 			t.Errorf("%d sessions watch bob", n)
 		}
 		p.send(refresh(13, "a new one"))

@@ -18,6 +18,7 @@ func (s *schedule) Push(g any) {
 
 func (s *schedule) Pop() any {
 	last := (*s)[len(*s)-1]
+	(*s)[len(*s)-1] = nil
 	*s = (*s)[:len(*s)-1]
 	return last
 }

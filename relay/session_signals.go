@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 	"time"
 
@@ -81,7 +82,7 @@ func validateUser(user string) error {
 type presence struct {
 	mu    sync.Mutex
 	own   wire.State
-	watch map[string]bool
+	watch []string // sorted
 }
 
 // setPresence handles a Presence frame. Parts that exceed the node's capacity are not applied, and
@@ -104,30 +105,36 @@ func (s *Session) setPresence(id uint64, b *wire.Presence) {
 			s.presence.own = b.Own
 		}
 	}
-	before := s.presence.watch
-	s.presence.watch = make(map[string]bool, len(b.Watch))
-	for _, user := range b.Watch {
-		if x.listen(Subject{App: app, User: user}, listenerKey{session: s}) {
-			s.presence.watch[user] = true
-		} else {
-			full = true
-		}
-	}
-	for user := range before {
-		if !s.presence.watch[user] {
-			x.unlisten(Subject{App: app, User: user}, listenerKey{session: s})
-		}
-	}
-	if full {
-		s.replyError(id, errTooManySubjects(x.limit()))
+	if !s.replaceWatches(b.Watch) || full {
+		s.replyError(id, errTooManySubjects(x.users.limit()))
 		return
 	}
 	s.reply(&wire.Frame{Id: id, Body: &wire.Frame_Answer{Answer: &wire.Answer{}}})
 }
 
+// replaceWatches reports whether all users are watched now. s.presence.mu must be held.
+func (s *Session) replaceWatches(users []string) (complete bool) {
+	app, x, before := s.cfg.Peer.App, s.cfg.Signals, s.presence.watch
+	users = slices.Compact(slices.Sorted(slices.Values(users)))
+	for _, user := range before {
+		if _, stays := slices.BinarySearch(users, user); !stays {
+			x.unlisten(Subject{App: app, User: user}, listenerKey{session: s})
+		}
+	}
+	s.presence.watch = make([]string, 0, len(users))
+	for _, user := range users {
+		if i, watched := slices.BinarySearch(before, user); watched {
+			s.presence.watch = append(s.presence.watch, before[i])
+		} else if about, ok := x.addListener(Subject{App: app, User: user}, listenerKey{session: s}); ok {
+			s.presence.watch = append(s.presence.watch, about.User)
+		}
+	}
+	return len(s.presence.watch) == len(users)
+}
+
 // errTooManySubjects is retryable, because capacity frees up as other clients leave.
 func errTooManySubjects(limit int) error {
-	e := wire.Errorf(wire.CodeTooMany, "too many watched users: this node tracks at most %d rooms and users, and each app can use only a part of that for users", limit).After(capacityRetryDelay)
+	e := wire.Errorf(wire.CodeTooMany, "too many watched users: this node has memory for at most %d, which its apps and users share", limit).After(capacityRetryDelay)
 	e.Limit, e.Retryable = uint64(limit), true
 	return e
 }
@@ -163,14 +170,15 @@ func (s *Session) clearPresence() {
 	if s.presence.own != 0 {
 		s.cfg.Signals.setUserState(Subject{App: app, User: s.cfg.Peer.User}, 0, s.presence.own) // cannot fail: the subject exists
 	}
-	for user := range s.presence.watch {
-		s.cfg.Signals.unlisten(Subject{App: app, User: user}, listenerKey{session: s})
-	}
+	s.replaceWatches(nil)
 	s.presence.own, s.presence.watch = 0, nil
 }
 
 // aggregate handles an Aggregate frame from a child node.
 func (s *Session) aggregate(a *wire.Aggregate) error {
+	if len(a.Watched) > 0 {
+		return s.renewWatches(a)
+	}
 	var err error
 	if a.User == "" {
 		_, err = s.roomID(a.App, a.Room)
@@ -181,6 +189,21 @@ func (s *Session) aggregate(a *wire.Aggregate) error {
 		s.cfg.Signals.receiveFromChild(s, a)
 	}
 	return err
+}
+
+func (s *Session) renewWatches(a *wire.Aggregate) error {
+	if len(a.Watched) > maxRenewals {
+		return wire.Errorf(wire.CodeTooMany, "an aggregate can renew at most %d users", maxRenewals)
+	}
+	for _, user := range a.Watched {
+		if err := validateUser(user); err != nil {
+			return err
+		}
+	}
+	if s.cfg.Signals != nil {
+		s.cfg.Signals.renew(s, a.App, a.Watched)
+	}
+	return nil
 }
 
 // listen registers a client's subscription for signals, if wanted. It reports whether that failed

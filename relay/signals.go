@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// maxSubjects limits the rooms and users with signal state on a node. Apps get fair shares.
-	maxSubjects = 64 << 10
 	// maxLiveBytes limits the buffered ephemeral messages of all rooms. Apps get fair shares.
 	maxLiveBytes = 32 << 20
 	// A client with more than maxSignalBacklog unsent bytes, or a node with more than
@@ -51,7 +49,8 @@ type Signals struct {
 
 	mu           sync.Mutex
 	all          map[Subject]*subjectState
-	apps         appBudget // subjects per app
+	dormant      dormantUsers
+	rooms, users signalBudget
 	due          schedule
 	liveBytes    appBudget // buffered ephemeral bytes per app
 	broadcasters broadcastPool
@@ -71,32 +70,34 @@ type SignalStats struct {
 
 // A subjectState is this node's signal state for one room or user.
 type subjectState struct {
-	about       Subject
-	since       time.Time
-	state       *presenceState
-	parent      string
-	sentVersion uint64 // version of state that the parent has
-	sentAt      time.Time
-	children    map[string]*child // by node name
-	listeners   map[listenerKey]*listener
-	audience    audience // the values of listeners
-	view        view     // the latest view for listeners
-	edition     uint64
-	viewAt      time.Time
-	dirty       bool       // some listener has not received view
-	broadcast   *broadcast // in progress, or nil
-	broadcasts  uint64
-	seen        *wire.Seen // the user's presence record; nil if unknown
-	lookupAt    time.Time  // when the root last read that record
-	lookingUp   bool       // a read is queued or in progress
-	policy      uint64     // counts the changes to who may see the user
-	checking    bool       // the user's watchers are queued for a check, or in one
-	over        bool       // idle at the last flush
-	gone        bool       // idle at two consecutive flushes
-	lagging     bool       // some receiver missed the latest update
-	flushed     time.Time  // time of the last flush
-	at          time.Time  // when to flush
-	index       int        // in the schedule
+	about        Subject
+	since        time.Time
+	state        *presenceState
+	parent       string
+	sentVersion  uint64 // version of state that the parent has
+	sentAt       time.Time
+	children     map[string]*child // by node name
+	listeners    map[listenerKey]*listener
+	audience     audience // the values of listeners
+	view         view     // the latest view for listeners
+	edition      uint64
+	viewAt       time.Time
+	viewDue      time.Time  // when a postponed view is sent; else zero
+	dirty        bool       // some listener has not received view
+	broadcast    *broadcast // in progress, or nil
+	broadcasts   uint64
+	seen         *wire.Seen // the user's presence record; nil if unknown
+	lookupAt     time.Time  // when the root last read that record
+	lookupFailed bool       // the last read
+	lookingUp    bool       // a read is queued or in progress
+	policy       uint64     // counts the changes to who may see the user
+	checking     bool       // the user's watchers are queued for a check, or in one
+	over         bool       // idle at the last flush
+	gone         bool       // idle at two consecutive flushes
+	lagging      bool       // some receiver missed the latest update
+	flushed      time.Time  // time of the last flush
+	at           time.Time  // when to flush
+	index        int        // in the schedule
 }
 
 type child struct {
@@ -111,9 +112,10 @@ func NewSignals(cfg SignalsConfig) *Signals {
 	if cfg.Sent == nil {
 		cfg.Sent = func(string, Subject) {}
 	}
+	rooms, users := newSignalBudgets()
 	return &Signals{
 		cfg: cfg, woken: make(chan struct{}, 1), tieBreaker: newTieBreaker(), began: time.Now(), all: map[Subject]*subjectState{},
-		apps: newAppBudget(maxSubjects), liveBytes: newAppBudget(maxLiveBytes), broadcasters: newBroadcastPool(), stats: SignalStats{Dropped: newDropCounts()},
+		rooms: rooms, users: users, liveBytes: newAppBudget(maxLiveBytes), broadcasters: newBroadcastPool(), stats: SignalStats{Dropped: newDropCounts()},
 	}
 }
 
@@ -148,52 +150,69 @@ func (x *Signals) Run(ctx context.Context) {
 func (x *Signals) flushDue(now time.Time) (time.Duration, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	for len(x.due) > 0 {
+	x.sweepIfDue(now)
+	for len(x.due) > 0 && !x.due[0].at.After(now) {
 		g := x.due[0]
-		if g.at.After(now) {
-			return g.at.Sub(now), true
-		}
 		if g.broadcast != nil { // one broadcast at a time; finishBatch reschedules the flush
 			g.at = never
 			heap.Fix(&x.due, 0)
 			continue
 		}
 		x.flush(g, now)
-		if next := g.next(now); next.IsZero() {
-			heap.Pop(&x.due)
-			delete(x.all, g.about)
-			x.apps.release(g.about.App)
-		} else {
-			g.at = next
+		if g.at = g.next(now); !g.at.IsZero() && !x.makeDormant(g, now) {
 			heap.Fix(&x.due, 0)
+			continue
 		}
+		if g.at.IsZero() {
+			x.budgetOf(g.about).addSubjects(g.about.App, -1)
+		}
+		heap.Pop(&x.due)
+		delete(x.all, g.about)
 	}
-	return 0, false
+	next := x.dormant.nextSweep()
+	if len(x.due) > 0 && x.due[0].at.Before(next) {
+		next = x.due[0].at
+	}
+	return next.Sub(now), next.Before(never)
+}
+
+// find returns a subject's state, or nil. It wakes a dormant user.
+func (x *Signals) find(about Subject) *subjectState {
+	if d := x.dormant.by[about]; d != nil {
+		return x.revive(d)
+	}
+	return x.all[about]
 }
 
 // getOrCreate returns a subject's state, creating it if needed. It returns nil if the node or the
-// app has too many subjects for a signal of this class.
-func (x *Signals) getOrCreate(about Subject, is class) *subjectState {
-	g := x.all[about]
-	if g != nil {
+// app has too many subjects for a signal of this class. An essential one may use the reserve.
+func (x *Signals) getOrCreate(about Subject, is class, essential bool) *subjectState {
+	if g := x.find(about); g != nil {
 		return g
 	}
-	early := is.lowPriority() && x.apps.held >= x.apps.max-x.apps.max/8
-	if early || x.apps.full() || x.apps.over(about.App) {
+	budget := x.budgetOf(about)
+	if !budget.admits(about.App, essential) {
 		x.drop(is, dropFull)
 		return nil
 	}
-	x.apps.take(about.App)
+	budget.addSubjects(about.App, 1)
+	g := x.activate(about)
+	g.since = time.Now()
+	if about.User != "" && x.cfg.Seen == nil {
+		g.seen = new(wire.Seen)
+	}
+	return g
+}
+
+// activate adds an empty state for a subject.
+func (x *Signals) activate(about Subject) *subjectState {
 	l := roomLease
 	if about.User != "" {
 		l = userLease
 	}
-	g = &subjectState{
-		about: about, since: time.Now(), state: newPresenceState(x.cfg.Self, l, x.tieBreaker),
+	g := &subjectState{
+		about: about, state: newPresenceState(x.cfg.Self, l, x.tieBreaker),
 		children: map[string]*child{}, listeners: map[listenerKey]*listener{}, at: never,
-	}
-	if about.User != "" && x.cfg.Seen == nil {
-		g.seen = new(wire.Seen)
 	}
 	x.all[about] = g
 	heap.Push(&x.due, g)
@@ -232,13 +251,6 @@ func (x *Signals) limited(is class) {
 	x.drop(is, dropRate)
 }
 
-// limit is how many subjects there can be.
-func (x *Signals) limit() int {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.apps.max
-}
-
 // typing records that a local user started or stopped typing.
 func (x *Signals) typing(about Subject, user string, on bool) {
 	x.mu.Lock()
@@ -246,7 +258,7 @@ func (x *Signals) typing(about Subject, user string, on bool) {
 	if !on && x.all[about] == nil {
 		return
 	}
-	g := x.getOrCreate(about, classTyping)
+	g := x.getOrCreate(about, classTyping, false)
 	if g == nil {
 		return
 	}
@@ -260,56 +272,12 @@ func (x *Signals) typing(about Subject, user string, on bool) {
 	}
 }
 
-// listen adds a listener, which in a room also counts as an occupant. It returns false if there is
-// no capacity.
-func (x *Signals) listen(about Subject, to listenerKey) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	g := x.getOrCreate(about, about.class())
-	if g == nil || g.listeners[to] != nil {
-		return g != nil
-	}
-	l := &listener{to: to, liveBase: g.state.batch.flushedTotal, since: g.broadcasts, watcher: newWatcher(about, to.session)}
-	g.listeners[to] = l
-	g.audience.add(l)
-	g.dirty = true
-	if about.Room != "" {
-		g.state.join(to.session.cfg.Peer.User)
-	}
-	x.wake(g, 0)
-	return true
-}
-
-// unlisten removes a listener. Nothing is delivered to it after unlisten returns.
-func (x *Signals) unlisten(about Subject, to listenerKey) {
-	if l := x.removeListener(about, to); l != nil {
-		l.leave() // outside x.mu, because it may wait for a delivery
-	}
-}
-
-func (x *Signals) removeListener(about Subject, to listenerKey) *listener {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	g := x.all[about]
-	if g == nil || g.listeners[to] == nil {
-		return nil
-	}
-	l := g.listeners[to]
-	delete(g.listeners, to)
-	g.audience.remove(l)
-	if about.Room != "" {
-		g.state.leave(to.session.cfg.Peer.User)
-	}
-	x.wake(g, 0)
-	return l
-}
-
 // setUserState changes one session's presence from before to now. It returns false if there is no
 // capacity, which cannot happen if the session already has a state.
 func (x *Signals) setUserState(about Subject, now, before wire.State) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	g := x.getOrCreate(about, classPresence)
+	g := x.getOrCreate(about, classPresence, true)
 	if g == nil {
 		return false
 	}
@@ -322,26 +290,34 @@ func (x *Signals) setUserState(about Subject, now, before wire.State) bool {
 func (x *Signals) receiveFromChild(s *Session, a *wire.Aggregate) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if a.Over && x.all[subjectOf(a)] == nil {
+	if a.Over && x.find(subjectOf(a)) == nil {
 		return
 	}
-	g := x.getOrCreate(subjectOf(a), subjectOf(a).class())
+	g := x.addChild(s, subjectOf(a), a.User == "" || len(a.Shares) > 0)
 	if g == nil {
 		return
 	}
-	node := s.cfg.Peer.Node
-	c := g.children[node]
+	x.receive(g, s.cfg.Peer.Node, false, a)
+	if a.Over {
+		delete(g.children, s.cfg.Peer.Node)
+		x.wake(g, 0)
+	}
+}
+
+// addChild registers the node of a session for a subject's signals, or renews that. It returns nil if there is no capacity.
+func (x *Signals) addChild(s *Session, about Subject, essential bool) *subjectState {
+	g := x.getOrCreate(about, about.class(), essential)
+	if g == nil {
+		return nil
+	}
+	c := g.children[s.cfg.Peer.Node]
 	if c == nil || c.session != s {
 		c = &child{session: s}
-		g.children[node] = c
+		g.children[s.cfg.Peer.Node] = c
 		x.wake(g, 0)
 	}
 	c.receivedAt = time.Now()
-	x.receive(g, node, false, a)
-	if a.Over {
-		delete(g.children, node)
-		x.wake(g, 0)
-	}
+	return g
 }
 
 // HearParent merges a signal update received from node. It ignores the update unless node is this
@@ -349,7 +325,7 @@ func (x *Signals) receiveFromChild(s *Session, a *wire.Aggregate) {
 func (x *Signals) HearParent(node string, a *wire.Aggregate) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if g := x.all[subjectOf(a)]; g != nil && g.parent == node {
+	if g := x.find(subjectOf(a)); g != nil && g.parent == node {
 		if a.Seen != nil {
 			x.applySeen(g, a.Seen)
 		}

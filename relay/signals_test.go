@@ -203,7 +203,7 @@ func TestPresenceAtCapacity(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
 		x := startSignals(t)
-		x.apps = newAppBudget(8)
+		x.users = newSignalBudget(8*userSignalBytes, userSignalBytes, 1)
 		session := func(app, user string) *peer {
 			return start(t, SessionConfig{Peer: Peer{App: app, User: user}, Hub: hub, Backend: new(backend), Signals: x})
 		}
@@ -224,6 +224,9 @@ func TestPresenceAtCapacity(t *testing.T) {
 		alice, bob := session("demo", "alice"), session("other", "bob")
 		full(present(alice, 0, "a", "b", "c", "d", "e", "f", "bob"))
 		if f := present(bob, wire.State_STATE_ONLINE); f.GetAnswer() == nil {
+			t.Errorf("got %v", f)
+		}
+		if f := present(session("demo", "dan"), wire.State_STATE_ONLINE); f.GetAnswer() == nil { // it may use the reserve
 			t.Errorf("got %v", f)
 		}
 		carol := session("third", "carol")

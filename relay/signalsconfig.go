@@ -10,6 +10,13 @@ type SignalsConfig struct {
 	// Parent returns this node's parent in the subject's signal tree, or "" if this node is the
 	// root. It must not block.
 	Parent func(Subject) string
+	// Place and ParentAt are the two steps of Parent for a user, and may both be nil. Place returns 0
+	// if it does not know the place yet. It is called once for an offline user, and ParentAt regularly.
+	// If the place is not current, the node asks Parent and Seen again.
+	Place    func(Subject) uint64
+	ParentAt func(about Subject, place uint64) (parent string, current bool)
+	// BatchRenewals reports whether all nodes understand wire.Aggregate.Watched. Nil means no.
+	BatchRenewals func() bool
 	// Send sends a frame to a node unless more than maxBacklog bytes are queued for it, and reports
 	// whether it did.
 	Send func(node string, f *wire.Frame, maxBacklog int) bool

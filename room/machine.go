@@ -14,6 +14,8 @@ type Config struct {
 	// CacheRooms bounds the rooms whose state is kept in memory, about 250
 	// bytes each; 0 means 65,536.
 	CacheRooms int
+	// Changed, if set, is called during Apply for each room whose state is written, with its last seq.
+	Changed func(id ID, head uint64)
 }
 
 // Result is the outcome of one command: an ack or a refusal.

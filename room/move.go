@@ -281,6 +281,9 @@ func (m *Machine) writeState(s Store, r *cached) {
 	}
 	m.value = r.state.Append(m.value)
 	s.Set(r.key(), m.value)
+	if m.cfg.Changed != nil {
+		m.cfg.Changed(r.id, r.state.Head)
+	}
 }
 
 // moving caches whether any room of the group is in transit, to save lookups in tableTransit.

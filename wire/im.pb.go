@@ -5488,7 +5488,10 @@ type Aggregate struct {
 	Talks []*Talk `protobuf:"bytes,6,rep,name=talks,proto3" json:"talks,omitempty"`
 	// Sent by the node that aggregates a user's presence: the data from the
 	// user's inbox. Not set until that node has it.
-	Seen          *Seen `protobuf:"bytes,7,opt,name=seen,proto3" json:"seen,omitempty"`
+	Seen *Seen `protobuf:"bytes,7,opt,name=seen,proto3" json:"seen,omitempty"`
+	// Set instead of all but app: offline users whose presence the sender wants
+	// for 3 more minutes.
+	Watched       []string `protobuf:"bytes,8,rep,name=watched,proto3" json:"watched,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5568,6 +5571,13 @@ func (x *Aggregate) GetTalks() []*Talk {
 func (x *Aggregate) GetSeen() *Seen {
 	if x != nil {
 		return x.Seen
+	}
+	return nil
+}
+
+func (x *Aggregate) GetWatched() []string {
+	if x != nil {
+		return x.Watched
 	}
 	return nil
 }
@@ -7019,7 +7029,7 @@ const file_im_proto_rawDesc = "" +
 	"\x0fprofile_version\x18\x04 \x01(\x04R\x0eprofileVersion\"F\n" +
 	"\bPresence\x12$\n" +
 	"\x03own\x18\x01 \x01(\x0e2\x12.starling.v1.StateR\x03own\x12\x14\n" +
-	"\x05watch\x18\x02 \x03(\tR\x05watch\"\xd5\x01\n" +
+	"\x05watch\x18\x02 \x03(\tR\x05watch\"\xef\x01\n" +
 	"\tAggregate\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12*\n" +
@@ -7027,7 +7037,8 @@ const file_im_proto_rawDesc = "" +
 	"\x04over\x18\x04 \x01(\bR\x04over\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\tR\x04user\x12'\n" +
 	"\x05talks\x18\x06 \x03(\v2\x11.starling.v1.TalkR\x05talks\x12%\n" +
-	"\x04seen\x18\a \x01(\v2\x11.starling.v1.SeenR\x04seen\"\xa4\x01\n" +
+	"\x04seen\x18\a \x01(\v2\x11.starling.v1.SeenR\x04seen\x12\x18\n" +
+	"\awatched\x18\b \x03(\tR\awatched\"\xa4\x01\n" +
 	"\x04Talk\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x19\n" +
 	"\bbegan_ms\x18\x02 \x01(\x03R\abeganMs\x12\x14\n" +

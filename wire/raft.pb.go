@@ -832,8 +832,10 @@ type InstallSnapshot struct {
 	Configuration      []byte                 `protobuf:"bytes,4,opt,name=configuration,proto3" json:"configuration,omitempty"`
 	ConfigurationIndex uint64                 `protobuf:"varint,5,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
 	SizeBytes          uint64                 `protobuf:"varint,6,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The sender accepts messages without a body before the reply, as reports of progress.
+	WantsProgress bool `protobuf:"varint,7,opt,name=wants_progress,json=wantsProgress,proto3" json:"wants_progress,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *InstallSnapshot) Reset() {
@@ -906,6 +908,13 @@ func (x *InstallSnapshot) GetSizeBytes() uint64 {
 		return x.SizeBytes
 	}
 	return 0
+}
+
+func (x *InstallSnapshot) GetWantsProgress() bool {
+	if x != nil {
+		return x.WantsProgress
+	}
+	return false
 }
 
 // InstallSnapshotReply is the response to InstallSnapshot.
@@ -1601,7 +1610,7 @@ const file_raft_proto_rawDesc = "" +
 	"\agranted\x18\x02 \x01(\bR\agranted\"\f\n" +
 	"\n" +
 	"TimeoutNow\"\x11\n" +
-	"\x0fTimeoutNowReply\"\xe5\x01\n" +
+	"\x0fTimeoutNowReply\"\x8c\x02\n" +
 	"\x0fInstallSnapshot\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x02 \x01(\x04R\flastLogIndex\x12\"\n" +
@@ -1609,7 +1618,8 @@ const file_raft_proto_rawDesc = "" +
 	"\rconfiguration\x18\x04 \x01(\fR\rconfiguration\x12/\n" +
 	"\x13configuration_index\x18\x05 \x01(\x04R\x12configurationIndex\x12\x1d\n" +
 	"\n" +
-	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\"D\n" +
+	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12%\n" +
+	"\x0ewants_progress\x18\a \x01(\bR\rwantsProgress\"D\n" +
 	"\x14InstallSnapshotReply\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asuccess\x18\x02 \x01(\bR\asuccess\"\x94\x01\n" +

@@ -30,3 +30,33 @@ type FoundRooms struct {
 
 // FindRooms searches the titles of the rooms of the caller's app.
 var FindRooms = Define[FindRoomsArgs, FoundRooms](Spec{Name: "rooms.find", Permission: AppRead})
+
+// InvolvedRoomsArgs selects a page of the rooms that may concern a user.
+type InvolvedRoomsArgs struct {
+	User  string
+	After string `arg:"optional"` // the last room of the previous page
+}
+
+// InvolvedRoom is a room that may have events by or about a user.
+type InvolvedRoom struct {
+	RoomInfo
+	// Gaps are some ranges of seqs that have none, in order, each as its first and last seq.
+	Gaps Gaps `json:"gaps,omitempty"`
+}
+
+// Gaps are ranges of seqs that a reader can skip.
+type Gaps [][2]uint64
+
+// Skip returns the seq after which a reader continues who has read up to after.
+func (gaps Gaps) Skip(after uint64) uint64 {
+	for _, gap := range gaps {
+		if gap[0] <= after+1 {
+			after = max(after, gap[1])
+		}
+	}
+	return after
+}
+
+// InvolvedRooms is Rooms without most of the rooms in which no event is by or about a user. Only an
+// empty page ends the list. For a caller other than the app's backend it leaves out nothing.
+var InvolvedRooms = Define[InvolvedRoomsArgs, []InvolvedRoom](Spec{Name: "rooms.involving", Permission: RoomRead})

@@ -107,7 +107,7 @@ func (s *searchBench) search(ctx context.Context, c *client.Client, query string
 	return len(result.Hits), time.Since(start)
 }
 
-// latency measures a first search, which reads all history, and then 40 queries of each kind, for 20 hits.
+// latency measures a first search, and then 40 queries of each kind, for 20 hits.
 func (s *searchBench) latency(alice *client.Client) {
 	_, cold := s.search(s.Context(), alice, "qzxqzx")
 	took := map[string][]time.Duration{}
@@ -120,7 +120,6 @@ func (s *searchBench) latency(alice *client.Client) {
 	}
 	s.ReportMetric(0, "ns/op")
 	s.ReportMetric(cold.Seconds(), "cold-s")
-	s.ReportMetric(figure(s.B, s.addr, "starling_search_cache_bytes")/(1<<20), "cache-MiB")
 	s.ReportMetric(quantileMicros(took["warm"], 0.5)/1e3, "warm-p50-ms")
 	for kind, times := range took {
 		s.ReportMetric(quantileMicros(times, 0.95)/1e3, kind+"-p95-ms")

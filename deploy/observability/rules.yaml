@@ -111,6 +111,14 @@ groups:
           summary: "Raft groups are under-replicated"
           description: "{{ $value }} groups are missing replicas that the cluster could not rebuild."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingLacksReplicas.md
+      - alert: StarlingReplicaNotGaining
+        expr: sum by (job, peer) (starling_replicas_not_gaining) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Node {{ $labels.peer }} does not catch up"
+          description: "Its replicas of {{ $value }} groups are behind their leaders, and are not getting closer."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingReplicaNotGaining.md
       - alert: StarlingFilesLost
         expr: sum by (job) (starling_files_at_risk{state="lost"}) > 0
         for: 5m

@@ -50,6 +50,8 @@ tests:
       - {series: 'starling_site_offline_seconds{job="well", instance="a", site="plant"}', values: '1+60x90'}
       - {series: 'starling_site_offline_seconds{job="well", instance="b", site="plant"}', values: '0x90'}
       - {series: 'starling_groups_lacking{job="ill", instance="a"}', values: '2x90'}
+      - {series: 'starling_replicas_not_gaining{job="ill", instance="a", peer="b"}', values: '2x90'}
+      - {series: 'starling_replicas_not_gaining{job="well", instance="a", peer="b"}', values: '0x75 1x5 0x10'}
       - {series: 'starling_groups_lacking{job="well", instance="a"}', values: '0x60 2x10 0x20'}
       - {series: 'starling_members{job="ill", instance="a", state="alive"}', values: '3x90'}
       - {series: 'starling_members{job="ill", instance="a", state="failed"}', values: '1x90'}
@@ -128,6 +130,7 @@ tests:
           - {labels: '{alertname="StarlingHooksFail", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingKeysStale", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingLacksReplicas", severity="ticket", job="ill"}', value: 1}
+          - {labels: '{alertname="StarlingReplicaNotGaining", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingLossy", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingMemoryShort", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingNodeGone", severity="ticket", job="ill"}', value: 1}

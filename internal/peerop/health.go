@@ -42,6 +42,8 @@ type HealthReport struct {
 	// Avoids is the node that this one keeps from leading; see AvoidLeader.
 	Avoids string     `json:"avoids,omitempty"`
 	Files  FileHealth `json:"files,omitzero"`
+	// Unindexed is about how many events of the node's replicas are not indexed yet.
+	Unindexed uint64 `json:"unindexed,omitzero"`
 }
 
 // DiskHealth describes the disk of a node's data folder.
@@ -89,6 +91,8 @@ type ReplicaHealth struct {
 	Voters          []string `json:"voters,omitempty"`
 	Moving          bool     `json:"moving,omitzero"`
 	UnderReplicated string   `json:"under_replicated,omitempty"`
+	// NotGaining has the nodes whose replicas do not catch up, and for how long.
+	NotGaining map[string]time.Duration `json:"not_gaining,omitempty"`
 }
 
 // CertificateHealth describes a certificate that a node presents.

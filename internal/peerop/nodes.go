@@ -22,6 +22,16 @@ type RoomsArgs struct {
 // Rooms lists the rooms in a node's replicas.
 var Rooms = define[RoomsArgs, []admin.RoomInfo]("rooms.here")
 
+// InvolvedRoomsArgs are the arguments of InvolvedRooms.
+type InvolvedRoomsArgs struct {
+	App   string `arg:"envelope"`
+	User  string
+	After string `arg:"optional"`
+}
+
+// InvolvedRooms is admin.InvolvedRooms for an ordinary node's replicas.
+var InvolvedRooms = define[InvolvedRoomsArgs, []admin.InvolvedRoom]("rooms.involving.here")
+
 // FindRoomsArgs are the arguments of FindRooms.
 type FindRoomsArgs struct {
 	App   string `arg:"envelope"`

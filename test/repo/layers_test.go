@@ -25,7 +25,7 @@ const (
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
-var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "revocations", "appstore", "streams"}
+var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "index", "router", "consumers", "upstream", "dirsync", "revocations", "appstore", "streams"}
 
 // peerFolders hold the packages that may import others of their own folder and layer.
 var peerFolders = []string{"internal/feature", "internal/ops", "internal/gateway"}

@@ -18,6 +18,7 @@ type Host interface {
 	Copied(ctx context.Context, id uint32, eligible func(node string) bool) error
 	Copies() map[string]uint64
 	Demote(ctx context.Context, id uint32, node string, configIndex uint64) error
+	Derive(id uint32, fn func(data consensus.Reader, derived consensus.DerivedTx)) error
 	Disk() consensus.Disk
 	DiskUsage(id uint32, from, to []byte) uint64
 	Drop(id uint32) error
@@ -28,6 +29,7 @@ type Host interface {
 	Hold(id uint32, fn func(consensus.Reader)) error
 	Hurry(id uint32)
 	Keep(notes ...consensus.Note) error
+	KeysRead() uint64
 	LastStamp(id uint32) (time.Time, bool)
 	Leader(id uint32) string
 	Note(key []byte) ([]byte, error)
@@ -37,6 +39,7 @@ type Host interface {
 	Propose(id uint32, command []byte, done func(result any, err error))
 	ProposeTold(id uint32, command []byte, onSubmit func(), done func(result any, err error))
 	Read(id uint32, fn func(consensus.Reader)) error
+	ReadDerived(id uint32, fn func(data, derived consensus.Reader)) error
 	ReadOutlived(id uint32, fn func(consensus.Reader)) error
 	Reclaim(ctx context.Context) error
 	Recover(id uint32, firstCommand func(epoch uint64) (command []byte)) (epoch uint64, err error)

@@ -18,6 +18,9 @@ type Observer struct {
 	Event func(group uint32, e room.Published)
 	// Moved is called when a room has arrived in the group or left it.
 	Moved func(group uint32, id room.ID)
+	// Changed is called for each room whose stored state has changed, however that came about, also
+	// if features must not see the room. head is its last seq, or 0 if that is unknown.
+	Changed func(group uint32, id room.ID, head uint64)
 	// Absent is called after a snapshot or a new epoch for each room that has
 	// subscribers on this node and is not in the group. It runs inside a read
 	// of the replica and must use only that reader.
@@ -93,13 +96,23 @@ type machine struct {
 	busy     *atomic.Int64 // see Replicas.applyTime
 	// traceStart is when the first traced command since Committed was applied.
 	traceStart time.Time
+	changed    []changedRoom // since Committed
+}
+
+type changedRoom struct {
+	id   room.ID
+	head uint64
 }
 
 // NewMachine returns the state machine of a group, for consensus.Config.Machine.
 func (r *Replicas) NewMachine(group uint32) consensus.Machine {
 	cache := new(purgeCache)
 	r.purges.Store(group, cache)
-	return &machine{replicas: r, group: group, purges: cache, busy: r.applyTime(group), rooms: room.NewMachine(room.Config{Encode: EncodeEvent, Decode: DecodeEvent, Group: group})}
+	m := &machine{replicas: r, group: group, purges: cache, busy: r.applyTime(group)}
+	m.rooms = room.NewMachine(room.Config{Encode: EncodeEvent, Decode: DecodeEvent, Group: group, Changed: func(id room.ID, head uint64) {
+		m.changed = append(m.changed, changedRoom{id, head})
+	}})
+	return m
 }
 
 // Apply implements consensus.Machine.
@@ -149,12 +162,23 @@ func (m *machine) Committed() {
 		}
 	}
 	for _, id := range m.rooms.Turned() {
+		m.changed = append(m.changed, changedRoom{id: id})
 		for _, o := range r.observers {
 			if o.Moved != nil && r.holds(m.group, id.App) {
 				o.Moved(m.group, id)
 			}
 		}
 	}
+	m.notifyChanged()
+}
+
+func (m *machine) notifyChanged() {
+	for _, o := range m.replicas.observers {
+		for i := 0; o.Changed != nil && i < len(m.changed); i++ {
+			o.Changed(m.group, m.changed[i].id, m.changed[i].head)
+		}
+	}
+	m.changed = m.changed[:0]
 }
 
 // Restored implements consensus.Machine. Subscribers read the events that the

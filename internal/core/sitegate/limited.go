@@ -155,7 +155,7 @@ func (l *limit) checkSent(f *wire.Frame) error {
 	case *wire.Frame_Append:
 		return allowIf(l.site.MayStore(b.Append.Room))
 	case *wire.Frame_Aggregate:
-		return allowIf(b.Aggregate.User != "" || l.site.MayStore(b.Aggregate.Room))
+		return allowIf(b.Aggregate.User != "" || len(b.Aggregate.Watched) > 0 || l.site.MayStore(b.Aggregate.Room))
 	case *wire.Frame_Ping, *wire.Frame_Compression, *wire.Frame_Unfollow, *wire.Frame_Copy,
 		*wire.Frame_Follow, *wire.Frame_History, *wire.Frame_ReadStream, *wire.Frame_CancelStream: // they have no content
 		return nil
@@ -167,7 +167,7 @@ func (l *limit) checkSent(f *wire.Frame) error {
 // also withdraws the request for those of others.
 func (l *limit) trimSignals(a *wire.Aggregate) {
 	foreign := func(user string) bool { return !l.owns(a.App, user) }
-	if a.User == "" && !l.reads(a.App, a.Room) {
+	if a.User == "" && len(a.Watched) == 0 && !l.reads(a.App, a.Room) {
 		a.Over = true
 		a.Shares, a.Talks = nil, nil
 	}

@@ -29,6 +29,25 @@ func (u *Upstream) SignalParent(about relay.Subject) string {
 	return u.signalRoot(id.App+"/"+id.Room, at.Group)
 }
 
+// placeVersion changes when an inbox may be in another group or have other contents, without any event.
+func (u *Upstream) placeVersion() uint32 {
+	return uint32(u.cfg.Cluster.State().Placement()) + u.resets.Load()
+}
+
+// InboxPlace returns the group of a user's inbox with placeVersion, or 0 if this node has not located it yet.
+func (u *Upstream) InboxPlace(about relay.Subject) uint64 {
+	version := u.placeVersion()
+	if at, ok := u.cfg.Router.Cached(room.ID{App: about.App, Room: room.InboxID(about.User)}); ok {
+		return uint64(version)<<32 | uint64(at.Group)
+	}
+	return 0
+}
+
+// PresenceParent is SignalParent for a result of InboxPlace.
+func (u *Upstream) PresenceParent(about relay.Subject, place uint64) (parent string, current bool) {
+	return u.signalRoot(about.App+"/"+room.InboxID(about.User), uint32(place)), uint32(place>>32) == u.placeVersion()
+}
+
 // signalRoot returns the reachable replica of a group that ranks first for key,
 // preferring voters. It returns "" if that is this node or if there is none.
 func (u *Upstream) signalRoot(key string, group uint32) string {

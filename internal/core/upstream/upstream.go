@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -40,8 +41,9 @@ type Config struct {
 
 // Upstream chooses and subscribes to the source of each room's events.
 type Upstream struct {
-	cfg   Config
-	stats *statsTable
+	cfg    Config
+	stats  *statsTable
+	resets atomic.Uint32 // of local replicas
 
 	mu      sync.Mutex
 	choices map[room.ID]*choice
@@ -50,6 +52,7 @@ type Upstream struct {
 // New registers the operations that report round-trip times and paths.
 func New(cfg Config) *Upstream {
 	u := &Upstream{cfg: cfg, stats: newStatsTable(), choices: make(map[room.ID]*choice)}
+	cfg.Replicas.Observe(replica.Observer{Reset: func(uint32) { u.resets.Add(1) }})
 	query.Handle(cfg.Registry, admin.RTT, u.serveRTT)
 	query.Handle(cfg.Registry, admin.Path, u.servePath)
 	query.Handle(cfg.Registry, peerop.Path, u.serveHop)

@@ -31,7 +31,7 @@ const (
 var errIndexFull = errors.New("the index of files is full")
 
 // A referenceIndex lists the files in the messages of a group, in the memory of its leader. The
-// leader reads the group once per term, and after that only new events.
+// leader reads the events with files once per term, and after that only new events.
 type referenceIndex struct {
 	group   uint32
 	term    uint64

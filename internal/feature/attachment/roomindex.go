@@ -96,7 +96,7 @@ func mentionedIn(e *room.Event) map[contentID]bool {
 // add indexes the next event, and returns the files that it mentions.
 func (x *roomIndex) add(e *room.Event) (changed []contentID) {
 	if x.head = e.Seq; e.Removed != "" {
-		x.forgotten = e.Seq
+		x.forgotten = max(x.forgotten, e.Seq)
 		return nil
 	}
 	message := e.Seq

@@ -4,15 +4,39 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
+
+// In the stored index, fileTag marks the events that may name a file, and deletionTag those that delete
+// messages or have been deleted. No other event changes a roomIndex.
+var fileTag, deletionTag = index.NewTag("file"), index.NewTag("deletion")
+
+func tagForFiles(id room.ID, e *room.Event, add func(index.Tag)) {
+	texts := textsOf(e)
+	switch {
+	case !hasAttachments(id):
+	case e.Removed != "" || deletesMessages(e):
+		add(deletionTag)
+	case slices.ContainsFunc(texts[:], func(text string) bool { return len(text) >= 2*sha256.Size }) && len(mentionedIn(e)) > 0:
+		add(fileTag)
+	}
+}
+
+// tagged returns the blocks of a room that have any of the tags, or all after an error.
+func (s *Service) tagged(group uint32, id room.ID, tags ...index.Tag) (blocks index.Blocks) {
+	_ = s.cfg.Index.Read(group, func(v index.View) { blocks = v.Tagged(id, tags...) })
+	return blocks
+}
 
 // newScanPacer returns a function that limits a scan to a tenth of a core.
 func newScanPacer(ctx context.Context) func() {
@@ -27,16 +51,24 @@ func newScanPacer(ctx context.Context) func() {
 
 // updateIndex reads what the index lacks, and reports whether it is complete.
 func (s *Service) updateIndex(ctx context.Context, x *referenceIndex) bool {
-	pace := newScanPacer(ctx)
-	x.scanned.Store(x.scanned.Load() || nil == s.cfg.Replicas.ScanRooms(ctx, x.group, replica.Scan{}, func(rooms []room.Info) (bool, error) {
-		for _, r := range rooms {
-			if hasAttachments(r.ID) && s.readRoom(ctx, x, r.ID, 0, pace) != nil {
-				x.markUnread(r.ID, 0)
-			}
-		}
-		return true, nil
-	}))
+	x.scanned.Store(x.scanned.Load() || s.scanGroup(ctx, x) == nil)
 	return s.readUnread(ctx, x) && x.scanned.Load()
+}
+
+// scanGroup reads the rooms that may have files.
+func (s *Service) scanGroup(ctx context.Context, x *referenceIndex) (err error) {
+	pace := newScanPacer(ctx)
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		err = cmp.Or(err, s.cfg.Index.ScanRooms(ctx, x.group, index.Selection{App: app.Name, Tags: []index.Tag{fileTag}}, func(rooms []room.Info) (bool, error) {
+			for _, r := range rooms {
+				if hasAttachments(r.ID) && s.readRoom(ctx, x, r.ID, 0, pace) != nil {
+					x.markUnread(r.ID, 0)
+				}
+			}
+			return true, nil
+		}))
+	}
+	return err
 }
 
 // readUnread reads the rooms that have changed, and reports whether it could read all.
@@ -62,7 +94,12 @@ func (s *Service) readUnread(ctx context.Context, x *referenceIndex) (complete b
 
 // readRoom updates the index of a room. It creates one if an event after a seq refers to a file.
 func (s *Service) readRoom(ctx context.Context, x *referenceIndex, id room.ID, after uint64, pace func()) error {
+	var blocks index.Blocks
+	if after == 0 && x.room(id) == nil {
+		blocks = s.tagged(x.group, id, fileTag)
+	}
 	for pace(); x.room(id) == nil; pace() {
+		after = blocks.Next(after+1) - 1
 		found, head, err := s.pageHasReferences(x.group, id, after)
 		if found {
 			break
@@ -102,6 +139,25 @@ func isPlainText(event []byte) bool {
 	return content != nil && detail == nil && bytes.IndexByte(content, room.SealedMark) < 0 && !bytes.Contains(content, []byte(fileKey))
 }
 
+// relevantEvents are those that can change the index of a room.
+type relevantEvents struct {
+	files, deletions index.Blocks
+	expired          uint64 // deletions up to this seq cannot
+}
+
+func (e *relevantEvents) next(seq uint64) uint64 {
+	return min(e.files.Next(seq), e.deletions.Next(max(seq, e.expired+1)))
+}
+
+// findRelevant looks in the stored index. The caller holds r.mu.
+func (s *Service) findRelevant(group uint32, id room.ID, r *roomIndex, cut uint64) *relevantEvents {
+	e := &relevantEvents{files: s.tagged(group, id, fileTag), deletions: s.tagged(group, id, deletionTag)}
+	if r.head == 0 && e.files.Indexed > 0 {
+		e.expired, r.forgotten = cut, cut
+	}
+	return e
+}
+
 // catchUp returns the index of a room with all events so far, or nil if the group lacks the room.
 func (s *Service) catchUp(ctx context.Context, x *referenceIndex, id room.ID, pace func()) (*roomIndex, error) {
 	now, err := s.readReplica(x.group, id, 0, 0)
@@ -116,13 +172,19 @@ func (s *Service) catchUp(ctx context.Context, x *referenceIndex, id room.ID, pa
 		return err == nil && len(page.events) == 1 && (page.events[0].Seq > seq || page.events[0].Removed != "")
 	}
 	r := x.open(id, now.epoch)
+	var relevant *relevantEvents // for a room that is far behind
 	for done := r == nil; !done; pace() {
 		r.mu.Lock()
-		after, full := r.head, x.full()
+		after, limit, full := r.head, wire.PageEvents, x.full()
+		if relevant == nil && now.head > r.head+wire.PageEvents {
+			relevant = s.findRelevant(x.group, id, r, now.cut)
+		}
 		if full {
 			after = max(after, r.pruned)
+		} else if relevant != nil && after < min(relevant.files.Indexed, now.head) {
+			after, limit = min(relevant.next(after+1), now.head)-1, 2*index.BlockEvents
 		}
-		page, err := s.readReplica(x.group, id, after, wire.PageEvents)
+		page, err := s.readReplica(x.group, id, after, limit)
 		switch {
 		case err != nil:
 		case page.epoch != r.epoch || page.head < r.head:
@@ -148,15 +210,16 @@ func (s *Service) catchUp(ctx context.Context, x *referenceIndex, id room.ID, pa
 
 // A replicaPage is part of a room in the local replica. It is zero for a missing or deleted room.
 type replicaPage struct {
-	epoch, head uint64
-	events      []room.Event
+	epoch, head, cut uint64
+	events           []room.Event
 }
 
 func (s *Service) readReplica(group uint32, id room.ID, after uint64, limit int) (page replicaPage, _ error) {
 	var events [][]byte
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
 		if state, ok := room.Load(r, id); ok && !state.Deleted {
-			page.epoch, page.head, events = room.Epoch(r, id), state.Head, room.Read(r, id, after, limit, wire.PageBytes)
+			page.epoch, page.head, page.cut = room.Epoch(r, id), state.Head, state.Cut
+			events = room.Read(r, id, after, limit, wire.PageBytes)
 		}
 	})
 	if _, exists := s.cfg.Cluster.State().App(id.App); err != nil || !exists {

@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -67,6 +68,7 @@ type Config struct {
 	Space *space.Monitor
 
 	Replicas *replica.Replicas
+	Index    *index.Index
 	// Revoked returns when a user's tokens were last revoked (edge.Config.Expelled).
 	Revoked func(app, user string) time.Time
 	// ErasedAfter is retention.Service.ErasedAfter.
@@ -179,6 +181,7 @@ func (s *Service) registerCopies() {
 	s.removed.marks = readMarks(s.seen.folder, removedList)
 	s.report.Store(&auditReport{started: time.Now(), replaced: make(chan struct{})})
 	s.cfg.Replicas.Observe(s.observer())
+	s.cfg.Index.AddTagger(tagForFiles)
 	// The observer may have missed the first events of a new app with the same name.
 	s.cfg.Cluster.OnAppEnded(func(app string) {
 		if s.cfg.Cluster.State().LastDeletionOf(app) > 0 || s.indexesApp(app) { // it is also called for every new app

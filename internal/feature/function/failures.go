@@ -11,7 +11,6 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/peerop"
@@ -84,12 +83,13 @@ func (s *Service) eachCompanion(ctx context.Context, group uint32, app, first st
 		parent  string
 		summary journal.Summary
 	}
+	const companionPage = 50 // the last page also has other rooms
 	start := room.ID{App: app, Room: room.Companion(first)}
 	for after, more := start.Room, true; more && ctx.Err() == nil; {
 		var page []companion
 		more = false
 		_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { // a replica that has stopped has none
-			infos := room.List(r, app, after, replica.ScanPage)
+			infos := room.List(r, app, after, companionPage)
 			if state, exists := room.Load(r, start); exists && after == start.Room {
 				infos = slices.Insert(infos, 0, room.Info{ID: start, State: state})
 			}
@@ -100,7 +100,7 @@ func (s *Service) eachCompanion(ctx context.Context, group uint32, app, first st
 				}
 				page, after = append(page, companion{parent, journal.Summarize(r, info)}), info.ID.Room
 			}
-			more = len(infos) >= replica.ScanPage
+			more = len(infos) >= companionPage
 		})
 		for _, c := range page {
 			if !visit(c.parent, c.summary) {

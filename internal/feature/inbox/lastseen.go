@@ -59,8 +59,16 @@ func (s *Service) recordSeen(ctx context.Context, inbox room.ID, user string, at
 
 // observeSeen refreshes a user's presence when a commit may have changed who can see it, or
 // the user's profile.
-func (s *Service) observeSeen(_ uint32, e room.Published) {
-	if kind := wire.EventKind(e.Data); kind == wire.Kind_KIND_SEEN || kind == wire.Kind_KIND_RECORD {
-		go s.cfg.RefreshPresence(relay.Subject{App: e.ID.App, User: room.Parties(e.ID.Room)[0]}) // an observer must not block
+func (s *Service) observeSeen(group uint32, e room.Published) {
+	switch wire.EventKind(e.Data) {
+	case wire.Kind_KIND_SEEN, wire.Kind_KIND_RECORD, wire.Kind_KIND_DELETE:
+		s.refreshPresence(group, e.ID)
+	}
+}
+
+// refreshPresence makes the node read an inbox again, and notice if it has moved.
+func (s *Service) refreshPresence(_ uint32, id room.ID) {
+	if users := room.Parties(id.Room); len(users) > 0 && id.Room == room.InboxID(users[0]) {
+		go s.cfg.RefreshPresence(relay.Subject{App: id.App, User: users[0]}) // an observer must not block
 	}
 }

@@ -63,7 +63,7 @@ func New(cfg Config) *Service {
 	cfg.Router.OnDirectPending(s.pendingLists.changed)
 	query.Handle(cfg.Registry, admin.Readers, s.readers)
 	query.Handle(cfg.Registry, peerop.ListedRooms, s.listedRoomsHere)
-	cfg.Replicas.Observe(replica.Observer{Event: s.observeSeen})
+	cfg.Replicas.Observe(replica.Observer{Event: s.observeSeen, Moved: s.refreshPresence})
 	cfg.Cluster.OnAppEnded(s.scheduler.endApp)
 	return s
 }

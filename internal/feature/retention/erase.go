@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -47,7 +48,7 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 			return nil
 		}
 		return e.eraseRoom(ctx, info)
-	})
+	}, index.User(a.User), copiesTag)
 	if err == nil && next == "" {
 		err = cmp.Or(e.findMoving(a.App), s.scheduleScrub(a.Group))
 	}
@@ -111,8 +112,12 @@ func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
 	if wasMember {
 		e.result.Rooms++
 	}
+	var blocks index.Blocks
+	if err := e.cfg.Index.Read(e.group, func(v index.View) { blocks = v.Tagged(info.ID, index.User(e.user)) }); err != nil {
+		return err
+	}
 	// Start at the beginning: settings and reactions remain when messages expire.
-	for after := uint64(0); after < info.State.Head; {
+	for after := blocks.Next(1) - 1; after < info.State.Head; {
 		upto, err := e.eraseRange(ctx, info, after)
 		switch {
 		case wire.Code(err) == wire.CodeForbidden:
@@ -124,7 +129,7 @@ func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
 		case err != nil || upto == after: // no progress means that the room has moved away
 			return err
 		}
-		after = upto
+		after = blocks.Next(upto+1) - 1
 	}
 	if e.titled == info.ID && !e.cfg.Fanout.Delivered(e.group, info.ID, info.State.Head) {
 		e.result.Shown = append(e.result.Shown, name)

@@ -32,7 +32,7 @@ func (e *eraser) answers(r room.Reader, id room.ID, after, upto uint64) (erasure
 	})
 	for _, answer := range answers {
 		for _, encoded := range room.Read(r, id, answer.Detail.ReplyTo-1, 1, 0) {
-			if question, _ := replica.DecodeEvent(encoded); question.User == e.user && question.TS <= e.until && answer.User != e.user {
+			if question, _ := replica.DecodeEvent(encoded); question.User == e.user && question.CommitTime() <= e.until && answer.User != e.user {
 				erasures = append(erasures, room.Erasure{Detail: room.Detail{Target: answer.Seq}})
 			}
 		}

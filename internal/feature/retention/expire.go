@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"crypto/rand"
+	"iter"
 	"strconv"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/room"
@@ -57,26 +59,35 @@ func dueApps(apps []directory.App, lastChecked map[string]time.Time, now time.Ti
 	return due
 }
 
-// expireGroup expires messages and removes deleted rooms in one group. It pages through the
-// rooms itself, because a room's state and its events must come from the same read.
 func (s *Service) expireGroup(ctx context.Context, group uint32, dueApps map[string]bool) {
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		s.expireApp(ctx, group, app, dueApps[app.Name])
+	}
+}
+
+// expireApp expires messages and removes deleted rooms of an app in one group. It pages through the
+// rooms itself, because a room's state and its events must come from the same read.
+func (s *Service) expireApp(ctx context.Context, group uint32, app directory.App, due bool) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	slots := make(chan struct{}, maxConcurrentExpiries)
-	for after := (room.ID{}); ctx.Err() == nil; {
+	selection := index.Selection{App: app.Name}
+	if hasLimit := app.KeepS > 0 || app.KeepMessages > 0; !due || !hasLimit {
+		selection.Tags = []index.Tag{index.Configured, auditTag}
+	}
+	for ctx.Err() == nil {
 		var rooms []room.Info
 		expirable := map[room.ID]uint64{}
-		_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { // the next scan retries
-			rooms = room.ListAll(r, after, replica.ScanPage)
-			for _, info := range rooms {
-				if upto := s.lastExpirable(r, info, dueApps[info.ID.App]); upto > info.State.Cut {
+		_ = s.cfg.Index.ReadRooms(group, selection, func(r index.View, selected iter.Seq[room.Info]) { // the next scan retries
+			for info := range selected {
+				if upto := s.lastExpirable(r, info, due); upto > info.State.Cut {
 					expirable[info.ID] = upto
+				}
+				if rooms = append(rooms, info); len(rooms) == replica.ScanPage {
+					return
 				}
 			}
 		})
-		if len(rooms) == 0 {
-			return
-		}
 		for _, info := range rooms {
 			upto, expires := expirable[info.ID]
 			if !expires && (!info.State.Deleted || info.State.Removed()) {
@@ -92,7 +103,10 @@ func (s *Service) expireGroup(ctx context.Context, group uint32, dueApps map[str
 				<-slots
 			})
 		}
-		after = rooms[len(rooms)-1].ID
+		if len(rooms) < replica.ScanPage {
+			return
+		}
+		selection.After = rooms[len(rooms)-1].ID.Room
 	}
 }
 

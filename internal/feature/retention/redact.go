@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/rooms"
@@ -52,7 +53,11 @@ func (s *Service) redactCopies(ctx context.Context, group uint32, info room.Info
 
 // redact applies a redactor to the wanted events of a room, and returns the number of changed ones.
 func (s *Service) redact(ctx context.Context, group uint32, info room.Info, wanted func(encoded []byte) bool, change redactor) (events uint64, err error) {
-	for after := info.State.Cut; after < info.State.Head && ctx.Err() == nil; {
+	var blocks index.Blocks
+	if err := s.cfg.Index.Read(group, func(v index.View) { blocks = v.Tagged(info.ID, copiesTag) }); err != nil {
+		return 0, err
+	}
+	for after := blocks.Next(info.State.Cut+1) - 1; after < info.State.Head && ctx.Err() == nil; after = blocks.Next(after+1) - 1 {
 		var page [][]byte
 		var changed []room.Event
 		err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/revocations"
@@ -30,6 +31,7 @@ type Config struct {
 	Revocations *revocations.Mirror
 	Registry    *query.Registry
 	Replicas    *replica.Replicas
+	Index       *index.Index
 	Keys        *replica.Keys
 	Router      *router.Router
 	Directory   *dirsync.Directory
@@ -96,6 +98,7 @@ func New(cfg Config) *Service {
 		Wants: func(directory.App, *room.Command) bool { return false }, // appendRecord marks its commands
 	})
 	cfg.Replicas.Observe(replica.Observer{Moved: s.arrived.add})
+	cfg.Index.AddTagger(tagForRetention)
 	cfg.Router.CheckPendingWith(s.checkPending)
 	cfg.Cluster.OnAppEnded(s.forgetting.endApp)
 	cfg.Cluster.OnAppEnded(func(app string) { s.open.Delete(app) })
@@ -126,13 +129,13 @@ const stepDuration = 5 * time.Second
 
 // scanStep calls visit for the rooms of an app in a group, starting after the named room, for
 // about stepDuration. It returns the room after which to continue, or "" if all were visited.
-func (s *Service) scanStep(ctx context.Context, group uint32, app, after string, visit func(room.Info) error) (next string, err error) {
+// With tags, it leaves out the rooms that have none of them.
+func (s *Service) scanStep(ctx context.Context, group uint32, app, after string, visit func(room.Info) error, tags ...index.Tag) (next string, err error) {
 	if app == "" { // the scan would cover all apps
 		return "", wire.Errorf(wire.CodeBadRequest, "the app name is empty")
 	}
 	deadline := time.Now().Add(stepDuration)
-	scan := replica.Scan{App: app, After: room.ID{App: app, Room: after}}
-	err = s.cfg.Replicas.ScanRooms(ctx, group, scan, func(rooms []room.Info) (bool, error) {
+	err = s.cfg.Index.ScanRooms(ctx, group, index.Selection{App: app, After: after, Tags: tags}, func(rooms []room.Info) (bool, error) {
 		for _, info := range rooms {
 			if err := visit(info); err != nil {
 				return false, err

@@ -152,7 +152,7 @@ func (s *Service) scrubWithin(ctx context.Context, group uint32, timeout time.Du
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	applied := s.appliedIndex(group)
-	if err := s.cfg.Replicas.Host().Scrub(ctx, group); err != nil {
+	if err := s.cfg.Index.WithoutDeleted(ctx, group, func() error { return s.cfg.Replicas.Host().Scrub(ctx, group) }); err != nil {
 		return err
 	}
 	return s.recordScrub(group, applied)

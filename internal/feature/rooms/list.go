@@ -3,11 +3,13 @@ package rooms
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/moderation"
@@ -37,16 +39,41 @@ func mergeRooms(all []admin.RoomInfo, after string) []admin.RoomInfo {
 // listLocal handles peerop.Rooms. It returns a full page if the local replicas have one.
 func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs) ([]admin.RoomInfo, error) {
 	infos := []admin.RoomInfo{}
+	selection := index.Selection{App: a.App, After: a.After, Tags: []index.Tag{index.User(a.Reader), index.Public}}
 	for _, status := range s.cfg.Replicas.Host().Status() {
-		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) {
-			for _, info := range append(listPage(r, a), listDeparted(r, a)...) {
-				if info.ID != cluster.DirectoryRoom && info.ID.Room != moderation.AuditRoom && !room.NodesOnly(info.ID.Room) {
+		add := func(r consensus.Reader, rooms []room.Info) {
+			for _, info := range append(rooms, listDeparted(r, a)...) {
+				if isListed(info) {
 					infos = append(infos, s.listEntry(r, status.ID, info))
 				}
 			}
+		}
+		if a.Reader == "" {
+			_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) { add(r, listPage(r, a)) })
+			continue
+		}
+		_ = s.cfg.Index.ReadRooms(status.ID, selection, func(r index.View, rooms iter.Seq[room.Info]) {
+			add(r, firstListed(rooms, maxRooms, func(info room.Info) bool { return !info.State.Guarded() || room.MayRead(r, info.ID, a.Reader) }))
 		})
 	}
 	return mergeRooms(infos, a.After), nil
+}
+
+func isListed(info room.Info) bool {
+	return info.ID != cluster.DirectoryRoom && info.ID.Room != moderation.AuditRoom && !room.NodesOnly(info.ID.Room)
+}
+
+// firstListed returns up to limit wanted rooms that belong in a list.
+func firstListed(rooms iter.Seq[room.Info], limit int, wanted func(room.Info) bool) (page []room.Info) {
+	for info := range rooms {
+		if !isListed(info) || info.State.Deleted || !wanted(info) {
+			continue
+		}
+		if page = append(page, info); len(page) == limit {
+			break
+		}
+	}
+	return page
 }
 
 // listEntry returns the entry for a room that a group holds, or has held a moment ago.

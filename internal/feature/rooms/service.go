@@ -6,6 +6,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
@@ -22,6 +23,7 @@ type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
 	Replicas *replica.Replicas
+	Index    *index.Index
 	Keys     *replica.Keys
 	Router   *router.Router
 	Profiles *profile.Service
@@ -42,6 +44,8 @@ func New(cfg Config) *Service {
 	reg := cfg.Registry
 	query.Handle(reg, admin.Rooms, s.list)
 	query.Handle(reg, peerop.Rooms, s.listLocal)
+	query.Handle(reg, admin.InvolvedRooms, s.listInvolved)
+	query.Handle(reg, peerop.InvolvedRooms, s.listInvolvedLocal)
 	query.Handle(reg, admin.FindRooms, s.find)
 	query.Handle(reg, peerop.FindRooms, s.findLocal)
 	query.Handle(reg, admin.MissingGroups, func(context.Context, relay.Peer, admin.NoArgs) ([]uint32, error) {

@@ -7,11 +7,11 @@
 // A page never hides a failure: it names the rooms that could not be searched. Queries
 // are not logged, traced or stored.
 //
-// docs/adr/0032-search-scans-replicas.md explains the design.
+// docs/adr/0032-search-index.md explains the design.
 //
 // Subpackages:
-//   - fulltext parses queries, matches messages and builds Bloom filters.
-//   - scan searches one replica, and skips blocks of events by filters that exist only in memory.
+//   - fulltext parses queries, matches messages and gives their keys for the index.
+//   - scan searches one replica, and skips the blocks of events that the index rules out.
 //   - searchtest supports the tests and benchmarks of search.
 package search
 
@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -38,12 +38,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-const (
-	// filterLife is how long the filters of a room stay in memory after its last search.
-	filterLife = 24 * time.Hour
-	// sweepInterval is how often unused filters and rate limits are dropped.
-	sweepInterval = 5 * time.Minute
-)
+// sweepInterval is how often unused rate limits are dropped.
+const sweepInterval = 5 * time.Minute
 
 // Config configures a Service.
 type Config struct {
@@ -51,6 +47,7 @@ type Config struct {
 	Peers    *peer.Peers
 	Registry *query.Registry
 	Replicas *replica.Replicas
+	Index    *index.Index
 	Keys     *replica.Keys
 	Router   *router.Router
 	Users    *usage.Users
@@ -83,7 +80,7 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.SearchGroup, s.searchGroup)
 	query.Handle(cfg.Registry, peerop.SearchInbox, s.listInbox)
 	cfg.Cluster.OnAppEnded(s.limits.endApp)
-	cfg.Cluster.OnAppEnded(func(app string) { s.engine.DropApp(context.Background(), app) })
+	cfg.Index.SetWords(scan.Words)
 	return s
 }
 
@@ -97,15 +94,14 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case now := <-tick.C:
 			s.limits.sweep(now)
-			s.engine.DropUnused(ctx, now.Add(-filterLife))
 		}
 	}
 }
 
 var (
 	pagesMetric  = metric.New("search_pages_total", "Pages of message searches that this node answered, by whether all rooms were reached.", "result")
-	blocksMetric = metric.New("search_blocks_total", "Blocks of events that message searches read, or skipped by their filters.", "result")
-	cacheMetric  = metric.New("search_cache_bytes", "Memory used by the filters of message search.")
+	blocksMetric = metric.New("search_blocks_total", "Blocks of events that message searches read, or skipped with the index.", "result")
+	cacheMetric  = metric.New("search_cache_bytes", "Always 0: search uses the stored index.")
 )
 
 // Collect reports the metrics.
@@ -115,7 +111,7 @@ func (s *Service) Collect(m metric.Sink) {
 	m.Counter(pagesMetric, s.incomplete.Load(), "incomplete")
 	m.Counter(blocksMetric, stats.BlocksRead, "read")
 	m.Counter(blocksMetric, stats.BlocksSkipped, "skipped")
-	m.Gauge(cacheMetric, float64(stats.CacheBytes))
+	m.Gauge(cacheMetric, 0)
 }
 
 // searchGroup handles peerop.SearchGroup.
@@ -151,9 +147,7 @@ func (s *Service) localReplica(ctx context.Context, group uint32, linearizable b
 		}
 	}
 	return scan.Replica{
-		Read: func(read func(room.Reader)) error {
-			return s.cfg.Replicas.Read(group, func(r consensus.Reader) { read(r) })
-		},
+		Read:      func(read func(index.View)) error { return s.cfg.Index.Read(group, read) },
 		Decrypter: func(id room.ID) scan.Decrypter { return s.cfg.Keys.Decrypter(id) },
 	}, nil
 }

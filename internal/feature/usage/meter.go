@@ -53,6 +53,8 @@ type Config struct {
 	Keyring *keyring.Ring
 	// NoUserDefaults leaves only the limits of users that operators have set.
 	NoUserDefaults bool
+	// StoragePause lengthens the pause between two measurements of stored data, for tests.
+	StoragePause time.Duration
 }
 
 // Meter counts the usage of apps on this node and enforces their quotas.

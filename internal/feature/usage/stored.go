@@ -29,7 +29,7 @@ func (m *Meter) measureStorage(ctx context.Context) {
 		m.mu.Lock()
 		m.groupSizes = sizes
 		m.mu.Unlock()
-		backoff.Sleep(ctx, max(measureInterval, 100*time.Since(start)))
+		backoff.Sleep(ctx, max(measureInterval, m.cfg.StoragePause, 100*time.Since(start)))
 	}
 }
 

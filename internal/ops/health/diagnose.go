@@ -51,6 +51,7 @@ var catalog = []kind{
 	{"disk_drifting", runbooks + "StarlingDiskDrifting.md", false},
 	{"udp_blocked", guide + "blocked-udp", false},
 	{"link_drifting", runbooks + "StarlingLinksDrifting.md", false},
+	{"replica_not_gaining", runbooks + "StarlingReplicaNotGaining.md", false},
 	{"under_replicated", runbooks + "StarlingLacksReplicas.md", false},
 	{"files_lost", runbooks + "StarlingFilesLost.md", false},
 	{"bucket_unreachable", runbooks + "StarlingBucketUnreachable.md", false},
@@ -67,6 +68,7 @@ var catalog = []kind{
 	{"push_failing", guide + "failing-push-providers", false},
 	{"leadership_shifted", guide + "move-leadership-off-a-degrading-node", false},
 	{"locality_off", guide + "rooms-far-from-their-users", false},
+	{"index_building", guide + "building-the-index", false},
 	{"mixed_versions", guide + "different-settings-or-versions", false},
 	{"load_anomaly", runbooks + "StarlingAnomaly.md", false},
 	{"node_anomaly", runbooks + "StarlingAnomaly.md", false},
@@ -74,7 +76,7 @@ var catalog = []kind{
 
 // rules are all rules. Each returns findings without their runbook.
 var rules = []func(*snapshot) []admin.Finding{
-	downNodes, leaderlessGroups, recoveringReplicas, weakGroups, zoneRisks, pendingSends,
+	downNodes, leaderlessGroups, recoveringReplicas, laggingReplicas, buildingIndexes, weakGroups, zoneRisks, pendingSends,
 	diskSpace, diskSpeed, lowMemory, skewedClocks, expiringCertificates, shiftedLeadership,
 	unconfirmedClocks,
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,

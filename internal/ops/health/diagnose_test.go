@@ -135,6 +135,10 @@ var diagnoses = []struct {
 		c.kill("b")
 		c.node("c").report.Replicas[1].Recovering = true
 	}},
+	{"a replica that stays behind", "warning replica_not_gaining: node c", func(c *snapshot) {
+		c.node("a").report.Replicas[1].NotGaining = map[string]time.Duration{"c": time.Hour}
+	}},
+	{"an index that is being built", "info index_building: node b", func(c *snapshot) { c.node("b").report.Unindexed = largeIndexBacklog }},
 	{"a new learner", "", func(c *snapshot) { c.node("d").report.Replicas = []peerop.ReplicaHealth{{Group: 1, Recovering: true}} }},
 	{"old pending sends, little memory", "warning memory_low: node a; warning sends_pending: node a", func(c *snapshot) {
 		c.node("a").report.PendingFor, c.node("a").report.LowMemory = time.Hour, true

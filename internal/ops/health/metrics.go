@@ -29,6 +29,7 @@ func (s *Service) Collect(out metric.Sink) {
 		out.Gauge(metricRecentRTT, l.RTT.Seconds(), l.Peer)
 		out.Gauge(metricUsualRTT, l.UsualRTT.Seconds(), l.Peer)
 	}
+	s.collectLags(out)
 	current := s.anomalies()
 	for scope, floors := range map[string]map[string]float64{"node": anomalyFloors, "region": loadFloors} {
 		for series := range floors {

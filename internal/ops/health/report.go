@@ -51,7 +51,7 @@ func (s *Service) report() peerop.HealthReport {
 		Clock: now.System, Disk: s.history.disk(), Links: s.links(), Certificates: s.cfg.Certificates(), Signs: s.cfg.Signs(),
 		ContentKeys: map[string][]string{}, Settings: s.cfg.Settings, Proxied: s.cfg.Proxied, NoCallAddress: s.cfg.NoCallAddress,
 		LowMemory: s.cfg.LowMemory != nil && s.cfg.LowMemory(), Anomalies: s.anomalies(),
-		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(),
+		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(), Unindexed: s.cfg.Unindexed(),
 	}
 	r.Disk.Level = s.cfg.Cluster.OwnDiskLevel()
 	_, traffic := s.cfg.Mesh().Uplink()
@@ -101,7 +101,7 @@ func (s *Service) describeReplica(status consensus.Status) peerop.ReplicaHealth 
 	}
 	if r.Leads {
 		plan := s.cfg.Plan(status.ID)
-		r.Voters, r.UnderReplicated = status.Voters, plan.UnderReplicated
+		r.Voters, r.UnderReplicated, r.NotGaining = status.Voters, plan.UnderReplicated, notGaining(status)
 		// An empty plan is that of a new leader, which has not planned yet.
 		r.Moving = !plan.Paused && (plan.Leader == "" || plan.Next != "" || !sameSet(plan.Voters, plan.WantVoters))
 	}

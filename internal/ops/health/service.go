@@ -60,6 +60,8 @@ type Config struct {
 	LocalityPreviews func(context.Context) []admin.LocalityPreview
 	// Sites is site.Service.Describe.
 	Sites func(ctx context.Context, name string) []admin.SiteInfo
+	// Unindexed is index.Index.Backlog.
+	Unindexed func() uint64
 }
 
 // Service records the node's signals and diagnoses the cluster.

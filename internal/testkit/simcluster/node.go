@@ -2,6 +2,7 @@ package simcluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -56,6 +57,7 @@ func NewTestNode(cfg starling.Config, env starling.Env) (*TestNode, error) {
 	if env.Hooks != nil {
 		hooks = *env.Hooks
 	}
+	hooks.IndexDelay = cmp.Or(hooks.IndexDelay, 4*time.Second) // so that short tests use the index too
 	if hooks.OpenBucket == nil {
 		hooks.OpenBucket = refuseBucket
 	}

@@ -22,6 +22,14 @@ type APICall struct {
 	reads []string
 }
 
+// Reads returns the requests with which a world reads through the method.
+func (c APICall) Reads(w *StateWorld) (requests []string) {
+	for _, request := range c.reads {
+		requests = append(requests, w.expand(request))
+	}
+	return requests
+}
+
 func (k CallKind) with(reads ...string) APICall { return APICall{k, reads} }
 
 // APICalls has an entry for each method of the server API.

@@ -54,6 +54,10 @@ type Hooks struct {
 
 	// ScanSpeedup divides the intervals of the retention and purge scans. 0 means 1.
 	ScanSpeedup int
+	// IndexDelay is how long a changed room waits to be indexed. 0 means the default.
+	IndexDelay time.Duration
+	// StoragePause lengthens the pause between two measurements of the apps' stored data.
+	StoragePause time.Duration
 	// SearchBlocks is how many blocks one page of a message search reads in a group. 0 means the default.
 	SearchBlocks int
 	// QuickShiftRelease returns leadership to a degraded node after two healthy minutes instead of ten.

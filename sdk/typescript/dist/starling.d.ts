@@ -919,6 +919,8 @@ export interface Signals {
 	sessions: number;
 	/** The number of distinct users among those sessions. */
 	users: number;
+	/** Set if the node has no capacity for the room's signals. None arrive until the room is subscribed to again. */
+	unavailable?: true;
 }
 /** An ephemeral message. See {@link Room.say}. */
 export interface Line {
@@ -1160,6 +1162,8 @@ export interface ClientEvents {
 		user: string;
 		state: State$1;
 	};
+	/** A node has refused the user's presence or some watched users. If the error is retryable, the client tries again. */
+	presenceError: StarlingError;
 	/** The client stopped because of an error that reconnecting cannot fix. `close()` does not cause this event. */
 	end: StarlingError;
 }

@@ -5821,7 +5821,7 @@ var Follow = class {
     this.#tries = 0;
     this.#begin();
     this.follower.pending?.reset(this.last);
-    this.follower.confirmed(is.list);
+    this.follower.confirmed(is.list, is.noSignals);
     this.#drain();
   }
   /** The session and frame ID of the subscription, while a node has confirmed it. */
@@ -5963,6 +5963,9 @@ var Signaller = class {
     this.#last = nobody;
     clearTimeout(this.#forget);
   }
+  refused() {
+    this.#tell({ ...nobody, unavailable: true });
+  }
   hear(is) {
     if (is.edition < this.#edition) return;
     this.#edition = is.edition;
@@ -6014,7 +6017,10 @@ var Room = class extends Emitter {
         this.#follow = void 0;
         this.emit("end", why);
       },
-      confirmed: (liveList) => this.emit("confirmed", liveList),
+      confirmed: (liveList, noSignals) => {
+        if (noSignals) this.#signals.refused();
+        this.emit("confirmed", liveList);
+      },
       pending: from.pending ? new PendingEvents(this.name, (events) => this.emit("pending", events)) : void 0,
       list: this.list
     });
@@ -6665,7 +6671,9 @@ var Client = class _Client extends Emitter {
         await session.ask({ case: "presence", value }, "answer");
         return;
       } catch (e) {
-        if (!(e instanceof StarlingError && e.retryable)) return;
+        if (!(e instanceof StarlingError) || session.isOver) return;
+        this.emit("presenceError", e);
+        if (!e.retryable) return;
         await pause(Math.max(1e3, e.retryAfterMs));
       }
     }

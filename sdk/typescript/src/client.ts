@@ -30,6 +30,8 @@ export interface ClientEvents {
   node: Client['node']
   /** The presence of a watched user: first the current state, then each change. See {@link Client.present}. */
   presence: { user: string; state: State }
+  /** A node has refused the user's presence or some watched users. If the error is retryable, the client tries again. */
+  presenceError: StarlingError
   /** The client stopped because of an error that reconnecting cannot fix. `close()` does not cause this event. */
   end: StarlingError
   /** @internal The profile version of a watched user. */
@@ -360,7 +362,9 @@ export class Client extends Emitter<ClientEvents> {
         await session.ask({ case: 'presence', value }, 'answer')
         return
       } catch (e) {
-        if (!(e instanceof StarlingError && e.retryable)) return
+        if (!(e instanceof StarlingError) || session.isOver) return
+        this.emit('presenceError', e)
+        if (!e.retryable) return
         await pause(Math.max(1000, e.retryAfterMs))
       }
     }

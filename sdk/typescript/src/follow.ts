@@ -26,7 +26,7 @@ export interface Follower {
   signals(is: Signals): void
   ended(why: StarlingError): void
   /** A node has confirmed the subscription, for the first time or again. */
-  confirmed(liveList: boolean): void
+  confirmed(liveList: boolean, noSignals: boolean): void
   pending?: PendingEvents
   /** For an inbox to which the node need not write messages. */
   list?: {
@@ -111,7 +111,7 @@ export class Follow {
     this.#tries = 0
     this.#begin()
     this.follower.pending?.reset(this.last)
-    this.follower.confirmed(is.list)
+    this.follower.confirmed(is.list, is.noSignals)
     this.#drain()
   }
 

@@ -127,7 +127,10 @@ export class Room extends Emitter<RoomEvents> {
       event: (event) => this.emit('event', event),
       signals: (is: WireSignals) => this.#signals.hear(is),
       ended: (why) => { this.#follow = undefined; this.emit('end', why) },
-      confirmed: (liveList) => this.emit('confirmed', liveList),
+      confirmed: (liveList, noSignals) => {
+        if (noSignals) this.#signals.refused()
+        this.emit('confirmed', liveList)
+      },
       pending: from.pending ? new PendingEvents(this.name, (events) => this.emit('pending', events)) : undefined,
       list: this.list,
     }))

@@ -13,6 +13,8 @@ export interface Signals {
   sessions: number
   /** The number of distinct users among those sessions. */
   users: number
+  /** Set if the node has no capacity for the room's signals. None arrive until the room is subscribed to again. */
+  unavailable?: true
 }
 
 /** An ephemeral message. See {@link Room.say}. */
@@ -62,6 +64,10 @@ export class Signaller {
     this.#edition = 0n
     this.#last = nobody
     clearTimeout(this.#forget)
+  }
+
+  refused(): void {
+    this.#tell({ ...nobody, unavailable: true })
   }
 
   hear(is: WireSignals): void {

@@ -61,7 +61,7 @@ func TestTableIsWhole(t *testing.T) {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(audit|signins(\.(invite|end))?|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
+	ofApp   = regexp.MustCompile(`^Query:(audit|signins(\.(invite|end))?|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms(\.involving)?|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret)|bots\.test)$`)
 )
 
@@ -97,7 +97,7 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{strings.Repeat("A", 16)}
 		} else if what == "users.profiles" {
 			args = []string{`["bob"]`}
-		} else if what == "users.list" {
+		} else if what == "users.list" || what == "rooms.involving" {
 			args = []string{"bob"}
 		} else if what == "users.set" || what == "users.avatar.set" {
 			args = []string{"", `{"name":"x"}`}
@@ -227,7 +227,7 @@ func TestNothingOfAnotherApp(t *testing.T) {
 					none := "not-" + name // no app has a room of this name
 					told := strings.ReplaceAll(varies.ReplaceAllString(a.Ask(wants(t, action, "other", name, id)).String(), ""), name, none)
 					as := varies.ReplaceAllString(a.Ask(wants(t, action, "nobody", none, id)).String(), "")
-					if as = strings.ReplaceAll(as, "nobody", "other"); action != "Query:rooms" && strings.Join(strings.Fields(told), " ") != strings.Join(strings.Fields(as), " ") {
+					if as = strings.ReplaceAll(as, "nobody", "other"); !listsRooms(action) && strings.Join(strings.Fields(told), " ") != strings.Join(strings.Fields(as), " ") {
 						through++
 						t.Errorf("a %s takes %s on %s of another app and is told\n%s\nbut of what does not exist\n%s", who, action, name, told, as)
 					}
@@ -297,3 +297,5 @@ func TestSessionsGoByTheTable(t *testing.T) {
 		t.Logf("%d cells over sessions, %d wrong", cells, wrong)
 	})
 }
+
+func listsRooms(a grant.Action) bool { return a == "Query:rooms" || a == "Query:rooms.involving" }

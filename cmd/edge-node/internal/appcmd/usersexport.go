@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
@@ -26,8 +27,8 @@ The export contains the user's messages, edits, deletions, reactions, membership
 role changes, and reports. It also contains the user's inbox, with the profile, read
 positions and scheduled messages.
 
-The command reads all rooms of the app. If some rooms are unavailable, it reports that
-at the end and exits with status 1.`,
+If some rooms are unavailable, the command reports that at the end and exits with
+status 1.`,
 		Example: "  edge-node users export bob --app demo --json > bob.jsonl",
 		Args:    cli.RequireArgs("USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,13 +53,15 @@ at the end and exits with status 1.`,
 func exportUser(ctx context.Context, c *client.Client, user string, write func(client.Event) error) (n int, err error) {
 	inbox := client.InboxRoom(user)
 	for after := ""; ; {
-		rooms, err := cli.RoomsPage(ctx, c, after)
+		rooms, err := involvedRooms(ctx, c, user, after)
 		if err != nil || len(rooms) == 0 {
 			return n, err
 		}
 		for _, r := range rooms {
 			if after = r.Room; strings.HasPrefix(after, client.InboxRoom("")) && after != inbox {
 				continue
+			} else if after == inbox {
+				r.Gaps = nil
 			}
 			_, err := cli.ExportRoom(ctx, c, after, func(e client.Event) error {
 				if after != inbox && !involvesUser(&e, user) {
@@ -66,12 +69,27 @@ func exportUser(ctx context.Context, c *client.Client, user string, write func(c
 				}
 				n++
 				return write(e)
-			})
+			}, r.Gaps...)
 			if code := wire.Code(err); err != nil && code != wire.CodeNotFound && code != wire.CodeDeleted { // the room may have been deleted meanwhile
 				return n, err
 			}
 		}
 	}
+}
+
+// involvedRooms returns the next rooms that may concern a user. For an older node, those are all rooms.
+func involvedRooms(ctx context.Context, c *client.Client, user, after string) ([]admin.InvolvedRoom, error) {
+	attempt, cancel := context.WithTimeout(ctx, cli.QueryTimeout)
+	defer cancel()
+	involved, err := admin.InvolvedRooms.Call(attempt, c, admin.InvolvedRoomsArgs{User: user, After: after})
+	if err == nil {
+		return involved, nil
+	}
+	rooms, err := cli.RoomsPage(ctx, c, after)
+	for _, r := range rooms {
+		involved = append(involved, admin.InvolvedRoom{RoomInfo: r})
+	}
+	return involved, err
 }
 
 // involvesUser reports whether the user performed the event or is its subject. Reports about the

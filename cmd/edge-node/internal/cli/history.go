@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/wire"
 )
@@ -13,8 +14,8 @@ import (
 const pageTimeout = 30 * time.Second
 
 // ExportRoom passes a room's events to write, up to the head that was committed when it started.
-// It returns the number of events.
-func ExportRoom(ctx context.Context, c *client.Client, room string, write func(client.Event) error) (uint64, error) {
+// It may leave out the gaps, and returns the number of events including those.
+func ExportRoom(ctx context.Context, c *client.Client, room string, write func(client.Event) error, gaps ...[2]uint64) (uint64, error) {
 	page, err := readPage(ctx, c, room, 0, client.Linearizable())
 	if err != nil {
 		return 0, err
@@ -33,7 +34,7 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 				return after, err
 			}
 		}
-		if after == head {
+		if after = admin.Gaps(gaps).Skip(after); after >= head {
 			return head, nil
 		}
 		was := len(page.Events)

@@ -10,12 +10,15 @@ import (
 	"unicode/utf8"
 )
 
-func filterOf(messages ...*Message) Filter {
-	var b Builder
+// mayMatch reports whether an index would find a query in a block of messages.
+func mayMatch(q *Query, messages ...*Message) bool {
+	has := map[uint64]bool{}
 	for _, m := range messages {
-		b.Add(m)
+		Keys(m, func(key uint64) { has[key] = true })
 	}
-	return b.Finish()
+	return !slices.ContainsFunc(q.Needs(), func(need []uint64) bool {
+		return !slices.ContainsFunc(need, func(key uint64) bool { return has[key] })
+	})
 }
 
 // marked returns a message's texts with brackets around the highlights, or "" if it does not
@@ -31,7 +34,7 @@ func marked(t *testing.T, q *Query, msg *Message) string {
 	if !match {
 		return ""
 	}
-	if !q.MayMatch(filterOf(msg)) || len(msg.Texts) == 1 && m.Excludes([]byte(msg.Texts[0])) {
+	if !mayMatch(q, msg) || len(msg.Texts) == 1 && m.Excludes([]byte(msg.Texts[0])) {
 		t.Fatalf("%+v matches but is ruled out", msg)
 	}
 	texts := slices.Clone(msg.Texts)
@@ -195,22 +198,12 @@ func TestMalformedQueries(t *testing.T) {
 	}
 }
 
-func TestFiltersRuleOutAbsentWords(t *testing.T) {
-	var messages []*Message
-	for i := range 3000 { // more than the Builder's first table holds
-		messages = append(messages, &Message{Texts: []string{fmt.Sprint("w", i)}})
-	}
-	f, positives := filterOf(messages...), 0
-	for i := range 13_000 {
-		q, _ := Parse(fmt.Sprint("w", i), time.UTC)
-		if q.MayMatch(f) {
-			positives++
-		} else if i < len(messages) {
-			t.Fatalf("word %d is ruled out", i)
+func TestKeysRuleOutAbsentWordsAndPhrases(t *testing.T) {
+	block := []*Message{{Texts: []string{"it is the end"}}, {Texts: []string{"of the day"}}}
+	for query, want := range map[string]bool{"day end": true, "night": false, `"is the end"`: true, `"the is"`: false, `"end of"`: false, "-end": true} {
+		if q, _ := Parse(query, time.UTC); mayMatch(q, block...) != want {
+			t.Errorf("%s may match: %v, want %v", query, !want, want)
 		}
-	}
-	if wrong := positives - len(messages); wrong > 150 {
-		t.Errorf("%d of 10,000 absent words pass", wrong)
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package fulltext parses message queries, decides whether a message matches one, and
-// builds Bloom filters that show when no message of a block can match.
+// gives the keys by which an index finds the messages that may match.
 //
-// Only the Matcher decides what is a hit. A filter never rules out a message that
+// Only the Matcher decides what is a hit. The keys never rule out a message that
 // matches. The package uses no clock, lock or I/O, and shares its tokens with
 // package textindex.
 package fulltext
@@ -46,8 +46,7 @@ type Query struct {
 	mentions      [][]string // one of each list
 	notMentions   []string
 	with, without property
-	// needs must all be met by a filter. A need is met by any one of its keys.
-	needs [][]uint64
+	needs         [][]uint64
 }
 
 // property is a set of the things that has: and is: ask about.
@@ -98,7 +97,7 @@ func ParseFor(me, text string, zone *time.Location, named ...[]string) (*Query, 
 		}
 		rest = strings.TrimSpace(after)
 	}
-	q.needs = q.filterNeeds()
+	q.needs = q.findNeeds()
 	return q, nil
 }
 

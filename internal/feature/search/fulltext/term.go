@@ -22,9 +22,14 @@ type unit struct {
 
 // appendUnits appends the units of a text.
 func appendUnits(units []unit, text string) []unit {
+	return appendUnitsOfTokens(units, text, func(textindex.Token) {})
+}
+
+// appendUnitsOfTokens is appendUnits, and also calls each for every token.
+func appendUnitsOfTokens(units []unit, text string, each func(textindex.Token)) []unit {
 	joined := false
 	for t := range textindex.Tokens(text) {
-		switch t.Kind {
+		switch each(t); t.Kind {
 		case textindex.Pair:
 			joined = true
 		case textindex.Bare:

@@ -1,10 +1,7 @@
 // Package scan searches the rooms of a local replica.
 //
-// A search reads the rooms' own events, newest first, in blocks. For each block that it
-// reads it caches a Bloom filter in memory, so that later searches can skip the block.
-// Nothing is stored, and sends do no work for searches: before a search uses a room's
-// filters, it checks that the room still has the same history and drops the filters
-// that later events have outdated.
+// A search reads the rooms' own events, newest first, in blocks. It skips the blocks in which
+// the stored index (package index) rules out a hit, so its results are those of reading all.
 //
 // All searches of a node take turns in short slices. Each slice is one read of the
 // replica, so searches use at most one core and never hold up an apply.
@@ -16,15 +13,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/starling-im/starling/internal/feature/search/fulltext"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
 const (
-	// DefaultCacheBytes is the default limit of the filter cache.
-	DefaultCacheBytes = 64 << 20
 	// A request returns a position to continue from after it has read pageBlocks blocks or run for pageTime.
 	pageBlocks = 8192
 	pageTime   = time.Second
@@ -38,7 +33,6 @@ const (
 
 // Config configures an Engine. Zero values select the defaults.
 type Config struct {
-	CacheBytes int64
 	// PageBlocks is how many blocks one request reads.
 	PageBlocks int
 	// Sending reports whether sends of this node wait for their acks. It may be nil.
@@ -50,7 +44,7 @@ type Config struct {
 // Replica is the data of one group.
 type Replica struct {
 	// Read calls read with a consistent view.
-	Read func(read func(room.Reader)) error
+	Read func(read func(index.View)) error
 	// Decrypter returns the decoder of a room's events.
 	Decrypter func(room.ID) Decrypter
 	// MayLeave reports whether a room's content may go to the node that asks.
@@ -68,15 +62,12 @@ type Engine struct {
 	cfg   Config
 	pacer *pacer
 
-	// Only the holder of the pacer's turn may use these.
-	cache   *cache
-	builder fulltext.Builder
-	buffer  blockBuffer
+	buffer blockBuffer // only for the holder of the pacer's turn
 
 	blocksRead, blocksSkipped atomic.Uint64
 }
 
-// New returns an Engine with an empty cache.
+// New returns an Engine.
 func New(cfg Config) *Engine {
 	cfg.PageBlocks = cmp.Or(cfg.PageBlocks, pageBlocks)
 	if cfg.Now == nil {
@@ -84,7 +75,7 @@ func New(cfg Config) *Engine {
 	}
 	p := newPacer()
 	p.sending = cfg.Sending
-	return &Engine{cfg: cfg, pacer: p, cache: newCache(cmp.Or(cfg.CacheBytes, DefaultCacheBytes))}
+	return &Engine{cfg: cfg, pacer: p}
 }
 
 // Applied notes that the node has applied an event, which makes searches leave more
@@ -93,33 +84,12 @@ func (e *Engine) Applied() { e.pacer.applied() }
 
 // Stats are an Engine's counters.
 type Stats struct {
-	CacheBytes                int64
 	BlocksRead, BlocksSkipped uint64
 }
 
 // Stats returns the current counters.
 func (e *Engine) Stats() Stats {
-	return Stats{e.cache.bytes.Load(), e.blocksRead.Load(), e.blocksSkipped.Load()}
-}
-
-// DropUnused removes the filters of the rooms that were last searched before a time.
-func (e *Engine) DropUnused(ctx context.Context, before time.Time) {
-	_ = e.pacer.slice(ctx, "", func(time.Time) error { // fails only if ctx ends
-		e.cache.dropUnused(before)
-		return nil
-	})
-}
-
-// DropApp frees the filters of a deleted app.
-func (e *Engine) DropApp(ctx context.Context, app string) {
-	_ = e.pacer.slice(ctx, "", func(time.Time) error { // fails only if ctx ends
-		for key, cached := range e.cache.entries {
-			if key.id.App == app {
-				e.cache.drop(cached)
-			}
-		}
-		return nil
-	})
+	return Stats{e.blocksRead.Load(), e.blocksSkipped.Load()}
 }
 
 // Search returns the newest hits of a request, as far as its budget reaches.
@@ -138,7 +108,7 @@ func (e *Engine) Search(ctx context.Context, replica Replica, req *peerop.Search
 type task interface {
 	// begin is called before the first step on each new view of the replica.
 	begin()
-	step(r room.Reader) error
+	step(r index.View) error
 	// done reports whether the task can end after it has run for some time.
 	done(elapsed time.Duration) bool
 }
@@ -158,7 +128,7 @@ func (e *Engine) run(ctx context.Context, app string, replica Replica, t task) e
 			return wire.Errorf(wire.CodeOverloaded, "the search made no progress in %v; retry later, or narrow it with in:", MaxTime).After(overloadDelay)
 		}
 		err := e.pacer.slice(ctx, app, func(end time.Time) (err error) {
-			readErr := replica.Read(func(r room.Reader) {
+			readErr := replica.Read(func(r index.View) {
 				t.begin()
 				for range sliceSteps {
 					err = t.step(r)

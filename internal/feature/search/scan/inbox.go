@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -35,7 +36,7 @@ func (l *inboxList) begin() {}
 
 func (l *inboxList) done(time.Duration) bool { return l.finished }
 
-func (l *inboxList) step(r room.Reader) error {
+func (l *inboxList) step(r index.View) error {
 	state, ok := room.Load(r, l.id)
 	if !ok {
 		l.result, l.finished = peerop.SearchInboxResult{}, true

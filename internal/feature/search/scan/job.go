@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -54,7 +54,7 @@ func newJob(e *Engine, replica Replica, req *peerop.SearchRequest) (*job, error)
 
 func (j *job) begin() { j.view++ }
 
-func (j *job) step(r room.Reader) error {
+func (j *job) step(r index.View) error {
 	if !j.selected() {
 		return j.selectRooms(r)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -30,7 +31,7 @@ type blockBuffer struct {
 // read returns the block that starts at a seq. It is valid until the next call.
 func (b *blockBuffer) read(r room.Reader, id room.ID, first uint64) [][]byte {
 	b.data, b.events = b.data[:0], b.events[:0]
-	room.Visit(r, id, first-1, blockEvents, func(event []byte) {
+	room.Visit(r, id, first-1, index.BlockEvents, func(event []byte) {
 		b.data = append(b.data, event...) // if this moves the data, earlier events stay valid where they were
 		b.events = append(b.events, b.data[len(b.data)-len(event):])
 	})
@@ -65,7 +66,7 @@ func (b *blockReader) excluded(i int, m *fulltext.Matcher) bool {
 }
 
 // load fills m from the ith event. It returns false if that is no message, or was deleted.
-// It ignores the message's TTL, because filters must not depend on the clock.
+// It ignores the message's TTL, because the index must not depend on the clock.
 func (b *blockReader) load(i int, m *fulltext.Message) bool {
 	if !isMessage(b.events[i]) {
 		return false
@@ -84,14 +85,27 @@ func (b *blockReader) load(i int, m *fulltext.Message) bool {
 	return true
 }
 
-// filter returns the filter of the block. m is scratch space.
-func (b *blockReader) filter(builder *fulltext.Builder, m *fulltext.Message) fulltext.Filter {
-	for i := range b.events {
-		if b.load(i, m) {
-			builder.Add(m)
+// findAmended notes the messages whose stored event is not their current state.
+func (b *blockReader) findAmended() {
+	for _, seq := range room.Amended(b.r, b.id, b.first, b.first+uint64(len(b.events))-1) {
+		b.amended |= 1 << (seq - b.first)
+	}
+}
+
+// Words is the index.WordsFunc of search.
+func Words(r room.Reader, id room.ID, first uint64, events [][]byte, d index.Decrypter, add func(uint64)) error {
+	if !hasMessages(id.Room) {
+		return nil
+	}
+	in := blockReader{r: r, id: id, decrypter: d, first: first, events: events}
+	in.findAmended()
+	var m fulltext.Message
+	for i := range events {
+		if in.load(i, &m) {
+			fulltext.Keys(&m, add)
 		}
 	}
-	return builder.Finish()
+	return in.err()
 }
 
 // describe fills m from a message. The first text is the content, or the file name if

@@ -16,6 +16,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
 	"github.com/starling-im/starling/internal/feature/search/searchtest"
 	"github.com/starling-im/starling/internal/testkit/testseed"
@@ -34,57 +35,25 @@ func (g *group) fill(id room.ID, word string, n int) {
 
 var lobby = room.ID{App: "demo", Room: "lobby"}
 
-func TestFiltersFollowChanges(t *testing.T) {
-	g, e := newGroup(t, ""), New(Config{})
-	g.fill(lobby, "w", 100)
-	g.expect(e, "w7", "[7]")
-	before := e.Stats().BlocksRead
-	if g.expect(e, "w7", "[7]"); e.Stats().BlocksRead != before+1 {
-		t.Errorf("a warm search reads %d blocks", e.Stats().BlocksRead-before)
-	}
-	g.apply(message("lobby", "appended"))
-	g.expect(e, "appended", "[101]")
-	g.fill(lobby, "x", 2*catchUpEvents)
-	g.apply(
-		room.Command{ID: lobby, Kind: room.Edit, Content: "edited", Detail: &room.Detail{Target: 7}},
-		room.Command{ID: lobby, Kind: room.Pin, Rank: room.Owner, Detail: &room.Detail{Target: 40}},
-		room.Command{ID: lobby, Kind: room.Recall, Detail: &room.Detail{Target: 70}},
-	)
-	for query, want := range map[string]string{"edited": "[7]", "w7": "[]", "is:pinned": "[40]", "w70": "[]", "w2": "[2]"} {
-		g.expect(e, query, want)
-	}
-	g.apply(room.Command{ID: lobby, Kind: room.Expire, Rank: room.Owner, Detail: &room.Detail{Target: 1, Upto: 8}})
-	g.expect(e, "edited", "[]")
-	g.expect(e, "w9", "[9]")
-}
-
-// A restore, a recovery or a re-creation gives a room another history, with fewer, as many or more events.
-func TestFiltersOfAnotherHistoryAreDropped(t *testing.T) {
-	e := New(Config{})
-	for i, events := range []int{100, 100, 130, 70} {
-		g, word := newGroup(t, ""), string(rune('a'+i))
-		g.fill(lobby, word, events)
-		g.expect(e, word+"5", "[5]")
-	}
-}
-
 // A room may change between the slices of one search.
 func TestChangesDuringASearch(t *testing.T) {
 	g := newGroup(t, "")
 	g.apply(room.Command{ID: lobby, Kind: room.Create, Access: room.Group})
 	g.apply(room.Command{ID: lobby, Kind: room.Invite, Detail: &room.Detail{Subject: "bob"}}, room.Command{ID: lobby, User: "bob", Kind: room.Join})
-	g.fill(lobby, "w", 2*sliceSteps*blockEvents)
+	g.fill(lobby, "w", 2*sliceSteps*index.BlockEvents)
+	g.apply(message("lobby", "w2 at the end"))
+	g.update()
 	for _, c := range []struct {
 		change room.Command
 		hits   int
 	}{
-		{room.Command{ID: lobby, Kind: room.Edit, Content: "w2", Detail: &room.Detail{Target: 4}}, 2},
-		{room.Command{ID: lobby, Kind: room.Kick, Detail: &room.Detail{Subject: "bob"}}, 0},
+		{room.Command{ID: lobby, Kind: room.Edit, Content: "w2", Detail: &room.Detail{Target: 40}}, 3},
+		{room.Command{ID: lobby, Kind: room.Kick, Detail: &room.Detail{Subject: "bob"}}, 1}, // found before it
 	} {
 		replica, reads, req := g.replica(), 0, request("w2")
 		req.Reader = "bob"
-		replica.Read = func(read func(room.Reader)) error {
-			if reads++; reads == 2 {
+		replica.Read = func(read func(index.View)) error {
+			if reads++; reads == 3 {
 				g.apply(c.change)
 			}
 			return g.replica().Read(read)
@@ -92,7 +61,7 @@ func TestChangesDuringASearch(t *testing.T) {
 		job, err := newJob(New(Config{}), replica, req)
 		check(t, err)
 		for len(job.queue) > 0 || !job.selected() {
-			check(t, replica.Read(func(r room.Reader) { job.begin(); check(t, job.step(r)) }))
+			check(t, replica.Read(func(r index.View) { job.begin(); check(t, job.step(r)) }))
 		}
 		if len(job.hits) != c.hits {
 			t.Errorf("%d hits after the %v, want %d", len(job.hits), c.change.Kind, c.hits)
@@ -199,34 +168,6 @@ func TestListOfManyRoomsEnds(t *testing.T) {
 	}
 }
 
-// A history that does not fit keeps its newest filters, and another app still gets its share.
-func TestCacheLimit(t *testing.T) {
-	const limit = maxGrowth + 24<<10
-	g, e := newGroup(t, ""), New(Config{CacheBytes: limit})
-	other := room.ID{App: "other", Room: "lobby"}
-	g.fill(lobby, "word", 8*segmentBlocks*blockEvents)
-	g.fill(other, "word", 1000)
-	skipped := func(app string) uint64 {
-		before, req := e.Stats().BlocksSkipped, request("word5")
-		req.App = app
-		if hits := g.search(e, req, 2); len(hits) != 1 || e.Stats().CacheBytes > limit-maxGrowth+1<<12 {
-			t.Errorf("%d hits with a cache of %d bytes", len(hits), e.Stats().CacheBytes)
-		}
-		return e.Stats().BlocksSkipped - before
-	}
-	skipped("demo")
-	if n := skipped("demo"); n < 100 || n > 400 {
-		t.Errorf("the second search skips %d of 512 blocks", n)
-	}
-	skipped("other")
-	if skipped("demo"); skipped("other") < 28 {
-		t.Error("the smaller app has no filters")
-	}
-	if e.DropUnused(t.Context(), time.Now().Add(time.Second)); e.Stats().CacheBytes != 0 || len(e.cache.entries)+len(e.cache.apps) > 0 {
-		t.Errorf("%d bytes are left", e.Stats().CacheBytes)
-	}
-}
-
 func TestConversationsThatChangeWhileListed(t *testing.T) {
 	g := newGroup(t, "")
 	news := func(i int, head uint64) room.Command {
@@ -238,7 +179,7 @@ func TestConversationsThatChangeWhileListed(t *testing.T) {
 	}
 	l := &inboxList{id: room.ID{App: "demo", Room: room.InboxID("alice")}, index: map[string]int{}}
 	for i := 0; !l.finished; i++ {
-		check(t, g.replica().Read(func(r room.Reader) { check(t, l.step(r)) }))
+		check(t, g.replica().Read(func(r index.View) { check(t, l.step(r)) }))
 		g.apply(news(i, 2)) // the oldest becomes the newest
 	}
 	if len(l.result.Rooms) != 3*inboxPage || l.result.Limited {
@@ -308,6 +249,7 @@ func TestPiecesOfChineseAndJapanese(t *testing.T) {
 	for _, text := range texts {
 		g.apply(message("lobby", text))
 	}
+	g.update()
 	for pieces > 0 {
 		i := rng.IntN(len(texts))
 		text := []rune(texts[i])
@@ -329,41 +271,4 @@ func TestPiecesOfChineseAndJapanese(t *testing.T) {
 // chatRecords returns the recorded chat that STARLING_CHAT names, or a small sample.
 func chatRecords(t testing.TB) []searchtest.Record {
 	return searchtest.Records(t, cmp.Or(os.Getenv("STARLING_CHAT"), "../../../../room/testdata/ubuntu.jsonl"))
-}
-
-// BenchmarkTenTimesTheHistory searches ten copies of recorded chat in one replica, without Raft and the network.
-// An iteration is 40 queries of each kind, for 20 hits.
-func BenchmarkTenTimesTheHistory(b *testing.B) {
-	records, g, e := chatRecords(b), newGroup(b, b.TempDir()), New(Config{})
-	for range 10 {
-		g.load(records)
-	}
-	queries := searchtest.Queries(records, 40)
-	heap := func() float64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return float64(m.HeapAlloc) / (1 << 20)
-	}
-	before, start := heap(), time.Now()
-	g.expect(e, "qzxqzx", "[]")
-	cold, grown := time.Since(start), heap()-before
-	took := map[string][]time.Duration{}
-	for b.Loop() {
-		for _, q := range queries {
-			start := time.Now()
-			g.search(e, request(q.Text), 20)
-			took[q.Kind], took["warm"] = append(took[q.Kind], time.Since(start)), append(took["warm"], time.Since(start))
-		}
-	}
-	runtime.KeepAlive(records)
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(g.sent), "events")
-	b.ReportMetric(cold.Seconds(), "cold-s")
-	b.ReportMetric(float64(e.Stats().CacheBytes)/(1<<20), "cache-MiB")
-	b.ReportMetric(grown, "heap-growth-MiB")
-	for kind, times := range took {
-		slices.Sort(times)
-		b.ReportMetric(times[len(times)*95/100].Seconds()*1e3, kind+"-p95-ms")
-	}
 }

@@ -24,11 +24,14 @@ const (
 
 // Searchable reports whether a request covers a room, judging by its name. The room itself decides who may read it.
 func Searchable(req *peerop.SearchRequest, q *fulltext.Query, name string) bool {
+	return hasMessages(name) && q.AllowsRoom(name, len(room.Parties(name)) > 0) && granted(req, name)
+}
+
+// hasMessages excludes inboxes and the rooms of system users.
+func hasMessages(name string) bool {
 	parties := room.Parties(name)
-	if len(parties) > 0 && name == room.InboxID(parties[0]) || slices.ContainsFunc(parties, room.OfMesh) || !q.AllowsRoom(name, len(parties) > 0) {
-		return false
-	}
-	return granted(req, name)
+	isInbox := len(parties) > 0 && name == room.InboxID(parties[0])
+	return !isInbox && !slices.ContainsFunc(parties, room.OfMesh)
 }
 
 // granted reports whether the caller's token allows searching a room.

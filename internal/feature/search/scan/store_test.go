@@ -4,18 +4,24 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"log/slog"
 	"math"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/search/searchtest"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/seal"
 )
 
 func check(t testing.TB, err error) {
@@ -29,6 +35,9 @@ func check(t testing.TB, err error) {
 type group struct {
 	t       testing.TB
 	db      *pebble.DB
+	derived *pebble.DB
+	index   *index.Index
+	ring    *seal.Ring
 	machine *room.Machine
 	now     int64
 	sent    int
@@ -36,15 +45,47 @@ type group struct {
 
 // newGroup returns a group in a folder, or in memory if dir is "". Its block cache is that of a node.
 func newGroup(t testing.TB, dir string) *group {
-	options := &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, Logger: quiet{pebble.DefaultLogger}}
-	if dir != "" {
-		options.FS, options.MemTableSize, options.CacheSize = vfs.Default, 32<<20, (16+2*32)<<20
+	open := func(name string) *pebble.DB {
+		options := &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, Logger: quiet{pebble.DefaultLogger}}
+		if dir != "" {
+			options.FS, options.MemTableSize, options.CacheSize = vfs.Default, 32<<20, (16+2*32)<<20
+		}
+		options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+		db, err := pebble.Open(filepath.Join(dir, name), options)
+		check(t, err)
+		t.Cleanup(func() { check(t, db.Close()) })
+		return db
 	}
-	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
-	db, err := pebble.Open(dir, options)
-	check(t, err)
-	t.Cleanup(func() { check(t, db.Close()) })
-	return &group{t: t, db: db, machine: room.NewMachine(room.Config{Encode: replica.EncodeEvent, Decode: replica.DecodeEvent, Group: 1})}
+	g := &group{t: t, db: open("rooms"), derived: open("index")}
+	g.restart()
+	return g
+}
+
+// restart gives the group an index and a machine that remember nothing.
+func (g *group) restart() {
+	g.index = index.New(index.Config{
+		Store: g, Ring: func() *seal.Ring { return g.ring }, Decrypter: func(room.ID) index.Decrypter { return plaintext{} }, Now: time.Now,
+		Log: slog.New(slog.DiscardHandler), Enabled: func() bool { return true }, DiskShort: func() bool { return false },
+	})
+	g.index.SetWords(Words)
+	changed := func(id room.ID, head uint64) { g.index.Observer().Changed(1, id, head) }
+	g.machine = room.NewMachine(room.Config{Encode: replica.EncodeEvent, Decode: replica.DecodeEvent, Group: 1, Changed: changed})
+}
+
+// update indexes all events.
+func (g *group) update() { g.index.Update(g.t.Context(), time.Now().Add(time.Hour)) }
+
+func (g *group) Groups() []uint32 { return []uint32{1} }
+
+func (g *group) Read(_ uint32, fn func(data, derived consensus.Reader)) error {
+	fn(view{t: g.t, from: g.db}, view{t: g.t, from: g.derived})
+	return nil
+}
+
+func (g *group) Derive(_ uint32, fn func(consensus.Reader, index.Tx)) error {
+	batch := g.derived.NewBatch()
+	fn(view{t: g.t, from: g.db}, view{g.t, g.derived, batch})
+	return batch.Commit(pebble.NoSync)
 }
 
 type quiet struct{ pebble.Logger }
@@ -93,6 +134,10 @@ func (v view) Last(from, to []byte) ([]byte, bool) {
 func (v view) Set(key, value []byte) { check(v.t, v.batch.Set(key, value, nil)) }
 func (v view) Delete(key []byte)     { check(v.t, v.batch.Delete(key, nil)) }
 
+func (v view) DeletePrefix(prefix []byte) {
+	check(v.t, v.batch.DeleteRange(prefix, append(bytes.Clone(prefix), bytes.Repeat([]byte{0xff}, 16)...), nil))
+}
+
 // apply applies commands one millisecond apart. By default they are alice's messages in the app demo.
 func (g *group) apply(commands ...room.Command) {
 	g.t.Helper()
@@ -132,15 +177,12 @@ func (g *group) load(records []searchtest.Record) {
 type plaintext struct{}
 
 func (plaintext) Decode(b []byte) (room.Event, error) { return replica.DecodeEvent(b) }
+func (plaintext) Text(text string) string             { return text }
 func (plaintext) Err() error                          { return nil }
 
 func (g *group) replica() Replica {
 	return Replica{
-		Read: func(read func(room.Reader)) error {
-			snapshot := g.db.NewSnapshot()
-			read(view{t: g.t, from: snapshot})
-			return snapshot.Close()
-		},
+		Read:      func(read func(index.View)) error { return g.index.Read(1, read) },
 		Decrypter: func(room.ID) Decrypter { return plaintext{} },
 		MayLeave:  func(room.ID) bool { return true },
 	}

@@ -88,6 +88,9 @@ final class Subscription {
   /// The typing users and the number of subscribers.
   ValueStream<Activity> get activity => _activity.stream;
 
+  /// Whether the node lacks the capacity for this room's [activity] and ephemeral messages.
+  bool get signalsUnavailable => _feed.signalsUnavailable;
+
   /// Ephemeral messages and live read receipts. A paused listener misses them.
   late final Stream<Ephemeral> ephemeral = Stream.multi((out) {
     out.onCancel = _ephemeral.stream.where((_) => !out.isPaused).listen(out.add, onDone: out.close).cancel;

@@ -46,6 +46,8 @@ final class Feed with Notifier {
   /// The position of the last event that the reader took.
   int seq, epoch;
 
+  bool signalsUnavailable = false;
+
   /// The newest `seq` that is known to exist, or null until a subscription to new events is confirmed.
   int? _head;
   int _bufferedChars = 0, _failures = 0;
@@ -123,6 +125,7 @@ final class Feed with Notifier {
     _head ??= seq = followed.headSeq;
     _failures = 0;
     list?.live = followed.list;
+    signalsUnavailable = followed.noSignals;
     _confirmed = follow;
     onConfirmed?.call(follow);
   }

@@ -33,6 +33,7 @@ class Follower:
         self.epoch = epoch
         self.messages: Feed[Message] = Feed(MAX_UNREAD_MESSAGES)
         self.start_seq = after or 0
+        self.signals_unavailable = False
         self.on_signals: Callable[[wire.Signals], None] | None = None
         self.on_interruption: Callable[[bool], None] = lambda final: None
         self._connection = connection
@@ -137,6 +138,7 @@ class Follower:
         self._check_epoch(response.epoch, response.head_seq)
         if not response.recovered:
             raise self._too_far(response.head_seq)
+        self.signals_unavailable = response.no_signals
         if self._list:
             self._list.live = response.list
         if self._from_head:

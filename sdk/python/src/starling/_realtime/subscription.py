@@ -48,6 +48,11 @@ class Subscription:
         """The room's epoch, which changes if the room is recovered with data loss."""
         return self._follower.epoch
 
+    @property
+    def signals_unavailable(self) -> bool:
+        """Whether the node lacks the capacity for this room's typing, counts and ephemeral messages."""
+        return self._follower.signals_unavailable
+
     def signals(self) -> AsyncIterator[Signal]:
         """Yields typing, occupancy, ephemeral messages and read receipts. Signals can be lost."""
         return self._signals

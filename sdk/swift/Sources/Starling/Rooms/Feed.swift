@@ -14,6 +14,7 @@ final class Feed: ConnectionListener {
     let cursor: Observed<Cursor>
     /// The request that a node has confirmed, if any.
     let confirmed = Observed<Attachment?>(nil)
+    let signalsUnavailable = Observed(false)
     let room: String
 
     private let connection: Connection
@@ -115,6 +116,7 @@ final class Feed: ConnectionListener {
         backoff = Backoff()
         attachment?.headSeq = followed.headSeq
         list?.isLive = followed.list
+        signalsUnavailable.update { $0 = followed.noSignals }
         confirmed.set(attachment)
         started.resolve(())
         onEvents(unconfirmed)

@@ -44,6 +44,9 @@ public final class Subscription: Sendable {
     /// The typing users and the number of subscribers.
     public var activity: Observed<Activity> { signals.activity }
 
+    /// Whether the node lacks the capacity for this room's ``activity`` and ephemeral messages.
+    public var signalsUnavailable: Bool { feed.signalsUnavailable.value }
+
     /// Ephemeral messages and live read receipts from now on. A reader that lags by more than 256 misses the oldest.
     public var ephemeral: AsyncStream<Ephemeral> { signals.ephemeral() }
 

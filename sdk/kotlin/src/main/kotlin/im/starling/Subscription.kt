@@ -69,6 +69,9 @@ public class Subscription internal constructor(private val connection: Connectio
     /** The typing users and the number of subscribers. */
     public val activity: StateFlow<Activity> = signals.activity.asStateFlow()
 
+    /** Whether the node lacks the capacity for this room's [activity] and ephemeral messages. */
+    public val signalsUnavailable: Boolean get() = feed.signalsUnavailable
+
     /** Ephemeral messages and live read receipts. A collector that lags by more than 256 misses the oldest. */
     public val ephemeral: SharedFlow<Ephemeral> = signals.ephemeral.asSharedFlow()
 

@@ -55,6 +55,10 @@ internal class Feed(
     var epoch = from?.epoch ?: 0
         private set
 
+    @Volatile
+    var signalsUnavailable = false
+        private set
+
     /** Completes with the starting `seq` when a node first confirms the subscription. */
     val started = CompletableDeferred<Long>()
 
@@ -111,6 +115,7 @@ internal class Feed(
         head = maxOf(start, unconfirmedHead)
         failures = 0
         list?.live = followed.list
+        signalsUnavailable = followed.no_signals
         confirmed.value = request
         started.complete(start)
         onEvents(unconfirmed)

@@ -8,15 +8,8 @@ import (
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 )
 
-const (
-	// bitsPerKey and probes give about one false positive in 120 tests.
-	bitsPerKey = 10
-	probes     = 7
-	// MaxFilterBytes limits one filter. A block with more keys gets more false positives.
-	MaxFilterBytes = 16 << 10
-	// longPrefix is the length of the second prefix that is stored for a word, after MinPrefix.
-	longPrefix = 5
-)
+// longPrefix is the length of the second prefix that is a key of a word, after MinPrefix.
+const longPrefix = 5
 
 // The kinds of keys. Equal texts of different kinds have different keys.
 const (
@@ -28,129 +21,65 @@ const (
 	keyProperty
 )
 
-// Filter is a Bloom filter of the keys of some messages. The nil Filter is that of no messages.
-type Filter []byte
-
-// A Builder collects the keys for a Filter. The zero Builder is ready to use.
-type Builder struct {
-	// table is a hash set of keys with linear probing. Its length is a power of two, and 0 is a free slot.
-	table []uint64
-	keys  int
-}
-
-const (
-	minTable = 2 << 10
-	// maxKeptTable limits the table that a Builder keeps for the next filter.
-	maxKeptTable = 8 << 10
-)
-
-// Add adds the keys of a message.
-func (b *Builder) Add(m *Message) {
-	b.add(key(keySender, m.Sender))
+// Keys calls add for each key under which an index must list a message, for some more than once.
+func Keys(m *Message, add func(key uint64)) {
+	add(key(keySender, m.Sender))
 	for _, user := range m.Mentions {
-		b.add(key(keyMention, user))
+		add(key(keyMention, user))
 	}
 	passages := appendPassages(make([]passage, 0, 2), m)
 	for rest := m.properties(^property(0), passages); rest != 0; rest &= rest - 1 {
-		b.add(propertyKey(rest & -rest))
+		add(propertyKey(rest & -rest))
 	}
 	for _, p := range passages {
-		for t := range textindex.Tokens(p.text) {
+		units := appendUnitsOfTokens(make([]unit, 0, 32), p.text, func(t textindex.Token) {
 			if number := majorVersion(p.text, t); number != "" {
-				b.add(key(keyToken, number))
-				b.addPrefixes(number)
+				add(key(keyToken, number))
+				addPrefixes(number, add)
 			}
-			b.add(key(keyToken, t.Text))
+			add(key(keyToken, t.Text))
 			if t.Kind == textindex.Word || t.Kind == textindex.Bare {
-				b.addPrefixes(t.Text)
+				addPrefixes(t.Text, add)
 			}
+		})
+		for i := 1; i < len(units); i++ {
+			addPairs(&units[i-1], &units[i], add)
 		}
 		for _, r := range p.text {
 			if isSymbol(r) {
-				b.add(key(keySymbol, string(r)))
+				add(key(keySymbol, string(r)))
 			}
 		}
 	}
 }
 
 // addPrefixes adds the proper prefixes of a word. A query also tests for its prefix as a whole word.
-func (b *Builder) addPrefixes(word string) {
+func addPrefixes(word string, add func(uint64)) {
 	for _, n := range [...]int{MinPrefix, longPrefix} {
 		if prefix, _ := firstLetters(word, n); len(prefix) < len(word) {
-			b.add(key(keyPrefix, prefix))
+			add(key(keyPrefix, prefix))
 		}
 	}
 }
 
-func (b *Builder) add(k uint64) {
-	if 2*b.keys >= len(b.table) {
-		old := b.table
-		b.table, b.keys = make([]uint64, max(minTable, 2*len(old))), 0
-		for _, k := range old {
-			if k != 0 {
-				b.add(k)
+// addPairs adds a key for each form of two consecutive words, so that a phrase of common words is rare.
+func addPairs(first, second *unit, add func(uint64)) {
+	if first.char || second.char {
+		return
+	}
+	for _, a := range [...]string{first.text, first.bare} {
+		for _, b := range [...]string{second.text, second.bare} {
+			if a != "" && b != "" {
+				add(key(key(keyToken, a), b))
 			}
 		}
 	}
-	for i, mask := k>>32, uint64(len(b.table)-1); b.table[i&mask] != k; i++ {
-		if b.table[i&mask] == 0 {
-			b.table[i&mask] = k
-			b.keys++
-			return
-		}
-	}
 }
 
-// Finish returns the filter of the messages that were added, and empties the Builder.
-func (b *Builder) Finish() Filter {
-	if b.keys == 0 {
-		return nil
-	}
-	f := slices.Grow(Filter(nil), min((b.keys*bitsPerKey+7)/8, MaxFilterBytes))
-	f = f[:cap(f)] // the allocator has rounded the size up anyway
-	for _, k := range b.table {
-		for i := 0; k != 0 && i < probes; i++ {
-			bit := f.bit(k, i)
-			f[bit/8] |= 1 << (bit % 8)
-		}
-	}
-	if b.keys = 0; len(b.table) > maxKeptTable {
-		b.table = nil
-	}
-	clear(b.table)
-	return f
-}
+// Needs returns the keys that a matching message must have. Any one of its keys meets a need.
+func (q *Query) Needs() [][]uint64 { return q.needs }
 
-// bit returns the position of a key's ith probe.
-func (f Filter) bit(k uint64, i int) uint64 {
-	position, _ := bits.Mul64(k+uint64(i)*bits.RotateLeft64(k, 32), uint64(len(f))*8)
-	return position
-}
-
-func (f Filter) has(k uint64) bool {
-	for i := range probes {
-		if bit := f.bit(k, i); f[bit/8]&(1<<(bit%8)) == 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// MayMatch returns false only if none of a filter's messages matches the query.
-func (q *Query) MayMatch(f Filter) bool {
-	if len(f) == 0 {
-		return false
-	}
-	for _, anyOf := range q.needs {
-		if !slices.ContainsFunc(anyOf, f.has) {
-			return false
-		}
-	}
-	return true
-}
-
-// filterNeeds returns the keys that the filter of a matching message must have.
-func (q *Query) filterNeeds() (needs [][]uint64) {
+func (q *Query) findNeeds() (needs [][]uint64) {
 	for _, t := range q.terms {
 		first := len(needs)
 		switch {
@@ -184,6 +113,15 @@ func (t *term) appendNeeds(needs [][]uint64) [][]uint64 {
 	for _, r := range t.literal {
 		if isSymbol(r) {
 			needs = append(needs, []uint64{key(keySymbol, string(r))})
+		}
+	}
+	for i := 1; i < len(t.units); i++ { // first, because they exclude the most
+		var pairs []uint64
+		if partial := t.suffix && i == 1 || t.prefix && i == len(t.units)-1; !partial {
+			addPairs(&t.units[i-1], &t.units[i], func(k uint64) { pairs = append(pairs, k) })
+		}
+		if pairs != nil {
+			needs = append(needs, pairs)
 		}
 	}
 	for i, u := range t.units {
