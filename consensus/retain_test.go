@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"crypto/rand"
 	"io"
 	"slices"
 	"strings"
@@ -9,7 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	"crypto/rand"
 )
 
 // retaining is a cluster whose logs keep nothing but what a replica needs.
