@@ -1684,8 +1684,8 @@ type UserServiceClient interface {
 	// scope manage.
 	EraseUser(context.Context, *EraseUserRequest) (*EraseUserResponse, error)
 	// Exports, room by room, the events that a user caused or was the subject of.
-	// The call scans every event of the app, so an empty page is not always the
-	// last. It fails while any room is unreachable.
+	// An empty page is not always the last. The call fails while any room is
+	// unreachable.
 	ExportUser(context.Context, *ExportUserRequest) (*ExportUserResponse, error)
 }
 
@@ -1849,8 +1849,8 @@ type UserServiceHandler interface {
 	// scope manage.
 	EraseUser(context.Context, *EraseUserRequest) (*EraseUserResponse, error)
 	// Exports, room by room, the events that a user caused or was the subject of.
-	// The call scans every event of the app, so an empty page is not always the
-	// last. It fails while any room is unreachable.
+	// An empty page is not always the last. The call fails while any room is
+	// unreachable.
 	ExportUser(context.Context, *ExportUserRequest) (*ExportUserResponse, error)
 }
 

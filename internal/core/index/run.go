@@ -12,7 +12,8 @@ import (
 
 const (
 	// checkInterval is how often the node looks for new replicas, and for hash keys that must be replaced.
-	checkInterval = time.Minute
+	// It looks sooner after a start, when its replicas open.
+	firstCheck, checkInterval = 2 * time.Second, time.Minute
 	// roundsPerDelay limits how often the backlog is searched for rooms that are due.
 	roundsPerDelay, urgentPause = 4, 100 * time.Millisecond
 	// maxSettleEvents is how far behind an index may be that is brought up to date before a purge, and not deleted.
@@ -21,8 +22,8 @@ const (
 
 // Run keeps the index current until ctx ends.
 func (x *Index) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		wait := checkInterval
+	for check := firstCheck; ctx.Err() == nil; check = min(2*check, checkInterval) {
+		wait := check
 		if !x.cfg.Enabled() {
 			wait = min(wait, x.cfg.Delay/roundsPerDelay)
 		} else if next := x.Update(ctx, time.Now()); !next.IsZero() {

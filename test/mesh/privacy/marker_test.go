@@ -84,7 +84,7 @@ var allowedRemains = map[string]struct{ markers, places string }{
 	diskRow:         {}, // see remainsChecker.onDisk
 	"Link previews": {}, // in no store; see TestLinkPreviewEndsWithMessage
 	// These hold no text, or are outside a healthy cluster at the current feature level.
-	"Search filters": {}, "Moderation records": {}, "Rooms under hold": {}, "Offline nodes": {}, "Pending sends": {},
+	"The index": {}, "Moderation records": {}, "Rooms under hold": {}, "Offline nodes": {}, "Pending sends": {},
 	"Data of earlier releases": {}, "Backups and exports": {}, "Clients and other systems": {}, "Readers at a site": {}, "Redirects": {},
 }
 

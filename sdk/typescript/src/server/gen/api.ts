@@ -3872,7 +3872,7 @@ export interface UserService {
   disconnectUser(request?: Input<DisconnectUserRequest>, options?: CallOptions): Promise<DisconnectUserResponse>
   /** Erases a user permanently: removes the user from all rooms and deletes their inbox, messages, reactions and the room settings they set (such as a title, but not room rules). Nodes purge the data from disk within two hours, or when they come back online. A new user with the same ID starts with no data. The user's sessions end and earlier tokens are refused, as after DisconnectUser. Repeat the call until done is true. Requires the scope manage. */
   eraseUser(request?: Input<EraseUserRequest>, options?: CallOptions): Promise<EraseUserResponse>
-  /** Exports, room by room, the events that a user caused or was the subject of. The call scans every event of the app, so an empty page is not always the last. It fails while any room is unreachable. */
+  /** Exports, room by room, the events that a user caused or was the subject of. An empty page is not always the last. The call fails while any room is unreachable. */
   exportUser(request?: Input<ExportUserRequest>, options?: CallOptions): Promise<ExportUserResponse>
   /** Yields the items of all pages of `exportUser`. */
   iterExportUser(request?: Input<ExportUserRequest>, options?: CallOptions): AsyncGenerator<Message>

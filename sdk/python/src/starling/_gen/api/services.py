@@ -881,8 +881,8 @@ class UserService:
         user: str = "",
         page_token: str = "",
     ) -> pb.ExportUserResponse:
-        """Exports, room by room, the events that a user caused or was the subject of. The call scans every event
-        of the app, so an empty page is not always the last. It fails while any room is unreachable.
+        """Exports, room by room, the events that a user caused or was the subject of. An empty page is not always
+        the last. The call fails while any room is unreachable.
         """
         return self._transport.call(Method("starling.api.v1.UserService/ExportUser", pb.ExportUserResponse, "read"), _build(pb.ExportUserRequest, user=user, page_token=page_token))
 
@@ -3954,8 +3954,8 @@ class AsyncUserService:
         user: str = "",
         page_token: str = "",
     ) -> pb.ExportUserResponse:
-        """Exports, room by room, the events that a user caused or was the subject of. The call scans every event
-        of the app, so an empty page is not always the last. It fails while any room is unreachable.
+        """Exports, room by room, the events that a user caused or was the subject of. An empty page is not always
+        the last. The call fails while any room is unreachable.
         """
         return await self._transport.call(Method("starling.api.v1.UserService/ExportUser", pb.ExportUserResponse, "read"), _build(pb.ExportUserRequest, user=user, page_token=page_token))
 
