@@ -227,10 +227,11 @@ func TestAPIDisconnects(t *testing.T) {
 		if err != nil || ended.Sessions != 0 {
 			t.Errorf("disconnected who is not there: %v, %v", ended, err)
 		}
-		for n := 0; err == nil && n < 200; n++ { // a call across regions takes 0.5 s, in which half a call is refilled
-			_, err = shop.DisconnectUser(t.Context(), &apiv1.DisconnectUserRequest{User: "carol"})
+		for n := range 200 { // more than an app may make changes to the directory
+			if _, err := shop.DisconnectUser(t.Context(), &apiv1.DisconnectUserRequest{User: "carol"}); err != nil {
+				t.Fatalf("call %d of many: %v", n, err)
+			}
 		}
-		simcluster.Refuses(t, "an app that does so all the time", err, "resource_exhausted/rate_limited")
 	})
 }
 
