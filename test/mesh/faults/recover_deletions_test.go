@@ -45,7 +45,9 @@ func TestDirectoryRecoveryMergesDeletions(t *testing.T) {
 					if id != c.first {
 						break
 					}
-					if _, works := w.Nodes["sin-1"].Node.Directory().KeyOf("late", simcluster.LostAppKey.ID); works != (id == "iad-1") {
+					// iad-1 brings back the app with its key. Its journal then repeats the deletion of a key, but not of an app.
+					revived := id == "iad-1" && c.deleted == "app"
+					if _, works := w.Nodes["sin-1"].Node.Directory().KeyOf("late", simcluster.LostAppKey.ID); works != revived {
 						t.Fatalf("after the return of %s, the key exists = %t", id, works)
 					}
 				}
