@@ -79,7 +79,7 @@ var allowedRemains = map[string]struct{ markers, places string }{
 	"Function logs":         {`.`, `^api ListFunctionLogs`},
 	"Deleted rooms":         {`.`, `^(store|cache) team$|starling/f/team|^webhook`},
 	"Files":                 {`msg\.(file|filename|mime|upload)$`, `^folder|^api (GetFile|ListFiles)`},
-	"Directory history":     {`app\.hook`, `^(store|cache) directory|^folder`},
+	"Directory history":     {`app\.hook`, `^(store|cache) directory|^store notes|^folder`},
 
 	diskRow:         {}, // see remainsChecker.onDisk
 	"Link previews": {}, // in no store; see TestLinkPreviewEndsWithMessage
