@@ -86,8 +86,8 @@ func (w *limitedTrust) tryOperations(node string, target targetRoom) {
 	open := []string{
 		peerop.Node.Name, peerop.Level.Name, peerop.Sign.Name, peerop.SiteDirectory.Name, peerop.Keyring.Name, peerop.AwaitChanges.Name,
 		peerop.Leader.Name, peerop.Spread.Name, peerop.ReportUserUse.Name, peerop.ReportDemand.Name,
-		peerop.HomeOfUser.Name, peerop.ClaimUsers.Name, peerop.FileRooms.Name,
-		peerop.HasLogin.Name, peerop.StartLogin.Name, peerop.FinishLogin.Name, peerop.RefreshLogin.Name,
+		peerop.HomeOfUser.Name, peerop.ClaimUsers.Name, peerop.FileRooms.Name, peerop.RevocationPage.Name,
+		peerop.HasLogin.Name, peerop.StartLogin.Name, peerop.FinishLogin.Name, peerop.BindLogin.Name, peerop.RefreshLogin.Name,
 	}
 	for _, spec := range admin.Specs() {
 		if spec.Permission.Node == admin.ReachNone {
