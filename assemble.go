@@ -323,7 +323,11 @@ func (a *assembly) buildIndex() {
 		Store: index.ReplicaStore(a.replicas), Ring: a.keys.Ring, Now: a.cluster.Now, Log: a.log, Delay: a.hooks.IndexDelay,
 		Decrypter: func(id room.ID) index.Decrypter { return a.keys.Decrypter(id) },
 		Enabled:   func() bool { return a.cluster.Supports(directory.LevelRelease05) }, // an older release would not purge it
-		DiskShort: func() bool { return a.cluster.OwnDiskLevel() > budget.Normal },
+		DiskShort: func() bool {
+			const minFreeBytes = 64 << 20 // the watermarks of a tiny disk leave no room for the index's compactions
+			disk := a.replicas.Host().Disk()
+			return a.cluster.OwnDiskLevel() > budget.Normal || disk.Size > 0 && disk.Free < minFreeBytes
+		},
 	}))
 	a.replicas.Observe(a.index.Observer())
 }
