@@ -28,7 +28,7 @@ func BenchmarkCheckToken(b *testing.B) {
 		tokens = append(tokens, must(edge.Mint(key, edge.Claims{User: fmt.Sprint("user", i), Expires: time.Now().Add(time.Hour)})))
 	}
 	run := func(name string, revoked func(app, user string, now int64) int64, suspended func(app, user string) bool) {
-		door := edge.New(edge.Config{
+		listener := edge.New(edge.Config{
 			Key: func(string) (edge.Key, bool, bool) { return key, true, true },
 			Expelled: func(app, user string) (at time.Time) {
 				if ms := revoked(app, user, time.Now().UnixMilli()); ms > 0 {
@@ -45,7 +45,7 @@ func BenchmarkCheckToken(b *testing.B) {
 		})
 		b.Run(name, func(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
-				must(door.Authenticate(tokens[i%len(tokens)]))
+				must(listener.Authenticate(tokens[i%len(tokens)]))
 			}
 		})
 	}
