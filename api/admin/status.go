@@ -33,6 +33,9 @@ type ReplicaInfo struct {
 type GroupsArgs struct {
 	// After is the last group of the previous page, or nil for the first page.
 	After *uint32 `arg:"optional"`
+	// Brief omits the replicas' hashes, which require reading every room. It needs After.
+	// Nodes before 0.5.0 refuse it with bad_request.
+	Brief bool `arg:"flag=brief"`
 }
 
 // LinkInfo counts the events that one node sent to another, as replicated commands

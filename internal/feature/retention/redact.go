@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -163,13 +164,17 @@ func (s *Service) redactGroup(ctx context.Context, group uint32, arrived map[roo
 	if err != nil {
 		return err
 	}
-	all := searched == nil || len(arrived) == maxArrivals
+	if searched != nil && len(arrived) < maxArrivals {
+		ids := slices.Collect(maps.Keys(arrived))
+		for _, app := range s.cfg.Cluster.State().Apps() {
+			ids = append(ids, room.ID{App: app.Name, Room: rooms.ReportsRoom})
+		}
+		return s.redactRooms(ctx, group, ids)
+	}
 	err = s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{}, func(page []room.Info) (bool, error) {
 		for _, info := range page {
-			if all || arrived[info.ID] || info.ID.Room == rooms.ReportsRoom {
-				if _, err := s.redactCopies(ctx, group, info, "", anyTime); err != nil {
-					return false, err
-				}
+			if _, err := s.redactCopies(ctx, group, info, "", anyTime); err != nil {
+				return false, err
 			}
 		}
 		return true, nil
@@ -178,4 +183,19 @@ func (s *Service) redactGroup(ctx context.Context, group uint32, arrived map[roo
 		return err
 	}
 	return host.Keep(consensus.Note{Key: key, Value: []byte{1}})
+}
+
+// redactRooms searches those of the rooms that the group has.
+func (s *Service) redactRooms(ctx context.Context, group uint32, ids []room.ID) error {
+	for _, id := range ids {
+		info, present := room.Info{ID: id}, false
+		err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { info.State, present = room.Load(r, id) })
+		if err == nil && present {
+			_, err = s.redactCopies(ctx, group, info, "", anyTime)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

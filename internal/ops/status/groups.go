@@ -20,7 +20,7 @@ const maxHashedRooms = 100_000
 
 // listGroups returns one page of groups.
 func (r *Reporter) listGroups(ctx context.Context, _ relay.Peer, args admin.GroupsArgs) ([]admin.GroupInfo, error) {
-	groups := r.clusterGroups(ctx, peerop.GroupsArgs{})
+	groups := r.clusterGroups(ctx, peerop.GroupsArgs{Brief: args.Brief})
 	if args.After != nil {
 		groups = slices.DeleteFunc(groups, func(g admin.GroupInfo) bool { return g.ID <= *args.After })
 	}

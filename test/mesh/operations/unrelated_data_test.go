@@ -18,13 +18,7 @@ var growsWithRooms = map[string]string{
 	"ListUsers":      "it lists all users",
 	"a restart":      "the node compares the state of each room with its index",
 	"SearchMessages": "a backend searches all rooms",
-
-	"EraseUser":                       listsGroups,
-	"erasing a user with one message": listsGroups,
-	"being idle":                      "after an erasure, the search for copies passes the state of each room",
 }
-
-const listsGroups = "it lists the groups, which hashes the states of their rooms"
 
 // changesCluster lists the methods that are not measured, because their work is a whole app, group or node.
 var changesCluster = strings.Fields(`DeleteApp ReencryptRooms AddGroups CancelDecommission CancelReplacement AddSite RecoverSite RemoveSite

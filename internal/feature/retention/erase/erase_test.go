@@ -150,6 +150,25 @@ func TestGroupAddedMeanwhileIsIncluded(t *testing.T) {
 	})
 }
 
+// earlierRelease is a mesh that cannot list its groups without hashes.
+type earlierRelease struct{ fake }
+
+func (e *earlierRelease) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == "groups" && len(args) > 1 {
+		return nil, wire.Errorf(wire.CodeBadRequest, "too many arguments")
+	}
+	return e.fake.Query(ctx, what, args...)
+}
+
+func TestErasureOnEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &earlierRelease{fake{has: map[string]int{"3": 2}}}
+		if report, err := Said(t.Context(), m, "demo", "bob"); err != nil || report.Ranges != 2 {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
+}
+
 // electing is a mesh whose group 3 refuses requests until it has a leader.
 type electing struct {
 	fake

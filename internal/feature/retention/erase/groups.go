@@ -71,7 +71,10 @@ func askGroup[A, R any](ctx context.Context, l *Left, m Mesh, op admin.Op[A, R],
 // their answers has asked the others then.
 func groupsOf(ctx context.Context, m Mesh, app string) (groups []group, err error) {
 	for after := uint32(0); ; {
-		page, err := ask(ctx, m, admin.Groups, admin.GroupsArgs{After: &after})
+		page, err := ask(ctx, m, admin.Groups, admin.GroupsArgs{After: &after, Brief: true})
+		if wire.Code(err) == wire.CodeBadRequest { // from an earlier release
+			page, err = ask(ctx, m, admin.Groups, admin.GroupsArgs{After: &after})
+		}
 		if err != nil {
 			return nil, err
 		}
