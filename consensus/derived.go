@@ -6,20 +6,26 @@ import "github.com/cockroachdb/pebble/v2"
 // replicated, and a snapshot leaves it as it is. Drop deletes it, and Scrub purges it.
 const tableDerived = 'i'
 
-// DerivedTx reads and writes the derived data of a group. It does not see its own writes.
-type DerivedTx struct {
+// derivedTx reads and writes the derived data of a group. It does not see its own writes.
+type derivedTx = interface {
+	Tx
+	DeletePrefix(prefix []byte)
+}
+
+// derivedBatch is a derivedTx.
+type derivedBatch struct {
 	*view
 	batch *pebble.Batch
 }
 
 // Set stores a value.
-func (t DerivedTx) Set(k, value []byte) { _ = t.batch.Set(t.key(k), value, nil) } // only an indexed batch can refuse
+func (t derivedBatch) Set(k, value []byte) { _ = t.batch.Set(t.key(k), value, nil) } // only an indexed batch can refuse
 
 // Delete removes a key.
-func (t DerivedTx) Delete(k []byte) { _ = t.batch.Delete(t.key(k), nil) }
+func (t derivedBatch) Delete(k []byte) { _ = t.batch.Delete(t.key(k), nil) }
 
 // DeletePrefix removes all keys that begin with prefix.
-func (t DerivedTx) DeletePrefix(prefix []byte) {
+func (t derivedBatch) DeletePrefix(prefix []byte) {
 	from := t.key(prefix)
 	_ = t.batch.DeleteRange(from, prefixEnd(from), nil)
 }
@@ -33,7 +39,7 @@ func (h *Host) ReadDerived(id uint32, fn func(data, derived Reader)) error {
 
 // Derive lets fn change the derived data of a group, atomically. Calls for one group must not overlap.
 // A crash can undo the latest changes, and can leave them ahead of the group's data.
-func (h *Host) Derive(id uint32, fn func(data Reader, derived DerivedTx)) error {
+func (h *Host) Derive(id uint32, fn func(data Reader, derived derivedTx)) error {
 	g := h.group(id)
 	if g == nil {
 		return noGroup(id)
@@ -41,7 +47,7 @@ func (h *Host) Derive(id uint32, fn func(data Reader, derived DerivedTx)) error 
 	var commitErr error
 	err := g.fsm.read(func(data Reader) { // Drop waits for it
 		b := h.s.db.NewBatch()
-		data.(*view).withDerived(func(derived *view) { fn(data, DerivedTx{derived, b}) })
+		data.(*view).withDerived(func(derived *view) { fn(data, derivedBatch{derived, b}) })
 		if b.Empty() {
 			_ = b.Close()
 			return

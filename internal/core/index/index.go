@@ -36,10 +36,7 @@ type Store interface {
 }
 
 // Tx changes derived data. It does not see its own writes.
-type Tx interface {
-	consensus.Tx
-	DeletePrefix(prefix []byte)
-}
+type Tx = replica.DerivedTx
 
 // A Decrypter decrypts one room's events. Err reports the first text that it could not decrypt.
 type Decrypter interface {
@@ -123,5 +120,5 @@ func (s replicaStore) Read(group uint32, fn func(data, derived consensus.Reader)
 }
 
 func (s replicaStore) Derive(group uint32, fn func(consensus.Reader, Tx)) error {
-	return s.Host().Derive(group, func(data consensus.Reader, derived consensus.DerivedTx) { fn(data, derived) })
+	return s.Host().Derive(group, fn)
 }

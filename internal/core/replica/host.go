@@ -7,6 +7,12 @@ import (
 	"github.com/starling-im/starling/consensus"
 )
 
+// DerivedTx changes the derived data of a group. It does not see its own writes.
+type DerivedTx = interface {
+	consensus.Tx
+	DeletePrefix(prefix []byte)
+}
+
 // Host has the methods of [consensus.Host]. Use it instead of that type: the compiler instantiates
 // Pebble's generic types again in every package that can reach them through a struct's fields, which
 // takes seconds per package.
@@ -18,7 +24,7 @@ type Host interface {
 	Copied(ctx context.Context, id uint32, eligible func(node string) bool) error
 	Copies() map[string]uint64
 	Demote(ctx context.Context, id uint32, node string, configIndex uint64) error
-	Derive(id uint32, fn func(data consensus.Reader, derived consensus.DerivedTx)) error
+	Derive(id uint32, fn func(data consensus.Reader, derived DerivedTx)) error
 	Disk() consensus.Disk
 	DiskUsage(id uint32, from, to []byte) uint64
 	Drop(id uint32) error
