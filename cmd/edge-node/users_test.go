@@ -33,6 +33,9 @@ func TestUser(t *testing.T) {
 	if is := strings.Join(kinds, ", "); is != "dm/16 message, inbox later, lobby message, lobby react" || !strings.Contains(known, "it is loud") || strings.Contains(known, "noise") {
 		t.Errorf("known is %s: %s", is, known)
 	}
+	if parts := strings.Split(do("users", "export", "bob"), "\nroom lobby\n"); len(parts) != 2 || !strings.Contains(parts[1], "good morning") {
+		t.Errorf("the text must name the room once, before its events: %q", parts)
+	}
 	do("rooms", "create", "team", "--as", "bob")
 	output(t, home, "/join\n", "chat", "team", "--as", "alice")
 	do("rooms", "set", "team", "topic", "plans")

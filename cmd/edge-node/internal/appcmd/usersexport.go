@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -38,7 +39,7 @@ status 1.`,
 			}
 			defer c.Close()
 			out := bufio.NewWriterSize(a.Stdout, 64<<10)
-			n, err := exportUser(cmd.Context(), c, args[0], a.EventWriter(out))
+			n, err := exportUser(cmd.Context(), c, args[0], a.writerWithRooms(out))
 			if err == nil && n == 0 {
 				fmt.Fprintf(a.Stderr, "edge-node: no data found for user %s; check --app\n", cli.Printable(args[0]))
 			}
@@ -47,6 +48,20 @@ status 1.`,
 	}
 	u.AddFlags(a.App, cmd)
 	return cmd
+}
+
+// writerWithRooms is EventWriter with a heading for each room. JSON names the room in each event.
+func (a *app) writerWithRooms(w io.Writer) func(client.Event) error {
+	write, current := a.EventWriter(w), ""
+	return func(e client.Event) error {
+		if !a.JSON && e.Room != current {
+			current = e.Room
+			if _, err := fmt.Fprintf(w, "room %s\n", cli.Printable(e.Room)); err != nil {
+				return err
+			}
+		}
+		return write(e)
+	}
 }
 
 // exportUser writes a user's events from all rooms, and returns their number.
