@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/starling-im/starling/internal/core/space/budget"
 )
 
 // Reclaim frees the disk space of deleted and overwritten data. Unlike Scrub, it keeps the Raft logs, so
@@ -45,7 +47,7 @@ func (s *store) compact(ctx context.Context, from, to []byte) error {
 	}
 	var skipped error
 	for _, end := range append(ends, to) {
-		if err := s.db.Compact(ctx, from, end, false); errors.Is(err, errNoSpace) {
+		if err := s.compactPiece(ctx, from, end); errors.Is(err, errNoSpace) {
 			skipped = errNoSpace
 		} else if err != nil {
 			return err
@@ -53,6 +55,37 @@ func (s *store) compact(ctx context.Context, from, to []byte) error {
 		from = end
 	}
 	return skipped
+}
+
+// maxRefusalsPerPiece is how many compactions may fail for lack of space while a piece waits for its turn.
+const maxRefusalsPerPiece = 2
+
+var errCompactionBlocked = errors.New("too little disk space is free for a compaction that must come first")
+
+// compactPiece gives up behind an automatic compaction that does not fit, because Pebble retries that
+// forever before it starts a requested one.
+func (s *store) compactPiece(ctx context.Context, from, to []byte) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := s.disk.space.failedCompactions.Load() + maxRefusalsPerPiece
+	go func() {
+		_ = pollUntil(ctx, func() (bool, error) { return s.disk.space.failedCompactions.Load() > limit, nil })
+		cancel(errCompactionBlocked)
+	}()
+	err := s.db.Compact(ctx, from, to, false)
+	if errors.Is(err, context.Canceled) {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// releaseReplaced frees the data that a snapshot has replaced, if space is short. Once the deletion
+// of a range is flushed, Pebble drops the tables inside it, which takes no space.
+func (s *store) releaseReplaced() error {
+	if measureDisk(s.disk.FS, s.dir).Level(budget.Normal) == budget.Normal {
+		return nil
+	}
+	return s.flush()
 }
 
 // splitSpan returns the keys that divide a span into pieces of about a quarter of the free space.

@@ -186,7 +186,7 @@ func (t *snapshotStore) install(view sync.Locker) (position, error) {
 		return pos, err
 	}
 	t.needsRestart.Store(last >= r.meta.Index)
-	return pos, nil
+	return pos, t.s.releaseReplaced()
 }
 
 // installed completes an install atomically: it writes the position and the snapshot record, and

@@ -76,7 +76,8 @@ type spaceGuard struct {
 	failed  <-chan struct{} // of the store
 	refused atomic.Bool     // since the last compaction waited
 
-	compactionFloor atomic.Uint64 // 0 until the compaction creates a file
+	compactionFloor   atomic.Uint64 // 0 until the compaction creates a file
+	failedCompactions atomic.Uint64 // with errNoSpace
 }
 
 // fits reports whether bytes leave space for two memtables.
@@ -157,9 +158,11 @@ func (f walFile) Preallocate(offset, length int64) error {
 
 // backgroundError breaks the store, because Pebble would retry immediately and forever.
 func (s *store) backgroundError(err error) {
-	if !errors.Is(err, errNoSpace) {
-		_ = s.fail(fmt.Errorf("pebble: %w", err))
+	if errors.Is(err, errNoSpace) {
+		s.disk.space.failedCompactions.Add(1)
+		return
 	}
+	_ = s.fail(fmt.Errorf("pebble: %w", err))
 }
 
 // admitEntries asks Config.Admit about a request with commands. Heartbeats, a new leader's first entry

@@ -1,11 +1,13 @@
 package consensus
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
@@ -43,5 +45,39 @@ func TestCompactionWaitsForSpace(t *testing.T) {
 		if size := s.db.Metrics().Table.Local.LiveSize; size > 200_000 {
 			t.Errorf("the tables still have %d bytes", size)
 		}
+	})
+}
+
+func TestSpaceIsFreedBehindCompactionThatDoesNotFit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk := simdisk.New(1)
+		s, err := openStore(Config{Dir: "data", FS: disk}.withDefaults(), func(err error) { t.Error(err) })
+		check(err)
+		defer func() { check(s.close()) }()
+		from, to := key(tableData, 1, ""), tableEnd(tableData, 1)
+		old := make([]byte, 1<<20)
+		_, _ = rand.Read(old)
+		check(s.set(key(tableData, 1, "overwritten"), old))
+		check(s.compact(t.Context(), from, to))
+		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: 400 << 10})) // enough for small tables only
+		for value := make([]byte, 300<<10); s.disk.space.failedCompactions.Load() == 0; synctest.Wait() {
+			_, _ = rand.Read(value)
+			check(s.set(key(tableData, 1, "overwritten"), value))
+			check(s.flush())
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := s.compact(ctx, from, to); !errors.Is(err, errCompactionBlocked) {
+			t.Errorf("a compaction behind one that does not fit: %v", err)
+		}
+		check(s.db.DeleteRange(from, to, nil))
+		check(s.releaseReplaced())
+		eventually(t, "the replaced tables are dropped", func() bool { return s.metrics().Table.Local.LiveSize < uint64(len(old)) })
 	})
 }

@@ -76,8 +76,8 @@ func (m *Monitor) AdmitCommand(group uint32, command []byte) error {
 
 var errPaused = errors.New("the replica is paused because its node is out of disk space")
 
-// AdmitReplication is consensus.Config.Admit. At the critical level, a replica that its group needs
-// goes on while the entries fit, because only they can delete data.
+// AdmitReplication is consensus.Config.Admit. Entries must leave a unit free. But a replica that its group
+// needs goes on while they fit, because only they can delete data.
 func (m *Monitor) AdmitReplication(group uint32, bytes uint64, snapshot bool) (err error) {
 	defer func() {
 		if err != nil && group != 0 {
@@ -87,14 +87,41 @@ func (m *Monitor) AdmitReplication(group uint32, bytes uint64, snapshot bool) (e
 	if snapshot {
 		return m.admitSnapshot(group, bytes)
 	}
-	if cl := m.cfg.Cluster; cl.OwnDiskLevel() == budget.Critical {
-		if cl.ReplicaPaused(cl.Node, group) || !m.disk.Load().Fits(entryCopies*(m.borrowed.Load()+bytes)) {
-			return errPaused
-		}
-		m.borrowed.Add(bytes)
+	if !m.admitEntries(group, bytes) {
+		return errPaused
 	}
 	m.count(bytes)
 	return nil
+}
+
+// admitEntries does not rely on the level alone. That follows the writes, and a replica that catches up
+// can use all the space between two watermarks before the next measurement.
+func (m *Monitor) admitEntries(group uint32, bytes uint64) bool {
+	cl := m.cfg.Cluster
+	d, level := *m.disk.Load(), cl.OwnDiskLevel()
+	if level > budget.Normal || !d.FitsFile(entryCopies*(m.unmeasured.Load()+bytes)) {
+		d = m.measure()
+		level = max(level, d.Level(level))
+	}
+	if level == budget.Normal {
+		return true
+	}
+	if cl.ReplicaPaused(cl.Node, group) {
+		return false
+	}
+	needs := entryCopies * (m.borrowed.Load() + bytes)
+	if dispensable := group != 0 && !cl.ShortOfSpace(group, budget.Full); dispensable && !d.Fits(needs+d.Unit()) {
+		m.refused.Store(&refusal{needs + d.Unit(), time.Now()})
+		m.wakeUp()
+		return false
+	}
+	if !d.Fits(needs) {
+		return false
+	}
+	if level >= budget.Full {
+		m.borrowed.Add(bytes)
+	}
+	return true
 }
 
 // Behind reports whether a replica has refused data, and has not caught up since. fresh is
@@ -108,14 +135,14 @@ func (m *Monitor) Behind(group uint32, fresh func(uint32) time.Time) bool {
 	return missed
 }
 
-// refusedSnapshot is the latest snapshot that did not fit.
-type refusedSnapshot struct {
+// refusal records the latest snapshot or entries that did not fit. It makes the level critical.
+type refusal struct {
 	needs uint64 // free bytes
 	at    time.Time
 }
 
 // blocks reports whether a replica still waits for space. r may be nil.
-func (r *refusedSnapshot) blocks(d budget.Disk) bool {
+func (r *refusal) blocks(d budget.Disk) bool {
 	return r != nil && time.Since(r.at) < snapshotRetryTimeout && !d.Fits(r.needs)
 }
 
@@ -126,7 +153,7 @@ func (m *Monitor) admitSnapshot(group uint32, bytes uint64) error {
 	if d.Fits(needs) {
 		return nil
 	}
-	if !m.refused.Swap(&refusedSnapshot{needs, time.Now()}).blocks(d) {
+	if !m.refused.Swap(&refusal{needs, time.Now()}).blocks(d) {
 		m.cfg.Log.Warn("a replica cannot catch up until its snapshot fits on the disk", "group", group, "needed_bytes", needs, "free_bytes", d.Free)
 	}
 	return fmt.Errorf("the snapshot needs %d bytes of disk space, but %d are free", needs, d.Free)

@@ -61,8 +61,8 @@ type Monitor struct {
 
 	disk       atomic.Pointer[budget.Disk]
 	unmeasured atomic.Uint64 // bytes admitted since the last measurement
-	borrowed   atomic.Uint64 // bytes replicated at the critical level since the last reclaim
-	refused    atomic.Pointer[refusedSnapshot]
+	borrowed   atomic.Uint64 // bytes replicated from the level Full on, since the last reclaim
+	refused    atomic.Pointer[refusal]
 	missed     sync.Map // group to the time.Time of the last refused replication
 }
 
@@ -110,10 +110,14 @@ func (m *Monitor) measure() (d budget.Disk) {
 // count records bytes that are about to be written.
 func (m *Monitor) count(bytes uint64) {
 	if unit := m.disk.Load().Unit(); unit > 0 && m.unmeasured.Add(bytes) > unit/measuresPerUnit {
-		select {
-		case m.wake <- struct{}{}:
-		default:
-		}
+		m.wakeUp()
+	}
+}
+
+func (m *Monitor) wakeUp() {
+	select {
+	case m.wake <- struct{}{}:
+	default:
 	}
 }
 

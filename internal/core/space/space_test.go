@@ -78,3 +78,27 @@ func TestReplicationTakesOnlyWhatFits(t *testing.T) {
 		}
 	}
 }
+
+// The entries of a replica that catches up arrive faster than they are flushed, or the level is updated.
+func TestBurstLeavesTheReserve(t *testing.T) {
+	free, cl := uint64(13*mb), cluster.New(cluster.Config{})
+	m := New(Config{Cluster: cl, Log: slog.New(slog.DiscardHandler), Announce: func(uint8) {}, Measure: func() (uint64, uint64) { return free, 50 * mb }})
+	m.update()
+	const request = mb / 4
+	unflushed := uint64(0)
+	for free > unflushed && m.AdmitReplication(1, request, false) == nil {
+		if free -= request; free < 6*mb {
+			unflushed += (entryCopies - 1) * request
+		}
+	}
+	if unflushed == 0 || free < unflushed+2*mb {
+		t.Errorf("%d bytes are free for %d that are yet to be written", free, unflushed)
+	}
+	if m.update(); !cl.ReplicaPaused(cl.Node, 1) {
+		t.Errorf("the replica refuses entries at level %d, so others take it for current", cl.OwnDiskLevel())
+	}
+	free = 8 * mb
+	if m.update(); m.AdmitReplication(1, request, false) != nil {
+		t.Error("the replica stays paused after space was freed")
+	}
+}
