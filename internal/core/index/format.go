@@ -26,7 +26,7 @@ const (
 var tables = []byte{tableKey, tableHeader, tablePage, tableTag, tableRoom}
 
 // formatVersion covers all tables, and the meaning of all keys. An index of another version is built anew.
-const formatVersion = 1
+const formatVersion = 2
 
 func appKey(table byte, app string) []byte { return append(append([]byte{table}, app...), 0) }
 

@@ -65,16 +65,25 @@ func (s *Service) expireGroup(ctx context.Context, group uint32, dueApps map[str
 	}
 }
 
+// expiryTags selects the rooms of an app in which messages may expire. nil means all.
+func expiryTags(app directory.App, due bool) []index.Tag {
+	tags := []index.Tag{index.Configured, auditTag}
+	if hasLimit := app.KeepS > 0 || app.KeepMessages > 0; !due || !hasLimit {
+		return tags
+	}
+	if app.KeepS > 0 || app.KeepMessages < minTaggedLength {
+		return nil
+	}
+	return append(tags, lengthTag(uint64(app.KeepMessages)))
+}
+
 // expireApp expires messages and removes deleted rooms of an app in one group. It pages through the
 // rooms itself, because a room's state and its events must come from the same read.
 func (s *Service) expireApp(ctx context.Context, group uint32, app directory.App, due bool) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	slots := make(chan struct{}, maxConcurrentExpiries)
-	selection := index.Selection{App: app.Name}
-	if hasLimit := app.KeepS > 0 || app.KeepMessages > 0; !due || !hasLimit {
-		selection.Tags = []index.Tag{index.Configured, auditTag}
-	}
+	selection := index.Selection{App: app.Name, Tags: expiryTags(app, due)}
 	for ctx.Err() == nil {
 		var rooms []room.Info
 		expirable := map[room.ID]uint64{}

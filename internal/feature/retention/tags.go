@@ -1,6 +1,9 @@
 package retention
 
 import (
+	"math/bits"
+	"strconv"
+
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/moderation"
@@ -15,7 +18,18 @@ var (
 	auditTag = index.NewTag("audit")
 )
 
+// minTaggedLength is the number of events from which a room has tags for its length.
+const minTaggedLength = 16
+
+// lengthTag marks the rooms that have reached a number of events, rounded down to a power of two.
+func lengthTag(events uint64) index.Tag {
+	return index.NewTag("length " + strconv.Itoa(bits.Len64(events)))
+}
+
 func tagForRetention(id room.ID, e *room.Event, add func(index.Tag)) {
+	if e.Seq >= minTaggedLength && bits.OnesCount64(e.Seq) == 1 {
+		add(lengthTag(e.Seq))
+	}
 	_, isCompanion := room.CompanionOf(id.Room)
 	switch {
 	case isCompanion, id.Room == rooms.ReportsRoom:
