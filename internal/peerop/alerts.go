@@ -62,4 +62,8 @@ type NoticeMessage struct {
 type AlertProgress struct {
 	Absent []string          `json:"absent,omitempty"` // the group does not have their inboxes
 	Behind map[string]uint64 `json:"behind,omitempty"` // as in Handover
+	// If Version is not 0, the users who are in neither Absent nor WithDevice have no device, for as
+	// long as the group answers with this version.
+	Version    uint64   `json:"version,omitzero"`
+	WithDevice []string `json:"with_device,omitempty"`
 }

@@ -66,6 +66,9 @@ type Consumer struct {
 	MaxRooms int
 	// WaitsForRestore keeps the events of an app in their backlogs until its restore has ended.
 	WaitsForRestore bool
+	// GroupCheckpoints saves the cursors of all of a group's rooms together. It suits a consumer that
+	// wants most events.
+	GroupCheckpoints bool
 }
 
 // Batch is one or more decrypted events of a room, in order. A backlog is a range of the room's
@@ -117,10 +120,10 @@ func (s *Set) Add(c Consumer) {
 	n.runner = consumer.NewRunner(consumer.RunnerConfig[any]{
 		Limits: consumer.Limits{
 			PollInterval: 500 * time.Millisecond, RescanInterval: time.Minute, CheckpointInterval: 10 * time.Second,
-			MaxQueued: maxRooms, MaxRooms: maxRooms,
+			MaxQueued: maxRooms, MaxRooms: maxRooms, AlignCheckpoints: c.GroupCheckpoints,
 		},
 		MaxConcurrent: cmp.Or(c.MaxConcurrent, maxConcurrentBatches), MaxPerApp: c.MaxPerApp, CancelDropped: true,
-		Store: Store{Replicas: s.cfg.Replicas, Router: s.cfg.Router, Log: s.cfg.Log, Name: c.Name},
+		Store: s.storeOf(c),
 		Handle: func(ctx context.Context, r consumer.Range, state *any) (consumer.Result, error) {
 			result, err := s.deliver(ctx, n, r, state)
 			if err != nil {
@@ -130,6 +133,14 @@ func (s *Set) Add(c Consumer) {
 		},
 	})
 	s.cfg.Cluster.OnAppEnded(n.runner.EndApp)
+}
+
+func (s *Set) storeOf(c Consumer) consumer.Store {
+	store := Store{Replicas: s.cfg.Replicas, Router: s.cfg.Router, Log: s.cfg.Log, Name: c.Name}
+	if c.GroupCheckpoints {
+		return &groupStore{Store: store, waiting: map[uint32][]checkpoint{}}
+	}
+	return store
 }
 
 func (s *Set) checkName(name string) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -108,12 +109,14 @@ func (s *Service) delivered(c change, sent bool) {
 
 // lastAlert returns the newest unread message of a conversation that alerts its user, or 0.
 func (s *Service) lastAlert(ctx context.Context, it *item, c *room.Conversation) uint64 {
-	seq := it.result.Alert
-	switch {
-	case c.Quiet(s.cfg.Cluster.Now().UnixMilli()):
+	seq, now := it.result.Alert, s.cfg.Cluster.Now().UnixMilli()
+	if c.Quiet(now) {
 		return 0
-	case seq <= max(c.Read, c.LastAlert(), it.watched.judged) || seq != c.Last.Seq || c.Last.User == it.User:
-	case c.Notifies(seq, cmp.Or(it.inbox.level, it.result.Level)) && !s.blocks(ctx, it.inbox, c.Last.User):
+	}
+	p := notify.Preferences{User: it.User, Level: it.inbox.level, RoomLevel: it.result.Level}
+	p.Blocks = func(other string) bool { return s.blocks(ctx, it.inbox, other) }
+	isNew := seq == c.Last.Seq && seq > max(c.LastAlert(), it.watched.judged)
+	if isNew && notify.Alerts(c, p, notify.Message{Seq: seq, Author: c.Last.User}, now) {
 		return seq
 	}
 	return c.LastAlert()

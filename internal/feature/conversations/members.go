@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -83,18 +84,15 @@ func (s *Service) memberStatesHere(_ context.Context, _ relay.Peer, a peerop.Mem
 
 func memberState(r room.Reader, inbox room.ID, name string, now int64) peerop.MemberState {
 	c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, name)
-	state := peerop.MemberState{Listed: c.Role >= room.Member, Epoch: c.Epoch, Read: c.Read, Delivered: c.Delivered, Level: c.Notify, Alerted: len(c.Alerts) > 0}
+	state := peerop.MemberState{Listed: c.Role >= room.Member, Epoch: c.Epoch, Read: c.Read, Delivered: c.Delivered, Alerted: len(c.Alerts) > 0}
 	if c.Kept {
 		state.Complete = c.Head
 	}
-	if c.Quiet(now) {
-		state.Level = room.NotifyNone
-	} else if c.Notify == "" {
-		record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordNotifications, room.DefaultNotifyRecord)
-		if state.Level = record.Type; state.Level == room.NotifyMentions && room.Parties(name) != nil {
-			state.Level = room.NotifyAll // as in room.Conversation.Notifies
-		}
+	if room.Parties(name) != nil { // the inbox may not list it yet
+		c.Access = room.Direct
 	}
+	record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordNotifications, room.DefaultNotifyRecord)
+	state.Level = notify.Level(&c, notify.Preferences{Level: record.Type}, now)
 	return state
 }
 

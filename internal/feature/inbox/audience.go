@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/conversations"
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -67,8 +68,8 @@ func (f *Fanout) addAudience(ctx context.Context, key consumer.Key, p *fanoutPro
 	q := conversations.MemberQuery{App: key.ID.App, AtLeader: true}
 	how.Alerted = map[string]uint64{}
 	for _, m := range f.cfg.Lists.Members(ctx, q, members) {
-		level := cmp.Or(m.Level, what.level)
-		wants := what.alerts(m.User) && (level == room.NotifyAll || level == room.NotifyMentions && mentioned[m.User]) || what.deletes && m.Alerted
+		alerted := what.alerts(m.User) && notify.Admits(cmp.Or(m.Level, what.level), mentioned[m.User])
+		wants := alerted || what.deletes && m.Alerted
 		if !m.Reached() || wants { // an unreachable inbox decides when it gets the update
 			how.Alerted[m.User] = m.Complete
 		}
@@ -87,7 +88,7 @@ func activityOf(r room.Reader, id room.ID, members uint32, after uint64, how *ro
 		e, _ := replica.DecodeEvent(b) // room.Tell reports damage
 		d := cmp.Or(e.Detail, &room.Detail{})
 		forMembers := d.Thread == 0 || d.AlsoInRoom || d.Everyone != 0 && members > room.CalledMembers
-		message := e.Kind <= room.Action && !d.Silent && !d.Imported() && !d.Stream.IsOpen() && forMembers
+		message := e.Kind <= room.Action && notify.Rings(d) && forMembers
 		if (message || d.Stream.IsEnd()) && e.TS >= how.Old {
 			a.authors[e.User] = true
 			if d.Everyone != 0 {

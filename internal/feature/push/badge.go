@@ -3,10 +3,10 @@ package push
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -35,65 +35,55 @@ type deletion struct {
 }
 
 // noteRecount makes the devices that can get a silent push check their badge.
-func (st *inboxState) noteRecount(inbox *snapshot, now time.Time) {
-	for _, d := range inbox.devices {
-		r := &st.devices[d.name].recount
-		if now.Sub(r.at) > maxAge {
-			*r = recount{}
-		}
-		if inbox.lowered != 0 && d.AcceptsClear() {
-			*r = recount{cmp.Or(r.event, inbox.lowered), now, r.counted || inbox.recount.counted, r.raised || inbox.recount.raised}
+func (st *inboxState) noteRecount(why recount) {
+	for _, d := range st.devices {
+		if r := d.recount; why.event != 0 && d.AcceptsClear() {
+			d.recount = recount{cmp.Or(r.event, why.event), time.Now(), r.counted || why.counted, r.raised || why.raised}
 		}
 	}
 }
 
 // wrongBadge reports whether a device needs a push for its badge alone. If not, its recount ends,
 // unless the count lacks a deletion.
-func (s *Service) wrongBadge(ctx context.Context, st *inboxState, inbox *snapshot, d device) (wrong bool) {
-	ds := st.devices[d.name]
-	switch r := ds.recount; {
-	case r.event == 0:
-	case ds.badge == nil:
+func (s *Service) wrongBadge(ctx context.Context, st *inboxState, d *deviceState) (wrong bool) {
+	switch r := d.recount; {
+	case r.event == 0, time.Since(r.at) > maxAge:
+	case d.badge == nil:
 		wrong = r.counted || r.raised
-	case *ds.badge > 0 || r.raised:
-		badge := int(s.unread(ctx, st, inbox).Badge)
-		if d.ThreadBadge {
-			_ = s.cfg.Replicas.Read(st.key.Group, func(r consensus.Reader) { // finalCheck notices an unreadable group
-				badge += int(room.ThreadBadge(r, replica.DecodeEvent, st.key.ID, s.cfg.Cluster.Now().UnixMilli()))
-			})
-		}
-		wrong = badge < *ds.badge || r.raised && badge > *ds.badge
-		if inbox.unread.Stale && len(st.deletions) > 0 {
+	case *d.badge > 0 || r.raised:
+		badge, stale := s.badge(ctx, st.key, d.device, st.head, st.recent())
+		wrong = badge < *d.badge || r.raised && badge > *d.badge
+		if stale && len(st.deletions) > 0 {
 			return wrong
 		}
 	}
 	if !wrong {
-		ds.recount = recount{}
+		d.recount = recount{}
 	}
 	return wrong
 }
 
-// unread counts the user's messages, once for each visit.
-func (s *Service) unread(ctx context.Context, st *inboxState, inbox *snapshot) *conversations.Unread {
-	if inbox.unread == nil {
-		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, inbox.head, st.recent())
-		inbox.unread = &unread
+// badge returns a device's badge. The other values are as for conversations.Service.Unread.
+func (s *Service) badge(ctx context.Context, inbox consumer.Key, d device, head uint64, recent []conversations.Recent) (badge int, stale bool) {
+	unread, _ := s.cfg.Lists.Unread(ctx, inbox.Group, inbox.ID, head, recent)
+	if d.ThreadBadge {
+		_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // an unreadable group loses its leader
+			unread.Badge += room.ThreadBadge(r, replica.DecodeEvent, inbox.ID, s.cfg.Cluster.Now().UnixMilli())
+		})
 	}
-	return inbox.unread
-}
-
-func (s *Service) hasUnread(ctx context.Context, st *inboxState, inbox *snapshot, name string) bool {
-	return slices.Contains(s.unread(ctx, st, inbox).Rooms, name)
+	return int(unread.Badge), unread.Stale
 }
 
 // recent returns what the badge must count although this node's replicas may lack it.
 func (st *inboxState) recent() (recent []conversations.Recent) {
-	for name, o := range st.active {
-		unread := o.alerts()
-		if o.last.OnlyInThread && o.last.Seq == lastOf(unread) {
+	for _, c := range st.changes {
+		unread := c.alerts
+		if c.last.OnlyInThread && c.last.Seq == lastOf(unread) {
 			unread = unread[:len(unread)-1]
 		}
-		recent = append(recent, conversations.Recent{Room: name, Unread: unread, Deletion: o.deletion})
+		if c.thread == 0 {
+			recent = append(recent, conversations.Recent{Room: c.room, Unread: unread, Deletion: c.deletion})
+		}
 	}
 	for _, d := range st.deletions {
 		recent = append(recent, conversations.Recent{Room: d.room, Deletion: d.event})

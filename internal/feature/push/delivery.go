@@ -1,82 +1,87 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
-	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/room"
 )
 
-// maxQueueTime limits a delivery's wait for its origin. It then starts again, with current texts.
-const maxQueueTime = 10 * time.Second
+const (
+	// maxQueueTime limits a delivery's wait for its origin. It then starts again, with current texts.
+	maxQueueTime = 10 * time.Second
+	// minDeviceBackoff and maxDeviceBackoff bound the pause after a device's request has failed.
+	minDeviceBackoff, maxDeviceBackoff = 10 * time.Second, 5 * time.Minute
+)
 
 // delivery is a series of messages to one device.
 type delivery struct {
-	inbox       consumer.Key
-	credentials provider.Credentials
-	device      device
-	ticket      *ticket
-	messages    []*message
-	head        uint64 // of the inbox
-	recent      []conversations.Recent
+	inbox    *inboxState
+	settings setup.Settings
+	device   *deviceState
+	ticket   *ticket
+	messages []*message
+	head     uint64 // of the inbox
+	recent   []conversations.Recent
+	badge    *int // nil until the first request
 }
 
-// report is the result of a delivery. Messages that are not done are tried again if they are still due.
-type report struct {
-	done       []*message
-	failed     bool // the device must back off
-	retryAfter time.Duration
-	ended      time.Time
-	// held is the message that failed. It must not be repeated before heldUntil.
-	held      *message
-	heldUntil time.Time
-	// badge is that of the last message that is done, and allRead reports that nothing was unread then.
-	badge   *int
-	allRead bool
-}
-
-// deliver sends messages in order until one has to be retried.
-func (s *Service) deliver(job delivery) (r report) {
-	defer s.origins.release(job.ticket)
-	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), job.ticket.key.app)
-	defer cancel()
-	if ended, err := s.signedOut(job.inbox.ID, job.device); ended || err != nil {
-		if ended {
-			s.removeGone(ctx, job.inbox.ID.App, ownerOf(job.inbox.ID), job.device)
+// deliver sends a job's messages and records the result. Those that it has not finished are tried
+// again if they are still due.
+func (s *Service) deliver(job *delivery) {
+	done, last := s.sendAll(job)
+	s.origins.release(job.ticket)
+	st, d := job.inbox, job.device
+	st.visiting <- struct{}{}
+	defer func() { <-st.visiting }()
+	for _, m := range job.messages[:done] {
+		m.record(d, time.Time{})
+		if !m.empty {
+			d.failures, d.badge = 0, cmp.Or(job.badge, d.badge)
 		}
-		return report{failed: true, ended: time.Now()}
 	}
-	for _, m := range job.messages {
+	if failed(last) {
+		d.failures++
+		d.notBefore = time.Now().Add(max(last.RetryAfter, consumer.RetryDelay(minDeviceBackoff, maxDeviceBackoff, d.failures)))
+		job.messages[done].record(d, time.Now().Add(last.RepeatAfter))
+	}
+	d.running = false
+	s.settle(st)
+}
+
+// failed includes a device that is gone, in case its removal has failed.
+func failed(r provider.Result) bool { return r.Outcome == provider.Retry || r.Outcome == provider.Gone }
+
+// sendAll returns how many messages it has finished, and any result that has stopped it.
+func (s *Service) sendAll(job *delivery) (done int, _ provider.Result) {
+	inbox, d := job.inbox.key.ID, job.device.device
+	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), inbox.App)
+	defer cancel()
+	if ended, err := s.signedOut(inbox, d); ended || err != nil {
+		if ended {
+			s.removeGone(ctx, inbox.App, ownerOf(inbox), d)
+		}
+		return 0, provider.Result{Outcome: provider.Retry}
+	}
+	for i, m := range job.messages {
 		<-m.ready
-		if m.empty || s.suspended(job.inbox.ID) {
-			r.done = append(r.done, m)
+		if m.empty || s.suspended(inbox) {
 			continue
 		}
-		result, attempted := s.attempt(ctx, job, m)
-		switch {
-		case !attempted:
-			return r
-		case result.Outcome == provider.Retry, result.Outcome == provider.Gone: // the latter in case its removal failed
-			r.failed, r.retryAfter, r.ended = true, result.RetryAfter, time.Now()
-			if result.RepeatAfter > 0 {
-				r.held, r.heldUntil = m, r.ended.Add(result.RepeatAfter)
-			}
-			return r
-		case result.BadToken:
-			return r
+		if result, attempted := s.attempt(ctx, job, m); !attempted || failed(result) || result.BadToken {
+			return i, result
 		}
-		r.done, r.badge, r.allRead = append(r.done, m), &result.badge, result.allRead
 	}
-	return r
+	return len(job.messages), provider.Result{}
 }
 
 // suspended reports whether the owner of an inbox is suspended. The devices stay registered.
@@ -84,15 +89,8 @@ func (s *Service) suspended(inbox room.ID) bool {
 	return s.cfg.Revocations.Suspended(inbox.App, ownerOf(inbox))
 }
 
-// outcome is the result of a request, with fields as in report.
-type outcome struct {
-	provider.Result
-	badge   int
-	allRead bool
-}
-
 // attempt makes one request, unless the origin is overloaded or paused, or the message is outdated.
-func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result outcome, attempted bool) {
+func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (result provider.Result, attempted bool) {
 	select {
 	case job.ticket.requests <- struct{}{}:
 		defer func() { <-job.ticket.requests }()
@@ -101,16 +99,19 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 	case <-ctx.Done():
 		return result, false
 	}
-	unread, derived := s.cfg.Lists.Unread(ctx, job.inbox.Group, job.inbox.ID, job.head, job.recent)
-	n, current := s.finalCheck(job, m, unread.Badge)
-	if !current || s.origins.paused(job.ticket) {
+	d, n := job.device.device, m.notification
+	if job.badge == nil {
+		badge, _ := s.badge(ctx, job.inbox.key, d, job.head, job.recent)
+		job.badge = &badge
+	}
+	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) {
 		return result, false
 	}
-	d := job.device
 	if n.Clear && !d.AcceptsClear() { // a browser's ring stays until something replaces it
 		n.Clear, n.Quiet, n.Title, n.Body = false, true, "Call", "No longer ringing"
 	}
-	result = outcome{s.send(ctx, job.credentials, d, n), n.Badge, derived && len(unread.Rooms) == 0}
+	n.Badge = *job.badge
+	result = s.send(ctx, job.settings.Credentials, d, n)
 	s.origins.record(job.ticket, result.ServerDown, time.Now())
 	switch {
 	case result.Outcome == provider.Rejected:
@@ -121,42 +122,28 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 	return result, true
 }
 
-// finalCheck returns the notification of a message with the present badge. It returns false if
-// this node has lost the leadership, the device has changed, or the message was read, muted or
-// deleted while it waited.
-func (s *Service) finalCheck(job delivery, m *message, badge uint64) (n provider.Notification, current bool) {
-	group, inbox, now := job.inbox.Group, job.inbox.ID, s.cfg.Cluster.Now().UnixMilli()
-	if s.cfg.Replicas.Host().Leader(group) != s.cfg.Cluster.Node || m.expires != 0 && m.expires <= now {
-		return n, false
+// finalCheck returns false if this node has lost the leadership, the device has changed, or the
+// message was read, muted or deleted while it waited.
+func (s *Service) finalCheck(ctx context.Context, job *delivery, m *message) bool {
+	st := job.inbox
+	st.visiting <- struct{}{}
+	defer func() { <-st.visiting }()
+	if s.cfg.Replicas.Host().Leader(st.key.Group) != s.cfg.Cluster.Node || !s.leads(st) {
+		return false
 	}
-	n = m.notification
-	if n.Badge = int(badge); s.unchanged(inbox, m) && !job.device.ThreadBadge {
-		return n, m.isCurrent(m.Conversation, now)
+	if _, err := s.refresh(ctx, st, 0); err != nil || !slices.Contains(st.devices, job.device) {
+		return false
 	}
-	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { // a group that cannot be read has nothing current
-		if _, here := room.Load(r, inbox); !here {
-			return
-		}
-		record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordDevices, job.device.name)
-		current = record.Seq == job.device.version && m.isCurrent(room.AlertsOf(r, replica.DecodeEvent, inbox, m.Room, m.thread), now)
-		if job.device.ThreadBadge {
-			n.Badge += int(room.ThreadBadge(r, replica.DecodeEvent, inbox, now))
-		}
-	})
-	return n, current
-}
-
-// isCurrent reports whether m agrees with its stored entry and its overlay.
-func (m *message) isCurrent(c room.Conversation, now int64) bool {
-	if m.overlay != nil {
-		view := m.overlay.view.Load()
-		c.Alerts, c.AlertsChanged = view.alerts, view.version
+	switch c, now := m.change, s.cfg.Cluster.Now().UnixMilli(); {
+	case c == nil:
+		return true
+	case st.changes[c.topicKey] != c, m.expires != 0 && m.expires <= now:
+		return false
+	case m.notification.Clear:
+		return c.version == m.version
+	default:
+		return c.lists(m.seq) && !c.entry.Quiet(now) && m.blocks == st.records.blocks
 	}
-	if m.notification.Clear {
-		return c.AlertsChanged == m.AlertsChanged
-	}
-	unread := m.seq > c.Read && m.seq <= c.LastAlert() && !slices.Contains(c.Own, m.seq)
-	return unread && !c.Quiet(now) && !c.Over() && (m.thread == 0 && m.overlay == nil || listed(c.Alerts, m.seq))
 }
 
 // send makes one request and counts it. It removes a device that is gone.

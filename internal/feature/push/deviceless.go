@@ -2,21 +2,25 @@ package push
 
 import (
 	"hash/maphash"
+	"math/rand/v2"
 	"strings"
 	"sync"
 
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
 
-// maxDeviceless limits the users whom a node remembers as having no device.
+// maxDeviceless limits the users of whom a node remembers whether they have a device.
 const maxDeviceless = 1 << 20
 
-// deviceless remembers the local inboxes that have no device, so that their users cost a message no
-// read. The zero value is ready to use.
+// deviceless remembers which local inboxes have no device, so that their users cost push nothing.
 type deviceless struct {
 	mu      sync.Mutex
-	inboxes map[uint64]struct{}
-	version uint64 // counts the changes that may have added a device
+	inboxes map[uint64]bool // true = it has none
+	changes uint64          // counts the events that may have added a device
+	version uint64          // as in peerop.AlertProgress; it is random, so that nodes differ
 }
 
 var devicelessSeed = maphash.MakeSeed()
@@ -25,48 +29,89 @@ func hashInbox(group uint32, app, user string) uint64 {
 	return maphash.Comparable(devicelessSeed, [2]string{app, user}) + uint64(group)
 }
 
-// others returns the users who may have a device.
-func (d *deviceless) others(group uint32, app string, users []string) (others []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, user := range users {
-		if _, known := d.inboxes[hashInbox(group, app, user)]; !known {
-			others = append(others, user)
-		}
+// findDevices sorts the users of a local group as peerop.AlertProgress describes.
+func (s *Service) findDevices(group uint32, app string, users []string) (peerop.AlertProgress, error) {
+	found, unknown, changes := s.deviceless.lookup(group, app, users)
+	if len(unknown) == 0 {
+		return found, nil
 	}
-	return others
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		for _, user := range unknown {
+			inbox := inboxOf(app, user)
+			if _, here := room.Load(r, inbox); !here {
+				found.Absent = append(found.Absent, user)
+				continue
+			}
+			none := room.RecordsVersion(r, inbox, room.RecordDevices) == 0 || len(room.Records(r, replica.DecodeEvent, inbox, room.RecordDevices, "", 1)) == 0
+			if !none {
+				found.WithDevice = append(found.WithDevice, user)
+			}
+			if !s.deviceless.add(changes, hashInbox(group, app, user), none) {
+				found.Version = 0
+			}
+		}
+	})
+	return found, err
 }
 
-// begin returns the version for add. It must precede the read of the replica.
-func (d *deviceless) begin() uint64 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.version
+// mayHaveDevice does no I/O. If it does not know, it finds out for the next call.
+func (s *Service) mayHaveDevice(inbox room.ID) bool {
+	group := s.cfg.Router.LikelyGroup(inbox)
+	if !s.cfg.Replicas.Has(group) {
+		return true
+	}
+	found, unknown, _ := s.deviceless.lookup(group, inbox.App, []string{ownerOf(inbox)})
+	if len(unknown) > 0 {
+		s.cfg.Tasks.Go(func() { _, _ = s.findDevices(group, inbox.App, unknown) }) // the next call tries again
+	}
+	return len(found.WithDevice)+len(unknown) > 0
 }
 
-func (d *deviceless) add(version uint64, group uint32, app, user string) {
+func (d *deviceless) lookup(group uint32, app string, users []string) (found peerop.AlertProgress, unknown []string, changes uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.inboxes == nil || len(d.inboxes) >= maxDeviceless {
-		d.inboxes = map[uint64]struct{}{}
+		d.inboxes, d.version = map[uint64]bool{}, 1+rand.Uint64N(1<<52)
 	}
-	if version == d.version {
-		d.inboxes[hashInbox(group, app, user)] = struct{}{}
+	for _, user := range users {
+		if none, known := d.inboxes[hashInbox(group, app, user)]; !known {
+			unknown = append(unknown, user)
+		} else if !none {
+			found.WithDevice = append(found.WithDevice, user)
+		}
 	}
+	found.Version = d.version
+	return found, unknown, d.changes
+}
+
+// add stores what was read after lookup returned changes. It returns false if that may be outdated.
+func (d *deviceless) add(changes, inbox uint64, none bool) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if changes == d.changes {
+		d.inboxes[inbox] = none
+	}
+	return changes == d.changes
 }
 
 // changed notes that a room has a new record, or has moved.
 func (d *deviceless) changed(group uint32, id room.ID) {
-	if user, isInbox := strings.CutPrefix(id.Room, room.InboxID("")); isInbox {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.version++
-		delete(d.inboxes, hashInbox(group, id.App, user))
+	user, isInbox := strings.CutPrefix(id.Room, room.InboxID(""))
+	if !isInbox {
+		return
 	}
+	inbox := hashInbox(group, id.App, user)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.inboxes[inbox] {
+		d.version++
+	}
+	d.changes++
+	delete(d.inboxes, inbox)
 }
 
 func (d *deviceless) reset() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.version, d.inboxes = d.version+1, nil
+	d.changes, d.inboxes = d.changes+1, nil
 }

@@ -1,22 +1,19 @@
 // Package push registers users' devices and notifies them of unread messages.
 //
-// A device is an encrypted record in its user's inbox. A durable consumer of inboxes runs on their
-// leaders and decides from the present state of each conversation, so an alert that has been read,
-// muted or recalled in the meantime is not sent. Delivery is at least once: a new leader repeats
-// what was sent after the last checkpoint, and the repeat replaces the notification on the device.
+// A device is an encrypted record in its user's inbox. The leader of the inbox keeps one topic for
+// each conversation and thread in memory: what the devices should show, and what they may be showing.
+// Two sources update topics: the events of the inbox (inbox.go), and from feature level 4 the notices
+// that rooms hand over (handover.go, notices.go). Package notify decides which messages alert.
 //
-// Requests to providers run outside the consumer, one at a time for each device. Devices and
-// origins back off separately, so a failing one delays no other.
+// A topic whose notification differs has a change (change.go) until all devices have it. A visit
+// (visit.go) starts the deliveries that are due, and holds the cursors of the inbox and of the rooms
+// before unfinished changes. So delivery is at least once: a new leader repeats what was sent after
+// the last checkpoint, and the repeat replaces the notification on the device.
 //
-// An inbox records which unread messages have alerted its user, and the consumer reads that with
-// room.AlertChanges (docs/adr/0031-push-from-inbox-state.md).
+// Requests to providers run outside visits, one at a time for each device, and each follows a final
+// check of its topic. Devices and origins back off separately, so a failing one delays no other.
 //
-// From feature level 4, ordinary messages write to no inbox. Their rooms hand them over (handover.go),
-// and an overlay in the leader's memory joins them with the stored alerts (overlay.go). A visit runs
-// for an event of the inbox, for a notice or on a timer, and all three share one state.
-//
-// The inbox also applies the user's notification levels. Quiet hours need a time zone database,
-// which replicas may not share, so they apply at delivery.
+// docs/adr/0031-push-from-inbox-state.md has the reasons.
 //
 // Subpackages:
 //   - announce hands the messages of rooms to the leaders of their members' inboxes.

@@ -4,13 +4,20 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 )
 
-// entryUpdate is a stored entry that has changed since the last visit.
+// storedChange is a topic whose stored alerts have changed.
+type storedChange struct {
+	room.AlertChange
+	removal bool // it only removed the newest alert; false if that is unknown
+}
+
+// entryUpdate is a stored entry that has changed.
 type entryUpdate struct {
 	room.Conversation
 	seq         uint64 // of the inbox event
@@ -18,82 +25,117 @@ type entryUpdate struct {
 	reads, mute bool // it may have moved the read position, or begun or ended a mute
 }
 
-// readUpdates returns the entries that the inbox events in (after, head] have changed, and the first
-// of those events that may have lowered the badge, or 0.
-func readUpdates(r room.Reader, decode replica.Decoder, inbox room.ID, after, head uint64) (updates []entryUpdate, lowered uint64) {
-	replaced := false // such a mark no longer names its room
-	room.Visit(r, inbox, after, int(head-after), func(b []byte) {
-		e, _ := decode(b)
-		u := entryUpdate{seq: e.Seq, ts: e.TS}
-		if e.Detail == nil || e.Detail.Conversation == nil {
-			replaced = replaced || e.Kind == room.Mark
-		} else if e.Kind == room.News || e.Kind == room.Mark {
-			u.Conversation = *e.Detail.Conversation
-			u.reads, u.mute = isRead(e.Detail.Key) || replaced && u.Read > 0, isMute(e.Detail.Key) || replaced && u.Quiet(e.TS)
-			updates = append(updates, u)
-		}
-		if replaced || u.reads || u.mute || u.Over() || e.Kind == room.ReadThread {
-			lowered = cmp.Or(lowered, e.Seq)
-		}
-	})
-	return updates, lowered
-}
+func (u *entryUpdate) mayLowerBadge() bool { return u.reads || u.mute || u.Over() }
 
 func isRead(mark string) bool { return mark == room.MarkRead || mark == room.MarkHidden }
 
 func isMute(mark string) bool { return mark == room.MarkMuted || mark == room.MarkArchived }
 
-// applyOverlays brings the overlays up to a snapshot, and returns the changes to deliver.
-func (s *Service) applyOverlays(ctx context.Context, st *inboxState, inbox *snapshot) []change {
-	wall := s.cfg.Cluster.Now()
-	for _, u := range inbox.updates {
-		i := slices.IndexFunc(inbox.changes, func(c change) bool { return c.Room == u.Room && c.Thread == 0 && c.AlertsChanged > st.scanned })
-		if i >= 0 {
-			st.applyStored(inbox.changes[i], wall)
+// readEvents reads what the inbox's new events have changed. In the first read, these are its backlog.
+func (inbox *snapshot) readEvents(r room.Reader, decode replica.Decoder, st *inboxState) (hasRecord bool) {
+	id, after := st.key.ID, st.head
+	if after == 0 {
+		after = inbox.head
+		if backlog, ok := room.Backlog(r, consumerName, id); ok {
+			after = max(backlog.After, st.delivered)
 		}
-		if i >= 0 || u.reads || u.mute || u.Over() || st.overlays[u.Room] != nil {
-			s.applyUpdate(ctx, st, inbox, u)
+		st.delivered = after
+	}
+	if after >= inbox.head {
+		return false
+	}
+	replaced := false // such a mark no longer names its room
+	silent := map[uint64]bool{}
+	room.Visit(r, id, after, int(inbox.head-after), func(b []byte) {
+		e, _ := decode(b)
+		u, d := entryUpdate{seq: e.Seq, ts: e.TS}, cmp.Or(e.Detail, &room.Detail{})
+		silent[e.Seq], hasRecord = d.Silent, hasRecord || e.Kind == room.Record
+		if d.Conversation == nil {
+			replaced = replaced || e.Kind == room.Mark
+		} else if e.Kind == room.News || e.Kind == room.Mark {
+			u.Conversation = *d.Conversation
+			u.reads, u.mute = isRead(d.Key) || replaced && u.Read > 0, isMute(d.Key) || replaced && u.Quiet(e.TS)
+			inbox.updates = append(inbox.updates, u)
+		}
+		if replaced || u.mayLowerBadge() || e.Kind == room.ReadThread {
+			inbox.lowered = cmp.Or(inbox.lowered, e.Seq)
+		}
+	})
+	for _, c := range append(room.AlertChanges(r, decode, id, after, inbox.head), room.ThreadAlertChanges(r, decode, id, after, inbox.head)...) {
+		inbox.stored = append(inbox.stored, storedChange{c, silent[c.AlertsChanged]})
+	}
+	inbox.threads = map[*topic]room.Conversation{}
+	for key, c := range st.changes {
+		if key.thread != 0 {
+			inbox.threads[c.topic] = room.AlertsOf(r, decode, id, key.room, key.thread)
 		}
 	}
-	for _, n := range inbox.notices {
-		st.applyNotice(inbox, n, wall)
-	}
-	st.scanned = inbox.head
-	threads := slices.DeleteFunc(inbox.changes, func(c change) bool { return c.Thread == 0 })
-	return append(threads, st.overlayChanges()...)
+	return hasRecord
 }
 
-// applyStored applies a change of an entry's stored alerts.
-func (st *inboxState) applyStored(c change, wall time.Time) {
-	o, isNew := st.overlayOf(&c.Conversation, c.Epoch)
-	a := st.setAlerts(o, &c.Conversation, o.merged(&c.Conversation, nil), c.TS, isNew)
-	if a == nil {
+// applyEvents updates the topics from the inbox's events, and notes their effect on the badge.
+func (s *Service) applyEvents(ctx context.Context, st *inboxState, inbox *snapshot, wall time.Time) {
+	derived := s.cfg.Lists.Enabled()
+	for i := range inbox.stored {
+		st.applyStored(&inbox.stored[i], derived, wall)
+	}
+	for t, entry := range inbox.threads {
+		t.merge(&entry, nil)
+	}
+	unreadRooms := sync.OnceValue(func() []string {
+		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, st.head, st.recent())
+		return unread.Rooms
+	})
+	for _, u := range inbox.updates {
+		if st.topics[topicKey{room: u.Room}] == nil && !(derived && u.mayLowerBadge()) {
+			continue
+		}
+		hasUnread := func() bool { return slices.Contains(unreadRooms(), u.Room) }
+		t := st.applyUpdate(&u, min(u.seq, cmp.Or(inbox.lowered, u.seq)), hasUnread, wall)
+		if derived && u.mute && hasUnread() {
+			st.noteRecount(recount{event: inbox.lowered, raised: !u.Quiet(u.ts), counted: t.display != displayBlank})
+		}
+		if readInPart := u.reads && len(t.alerts) > 0; derived && readInPart {
+			st.noteRecount(recount{event: inbox.lowered, counted: t.counted()})
+		}
+	}
+	if derived {
+		st.noteRecount(recount{event: inbox.lowered})
+	}
+}
+
+// applyStored applies a change of stored alerts. Unless lists are derived, there are no others.
+func (st *inboxState) applyStored(stored *storedChange, derived bool, wall time.Time) {
+	t, isNew := st.topicOf(topicKey{stored.Room, stored.Thread}, &stored.Conversation, stored.Epoch)
+	was := t.merge(&stored.Conversation, nil)
+	onlyStored, removal := !derived || t.thread != 0, lastOf(t.alerts) < was
+	if isNew || onlyStored {
+		removal = removal || stored.removal
+	} else if lastOf(t.alerts) == was {
 		return
 	}
-	if a.inboxEvent = c.AlertsChanged; isNew {
-		a.removal, o.shown = c.removal, len(c.Alerts) != 1 || c.removal || wall.Sub(time.UnixMilli(c.TS)) > freshFor
-	}
-	if len(c.Alerts) > 0 && !a.removal {
-		o.unsure, o.shown, a.bulk = false, o.shown || o.unsure && c.Unreads() > 1, false
+	c := st.begin(t, removal, stored.TS, wall)
+	c.inboxEvent = stored.AlertsChanged
+	isFirst := len(t.alerts) == 1 && !removal && wall.Sub(time.UnixMilli(stored.TS)) <= freshFor
+	if onlyStored {
+		t.resolve(!isFirst)
+	} else if len(stored.Alerts) > 0 && !removal {
+		t.resolve(!isFirst || stored.Unreads() > 1)
+		c.bulk = false
 	}
 }
 
-// applyUpdate ends the alerts that an update has read or deleted, and notes its effect on the badge.
-func (s *Service) applyUpdate(ctx context.Context, st *inboxState, inbox *snapshot, u entryUpdate) {
-	c := &u.Conversation
-	o, _ := st.overlayOf(c, c.Epoch)
-	alerts := o.merged(c, nil)
-	inDoubt := o.unsure && len(alerts) == 0 && (u.reads || c.Over())
-	o.shown = o.shown || inDoubt
-	if a := st.setAlerts(o, c, alerts, u.ts, inDoubt); a != nil {
-		a.inboxEvent = min(u.seq, cmp.Or(inbox.lowered, u.seq))
+// applyUpdate ends the alerts that an update has read or deleted. The inbox's cursor stays before event.
+func (st *inboxState) applyUpdate(u *entryUpdate, event uint64, hasUnread func() bool, wall time.Time) *topic {
+	t, _ := st.topicOf(topicKey{room: u.Room}, &u.Conversation, u.Epoch)
+	was := t.merge(&u.Conversation, nil)
+	ends := u.reads || u.Over()
+	clearsUnknown := ends && t.display == displayUnknown && len(t.alerts) == 0
+	if last := lastOf(t.alerts); last != was || clearsUnknown {
+		st.begin(t, last < was, u.ts, wall).inboxEvent = event
 	}
-	if inDoubt {
-		o.unsure = !c.Over() && s.hasUnread(ctx, st, inbox, c.Room)
+	if clearsUnknown && (u.Over() || !hasUnread()) {
+		t.resolve(true)
 	}
-	if u.mute && s.hasUnread(ctx, st, inbox, c.Room) {
-		inbox.recount.raised = inbox.recount.raised || !c.Quiet(u.ts)
-		inbox.recount.counted = inbox.recount.counted || o.unsure || o.shown
-	}
-	inbox.recount.counted = inbox.recount.counted || u.reads && o.shown && len(alerts) > 0
+	return t
 }

@@ -1,7 +1,6 @@
 package push
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -16,11 +16,17 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+// notice is a handover that its recipients share.
+type notice struct {
+	peerop.Notice
+	text sharedText
+}
+
 // receipt is an inbox's progress with the notices of one room.
 type receipt struct {
-	notice      *peerop.Notice // nil once a visit has applied it
-	epoch, head uint64         // of the latest notice
-	finished    uint64         // the room need not repeat its events up to this one
+	notice      *notice // nil once a visit has applied it
+	epoch, head uint64  // of the latest notice
+	finished    uint64  // the room need not repeat its events up to this one
 	received    time.Time
 }
 
@@ -30,51 +36,46 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 	if !leads {
 		return nil, wire.Errorf(wire.CodeNotLeader, "node %q does not lead group %d", s.cfg.Cluster.Node, a.Group)
 	}
-	results, version := make([]peerop.AlertProgress, len(a.Handovers)), s.deviceless.begin()
-	err := s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) {
-		for i, h := range a.Handovers {
-			notice, result := h.Notice, &results[i]
-			result.Behind = map[string]uint64{}
-			for _, user := range s.deviceless.others(a.Group, a.App, h.Users) {
-				key := consumer.Key{Group: a.Group, ID: inboxOf(a.App, user)}
-				remembered := s.memory.has(key, term)
-				if !remembered {
-					if _, here := room.Load(r, key.ID); !here {
-						result.Absent = append(result.Absent, user)
-						continue
-					}
-					if !hasDevice(r, key.ID) {
-						s.deviceless.add(version, a.Group, a.App, user)
-						continue
-					}
-				}
-				finished, behind := h.Behind[user]
-				if !behind {
-					finished = h.After
-				}
-				// An overlay may have alerts from before the user chose mentions.
-				withdraws := remembered && slices.ContainsFunc(notice.Deleted, func(m peerop.NoticeMessage) bool { return m.Event > finished })
-				if !withdraws && ignores(r, key.ID, &notice) {
-					continue
-				}
-				if finished = s.receive(key, term, &notice, finished); finished < notice.Head {
-					result.Behind[user] = finished
-				}
+	results := make([]peerop.AlertProgress, len(a.Handovers))
+	for i := range a.Handovers {
+		h, result := &a.Handovers[i], &results[i]
+		var err error
+		if *result, err = s.findDevices(a.Group, a.App, h.Users); err != nil {
+			return nil, err
+		}
+		if len(result.WithDevice) == 0 {
+			continue
+		}
+		n := &notice{Notice: h.Notice, text: sharedText{busy: make(chan struct{}, 1)}}
+		result.Behind = map[string]uint64{}
+		for _, user := range result.WithDevice {
+			key := consumer.Key{Group: a.Group, ID: inboxOf(a.App, user)}
+			finished, behind := h.Behind[user]
+			if !behind {
+				finished = h.After
+			}
+			// The memory may have alerts from before the user chose mentions.
+			deletes := slices.ContainsFunc(n.Deleted, func(m peerop.NoticeMessage) bool { return m.Event > finished })
+			if withdraws := deletes && s.memory.has(key, term); !withdraws && s.ignores(key, n) {
+				continue
+			}
+			if finished = s.receive(key, term, n, finished); finished < n.Head {
+				result.Behind[user] = finished
 			}
 		}
-	})
-	return results, err
+	}
+	return results, nil
 }
 
 // receive queues a notice for an inbox unless it is a repeat, and returns receipt.finished. If the
 // memory is full, the notice stays with its room.
-func (s *Service) receive(key consumer.Key, term uint64, n *peerop.Notice, finished uint64) uint64 {
+func (s *Service) receive(key consumer.Key, term uint64, n *notice, finished uint64) uint64 {
 	s.memory.mu.Lock()
 	defer s.memory.mu.Unlock()
 	if n.Members > announce.BulkMembers && s.memory.inboxes[key] == nil && len(s.memory.inboxes) >= maxRememberedBulk {
 		return finished
 	}
-	st := s.memory.open(key, term, nil)
+	st := s.memory.open(key, term)
 	if st == nil {
 		return finished
 	}
@@ -85,24 +86,73 @@ func (s *Service) receive(key consumer.Key, term uint64, n *peerop.Notice, finis
 		}
 	}
 	st.receipts[n.Room] = receipt{notice: n, epoch: n.Epoch, head: n.Head, finished: finished, received: time.Now()}
-	s.wake(st, n.Members > announce.BulkMembers)
+	s.wakeAt(st, st.resting, n.Members > announce.BulkMembers)
 	return finished
 }
 
-func hasDevice(r room.Reader, inbox room.ID) bool {
-	return room.RecordsVersion(r, inbox, room.RecordDevices) > 0 && len(room.Records(r, replica.DecodeEvent, inbox, room.RecordDevices, "", 1)) > 0
-}
-
 // ignores reports whether a user has kept a room's default of mentions, and so needs no visit.
-func ignores(r room.Reader, inbox room.ID, n *peerop.Notice) bool {
+func (s *Service) ignores(inbox consumer.Key, n *notice) (ignores bool) {
 	everyone := func(m peerop.NoticeMessage) bool { return m.Everyone != 0 }
 	if n.Level == room.NotifyAll || slices.ContainsFunc(n.Messages, everyone) || slices.ContainsFunc(n.Deleted, everyone) {
 		return false
 	}
-	c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, n.Room)
-	if len(n.Deleted) > 0 && len(c.Alerts) > 0 { // the badge of a mention has counted other messages too
-		return false
+	_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // the visit notices an unreadable group
+		c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox.ID, n.Room)
+		own, _ := room.RecordOf(r, replica.DecodeEvent, inbox.ID, room.RecordNotifications, room.DefaultNotifyRecord)
+		level := notify.Level(&c, notify.Preferences{Level: own.Type, RoomLevel: n.Level}, s.cfg.Cluster.Now().UnixMilli())
+		lowersBadge := len(n.Deleted) > 0 && len(c.Alerts) > 0 // that of a mention has counted other messages too
+		ignores = !lowersBadge && !notify.Admits(level, false)
+	})
+	return ignores
+}
+
+// notices returns the receipts whose notice has yet to be applied.
+func (m *memory) notices(st *inboxState) (receipts []receipt) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, r := range st.receipts {
+		if r.notice != nil {
+			receipts = append(receipts, r)
+		}
 	}
-	level, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordNotifications, room.DefaultNotifyRecord)
-	return cmp.Or(c.Notify, level.Type) != room.NotifyAll
+	return receipts
+}
+
+func (m *memory) applied(st *inboxState, n *notice) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if r := st.receipts[n.Room]; r.notice == n {
+		r.notice = nil
+		st.receipts[n.Room] = r
+	}
+}
+
+// confirm records how far each room's alerts are finished, and reports whether a notice waits.
+// memory.mu and st.visiting are held.
+func (st *inboxState) confirm(now time.Time) (waiting bool) {
+	for name, r := range st.receipts {
+		switch {
+		case r.notice != nil:
+			waiting = true
+		case r.finished < r.head:
+			r.finished = max(r.finished, st.finishedIn(name, r.head))
+			st.receipts[name] = r
+		case now.Sub(r.received) > rememberFor:
+			delete(st.receipts, name)
+		}
+	}
+	return waiting
+}
+
+// finishedIn returns the event, at most head, up to which all devices have a room's changes.
+func (st *inboxState) finishedIn(name string, head uint64) uint64 {
+	if c := st.changes[topicKey{room: name}]; c != nil && c.roomEvent != 0 {
+		head = c.roomEvent - 1
+	}
+	for _, d := range st.deletions {
+		if d.room == name {
+			head = min(head, d.event-1)
+		}
+	}
+	return head
 }

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	// maxRemembered limits the inboxes in memory, and maxOverlays their conversations. Above three
+	// maxRemembered limits the inboxes in memory, and maxTopics their conversations. Above three
 	// quarters of either, a sweep drops idle inboxes.
-	maxRemembered, maxOverlays = 128 << 10, 512 << 10
+	maxRemembered, maxTopics = 128 << 10, 384 << 10
 	// maxRememberedBulk leaves space for small rooms while large ones are being pushed.
 	maxRememberedBulk = maxRemembered * 7 / 8
 	// sweepInterval is how often that happens. An inbox that is unused for forgetAfter goes in any case.
 	sweepInterval, forgetAfter = 5 * time.Second, 24 * time.Hour
 )
 
-// memory holds the state of the inboxes with devices that this node leads, from feature level 4.
+// memory holds the state of the inboxes with devices that this node leads.
 // Losing any of it can repeat or clear a notification, but loses none.
 type memory struct {
-	mu       sync.Mutex
-	inboxes  map[consumer.Key]*inboxState
-	overlays int              // as of the last sweep
-	lanes    map[string]*lane // by app
+	mu      sync.Mutex
+	inboxes map[consumer.Key]*inboxState
+	topics  int              // as of the last sweep
+	lanes   map[string]*lane // by app
 }
 
 // residence is the part of an inboxState that memory.mu guards.
@@ -34,6 +34,9 @@ type residence struct {
 	owner    recipient
 	receipts map[string]receipt // by room
 	timer    *time.Timer
+	due      time.Time // of the timer; zero = it is not set
+	bulk     bool      // the timer serves only large rooms
+	resting  time.Time // no device can be notified earlier, so notices wait until then
 	// queued and queuedBulk report a visit that has yet to start.
 	queued, queuedBulk bool
 	// These are as of the last visit.
@@ -49,21 +52,19 @@ func (m *memory) has(key consumer.Key, term uint64) bool {
 	return st != nil && st.term == term
 }
 
-// open returns an inbox's state. If there is none, it adds spare or, if that is nil, a new one. If
-// there is no space either, it returns spare. m.mu is held.
-func (m *memory) open(key consumer.Key, term uint64, spare *inboxState) *inboxState {
+// open returns an inbox's state, or nil if there is no space for it. m.mu is held.
+func (m *memory) open(key consumer.Key, term uint64) *inboxState {
 	if st := m.inboxes[key]; st != nil && st.term == term {
 		return st
 	}
-	if len(m.inboxes) >= maxRemembered || m.overlays >= maxOverlays {
-		return spare
+	if len(m.inboxes) >= maxRemembered || m.topics >= maxTopics {
+		return nil
 	}
-	if spare == nil || spare.term != 0 && spare.term != term {
-		spare = newInboxState(key)
-	}
-	spare.term, spare.visited, spare.owner = term, time.Now(), recipientOf(key.ID.App, ownerOf(key.ID))
-	m.inboxes[key] = spare
-	return spare
+	st := &inboxState{key: key, visiting: make(chan struct{}, 1)}
+	st.residence = residence{term: term, owner: recipientOf(key.ID.App, ownerOf(key.ID)), receipts: map[string]receipt{}, visited: time.Now()}
+	st.reset()
+	m.inboxes[key] = st
+	return st
 }
 
 // holds reports whether st is still the state of its inbox. m.mu is held.
@@ -96,24 +97,29 @@ func (s *Service) Run(ctx context.Context) error {
 func (m *memory) sweep(led map[uint32]uint64, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.overlays = 0
+	m.topics = 0
 	for key, st := range m.inboxes {
-		crowded := len(m.inboxes) > maxRemembered*3/4 || m.overlays > maxOverlays*3/4
-		if led[key.Group] != st.term || now.Sub(st.visited) > forgetAfter || crowded && st.evictable(now) {
+		crowded := len(m.inboxes) > maxRemembered*3/4 || m.topics > maxTopics*3/4
+		full := len(m.inboxes) > maxRemembered*15/16 || m.topics > maxTopics*15/16
+		outdated := led[key.Group] != st.term || now.Sub(st.visited) > forgetAfter
+		if outdated || crowded && st.evictable(full, now) {
 			delete(m.inboxes, key)
 		} else {
-			m.overlays += st.size
+			m.topics += st.size
 		}
 	}
 }
 
 // evictable reports whether no room is expected to repeat a notice. The consumer of the inbox
-// retries stored alerts by itself.
-func (r *residence) evictable(now time.Time) bool {
+// retries stored alerts by itself, but for all devices, so a busy inbox goes only from a full memory.
+func (r *residence) evictable(full bool, now time.Time) bool {
 	for _, receipt := range r.receipts {
 		if receipt.finished < receipt.head {
 			return false
 		}
 	}
-	return r.busy || now.Sub(r.visited) > 2*sweepInterval
+	if r.busy {
+		return full
+	}
+	return now.Sub(r.visited) > 2*sweepInterval
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
-	"github.com/starling-im/starling/wire"
 )
 
 // composeTimeout limits the reads for one notification. If the room does not answer, the
@@ -27,12 +26,13 @@ const composeTimeout = 3 * time.Second
 // message is the notification of one change, for all devices that are due for it.
 type message struct {
 	room.Conversation
-	overlay *overlay             // as in alert
-	thread  uint64               // as in room.AlertChange
-	replace bool                 // it follows the deletion of a later message
-	changes uint32               // as in activeOverlay
-	blocks  bool                 // as in records
-	call    peerop.NoticeMessage // as in overlay
+	change *change // nil for a badge; guarded by inboxState.visiting
+	// These are copies from the change.
+	version, thread uint64
+	replace         bool
+	call            peerop.NoticeMessage
+	from            *notice
+	blocks          uint64 // as in records
 
 	ready        chan struct{} // closed when the fields below are set
 	notification provider.Notification
@@ -41,21 +41,33 @@ type message struct {
 	empty        bool   // there is nothing to show
 }
 
-// startMessage composes the notification of an alert in the background.
-func (s *Service) startMessage(st *inboxState, settings setup.Settings, a *alert, quiet bool) *message {
-	inbox, user := st.key, ownerOf(st.key.ID)
-	m := &message{Conversation: a.Conversation, overlay: a.overlay, thread: a.Thread, replace: a.replace, ready: make(chan struct{}), notification: provider.Notification{
-		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, topic(a.Room, a.Thread)),
-		Thread: a.Thread, Clear: a.clear, Quiet: quiet,
-	}}
-	if m.blocks = st.records.blocks; a.overlay != nil {
-		m.changes = st.active[a.Room].changes
+// record notes that a device has the message or, if retryAt is not zero, when it may get it again.
+func (m *message) record(d *deviceState, retryAt time.Time) {
+	if m.change == nil {
+		return
 	}
-	if a.clear {
+	p := progress{version: m.version, retryAt: retryAt, pushed: m.change.devices[d.name].pushed}
+	if retryAt.IsZero() && !m.empty {
+		p.pushed = m.seq
+	}
+	m.change.devices[d.name] = p
+}
+
+// startMessage composes the notification of a change in the background.
+func (s *Service) startMessage(st *inboxState, settings setup.Settings, c *change, quiet bool) *message {
+	inbox, user := st.key, ownerOf(st.key.ID)
+	m := &message{
+		Conversation: c.conversation(), change: c, version: c.version, thread: c.thread, replace: c.removal, call: c.shownCall(), from: c.from,
+		blocks: st.records.blocks, ready: make(chan struct{}),
+	}
+	m.notification = provider.Notification{
+		App: inbox.ID.App, User: user, Room: c.room, Seq: m.Head, Tag: deviceKey(settings.DeviceKey).tag(user, c.name()),
+		Thread: c.thread, Clear: c.clear, Quiet: quiet,
+	}
+	if c.clear {
 		close(m.ready)
 		return m
 	}
-	m.call = a.call
 	s.cfg.Tasks.Go(func() {
 		defer close(m.ready)
 		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), composeTimeout)
@@ -77,11 +89,6 @@ func ringLeft(call peerop.NoticeMessage, wall time.Time) time.Duration {
 	return left
 }
 
-// unchanged reports whether an inbox is known to be as it was when a message's entry was read.
-func (s *Service) unchanged(inbox room.ID, m *message) bool {
-	return m.overlay != nil && m.changes == s.cfg.Lists.Changes(inbox)
-}
-
 // compose fills in the newest alerting message that is still there, as far as privacy allows.
 func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy string, m *message) {
 	n := &m.notification
@@ -97,7 +104,7 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 		}
 		// The inbox's own preview can be behind a deletion, so texts come from the room.
 		if !n.Invitation && (privacy == admin.PushPrivacyText || privacy == admin.PushPrivacySender && e.User == "") {
-			stored, exists, err := s.readMessage(ctx, room.ID{App: n.App, Room: m.Room}, n.User, seq, m.Head)
+			stored, exists, err := s.text(ctx, m, seq)
 			if err == nil && !exists {
 				continue
 			}
@@ -105,7 +112,7 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 				e = stored
 			}
 		}
-		if (m.blocks || !s.unchanged(inbox.ID, m)) && s.isBlocked(inbox, e.User) {
+		if m.blocks != 0 && s.isBlocked(inbox, e.User) {
 			continue
 		}
 		if m.seq, n.Seq = seq, seq; m.replace && len(m.Own) > 0 { // devices ignore a lower seq than the one they show
@@ -182,37 +189,8 @@ func isRegionBound(g directory.Group) bool { return len(g.Allow)+len(g.Forbid) >
 
 // isBlocked reports whether the owner of an inbox has blocked a user, perhaps after the message came.
 func (s *Service) isBlocked(inbox consumer.Key, user string) (blocked bool) {
-	_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // finalCheck notices an unreadable group
+	_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // an unreadable group loses its leader
 		_, blocked = room.RecordOf(r, replica.DecodeEvent, inbox.ID, room.RecordBlocks, user)
 	})
 	return blocked
-}
-
-// readMessage returns a message as a reader now sees it, from a replica that has reached head.
-// exists is false if the message is deleted or expired, or the reader may not see it.
-func (s *Service) readMessage(ctx context.Context, id room.ID, reader string, seq, head uint64) (e room.Event, exists bool, _ error) {
-	read := func(folded bool, thread uint64) (*wire.Page, error) {
-		h := &wire.History{User: reader, AfterSeq: seq - 1, Limit: 1, Folded: folded, Thread: thread}
-		if folded {
-			h.BeforeSeq = seq + 1
-		}
-		page, err := s.cfg.Router.Read(ctx, id, h, wire.PageBytes)
-		if err == nil && page.HeadSeq < head {
-			h.Linearizable = true
-			return s.cfg.Router.Read(ctx, id, h, wire.PageBytes)
-		}
-		return page, err
-	}
-	page, err := read(true, 0)
-	if err == nil && len(page.Events) == 0 { // a reply is folded only with its thread
-		if page, err = read(false, 0); err == nil && len(page.Events) > 0 {
-			page, err = read(true, page.Events[0].GetDetail().GetThread())
-		}
-	}
-	if err != nil || len(page.Events) == 0 || page.Events[0].Seq != seq || page.Events[0].GetFold().GetGone() {
-		return e, false, err
-	}
-	e = page.Events[0].Room()
-	end := expiry(&e)
-	return e, end == 0 || end > s.cfg.Cluster.Now().UnixMilli(), nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -19,126 +20,158 @@ const entryTimeout = 10 * time.Second
 type userNotice struct {
 	receipt
 	entry             room.Conversation
-	wanted            bool // the user's level is "all"
-	audible           bool // it is not "none", and the conversation is not muted
 	messages, deleted []peerop.NoticeMessage
+	// alerted is the last deleted message that would alert the user, and remaining the last such
+	// message that is known to be left; 0 = none.
+	alerted, remaining uint64
 }
 
-// readNotice applies a user's choices to a notice. It returns false if the notice must wait.
-func readNotice(r room.Reader, decode replica.Decoder, inbox room.ID, from receipt, own *records, now int64) (userNotice, bool) {
-	n, user := userNotice{receipt: from}, ownerOf(inbox)
-	n.entry, _ = room.ConversationOf(r, decode, inbox, n.notice.Room)
-	c := &n.entry
+// read applies a user's choices to the notice. It returns false if the notice must wait.
+func (n *userNotice) read(r room.Reader, inbox room.ID, own *records, now int64) bool {
+	c, mayWait := &n.entry, time.Since(n.received) < entryTimeout
 	if c.Role < room.Member {
-		return n, c.Head >= n.head || time.Since(n.received) >= entryTimeout
+		return c.Head >= n.head || !mayWait
 	}
 	seemsRead := slices.ContainsFunc(n.notice.Messages, func(m peerop.NoticeMessage) bool { return m.Seq <= c.Read })
-	if c.Epoch < n.epoch && seemsRead && time.Since(n.received) < entryTimeout { // the room is correcting the position
-		return n, false
+	if c.Epoch < n.epoch && seemsRead && mayWait { // the room is correcting the position
+		return false
 	}
-	irrelevant := func(m peerop.NoticeMessage) bool {
-		return m.Event <= n.finished || m.Seq <= c.Read || m.User == user || m.OnlyInThread && !n.mentionedBy(m)
+	p := notify.Preferences{User: ownerOf(inbox), Level: own.preferences.level, RoomLevel: n.notice.Level}
+	if own.blocks != 0 {
+		p.Blocks = func(other string) bool {
+			_, blocked := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordBlocks, other)
+			return blocked
+		}
 	}
-	n.deleted = slices.DeleteFunc(slices.Clone(n.notice.Deleted), irrelevant)
-	level := cmp.Or(own.preferences.level, n.notice.Level)
-	n.wanted, n.audible = c.Notifies(0, level), cmp.Or(c.Notify, level) != room.NotifyNone && !c.Quiet(now)
-	if !n.audible {
-		return n, true
+	alerts := func(m peerop.NoticeMessage) bool {
+		return notify.Alerts(c, p, notify.Message{Seq: m.Seq, Author: m.User, Mentions: n.mentionedBy(m)}, now)
 	}
+	n.readDeleted(p.User, alerts)
 	for _, m := range n.notice.Messages {
-		skip := irrelevant(m) || !n.wanted && !n.mentionedBy(m)
-		if !skip && own.blocks {
-			_, skip = room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordBlocks, m.User)
+		if !n.concernedBy(m) || !alerts(m) {
+			continue
 		}
-		if !skip && m.Thread != 0 && n.notice.Members > room.KeptMembers { // there the thread alerts its followers
-			thread, _ := room.ThreadOf(r, replica.DecodeEvent, inbox, c.Room, m.Thread)
-			skip = thread.Following
-			if !skip && slices.Contains(m.Involved, user) && now-m.TS < entryTimeout.Milliseconds() { // the follow may be on its way
-				return n, false
+		if m.Thread != 0 && n.notice.Members > room.KeptMembers { // there the thread alerts its followers
+			if thread, _ := room.ThreadOf(r, replica.DecodeEvent, inbox, c.Room, m.Thread); thread.Following {
+				continue
+			}
+			if slices.Contains(m.Involved, p.User) && now-m.TS < entryTimeout.Milliseconds() { // the follow may be on its way
+				return false
 			}
 		}
-		if !skip {
-			n.messages = append(n.messages, m)
-		}
+		n.messages = append(n.messages, m)
 	}
-	return n, true
+	return true
 }
 
-// applyNotice adds a notice to the overlay of its room, and notes its effect on the badge.
-func (st *inboxState) applyNotice(inbox *snapshot, n userNotice, wall time.Time) {
-	c := &n.entry
-	if c.Role < room.Member {
-		return
-	}
-	o, _ := st.overlayOf(c, n.epoch)
-	if o.epoch > n.epoch {
-		return
-	}
-	var raised []uint64
-	var firstDeletion uint64
-	var last, deleted peerop.NoticeMessage
-	for _, m := range n.deleted {
-		if m.Event > o.head {
-			deleted, o.deleted, o.deletion = m, append(o.deleted, m.Seq), max(o.deletion, m.Event)
-			firstDeletion = min(cmp.Or(firstDeletion, m.Event), m.Event)
+func (n *userNotice) readDeleted(user string, alerts func(peerop.NoticeMessage) bool) {
+	for _, m := range n.notice.Deleted {
+		if !n.concernedBy(m) || m.Seq <= n.entry.Read || m.User == user {
+			continue
+		}
+		n.deleted = append(n.deleted, m)
+		if alerts(m) {
+			n.alerted = m.Seq
 		}
 	}
-	ringEnds := o.call.Call == room.CallStarted && slices.Contains(o.deleted, o.call.Seq)
-	if ringEnds || len(n.messages) > 0 && n.head > o.head && ringLeft(o.call, wall) == 0 {
-		o.call = peerop.NoticeMessage{}
+	if i := slices.IndexFunc(n.notice.Remaining, alerts); i >= 0 {
+		n.remaining = n.notice.Remaining[i].Seq
 	}
-	for _, m := range n.messages {
-		if m.Event > o.head && (m.Call != "" || !listed(o.alerts(), m.Seq)) {
-			last, raised = m, append(raised, m.Seq)
-			if m.Call != "" {
-				o.call = m
-			}
-			if n.mentionedBy(m) {
-				o.mentions = newest(append(o.mentions, m.Seq))
-			}
-		}
-	}
-	alerts := o.merged(c, raised)
-	rings := slices.Contains(alerts, last.Seq) && (last.Seq == lastOf(alerts) || last.Event > lastOf(alerts)) // the latter ends a stream
-	inDoubt := o.unsure && n.wanted && !c.Quiet(deleted.TS) && deleted.Seq > max(lastOf(alerts), n.remaining(ownerOf(st.key.ID)))
-	inDoubt = inDoubt || o.unsure && n.audible && !n.wanted && n.mentionedBy(deleted) && deleted.Seq > lastOf(alerts)
-	if rings && o.unsure { // the new notification replaces any other
-		othersUnread := last.Count > c.ReadCount+uint64(len(c.Own))+1
-		o.unsure, o.shown = false, o.shown || othersUnread || wall.Sub(time.UnixMilli(last.TS)) > freshFor
-	}
-	showsDeleted := deleted.Seq != 0 && st.active[c.Room] == nil && o.sent < lastOf(alerts) && slices.Contains(o.deleted, o.sent)
-	o.head, o.deleted, o.shown = max(o.head, n.head), newest(o.deleted), o.shown || inDoubt
-	a := st.setAlerts(o, c, alerts, cmp.Or(max(last.TS, deleted.TS), wall.UnixMilli()), rings || inDoubt || showsDeleted || ringEnds)
-	if deleted.Seq != 0 && !c.Quiet(deleted.TS) { // no other push may follow, or its badge may lack the deletion
-		inbox.lowered, inbox.unread = cmp.Or(inbox.lowered, inbox.head+1), nil
-		inbox.recount.counted = inbox.recount.counted || a == nil && (o.shown || o.unsure && n.wanted)
-		st.deletions = append(st.deletions, deletion{c.Room, o.deletion, time.Now().Add(storeAfter)})
-	}
-	if begun := st.active[c.Room]; a == nil && begun != nil && begun.removal && deleted.Seq > lastOf(alerts) {
-		a = begun // an inbox update brought the deletion first, but a new leader would ignore that
-	}
-	switch {
-	case a == nil:
-		return
-	case rings:
-		a.last, a.roomEvent, a.withdrawal, a.removal = last, last.Event, 0, false
-	default:
-		a.roomEvent, a.removal = cmp.Or(a.roomEvent, deleted.Event), true
-		a.withdrawal = cmp.Or(a.withdrawal, firstDeletion)
-	}
-	a.title, a.bulk = n.notice.Title, n.notice.Members > announce.BulkMembers
 }
 
-func (n userNotice) mentionedBy(m peerop.NoticeMessage) bool {
+func (n *userNotice) concernedBy(m peerop.NoticeMessage) bool {
+	return m.Event > n.finished && (!m.OnlyInThread || n.mentionedBy(m))
+}
+
+func (n *userNotice) mentionedBy(m peerop.NoticeMessage) bool {
 	return m.Everyone != 0 && n.entry.Role >= m.Everyone
 }
 
-// remaining returns the last message that is neither deleted nor a user's own, or 0.
-func (n userNotice) remaining(user string) uint64 {
-	for _, m := range n.notice.Remaining {
-		if m.User != user {
-			return m.Seq
+// applyNotice adds a notice to the topic of its room.
+func (st *inboxState) applyNotice(n *userNotice, wall time.Time) {
+	if n.entry.Role < room.Member {
+		return
+	}
+	t, _ := st.topicOf(topicKey{room: n.entry.Room}, &n.entry, n.epoch)
+	if t.epoch > n.epoch {
+		return
+	}
+	applied := func(m peerop.NoticeMessage) bool { return m.Event <= t.head }
+	n.deleted, n.messages = slices.DeleteFunc(n.deleted, applied), slices.DeleteFunc(n.messages, applied)
+	t.head = max(t.head, n.head)
+	var withdrawn, raised *change
+	if len(n.deleted) > 0 {
+		withdrawn = st.withdraw(t, n, wall)
+	}
+	if len(n.messages) > 0 {
+		raised = st.raise(t, n, wall)
+	}
+	if c := cmp.Or(raised, withdrawn); c != nil {
+		c.from, c.bulk = n.notice, n.notice.Members > announce.BulkMembers
+	}
+}
+
+// withdraw applies the deletions of a notice. It returns nil if the notification stays.
+func (st *inboxState) withdraw(t *topic, n *userNotice, wall time.Time) (c *change) {
+	last := n.deleted[len(n.deleted)-1]
+	firstEvent := last.Event
+	for _, m := range n.deleted {
+		t.deleted, t.deletion, firstEvent = append(t.deleted, m.Seq), max(t.deletion, m.Event), min(firstEvent, m.Event)
+	}
+	was, begun := t.merge(&n.entry, nil), st.changes[t.topicKey]
+	ringEnds := t.call.Call == room.CallStarted && slices.Contains(t.deleted, t.call.Seq)
+	if ringEnds {
+		t.call = peerop.NoticeMessage{}
+	}
+	unknown := t.display == displayUnknown
+	showsDeleted := begun == nil && t.sent < lastOf(t.alerts) && slices.Contains(t.deleted, t.sent)
+	mayShowDeleted := unknown && n.alerted > max(lastOf(t.alerts), n.remaining)
+	switch {
+	case lastOf(t.alerts) != was, ringEnds, showsDeleted, mayShowDeleted:
+		c = st.begin(t, true, last.TS, wall)
+	case begun != nil && begun.removal && last.Seq > lastOf(t.alerts):
+		c = begun // an inbox update brought the deletion first, but a new leader would ignore that
+	}
+	t.deleted = newest(t.deleted)
+	if !n.entry.Quiet(last.TS) { // no other push may follow, or its badge may lack the deletion
+		counted := t.counted() || unknown && n.alerted != 0
+		st.noteRecount(recount{event: st.head + 1, counted: c == nil && counted})
+		st.deletions = append(st.deletions, deletion{t.room, t.deletion, time.Now().Add(storeAfter)})
+	}
+	if c != nil {
+		c.roomEvent, c.withdrawal = cmp.Or(c.roomEvent, last.Event), cmp.Or(c.withdrawal, firstEvent)
+	}
+	return c
+}
+
+// raise applies the messages of a notice. It returns nil if the notification stays.
+func (st *inboxState) raise(t *topic, n *userNotice, wall time.Time) *change {
+	if ringLeft(t.call, wall) == 0 {
+		t.call = peerop.NoticeMessage{}
+	}
+	var raised []uint64
+	var last peerop.NoticeMessage
+	for _, m := range n.messages {
+		if !t.unread(m.Seq) || m.Call == "" && listed(t.alerts, m.Seq) {
+			continue
+		}
+		last, raised = m, append(raised, m.Seq)
+		if m.Call != "" {
+			t.call = m
+		}
+		if n.mentionedBy(m) {
+			t.mentions = newest(append(t.mentions, m.Seq))
 		}
 	}
-	return 0
+	was := t.merge(&n.entry, raised)
+	isNewest := slices.Contains(t.alerts, last.Seq) && last.Event >= lastOf(t.alerts) // a later event ends a stream
+	if !isNewest && lastOf(t.alerts) == was {
+		return nil
+	}
+	hadAlerts := was != 0 || len(t.deleted) > 0 || st.changes[t.topicKey] != nil
+	othersUnread := last.Count > n.entry.ReadCount+uint64(len(n.entry.Own))+1
+	t.resolve(hadAlerts || othersUnread || wall.Sub(time.UnixMilli(last.TS))-time.Since(n.received) > freshFor)
+	c := st.begin(t, false, last.TS, wall)
+	c.last, c.roomEvent, c.withdrawal = last, last.Event, 0
+	return c
 }

@@ -51,12 +51,6 @@ func localPreferences(r room.Reader, decode func([]byte) (room.Event, error), in
 	return p
 }
 
-// suppresses reports whether an alert must not disturb the user. The inbox has applied the levels,
-// but they may have changed while the alert waited.
-func (p preferences) suppresses(a *alert, now time.Time) bool {
-	return p.quiet.contains(now) || p.quiet.contains(time.UnixMilli(a.TS)) || !a.Notifies(a.LastAlert(), p.level)
-}
-
 // QuietHours is a hook.QuietFunc.
 func (s *Service) QuietHours(group uint32, inbox room.ID) (func(time.Time) bool, error) {
 	if s.suspended(inbox) { // the backend would turn an offline event into a notification

@@ -4,12 +4,17 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/mesh"
 )
+
+// Requests start presenceInterval apart, unless the last had fullBatch users.
+const presenceInterval, fullBatch = 50 * time.Millisecond, 64
 
 // scope selects the nodes that are asked for the sessions of an app's users. If home is "", these are
 // all nodes. Otherwise they are those in home, away and this node's region, and at sites, whose sessions
@@ -37,10 +42,7 @@ type presence struct {
 	// connected returns those of the users who have a session. A node that does not answer counts
 	// as having none.
 	connected func(in scope, users []string) []string
-	spawn     func(func())
-
-	mu     sync.Mutex
-	queues map[scope][]presenceQuery // a scope has an entry while its requests run
+	queues    tasks.Batches[scope, presenceQuery]
 }
 
 type presenceQuery struct {
@@ -51,13 +53,7 @@ type presenceQuery struct {
 // online reports whether a user has a session on any node of a scope.
 func (p *presence) online(ctx context.Context, in scope, user string) (bool, error) {
 	q := presenceQuery{user, make(chan bool, 1)}
-	p.mu.Lock()
-	queue, running := p.queues[in]
-	p.queues[in] = append(queue, q)
-	p.mu.Unlock()
-	if !running {
-		p.spawn(func() { p.drain(in) })
-	}
+	p.queues.Add(in, q)
 	select {
 	case online := <-q.online:
 		return online, nil
@@ -66,25 +62,15 @@ func (p *presence) online(ctx context.Context, in scope, user string) (bool, err
 	}
 }
 
-func (p *presence) drain(in scope) {
-	for queue := p.take(in); len(queue) > 0; queue = p.take(in) {
-		var requests sync.WaitGroup
-		for batch := range slices.Chunk(queue, hook.UsersAsked) {
-			requests.Go(func() { p.answer(in, batch) })
-		}
-		requests.Wait()
+func (p *presence) answerAll(in scope, queue []presenceQuery) {
+	var requests sync.WaitGroup
+	for batch := range slices.Chunk(queue, hook.UsersAsked) {
+		requests.Go(func() { p.answer(in, batch) })
 	}
-}
-
-// take empties a scope's queue. If it is empty already, its requests end.
-func (p *presence) take(in scope) []presenceQuery {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	queue := p.queues[in]
-	if p.queues[in] = nil; len(queue) == 0 {
-		delete(p.queues, in)
+	if len(queue) < fullBatch {
+		time.Sleep(presenceInterval)
 	}
-	return queue
+	requests.Wait()
 }
 
 func (p *presence) answer(in scope, batch []presenceQuery) {

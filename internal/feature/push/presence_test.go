@@ -17,13 +17,14 @@ func TestPresenceAsksForManyUsersAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work sync.WaitGroup
 		var requests atomic.Int32
-		p := presence{queues: map[scope][]presenceQuery{}, spawn: work.Go, connected: func(_ scope, users []string) []string {
+		p := presence{connected: func(_ scope, users []string) []string {
 			if requests.Add(1); len(users) > hook.UsersAsked {
 				t.Errorf("%d users in one request", len(users))
 			}
 			time.Sleep(time.Second)
 			return slices.DeleteFunc(users, func(user string) bool { return !strings.HasSuffix(user, "7") })
 		}}
+		p.queues.Go, p.queues.Run = work.Go, p.answerAll
 		start := time.Now()
 		for i := range 1000 {
 			work.Go(func() {
@@ -33,8 +34,8 @@ func TestPresenceAsksForManyUsersAtOnce(t *testing.T) {
 			})
 		}
 		work.Wait()
-		if took := time.Since(start); took > 2*time.Second || requests.Load() > 5 || len(p.queues) > 0 {
-			t.Errorf("%d requests in %v, and %d queues are left", requests.Load(), took, len(p.queues))
+		if took := time.Since(start); took > 2*time.Second || requests.Load() > 5 {
+			t.Errorf("%d requests in %v", requests.Load(), took)
 		}
 	})
 }

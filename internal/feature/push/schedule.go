@@ -2,10 +2,11 @@ package push
 
 import (
 	"context"
-	"maps"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 )
 
 const (
@@ -74,79 +75,65 @@ func (s *Service) revisit(st *inboxState) <-chan struct{} {
 	defer cancel()
 	st.visiting <- struct{}{}
 	defer func() { <-st.visiting }()
-	term := s.cfg.Replicas.Led()[st.key.Group]
 	s.memory.mu.Lock()
-	current := s.memory.holds(st) && st.term == term
 	st.queued = false
 	s.memory.mu.Unlock()
-	if !current || ctx.Err() != nil {
+	if !s.leads(st) || ctx.Err() != nil {
 		return nil
 	}
 	st.started = nil
-	if _, err := s.advance(ctx, st); err != nil {
+	if _, err := s.advance(ctx, st, 0); err != nil {
 		s.cfg.Log.Debug("cannot examine an inbox for push", "app", st.key.ID.App, "err", err)
-		s.schedule(st, time.Now().Add(visitRetryDelay), true)
+		s.memory.mu.Lock()
+		defer s.memory.mu.Unlock()
+		s.wakeAt(st, time.Now().Add(visitRetryDelay), true)
 	}
 	return st.started
 }
 
-// schedule sets the time of an inbox's next visit; zero = none. It reports whether the inbox is in
-// memory. Otherwise only its consumer visits it.
-func (s *Service) schedule(st *inboxState, at time.Time, bulk bool) bool {
-	m := &s.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// leads reports whether st is still the state of an inbox that this node leads.
+func (s *Service) leads(st *inboxState) bool {
+	term := s.cfg.Replicas.Led()[st.key.Group]
+	s.memory.mu.Lock()
+	defer s.memory.mu.Unlock()
+	return s.memory.holds(st) && st.term == term
+}
+
+func (s *Service) wakeIfRemembered(key consumer.Key) {
+	s.memory.mu.Lock()
+	defer s.memory.mu.Unlock()
+	if st := s.memory.inboxes[key]; st != nil {
+		s.wakeAt(st, time.Now().Add(pace), true)
+	}
+}
+
+// wakeAt asks for a visit no later than at. memory.mu is held.
+func (s *Service) wakeAt(st *inboxState, at time.Time, bulk bool) {
+	wait := time.Until(at)
+	if wait <= 0 {
+		s.wake(st, bulk)
+		return
+	}
+	st.bulk = bulk && (st.bulk || st.due.IsZero())
+	st.due = earliest(st.due, at)
 	if st.timer != nil {
-		st.timer.Stop()
+		st.timer.Reset(time.Until(st.due))
+		return
 	}
-	st.timer, st.visited, st.busy, st.size = nil, time.Now(), !at.IsZero(), len(st.overlays)
-	if st.busy && m.holds(st) {
-		st.timer = time.AfterFunc(time.Until(at), func() {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			s.wake(st, bulk)
-		})
-	}
-	return m.holds(st)
+	st.timer = time.AfterFunc(wait, func() {
+		s.memory.mu.Lock()
+		defer s.memory.mu.Unlock()
+		st.due = time.Time{}
+		s.wake(st, st.bulk)
+	})
 }
 
-// notices returns the receipts whose notice has yet to be applied.
-func (m *memory) notices(st *inboxState) (receipts []receipt) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range st.receipts {
-		if r.notice != nil {
-			receipts = append(receipts, r)
-		}
+// earliest ignores a zero time.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
 	}
-	return receipts
+	return a
 }
 
-// confirm records the notices that a visit has applied, and how far each room's alerts are finished.
-func (m *memory) confirm(st *inboxState, applied []receipt, now time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, old := range applied {
-		if r := st.receipts[old.notice.Room]; r.notice == old.notice {
-			r.notice = nil
-			st.receipts[old.notice.Room] = r
-		}
-	}
-	maps.DeleteFunc(st.receipts, func(_ string, r receipt) bool { return r.finished >= r.head && now.Sub(r.received) > rememberFor })
-	for name, r := range st.receipts {
-		if r.notice != nil || r.finished >= r.head {
-			continue
-		}
-		finished := r.head
-		if o := st.active[name]; o != nil && o.roomEvent != 0 {
-			finished = o.roomEvent - 1
-		}
-		for _, d := range st.deletions {
-			if d.room == name {
-				finished = min(finished, d.event-1)
-			}
-		}
-		r.finished = max(r.finished, finished)
-		st.receipts[name] = r
-	}
-}
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
@@ -74,7 +75,6 @@ type Service struct {
 	origins    origins
 	memory     memory
 	deviceless deviceless
-	kept       keptInboxes
 	badTokens  badTokens
 	results    resultLog
 	addresses  addressIndexes
@@ -90,7 +90,7 @@ func New(cfg Config) *Service {
 			s.requests[[2]string{name, string(outcome)}] = new(atomic.Uint64)
 		}
 	}
-	s.presence.queues, s.presence.spawn = map[scope][]presenceQuery{}, cfg.Tasks.Go
+	s.presence.queues.Go, s.presence.queues.Run = cfg.Tasks.Go, s.presence.answerAll
 	s.presence.connected = s.connectedUsers
 	query.Handle(cfg.Registry, admin.RegisterPush, s.register)
 	query.Handle(cfg.Registry, admin.UnregisterPush, s.unregister)
@@ -103,7 +103,9 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.ReleaseDevice, s.releaseInGroup)
 	cfg.Replicas.Observe(replica.Observer{Event: s.addresses.committed, Moved: s.addresses.changed})
 	cfg.Cluster.OnAppEnded(s.addresses.endApp)
-	cfg.Consumers.Add(consumers.Consumer{Name: consumerName, Wants: s.wants, Visit: s.visit, MaxConcurrent: maxConcurrentInboxes, MaxRooms: maxInboxes})
+	cfg.Consumers.Add(consumers.Consumer{
+		Name: consumerName, Wants: s.wants, Visit: s.visit, MaxConcurrent: maxConcurrentInboxes, MaxRooms: maxInboxes, GroupCheckpoints: true,
+	})
 	cfg.Cluster.OnAppEnded(s.origins.endApp)
 	cfg.Cluster.OnAppEnded(s.results.endApp)
 	s.memory.inboxes, s.memory.lanes = map[consumer.Key]*inboxState{}, map[string]*lane{}
@@ -120,8 +122,11 @@ func New(cfg Config) *Service {
 func (s *Service) observe() {
 	s.cfg.Replicas.Observe(replica.Observer{
 		Event: func(group uint32, e room.Published) {
-			if wire.EventKind(e.Data) == wire.Kind_KIND_RECORD {
+			switch kind := wire.EventKind(e.Data); {
+			case kind == wire.Kind_KIND_RECORD:
 				s.deviceless.changed(group, e.ID)
+			case kind == wire.Kind_KIND_MARK && e.Consumers == "": // its sender may not have known of a new device
+				s.wakeIfRemembered(consumer.Key{Group: group, ID: e.ID})
 			}
 		},
 		Moved: func(group uint32, id room.ID) {
@@ -140,7 +145,10 @@ func (s *Service) observe() {
 // see Consumers.
 func (s *Service) wants(app directory.App, c *room.Command) bool {
 	marks := c.Kind == room.Mark && c.Detail != nil && (isRead(c.Detail.Key) || (isMute(c.Detail.Key) || c.Detail.Key == room.MarkNotify) && s.cfg.Lists.Enabled())
-	return (marks || c.Kind == room.ReadThread) && s.mayBeEnabled(app)
+	if !marks {
+		return c.Kind == room.ReadThread && s.mayBeEnabled(app)
+	}
+	return s.mayBeEnabled(app) && s.mayHaveDevice(c.ID)
 }
 
 // Consumers returns the consumers of an app's inbox updates.
@@ -184,4 +192,4 @@ func (s *Service) Collect(sink metric.Sink) {
 
 func inboxOf(app, user string) room.ID { return room.ID{App: app, Room: room.InboxID(user)} }
 
-func ownerOf(inbox room.ID) string { return room.Parties(inbox.Room)[0] }
+func ownerOf(inbox room.ID) string { return strings.TrimPrefix(inbox.Room, room.InboxID("")) }

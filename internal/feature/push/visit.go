@@ -1,87 +1,129 @@
 package push
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 )
 
+// maxDeliveryAlerts limits the conversations that a device is notified of at once. The others follow
+// at the usual pace.
+const maxDeliveryAlerts = 16
+
 // visit is the consumer of inboxes.
-func (s *Service) visit(ctx context.Context, r consumer.Range, state *any) (consumer.Result, error) {
-	st, _ := (*state).(*inboxState)
-	if st == nil {
-		registered := false
-		if err := s.cfg.Replicas.Read(r.Group, func(store consensus.Reader) { registered = hasDevice(store, r.ID) }); err != nil {
-			return consumer.Result{}, err
-		}
-		if !registered {
-			return consumer.Result{Delivered: r.Head}, nil
-		}
-		st = newInboxState(r.Key)
+func (s *Service) visit(ctx context.Context, r consumer.Range, _ *any) (consumer.Result, error) {
+	found, err := s.findDevices(r.Group, r.ID.App, []string{ownerOf(r.ID)})
+	if err != nil {
+		return consumer.Result{}, err
 	}
-	if term, leads := s.cfg.Replicas.Led()[r.Group]; leads && s.cfg.Lists.Enabled() {
-		s.memory.mu.Lock()
-		st = s.memory.open(r.Key, term, st)
-		s.memory.mu.Unlock()
+	if len(found.WithDevice) == 0 {
+		s.memory.drop(r.Key)
+		return consumer.Result{Delivered: r.Head}, nil
+	}
+	term := s.cfg.Replicas.Led()[r.Group]
+	s.memory.mu.Lock()
+	st := s.memory.open(r.Key, term)
+	s.memory.mu.Unlock()
+	if st == nil || term == 0 {
+		return consumer.Result{RetryAt: time.Now().Add(sweepInterval)}, nil
 	}
 	st.visiting <- struct{}{}
 	defer func() { <-st.visiting }()
-	*state, st.delivered = st, max(st.delivered, r.After)
-	if r.Head != st.records.head {
-		st.records = records{}
-	}
-	result, err := s.advance(ctx, st)
-	if !result.Keep && !result.RetryAt.IsZero() && st.hasProgress() {
-		result.Keep = s.kept.keep(r.Key, result.RetryAt, time.Now())
+	st.delivered = max(st.delivered, r.After)
+	next, err := s.advance(ctx, st, r.Head)
+	result := consumer.Result{Delivered: st.delivered}
+	if st.delivered < r.Head {
+		result.RetryAt = latest(next, time.Now()).Add(recheckInterval)
 	}
 	return result, err
 }
 
-// advance starts the deliveries that are due for an inbox, and says when to come back. It never waits
-// for a provider or for the user. st.visiting is held.
-func (s *Service) advance(ctx context.Context, st *inboxState) (consumer.Result, error) {
-	id, notices := st.key.ID, s.memory.notices(st)
-	settings, enabled, err := s.settings(ctx, id.App)
+// advance starts the deliveries that are due for an inbox, and returns the time of its next visit. It
+// never waits for a provider or for the user. st.visiting is held.
+func (s *Service) advance(ctx context.Context, st *inboxState, minHead uint64) (next time.Time, _ error) {
+	settings, err := s.refresh(ctx, st, minHead)
 	if err != nil {
-		return consumer.Result{}, err
+		return next, err
 	}
-	inbox, err := s.readInbox(st, settings, enabled, notices)
-	if err != nil {
-		return consumer.Result{}, err
-	}
-	if len(inbox.devices) == 0 {
-		st.reset()
-		if inbox.head == 0 { // rooms must look for the inbox elsewhere
-			s.memory.drop(st.key)
-		} else {
-			s.memory.confirm(st, notices, time.Now())
-		}
-		return consumer.Result{Delivered: inbox.head}, nil
-	}
-	if inbox.derived {
-		inbox.changes = s.applyOverlays(ctx, st, inbox)
-	}
-	now := time.Now()
-	st.alerts.update(inbox.changes, now, s.cfg.Cluster.Now())
-	st.collect(inbox.devices)
-	st.noteRecount(inbox, now)
-	st.alerts.suppress(inbox.preferences, inbox.devices, s.cfg.Cluster.Now())
-	if st.alerts.needPresence(now) && now.Sub(st.asked) >= pace {
+	if id, now := st.key.ID, time.Now(); st.needsPresence(now) && now.Sub(st.asked) >= pace {
 		online, err := s.presence.online(ctx, s.scopeOf(ctx, id.App, ownerOf(id)), ownerOf(id))
 		if err != nil {
-			return consumer.Result{}, err
+			return next, err
 		}
-		st.alerts.setPresence(online)
-		st.asked, now = now, time.Now()
+		st.asked = now
+		for _, c := range st.changes {
+			c.asked = true
+			if !online {
+				c.deadline = time.Time{}
+			}
+		}
 	}
-	s.startDeliveries(ctx, settings, st, inbox, now)
-	result := st.result(inbox, now)
-	inMemory := inbox.derived && s.settle(st, inbox, &result, now)
-	if !inMemory && !result.RetryAt.IsZero() { // an inbox without a backlog is not visited, and its state is dropped
-		result.Delivered = min(result.Delivered, inbox.head-1)
+	s.startDeliveries(ctx, settings, st)
+	return s.settle(st), nil
+}
+
+// needsPresence reports whether a change waits although the user may have no session.
+func (st *inboxState) needsPresence(now time.Time) bool {
+	for _, c := range st.changes {
+		if now.Before(c.deadline) && !c.asked {
+			return true
+		}
 	}
-	st.delivered = max(st.delivered, result.Delivered)
-	return result, nil
+	return false
+}
+
+// dueFor returns what a device should receive now, oldest first.
+func (st *inboxState) dueFor(d *deviceState, now time.Time) (due []*change) {
+	for _, c := range st.changes {
+		if from, owed := c.due(d, now); owed && !now.Before(from) {
+			due = append(due, c)
+		}
+	}
+	slices.SortFunc(due, func(a, b *change) int { return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(a.version, b.version)) })
+	return due[:min(len(due), maxDeliveryAlerts)]
+}
+
+// startDeliveries starts one delivery for each device that has something due and is not pausing.
+func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, st *inboxState) {
+	type variant struct {
+		change *change
+		quiet  bool
+	}
+	messages, now := map[variant]*message{}, time.Now() // shared by the devices
+	for _, d := range st.devices {
+		if d.running || now.Before(d.notBefore) {
+			continue
+		}
+		due := st.dueFor(d, now)
+		if len(due) == 0 && !s.wrongBadge(ctx, st, d) {
+			continue
+		}
+		t, later := s.origins.admit(originKey{st.key.ID.App, d.origin}, d.failures > 0, now)
+		if t == nil {
+			d.notBefore = later
+			continue
+		}
+		job := &delivery{inbox: st, settings: settings, device: d, ticket: t, head: st.head, recent: st.recent()}
+		if len(due) == 0 {
+			job.messages = append(job.messages, badgeMessage(st.key.ID, settings))
+		}
+		for _, c := range due {
+			v := variant{c, c.quiet(d)}
+			if messages[v] == nil {
+				messages[v] = s.startMessage(st, settings, c, v.quiet)
+			}
+			job.messages = append(job.messages, messages[v])
+		}
+		st.sending(due)
+		ended := make(chan struct{})
+		d.running, d.notBefore, st.started = true, now.Add(pace), ended
+		s.cfg.Tasks.Go(func() {
+			defer close(ended)
+			s.deliver(job)
+		})
+	}
 }

@@ -218,3 +218,20 @@ func TestPushHandoverEndsWithItsData(t *testing.T) {
 		})
 	}
 }
+
+// A room remembers which members have no device.
+func TestPushFindsNewDevicesAndMembers(t *testing.T) {
+	simcluster.InPushWorld(t, simcluster.OnePushNode, nil, func(_ *testing.T, w *simcluster.PushWorld) {
+		newcomer := w.Device("carol", push.FCM)
+		group(w, "team", "bob")
+		post(w, "team", "one")
+		time.Sleep(simcluster.PushSettles)
+		phone := w.Device("bob", push.FCM)
+		post(w, "team", "two")
+		w.Expect("the room's first device", simcluster.PushSettles, phone, "alice: two (2)")
+		w.As("carol", client.Message{Room: "team", Kind: client.KindJoin})
+		time.Sleep(simcluster.PushSettles)
+		post(w, "team", "three")
+		w.Expect("a new member", simcluster.PushSettles, newcomer, "alice: three (1)")
+	})
+}

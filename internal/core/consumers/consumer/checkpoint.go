@@ -12,6 +12,9 @@ import (
 // delivery is running or waiting for it.
 func (t *Table[R]) CheckpointDue(r R, idle bool, now time.Time) bool {
 	b, delay := r.base(), t.cfg.IdleCheckpointDelay
+	if t.cfg.AlignCheckpoints {
+		return !b.saving && b.checked.Before(t.aligned)
+	}
 	return !b.saving && (now.Sub(b.checked) >= t.cfg.CheckpointInterval || idle && delay > 0 && now.Sub(b.Active) >= delay)
 }
 

@@ -36,9 +36,6 @@ type Result struct {
 	Pause time.Duration
 	// RetryAt, if not zero, asks for a call at that time to retry part of the range.
 	RetryAt time.Time
-	// Keep holds a room with a RetryAt in memory although the table is crowded, because the handler's
-	// state records work that must not be repeated. The handler must limit the number of such rooms.
-	Keep bool
 }
 
 // Handler delivers some or all of a range, which is never empty. Calls for one room do not overlap.
@@ -151,6 +148,9 @@ func (r *Runner[S]) schedule(j *job[S], now time.Time) {
 		r.checkpoint(j, now)
 		return
 	}
+	if r.cfg.AlignCheckpoints && j.delivered > j.Stored.After {
+		r.checkpoint(j, now) // turns for all rooms at once would stall the node; the outcome shows who needs one
+	}
 	if j.pending() && !now.Before(j.notBefore) || !j.retryAt.IsZero() && !now.Before(j.retryAt) || r.table.CheckpointDue(j, false, now) {
 		j.scheduled = true
 		r.ready = append(r.ready, j)
@@ -205,7 +205,7 @@ func (r *Runner[S]) turn(ctx context.Context, j *job[S], after uint64) {
 	finished := !ok || record.After >= head
 	// Rooms that only wait for a retry must not take all the space that scans may use, or
 	// the rooms behind them would never be loaded. A later scan finds them again.
-	crowded := !j.retryAt.IsZero() && !result.Keep && r.table.Len() >= r.cfg.MaxRooms/2
+	crowded := !j.retryAt.IsZero() && r.table.Len() >= r.cfg.MaxRooms/2
 	if (finished || crowded) && !j.pending() {
 		r.table.Evict(j)
 	}
@@ -223,6 +223,9 @@ func (r *Runner[S]) checkpoint(j *job[S], now time.Time) {
 	j.checked = now // a write that fails is not repeated before the next interval
 	progress := room.Owed{ID: j.ID, After: j.delivered}
 	r.table.Checkpoint(j, progress, false, func(head uint64, err error) {
+		if r.cfg.AlignCheckpoints && (err != nil || head > j.seen) {
+			j.more = true
+		}
 		// A turn may have handled a later event before this acknowledgement. Eviction would repeat it.
 		if err == nil && head == progress.After && j.seen <= head && !j.scheduled && !j.pending() {
 			r.table.Evict(j)

@@ -232,18 +232,18 @@ func TestLimitsHoldAndEveryRoomIsDelivered(t *testing.T) {
 	})
 }
 
-// Waiting rooms hold no slot, and those with Keep stay in a crowded table.
-func TestKeptRoomsWaitWithoutASlot(t *testing.T) {
+// Waiting rooms hold no slot.
+func TestRoomsWaitWithoutASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, due := newGroup(t), time.Now().Add(5*time.Second)
 		var h recorder
 		r := g.start("n1", "push", func(ctx context.Context, r Range) (Result, error) {
 			if r.ID != lobby && time.Now().Before(due) {
-				return Result{RetryAt: due, Keep: true}, nil
+				return Result{RetryAt: due}, nil
 			}
 			return h.handle(ctx, r)
 		})
-		waiting := testLimits.MaxRooms - 1
+		waiting := testLimits.MaxRooms/2 - 1
 		for i := range waiting {
 			g.send(numbered(i), "push")
 			synctest.Wait()

@@ -62,6 +62,8 @@ type Limits struct {
 	RescanInterval time.Duration
 	// CheckpointInterval is how often the progress of a busy room is saved.
 	CheckpointInterval time.Duration
+	// AlignCheckpoints makes all rooms due at the same time.
+	AlignCheckpoints bool
 	// IdleCheckpointDelay, if not zero, saves the progress of a room that has been idle that long.
 	IdleCheckpointDelay time.Duration
 	// MaxQueued limits the rooms that wait to be loaded. A later scan finds the others.
@@ -99,6 +101,8 @@ type Table[R Entry] struct {
 	groups map[uint32]*leadership
 	rooms  map[Key]R
 	queue  []wakeup
+
+	aligned time.Time // when all rooms last became due for a checkpoint
 }
 
 // wakeup is a room that waits to be loaded, with a seq that it is known to have.
@@ -160,6 +164,9 @@ func (t *Table[R]) poll(led map[uint32]uint64) {
 	t.scanGroups()
 	t.cfg.Poll()
 	now, n := time.Now(), 0
+	if now.Sub(t.aligned) >= t.cfg.CheckpointInterval {
+		t.aligned = now
+	}
 	for _, r := range t.rooms {
 		t.cfg.Visit(r, now)
 		if n++; n%sweepBatchSize == 0 {

@@ -3,6 +3,7 @@
 // A consumer on the room's leader sums up new events in a notice, and hands that to the leaders of
 // the members' inboxes, which keep it in memory. It repeats the notice for the members who are not
 // finished, and its cursor stays before their alerts. So a new leader on either side loses none.
+// The answers say who has a device, and later notices go only to those members.
 //
 // Its tests run on clusters, in test/mesh/push/push_large_test.go.
 package announce
@@ -56,8 +57,9 @@ type Config struct {
 }
 
 type announcer struct {
-	cfg    Config
-	queues queues
+	cfg       Config
+	queues    tasks.Batches[destination, *request]
+	audiences audiences
 }
 
 // progress is what a room's leader remembers between rounds.
@@ -70,9 +72,13 @@ type progress struct {
 
 // Register adds the consumer.
 func Register(cfg Config) {
-	a := &announcer{cfg: cfg, queues: queues{waiting: map[destination][]*request{}}}
+	a := &announcer{cfg: cfg}
+	a.queues.Go, a.queues.Run = cfg.Tasks.Go, a.sendAll
+	cfg.Replicas.Observe(replica.Observer{Event: a.audiences.committed, Moved: a.audiences.drop, Reset: func(uint32) { a.audiences.reset() }})
+	cfg.Cluster.OnAppEnded(func(string) { a.audiences.reset() })
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: consumerName, Wants: a.wants, Visit: a.visit, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentRooms, MaxRooms: maxRooms,
+		GroupCheckpoints: true,
 	})
 }
 
@@ -93,12 +99,12 @@ func (a *announcer) visit(ctx context.Context, r consumer.Range, state *any) (co
 		return consumer.Result{}, err
 	}
 	var result consumer.Result
-	next := &round{announcer: a, key: r.Key, notice: notice, previous: p, behind: map[string]uint64{}, failed: map[uint32]error{}}
+	next := &round{announcer: a, key: r.Key, notice: notice, previous: p, behind: map[string]uint64{}, failed: map[uint32]error{}, versions: map[uint32]uint64{}}
 	switch last := lastEvent(notice); {
 	case last == 0: // nothing is worth a notification any longer
 		p.behind = nil
 	case last > p.notice.Head:
-		if err := next.toAll(ctx); err != nil {
+		if err := next.toAudience(ctx); err != nil {
 			return result, err
 		}
 		p.record(next)

@@ -2,7 +2,6 @@ package announce
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/starling-im/starling/internal/backoff"
@@ -25,12 +24,6 @@ type destination struct {
 	group uint32
 }
 
-// queues lets the rooms of an app share their calls to a group.
-type queues struct {
-	mu      sync.Mutex
-	waiting map[destination][]*request // a destination has an entry while drain runs
-}
-
 type request struct {
 	handover peerop.Handover
 	done     chan struct{} // closed when the fields below are set
@@ -46,48 +39,28 @@ func (r *request) names() int {
 // send hands a notice to the leader of a group.
 func (a *announcer) send(ctx context.Context, to destination, h peerop.Handover) (peerop.AlertProgress, error) {
 	r := &request{handover: h, done: make(chan struct{})}
-	if h.Notice.Members > BulkMembers {
+	if h.Notice.Members > BulkMembers || a.cfg.Replicas.Host().Leader(to.group) == a.cfg.Cluster.Node {
 		a.call(ctx, to, []*request{r}, r.names())
-	} else if a.queues.add(to, r) {
-		a.cfg.Tasks.Go(func() { a.drain(a.cfg.Tasks.Context(), to) })
+	} else {
+		a.queues.Add(to, r)
 	}
 	<-r.done
 	return r.progress, r.err
 }
 
-// add queues a request, and reports whether the caller must start drain.
-func (q *queues) add(to destination, r *request) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	waiting, running := q.waiting[to]
-	q.waiting[to] = append(waiting, r)
-	return !running
-}
-
-// take empties a queue. If it is empty already, drain must end.
-func (q *queues) take(to destination) []*request {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	waiting := q.waiting[to]
-	if q.waiting[to] = nil; len(waiting) == 0 {
-		delete(q.waiting, to)
-	}
-	return waiting
-}
-
-func (a *announcer) drain(ctx context.Context, to destination) {
-	for waiting := a.queues.take(to); len(waiting) > 0; waiting = a.queues.take(to) {
-		for len(waiting) > 0 {
-			n, names := 1, waiting[0].names()
-			for ; n < len(waiting) && names+waiting[n].names() <= maxBatchNames; n++ {
-				names += waiting[n].names()
-			}
-			batch := waiting[:n]
-			a.cfg.Tasks.Go(func() { a.call(ctx, to, batch, names) })
-			waiting = waiting[n:]
+// sendAll lets the rooms of an app share their calls to a group.
+func (a *announcer) sendAll(to destination, waiting []*request) {
+	ctx := a.cfg.Tasks.Context()
+	for len(waiting) > 0 {
+		n, names := 1, waiting[0].names()
+		for ; n < len(waiting) && names+waiting[n].names() <= maxBatchNames; n++ {
+			names += waiting[n].names()
 		}
-		backoff.Sleep(ctx, batchInterval)
+		batch := waiting[:n]
+		a.cfg.Tasks.Go(func() { a.call(ctx, to, batch, names) })
+		waiting = waiting[n:]
 	}
+	backoff.Sleep(ctx, batchInterval)
 }
 
 func (a *announcer) call(ctx context.Context, to destination, batch []*request, names int) {

@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -47,7 +48,10 @@ func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, 
 func (a *announcer) describe(b builder, group uint32, state room.State) {
 	decrypter := a.cfg.Keys.Decrypter(b.id)
 	b.Epoch, b.Members, b.Title, b.Remaining = room.Epoch(b.store, b.id), state.Members, "", nil
-	b.Level = room.DefaultLevel(b.store, decrypter.Decode, room.Info{ID: b.id, State: state})
+	b.Level = room.NotifyAll
+	if state.Access != room.Direct {
+		b.Level = room.DefaultLevel(b.store, decrypter.Decode, room.Info{ID: b.id, State: state})
+	}
 	if g, _ := a.cfg.Cluster.State().Group(group); state.Members > room.KeptMembers && len(g.Allow)+len(g.Forbid) == 0 {
 		if title := room.SettingOf(b.store, decrypter.Decode, b.id, "title"); decrypter.Err() == nil {
 			b.Title = room.Shorten(title, room.GlimpseBytes)
@@ -177,7 +181,7 @@ func respondsToCall(k room.Kind, d *room.Detail) bool {
 }
 
 func mayRing(d *room.Detail) bool {
-	return d == nil || !d.Silent && !d.Imported() && !d.Stream.IsOpen() && (inRoom(d) || d.Everyone != 0)
+	return notify.Rings(d) && (d == nil || inRoom(d) || d.Everyone != 0)
 }
 
 func inRoom(d *room.Detail) bool { return d.Thread == 0 || d.AlsoInRoom }

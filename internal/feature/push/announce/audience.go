@@ -1,0 +1,70 @@
+package announce
+
+import (
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// A node forgets all audiences after storing maxAudienceNames, and after audienceLifetime. A room
+// counts as roomNames.
+const maxAudienceNames, roomNames, audienceLifetime = 1 << 20, 8, time.Hour
+
+// audience is the members of a room who may have a device. It is complete while the groups of the
+// other members answer with these versions. It is immutable.
+type audience struct {
+	users    []string
+	versions map[uint32]uint64 // nil = the members have yet to be read
+}
+
+// audiences holds the audience of each room until its members change. The zero value is ready to use.
+type audiences struct {
+	mu      sync.Mutex
+	rooms   map[consumer.Key]*audience
+	names   int
+	created time.Time
+}
+
+// open must precede the read of a room's members.
+func (a *audiences) open(key consumer.Key) *audience {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.rooms == nil || a.names > maxAudienceNames || time.Since(a.created) > audienceLifetime {
+		a.rooms, a.names, a.created = map[consumer.Key]*audience{}, 0, time.Now()
+	}
+	if a.rooms[key] == nil {
+		a.rooms[key], a.names = new(audience), a.names+roomNames
+	}
+	return a.rooms[key]
+}
+
+// replace stores an audience, unless the members have changed since open returned old.
+func (a *audiences) replace(key consumer.Key, old, next *audience) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.rooms[key] == old {
+		a.rooms[key], a.names = next, a.names+len(next.users)-len(old.users)
+	}
+}
+
+func (a *audiences) committed(group uint32, e room.Published) {
+	switch room.Kind(wire.EventKind(e.Data)) {
+	case room.Join, room.Leave, room.Invite, room.Kick, room.Ban, room.Appoint, room.Delete:
+		a.drop(group, e.ID)
+	}
+}
+
+func (a *audiences) drop(group uint32, id room.ID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.rooms, consumer.Key{Group: group, ID: id})
+}
+
+func (a *audiences) reset() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.rooms = nil
+}

@@ -1,0 +1,91 @@
+package push
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// sharedText is the last event of a notice, as one recipient has read it. It serves the others while
+// no local replica has a new event of the room, and for at most the pace of a device. A room without a
+// local replica reports a deletion in its next notice.
+type sharedText struct {
+	busy    chan struct{} // a lock for the fields below
+	event   *wire.Event
+	read    time.Time
+	changes uint32 // conversations.Service.Changes before the read
+}
+
+// text returns a message that the recipient of m may see, unless it is deleted or has expired.
+func (s *Service) text(ctx context.Context, m *message, seq uint64) (e room.Event, exists bool, _ error) {
+	stored, err := s.readShared(ctx, m, seq)
+	if stored == nil {
+		return e, false, err
+	}
+	e = stored.Room()
+	end := expiry(&e)
+	return e, end == 0 || end > s.cfg.Cluster.Now().UnixMilli(), nil
+}
+
+// readShared is readMessage, once for all who were members when a message was sent. An edit may be
+// newer than a membership, so it is not shared.
+func (s *Service) readShared(ctx context.Context, m *message, seq uint64) (*wire.Event, error) {
+	id, reader := room.ID{App: m.notification.App, Room: m.Room}, m.notification.User
+	isLast := func(other peerop.NoticeMessage) bool { return other.Seq == m.Head && other.Thread == 0 }
+	if shares := m.from != nil && seq == m.Head && slices.ContainsFunc(m.from.Messages, isLast); !shares {
+		return s.readMessage(ctx, id, reader, seq, m.Head)
+	}
+	t := &m.from.text
+	select {
+	case t.busy <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	var err error
+	changes := s.cfg.Lists.Changes(id)
+	own := t.changes != changes || time.Since(t.read) > pace
+	if own {
+		t.event, err = s.readMessage(ctx, id, reader, seq, m.Head)
+		t.changes, t.read = changes, time.Now()
+	}
+	e := t.event
+	<-t.busy
+	if own || e != nil && e.GetFold().GetVersions() == 0 {
+		return e, err
+	}
+	return s.readMessage(ctx, id, reader, seq, m.Head)
+}
+
+// readMessage returns a message as a reader now sees it, from a replica that has reached head.
+// The result is nil if the message is deleted, or the reader may not see it.
+func (s *Service) readMessage(ctx context.Context, id room.ID, reader string, seq, head uint64) (*wire.Event, error) {
+	read := func(folded bool, thread uint64) (*wire.Page, error) {
+		h := &wire.History{User: reader, AfterSeq: seq - 1, Limit: 1, Folded: folded, Thread: thread}
+		if folded {
+			h.BeforeSeq = seq + 1
+		}
+		page, err := s.cfg.Router.Read(ctx, id, h, wire.PageBytes)
+		if err == nil && page.HeadSeq < head {
+			h.Linearizable = true
+			return s.cfg.Router.Read(ctx, id, h, wire.PageBytes)
+		}
+		return page, err
+	}
+	page, err := read(true, 0)
+	if err == nil && len(page.Events) == 0 { // a reply is folded only with its thread
+		if page, err = read(false, 0); err == nil && len(page.Events) > 0 {
+			page, err = read(true, page.Events[0].GetDetail().GetThread())
+		}
+	}
+	if err != nil || len(page.Events) == 0 {
+		return nil, err
+	}
+	if e := page.Events[0]; e.Seq == seq && !e.GetFold().GetGone() {
+		return e, nil
+	}
+	return nil, nil
+}
