@@ -235,3 +235,25 @@ func TestPushFindsNewDevicesAndMembers(t *testing.T) {
 		w.Expect("a new member", simcluster.PushSettles, newcomer, "alice: three (1)")
 	})
 }
+
+func TestPushCheckpointsShareLogEntries(t *testing.T) {
+	simcluster.InPushWorld(t, simcluster.OnePushNode, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		const rooms = 16
+		for i := range rooms {
+			w.Tell("alice", fmt.Sprint(i), "first")
+		}
+		id, err := w.First().GroupOf("demo", client.InboxRoom("alice"))
+		ok(t, err)
+		time.Sleep(time.Minute)
+		before := w.First().Entries(id)
+		for i := range rooms {
+			w.Tell("alice", fmt.Sprint(i), "second")
+			w.Read(fmt.Sprint(i), client.DirectRoom("alice", fmt.Sprint(i)))
+			time.Sleep(600 * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		if got := w.First().Entries(id) - before; got < 2*rooms || got >= 3*rooms {
+			t.Errorf("%d messages and as many read marks took %d log entries", rooms, got)
+		}
+	})
+}
