@@ -250,3 +250,18 @@ func (s *Service) viewAt(r consensus.Reader, app, user string, stored *record, r
 	}
 	return s.view(app, user, stored, room.RecordsVersion(r, inboxOf(app, user), room.RecordProfile))
 }
+
+// localName reads only a name, if a local replica has the inbox. A site also has queued changes.
+func (s *Service) localName(inbox room.ID) (name string, ok bool) {
+	group := s.cfg.Router.LikelyGroup(inbox)
+	if s.cfg.Cluster.AtSite() || !s.cfg.Replicas.Has(group) {
+		return "", false
+	}
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		if _, here := room.Load(r, inbox); here {
+			stored, _, err := s.readRecord(r, inbox, group, s.cfg.Cluster.Region)
+			name, ok = stored.name(), err == nil
+		}
+	})
+	return name, ok && err == nil
+}

@@ -86,6 +86,9 @@ func New(cfg Config) *Service {
 
 // Name returns a user's display name. It is "" if the user has none or it cannot be read now.
 func (s *Service) Name(ctx context.Context, app, user string) string {
+	if name, ok := s.localName(inboxOf(app, user)); ok {
+		return name
+	}
 	if found := s.lookup(ctx, app, []string{user}, false)[0]; found.Profile != nil {
 		return found.Profile.Name
 	}

@@ -94,9 +94,7 @@ func (st *inboxState) recent() (recent []conversations.Recent) {
 // badgeMessage returns a push that clears nothing.
 func badgeMessage(inbox room.ID, settings setup.Settings) *message {
 	user := ownerOf(inbox)
-	m := &message{ready: make(chan struct{}), notification: provider.Notification{
+	return &message{notification: provider.Notification{
 		App: inbox.App, User: user, Tag: deviceKey(settings.DeviceKey).tag(user, badgeTopic), Clear: true,
 	}}
-	close(m.ready)
-	return m
 }

@@ -91,7 +91,7 @@ func (c *change) endWait() { c.waitsFor, c.deadline = 0, time.Time{} }
 func (c *change) decide(p preferences, devices []*deviceState, wall time.Time) {
 	c.clear = len(c.alerts) == 0 || c.entry.Quiet(wall.UnixMilli())
 	m := notify.Message{Seq: lastOf(c.alerts), Mentions: slices.Contains(c.mentions, lastOf(c.alerts))}
-	inQuietHours := p.quiet.contains(wall) || p.quiet.contains(time.UnixMilli(c.ts))
+	inQuietHours := p.quiet.Contains(wall) || p.quiet.Contains(time.UnixMilli(c.ts))
 	wanted := !inQuietHours && notify.Alerts(&c.entry, notify.Preferences{Level: p.level}, m, wall.UnixMilli())
 	if !wanted || c.shownCall().Seq != 0 {
 		c.endWait()

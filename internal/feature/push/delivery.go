@@ -72,8 +72,8 @@ func (s *Service) sendAll(job *delivery) (done int, _ provider.Result) {
 		}
 		return 0, provider.Result{Outcome: provider.Retry}
 	}
+	s.composeAll(ctx, job)
 	for i, m := range job.messages {
-		<-m.ready
 		if m.empty || s.suspended(inbox) {
 			continue
 		}

@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -19,7 +20,8 @@ import (
 // notice is a handover that its recipients share.
 type notice struct {
 	peerop.Notice
-	text sharedText
+	text  sharedText
+	names sync.Map // of authors, by user ID
 }
 
 // receipt is an inbox's progress with the notices of one room.

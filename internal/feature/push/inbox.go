@@ -11,6 +11,8 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
 )
 
@@ -79,10 +81,10 @@ func (s *Service) refresh(ctx context.Context, st *inboxState, minHead uint64) (
 	notices, seen := s.memory.notices(st), s.cfg.Lists.Changes(st.key.ID)
 	inbox := &snapshot{head: st.head, records: st.records}
 	current := st.head >= max(1, minHead) && st.seen == seen && slices.Equal(settings.DeviceKey, st.records.key)
-	if !current || len(notices) > 0 {
-		if err := s.readInbox(st, inbox, settings.DeviceKey, notices); err != nil {
-			return settings, err
-		}
+	if current && !slices.ContainsFunc(notices, st.needsStore) {
+		s.readNotices(nil, nil, st, inbox, notices)
+	} else if err := s.readInbox(st, inbox, settings.DeviceKey, notices); err != nil {
+		return settings, err
 	}
 	st.head, st.seen, st.records = inbox.head, seen, inbox.records
 	s.selectDevices(st, settings.Credentials)
@@ -116,6 +118,7 @@ func (s *Service) skip(st *inboxState, notices []receipt) {
 }
 
 func (s *Service) readInbox(st *inboxState, inbox *snapshot, key deviceKey, notices []receipt) error {
+	tasks.GrowStack()
 	id := st.key.ID
 	decrypter := s.cfg.Keys.Decrypter(id)
 	err := s.cfg.Replicas.Read(st.key.Group, func(r consensus.Reader) {
@@ -129,19 +132,30 @@ func (s *Service) readInbox(st *inboxState, inbox *snapshot, key deviceKey, noti
 		if hasRecord || st.head == 0 || !slices.Equal(key, st.records.key) {
 			inbox.records = readRecords(r, decrypter.Decode, id, key)
 		}
-		for _, from := range notices {
-			n := userNotice{receipt: from}
-			if t := st.topics[topicKey{room: from.notice.Room}]; t != nil && inbox.head == st.head {
-				n.entry = t.entry
-			} else {
-				n.entry, _ = room.ConversationOf(r, decrypter.Decode, id, from.notice.Room)
-			}
-			if n.read(r, id, &inbox.records, s.cfg.Cluster.Now().UnixMilli()) {
-				inbox.notices = append(inbox.notices, n)
-			}
-		}
+		s.readNotices(r, decrypter.Decode, st, inbox, notices)
 	})
 	return cmp.Or(err, decrypter.Err())
+}
+
+// needsStore reports whether the memory of an unchanged inbox is not enough to read a notice.
+func (st *inboxState) needsStore(from receipt) bool {
+	hasReply := slices.ContainsFunc(from.notice.Messages, func(m peerop.NoticeMessage) bool { return m.Thread != 0 })
+	return hasReply || st.records.blocks != 0 || st.topics[topicKey{room: from.notice.Room}] == nil
+}
+
+// readNotices uses r and decode only if the inbox has changed, or needsStore says so.
+func (s *Service) readNotices(r room.Reader, decode replica.Decoder, st *inboxState, inbox *snapshot, notices []receipt) {
+	for _, from := range notices {
+		n := userNotice{receipt: from}
+		if t := st.topics[topicKey{room: from.notice.Room}]; t != nil && inbox.head == st.head {
+			n.entry = t.entry
+		} else {
+			n.entry, _ = room.ConversationOf(r, decode, st.key.ID, from.notice.Room)
+		}
+		if n.read(r, st.key.ID, &inbox.records, s.cfg.Cluster.Now().UnixMilli()) {
+			inbox.notices = append(inbox.notices, n)
+		}
+	}
 }
 
 func readRecords(r room.Reader, decode replica.Decoder, inbox room.ID, key deviceKey) records {

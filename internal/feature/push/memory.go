@@ -24,8 +24,7 @@ const (
 type memory struct {
 	mu      sync.Mutex
 	inboxes map[consumer.Key]*inboxState
-	topics  int              // as of the last sweep
-	lanes   map[string]*lane // by app
+	topics  int // as of the last sweep
 }
 
 // residence is the part of an inboxState that memory.mu guards.

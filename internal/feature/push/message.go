@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
 )
 
@@ -23,7 +25,7 @@ import (
 // notification has no text.
 const composeTimeout = 3 * time.Second
 
-// message is the notification of one change, for all devices that are due for it.
+// message is the notification of one change for one device.
 type message struct {
 	room.Conversation
 	change *change // nil for a badge; guarded by inboxState.visiting
@@ -34,7 +36,6 @@ type message struct {
 	from            *notice
 	blocks          uint64 // as in records
 
-	ready        chan struct{} // closed when the fields below are set
 	notification provider.Notification
 	seq          uint64 // of the room's message that it shows
 	expires      int64  // when that text expires, in Unix milliseconds; 0 = never
@@ -53,28 +54,39 @@ func (m *message) record(d *deviceState, retryAt time.Time) {
 	m.change.devices[d.name] = p
 }
 
-// startMessage composes the notification of a change in the background.
-func (s *Service) startMessage(st *inboxState, settings setup.Settings, c *change, quiet bool) *message {
+// newMessage returns the notification of a change, without its texts.
+func newMessage(st *inboxState, settings setup.Settings, c *change, quiet bool) *message {
 	inbox, user := st.key, ownerOf(st.key.ID)
 	m := &message{
 		Conversation: c.conversation(), change: c, version: c.version, thread: c.thread, replace: c.removal, call: c.shownCall(), from: c.from,
-		blocks: st.records.blocks, ready: make(chan struct{}),
+		blocks: st.records.blocks,
 	}
 	m.notification = provider.Notification{
 		App: inbox.ID.App, User: user, Room: c.room, Seq: m.Head, Tag: deviceKey(settings.DeviceKey).tag(user, c.name()),
 		Thread: c.thread, Clear: c.clear, Quiet: quiet,
 	}
-	if c.clear {
-		close(m.ready)
-		return m
-	}
-	s.cfg.Tasks.Go(func() {
-		defer close(m.ready)
-		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), composeTimeout)
-		defer cancel()
-		s.compose(ctx, inbox, s.privacy(ctx, settings, inbox, m.Room), m)
-	})
 	return m
+}
+
+// composeAll reads the texts of a delivery, concurrently because a room may not answer.
+func (s *Service) composeAll(ctx context.Context, job *delivery) {
+	ctx, cancel := context.WithTimeout(ctx, composeTimeout)
+	defer cancel()
+	var reads sync.WaitGroup
+	for i, m := range job.messages {
+		read := func() {
+			tasks.GrowStack()
+			s.compose(ctx, job.inbox.key, s.privacy(ctx, job.settings, job.inbox.key, m.Room), m)
+		}
+		switch {
+		case m.notification.Clear:
+		case i < len(job.messages)-1:
+			reads.Go(read)
+		default:
+			read()
+		}
+	}
+	reads.Wait()
 }
 
 // RingTime is how long a call rings.
@@ -140,7 +152,7 @@ func (s *Service) describe(ctx context.Context, privacy string, m *message, e *r
 	}
 	if privacy != admin.PushPrivacyNone {
 		if n.Sender = e.User; e.User != "" {
-			n.SenderName = cmp.Or(s.cfg.Profiles.Name(ctx, n.App, e.User), mention.Unnamed(e.User))
+			n.SenderName = cmp.Or(s.authorName(ctx, m, e.User), mention.Unnamed(e.User))
 		}
 		n.RoomTitle = room.Shorten(m.Title, room.GlimpseBytes-utf8.UTFMax) // the inbox may have cut a longer one
 	}

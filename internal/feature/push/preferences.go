@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -22,7 +23,7 @@ const quietRecord = "quiet_hours"
 // preferences are a user's admin.PushPreferences, parsed.
 type preferences struct {
 	level string // "" = the user has chosen none
-	quiet quietHours
+	quiet notify.QuietHours
 }
 
 // decodePreferences returns what a user's records say.
@@ -46,7 +47,7 @@ func localPreferences(r room.Reader, decode func([]byte) (room.Event, error), in
 	}
 	stored := decodePreferences(room.Records(r, decode, inbox, room.RecordNotifications, "", wire.PageEvents))
 	if p.level = stored.Level; stored.QuietHours != nil {
-		p.quiet, _ = parseQuietHours(*stored.QuietHours) // fails only if this node lacks the time zone
+		p.quiet, _ = notify.ParseQuietHours(*stored.QuietHours) // fails only if this node lacks the time zone
 	}
 	return p
 }
@@ -59,7 +60,7 @@ func (s *Service) QuietHours(group uint32, inbox room.ID) (func(time.Time) bool,
 	var p preferences
 	decrypter := s.cfg.Keys.Decrypter(inbox)
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { p = localPreferences(r, decrypter.Decode, inbox) })
-	return p.quiet.contains, cmp.Or(err, decrypter.Err())
+	return p.quiet.Contains, cmp.Or(err, decrypter.Err())
 }
 
 // preferencesOwner is like owner, but refuses a token for some rooms: preferences concern all.
@@ -133,7 +134,7 @@ func preferenceCommands(app, user string, change admin.PushPreferences) (command
 	case *q == admin.QuietHours{}:
 		put(quietRecord, "", "")
 	default:
-		if _, err := parseQuietHours(*q); err != nil {
+		if _, err := notify.ParseQuietHours(*q); err != nil {
 			return nil, wire.Errorf(wire.CodeBadRequest, "invalid quiet hours: %v", err)
 		}
 		value, _ := json.Marshal(q) // strings cannot fail

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 )
@@ -19,54 +21,35 @@ const (
 	visitRetryDelay = 2 * time.Second
 )
 
-// lane queues an app's visits for large rooms.
-type lane struct {
-	waiting []*inboxState
-	workers int
-}
-
 // wake starts or queues a visit that no event of the inbox has caused. memory.mu is held.
 func (s *Service) wake(st *inboxState, bulk bool) {
-	switch app := st.key.ID.App; {
+	switch {
 	case st.queued || !s.memory.holds(st) || s.cfg.Tasks.Context().Err() != nil:
 	case !bulk:
 		st.queued = true
 		s.cfg.Tasks.Go(func() { s.revisit(st) })
 	case !st.queuedBulk:
-		l := s.memory.lanes[app]
-		if l == nil {
-			l = new(lane)
-			s.memory.lanes[app] = l
-		}
-		if st.queuedBulk, l.waiting = true, append(l.waiting, st); l.workers < laneWorkers {
-			l.workers++
-			s.cfg.Tasks.Go(func() { s.work(app) })
-		}
+		st.queuedBulk = true
+		s.lanes.Add(st.key.ID.App, st)
 	}
 }
 
-func (s *Service) work(app string) {
-	for st := s.memory.nextInLane(app); st != nil; st = s.memory.nextInLane(app) {
-		if delivered := s.revisit(st); delivered != nil {
-			select {
-			case <-delivered:
-			case <-time.After(laneTimeout):
+// runLane makes an app's visits for large rooms.
+func (s *Service) runLane(_ string, waiting []*inboxState) {
+	var workers errgroup.Group
+	workers.SetLimit(laneWorkers)
+	for _, st := range waiting {
+		workers.Go(func() error {
+			if delivered := s.revisit(st); delivered != nil {
+				select {
+				case <-delivered:
+				case <-time.After(laneTimeout):
+				}
 			}
-		}
+			return nil
+		})
 	}
-}
-
-// nextInLane returns nil if the worker must end.
-func (m *memory) nextInLane(app string) (st *inboxState) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if l := m.lanes[app]; len(l.waiting) > 0 {
-		st, l.waiting[0], l.waiting = l.waiting[0], nil, l.waiting[1:]
-		st.queuedBulk = false
-	} else if l.workers--; l.workers == 0 {
-		delete(m.lanes, app)
-	}
-	return st
+	_ = workers.Wait() // they return no error
 }
 
 // revisit visits an inbox in memory. The result is inboxState.started.
@@ -76,7 +59,7 @@ func (s *Service) revisit(st *inboxState) <-chan struct{} {
 	st.visiting <- struct{}{}
 	defer func() { <-st.visiting }()
 	s.memory.mu.Lock()
-	st.queued = false
+	st.queued, st.queuedBulk = false, false
 	s.memory.mu.Unlock()
 	if !s.leads(st) || ctx.Err() != nil {
 		return nil

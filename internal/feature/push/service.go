@@ -74,6 +74,7 @@ type Service struct {
 	presence   presence
 	origins    origins
 	memory     memory
+	lanes      tasks.Batches[string, *inboxState] // by app
 	deviceless deviceless
 	badTokens  badTokens
 	results    resultLog
@@ -108,7 +109,7 @@ func New(cfg Config) *Service {
 	})
 	cfg.Cluster.OnAppEnded(s.origins.endApp)
 	cfg.Cluster.OnAppEnded(s.results.endApp)
-	s.memory.inboxes, s.memory.lanes = map[consumer.Key]*inboxState{}, map[string]*lane{}
+	s.memory.inboxes, s.lanes.Go, s.lanes.Run = map[consumer.Key]*inboxState{}, cfg.Tasks.Go, s.runLane
 	query.Handle(cfg.Registry, peerop.HandOverAlerts, s.acceptNotices)
 	s.observe()
 	announce.Register(announce.Config{

@@ -20,6 +20,19 @@ type sharedText struct {
 	changes uint32 // conversations.Service.Changes before the read
 }
 
+// authorName reads a display name once for the recipients of a notice.
+func (s *Service) authorName(ctx context.Context, m *message, user string) string {
+	if m.from == nil {
+		return s.cfg.Profiles.Name(ctx, m.notification.App, user)
+	}
+	name, known := m.from.names.Load(user)
+	if !known {
+		name = s.cfg.Profiles.Name(ctx, m.notification.App, user)
+		m.from.names.Store(user, name)
+	}
+	return name.(string)
+}
+
 // text returns a message that the recipient of m may see, unless it is deleted or has expired.
 func (s *Service) text(ctx context.Context, m *message, seq uint64) (e room.Event, exists bool, _ error) {
 	stored, err := s.readShared(ctx, m, seq)

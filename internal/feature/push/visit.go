@@ -89,11 +89,7 @@ func (st *inboxState) dueFor(d *deviceState, now time.Time) (due []*change) {
 
 // startDeliveries starts one delivery for each device that has something due and is not pausing.
 func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, st *inboxState) {
-	type variant struct {
-		change *change
-		quiet  bool
-	}
-	messages, now := map[variant]*message{}, time.Now() // shared by the devices
+	now := time.Now()
 	for _, d := range st.devices {
 		if d.running || now.Before(d.notBefore) {
 			continue
@@ -112,11 +108,7 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 			job.messages = append(job.messages, badgeMessage(st.key.ID, settings))
 		}
 		for _, c := range due {
-			v := variant{c, c.quiet(d)}
-			if messages[v] == nil {
-				messages[v] = s.startMessage(st, settings, c, v.quiet)
-			}
-			job.messages = append(job.messages, messages[v])
+			job.messages = append(job.messages, newMessage(st, settings, c, c.quiet(d)))
 		}
 		st.sending(due)
 		ended := make(chan struct{})

@@ -88,7 +88,7 @@ func (r *modelRun) act(steps int) {
 		case n < 11:
 			r.read(u, pick(r, unread...))
 		default:
-			r.w.Providers.Fail(r.devices[u], pushtest.Failure{Status: http.StatusTooManyRequests, RetryAfter: "5", Times: 1})
+			r.w.Providers.Fail(r.devices[u], pushtest.Failure{Status: http.StatusServiceUnavailable, RetryAfter: "5", Times: 1})
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package notify decides whether a message alerts a user. Live lists, push and the offline webhook
-// all ask it. It is pure, and builds on the two rules that inboxes apply to stored alerts:
+// all ask it. [Alerts] is pure, and builds on the two rules that inboxes apply to stored alerts:
 // room.Conversation.Quiet and room.Conversation.Notifies.
 package notify
 

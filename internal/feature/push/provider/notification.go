@@ -82,8 +82,8 @@ func fit(n Notification, limit int, encode func(Notification) []byte) ([]byte, e
 	n.Body = room.Shorten(room.AlertText(strings.ToValidUTF8(n.Body, "\uFFFD")), limit)
 	n.Sender, n.SenderName, n.RoomTitle = room.AlertText(n.Sender), room.AlertText(n.SenderName), room.AlertText(n.RoomTitle)
 	for _, text := range []*string{&n.Body, &n.RoomTitle, &n.Title} {
-		if len(encode(n)) <= limit {
-			break
+		if payload := encode(n); len(payload) <= limit {
+			return payload, nil
 		}
 		// Escapes make the encoded size of a character vary, so search for the cut.
 		whole := *text

@@ -1,4 +1,4 @@
-package push
+package notify
 
 import (
 	"strings"
@@ -16,12 +16,12 @@ func TestQuietHoursFollowTheWallClock(t *testing.T) {
 		{Start: "9:00", End: "12:30", TimeZone: "Asia/Kathmandu"}: {"03-28 03:14": false, "03-28 03:15": true, "03-28 06:45": false},
 		{Start: "23:00", End: "00:00", TimeZone: "UTC"}:           {"03-28 23:59": true, "03-29 00:00": false},
 	} {
-		q, err := parseQuietHours(hours)
+		q, err := ParseQuietHours(hours)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for text, want := range times {
-			if at, err := time.Parse("2006-01-02 15:04", "2026-"+text); err != nil || q.contains(at) != want {
+			if at, err := time.Parse("2006-01-02 15:04", "2026-"+text); err != nil || q.Contains(at) != want {
 				t.Errorf("%v at %s UTC: want %v (%v)", hours, text, want, err)
 			}
 		}
@@ -34,7 +34,7 @@ func TestInvalidQuietHoursAreRefused(t *testing.T) {
 		"22:00,07:00,localtime": "IANA", "22:00,07:00,Europe": "IANA", "22:00,07:00,+02:00": "IANA",
 	} {
 		f := strings.Split(text, ",")
-		if _, err := parseQuietHours(admin.QuietHours{Start: f[0], End: f[1], TimeZone: f[2]}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseQuietHours(admin.QuietHours{Start: f[0], End: f[1], TimeZone: f[2]}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", text, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package push
+package notify
 
 import (
 	"fmt"
@@ -12,35 +12,36 @@ import (
 // maxCachedZones limits the loaded time zones. It is above the number of IANA names.
 const maxCachedZones = 1024
 
-// quietHours is a daily period on a wall clock. The zero value is empty.
-type quietHours struct {
+// QuietHours is a daily period on a wall clock. The zero value is empty.
+type QuietHours struct {
 	start, end int // in minutes after midnight
 	zone       *time.Location
 }
 
-func parseQuietHours(q admin.QuietHours) (quietHours, error) {
+// ParseQuietHours checks and converts a preference.
+func ParseQuietHours(q admin.QuietHours) (QuietHours, error) {
 	var minutes [2]int
 	for i, text := range [...]string{q.Start, q.End} {
 		t, err := time.Parse("15:04", text)
 		if err != nil {
-			return quietHours{}, fmt.Errorf("the %s %.40q must be a time from 00:00 to 23:59", [...]string{"start", "end"}[i], text)
+			return QuietHours{}, fmt.Errorf("the %s %.40q must be a time from 00:00 to 23:59", [...]string{"start", "end"}[i], text)
 		}
 		minutes[i] = minuteOfDay(t)
 	}
 	if minutes[0] == minutes[1] {
-		return quietHours{}, fmt.Errorf("they start and end at %s; the level none turns notifications off all day", q.Start)
+		return QuietHours{}, fmt.Errorf("they start and end at %s; the level none turns notifications off all day", q.Start)
 	}
 	zone := loadZone(q.TimeZone)
 	if zone == nil {
-		return quietHours{}, fmt.Errorf("the time zone %.64q must be an IANA name, such as Europe/Berlin", q.TimeZone)
+		return QuietHours{}, fmt.Errorf("the time zone %.64q must be an IANA name, such as Europe/Berlin", q.TimeZone)
 	}
-	return quietHours{minutes[0], minutes[1], zone}, nil
+	return QuietHours{minutes[0], minutes[1], zone}, nil
 }
 
 func minuteOfDay(t time.Time) int { return t.Hour()*60 + t.Minute() }
 
-// contains reports whether the wall clock shows a time within the period at t.
-func (q quietHours) contains(t time.Time) bool {
+// Contains reports whether the wall clock shows a time within the period at t.
+func (q QuietHours) Contains(t time.Time) bool {
 	if q.zone == nil {
 		return false
 	}
