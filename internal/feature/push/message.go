@@ -58,8 +58,8 @@ func (m *message) record(d *deviceState, retryAt time.Time) {
 func newMessage(st *inboxState, settings setup.Settings, c *change, quiet bool) *message {
 	inbox, user := st.key, ownerOf(st.key.ID)
 	m := &message{
-		Conversation: c.conversation(), change: c, version: c.version, thread: c.thread, replace: c.removal, call: c.shownCall(), from: c.from,
-		blocks: st.records.blocks,
+		Conversation: c.conversation(), change: c, version: c.version, thread: c.thread, call: c.shownCall(), from: c.from,
+		replace: c.removal || lastOf(c.deleted) > lastOf(c.alerts), blocks: st.records.blocks,
 	}
 	m.notification = provider.Notification{
 		App: inbox.ID.App, User: user, Room: c.room, Seq: m.Head, Tag: deviceKey(settings.DeviceKey).tag(user, c.name()),

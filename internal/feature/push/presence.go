@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -68,7 +69,7 @@ func (p *presence) answerAll(in scope, queue []presenceQuery) {
 		requests.Go(func() { p.answer(in, batch) })
 	}
 	if len(queue) < fullBatch {
-		time.Sleep(presenceInterval)
+		backoff.Sleep(context.Background(), presenceInterval) // too short to delay a shutdown
 	}
 	requests.Wait()
 }

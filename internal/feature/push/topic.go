@@ -3,6 +3,7 @@ package push
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -59,7 +60,10 @@ func (st *inboxState) topicOf(key topicKey, entry *room.Conversation, epoch uint
 	t = &topic{topicKey: key, epoch: epoch}
 	t.merge(entry, nil)
 	st.topics[key] = t
-	delete(st.changes, key)
+	if old := st.changes[key]; old != nil { // devices still lack it
+		delete(st.changes, key)
+		st.begin(t, old.removal, old.ts, time.UnixMilli(old.ts).Add(time.Since(old.at))).inboxEvent = old.inboxEvent
+	}
 	return t, true
 }
 

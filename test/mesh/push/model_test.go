@@ -1,6 +1,7 @@
 package push_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -47,21 +48,27 @@ func (u *modelUser) wants(m *modelMessage) bool {
 }
 
 // allowed returns the texts that a device may show for a room; "" = no notification.
-func (all *model) allowed(u *modelUser, room string) []string {
+func (all *model) allowed(u *modelUser, room string) (texts []string) {
 	newerDeleted := false
 	for _, m := range slices.Backward(all.messages) {
 		switch {
-		case m.room != room || !u.wants(m):
-		case !u.counts(m):
+		case m.room != room:
+		case m.deleted:
 			newerDeleted = true
-		case newerDeleted && m.beforeFault: // a new leader may clear the notification instead
-			return []string{m.text, ""}
-		default:
+		case !u.counts(m) || !u.wants(m):
+		case !m.beforeFault:
 			return []string{m.text}
+		case !newerDeleted:
+			return []string{m.text, noText}
+		default: // a new leader may show an older message instead, or none
+			texts = append(texts, m.text, noText)
 		}
 	}
-	return []string{""}
+	return append(texts, "")
 }
+
+// noText stands for a notification whose room did not answer.
+const noText = "(no text)"
 
 func (all *model) badge(u *modelUser) (n int) {
 	for _, m := range all.messages {
@@ -86,7 +93,7 @@ func screen(pushes []pushtest.Push) map[string]string {
 	}
 	texts := map[string]string{}
 	for _, p := range byTag {
-		texts[p.Room] += p.Body
+		texts[p.Room] += cmp.Or(p.Body, noText)
 	}
 	return texts
 }

@@ -1,6 +1,7 @@
 package announce
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -50,9 +51,12 @@ func (a *audiences) replace(key consumer.Key, old, next *audience) {
 	}
 }
 
+func changesMembers(k room.Kind) bool {
+	return slices.Contains([]room.Kind{room.Join, room.Leave, room.Invite, room.Kick, room.Ban, room.Appoint, room.Delete}, k)
+}
+
 func (a *audiences) committed(group uint32, e room.Published) {
-	switch room.Kind(wire.EventKind(e.Data)) {
-	case room.Join, room.Leave, room.Invite, room.Kick, room.Ban, room.Appoint, room.Delete:
+	if changesMembers(room.Kind(wire.EventKind(e.Data))) {
 		a.drop(group, e.ID)
 	}
 }

@@ -34,7 +34,9 @@ func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, 
 				return
 			}
 			b := builder{Notice: &n, store: store, id: r.ID, members: state.Members}
-			b.addEvents(min(r.Head, n.Head+readEvents))
+			if b.addEvents(min(r.Head, n.Head+readEvents)) { // the store has an event before its observers
+				a.audiences.drop(r.Group, r.ID)
+			}
 			a.describe(b, r.Group, state)
 		})
 	}
@@ -88,9 +90,11 @@ func (b builder) events(after, upto uint64) (events []room.Event) {
 
 var noDetail room.Detail
 
-func (b builder) addEvents(upto uint64) {
+func (b builder) addEvents(upto uint64) (membersChanged bool) {
 	for _, e := range b.events(b.Head, upto) {
 		switch d := e.Detail; {
+		case changesMembers(e.Kind):
+			membersChanged = true
 		case rings(&e):
 			b.addMessage(&e, &e)
 		case d.Stream.IsEnd() && d.Stream.State != room.StreamCancelled && e.Removed == "", d.CallState(e.Kind) == room.CallMissed:
@@ -106,6 +110,7 @@ func (b builder) addEvents(upto uint64) {
 		}
 	}
 	b.Head = upto
+	return membersChanged
 }
 
 // addMessage adds a message that the event by has sent or completed. Ordinary messages do not
