@@ -98,7 +98,6 @@ func (st *inboxState) applyNotice(n *userNotice, wall time.Time) {
 	}
 	applied := func(m peerop.NoticeMessage) bool { return m.Event <= t.head }
 	n.deleted, n.messages = slices.DeleteFunc(n.deleted, applied), slices.DeleteFunc(n.messages, applied)
-	t.head = max(t.head, n.head)
 	var withdrawn, raised *change
 	if len(n.deleted) > 0 {
 		withdrawn = st.withdraw(t, n, wall)
@@ -106,6 +105,7 @@ func (st *inboxState) applyNotice(n *userNotice, wall time.Time) {
 	if len(n.messages) > 0 {
 		raised = st.raise(t, n, wall)
 	}
+	t.head = max(t.head, n.head)
 	if c := cmp.Or(raised, withdrawn); c != nil {
 		c.from, c.bulk = n.notice, n.notice.Members > announce.BulkMembers
 	}
@@ -125,7 +125,8 @@ func (st *inboxState) withdraw(t *topic, n *userNotice, wall time.Time) (c *chan
 	}
 	unknown := t.display == displayUnknown
 	showsDeleted := begun == nil && t.sent < lastOf(t.alerts) && slices.Contains(t.deleted, t.sent)
-	mayShowDeleted := unknown && n.alerted > max(lastOf(t.alerts), n.remaining)
+	missed := unknown || t.head == 0 // a stored alert says nothing about later messages
+	mayShowDeleted := missed && n.alerted > max(lastOf(t.alerts), n.remaining)
 	switch {
 	case lastOf(t.alerts) != was, ringEnds, showsDeleted, mayShowDeleted:
 		c = st.begin(t, true, last.TS, wall)

@@ -137,6 +137,18 @@ func (r *modelRun) through(name string, fault func()) {
 	r.check(name)
 }
 
+// delayAlert keeps an alert in memory past a checkpoint, and returns the node that has it.
+func (r *modelRun) delayAlert(u *modelUser) string {
+	name := client.DirectRoom("carol", u.name)
+	u.rooms = append(u.rooms, name)
+	r.send(&modelMessage{room: name, author: "carol"}) // the inbox stores the first
+	time.Sleep(simcluster.PushSettles)
+	refuseOnce(r.w, r.devices[u])
+	r.send(&modelMessage{room: name, author: "carol"})
+	time.Sleep(25 * time.Second)
+	return inboxLeader(r.w, u.name)
+}
+
 func (r *modelRun) restore() {
 	w := r.w
 	r.check("the last messages of a backup") // it has no unfinished notifications
@@ -157,7 +169,7 @@ func TestPushAgreesWithTheModel(t *testing.T) {
 		r.act(30)
 		r.check("no fault")
 		r.through("a failover", func() {
-			node := pick(r, w.Peers...).ID
+			node := r.delayAlert(pick(r, r.users[:3]...))
 			w.Kill(node, r.random.IntN(100))
 			r.act(4)
 			w.Start(node)
