@@ -51,7 +51,7 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, d *deviceState
 	case d.badge == nil:
 		wrong = r.counted || r.raised
 	case *d.badge > 0 || r.raised:
-		badge, stale := s.badge(ctx, st.key, d.device, st.head, st.recent())
+		badge, stale, _ := s.badge(ctx, st.key, d.device, st.head, st.recent())
 		wrong = badge < *d.badge || r.raised && badge > *d.badge
 		if stale && len(st.deletions) > 0 {
 			return wrong
@@ -64,14 +64,14 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, d *deviceState
 }
 
 // badge returns a device's badge. The other values are as for conversations.Service.Unread.
-func (s *Service) badge(ctx context.Context, inbox consumer.Key, d device, head uint64, recent []conversations.Recent) (badge int, stale bool) {
-	unread, _ := s.cfg.Lists.Unread(ctx, inbox.Group, inbox.ID, head, recent)
+func (s *Service) badge(ctx context.Context, inbox consumer.Key, d device, head uint64, recent []conversations.Recent) (badge int, stale, allRead bool) {
+	unread, derived := s.cfg.Lists.Unread(ctx, inbox.Group, inbox.ID, head, recent)
 	if d.ThreadBadge {
 		_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // an unreadable group loses its leader
 			unread.Badge += room.ThreadBadge(r, replica.DecodeEvent, inbox.ID, s.cfg.Cluster.Now().UnixMilli())
 		})
 	}
-	return int(unread.Badge), unread.Stale
+	return int(unread.Badge), unread.Stale, derived && len(unread.Rooms) == 0
 }
 
 // recent returns what the badge must count although this node's replicas may lack it.

@@ -33,6 +33,7 @@ type delivery struct {
 	head     uint64 // of the inbox
 	recent   []conversations.Recent
 	badge    *int // nil until the first request
+	allRead  bool // nothing was unread then
 }
 
 // deliver sends a job's messages and records the result. Those that it has not finished are tried
@@ -47,6 +48,7 @@ func (s *Service) deliver(job *delivery) {
 		m.record(d, time.Time{})
 		if !m.empty {
 			d.failures, d.badge = 0, cmp.Or(job.badge, d.badge)
+			st.allRead = st.allRead || job.allRead
 		}
 	}
 	if failed(last) {
@@ -101,8 +103,8 @@ func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (resul
 	}
 	d, n := job.device.device, m.notification
 	if job.badge == nil {
-		badge, _ := s.badge(ctx, job.inbox.key, d, job.head, job.recent)
-		job.badge = &badge
+		badge, _, allRead := s.badge(ctx, job.inbox.key, d, job.head, job.recent)
+		job.badge, job.allRead = &badge, allRead
 	}
 	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) {
 		return result, false

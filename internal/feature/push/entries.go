@@ -129,7 +129,7 @@ func (st *inboxState) applyStored(stored *storedChange, derived bool, wall time.
 func (st *inboxState) applyUpdate(u *entryUpdate, event uint64, hasUnread func() bool, wall time.Time) *topic {
 	t, _ := st.topicOf(topicKey{room: u.Room}, &u.Conversation, u.Epoch)
 	was := t.merge(&u.Conversation, nil)
-	ends := u.reads || u.Over()
+	ends := (u.reads || u.Over()) && !st.allRead
 	clearsUnknown := ends && t.display == displayUnknown && len(t.alerts) == 0
 	if last := lastOf(t.alerts); last != was || clearsUnknown {
 		st.begin(t, last < was, u.ts, wall).inboxEvent = event

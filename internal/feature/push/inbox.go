@@ -31,6 +31,7 @@ type inboxState struct {
 	changes   map[topicKey]*change
 	versions  uint64        // counts those of all changes
 	deletions []deletion    // oldest first
+	allRead   bool          // the user has had nothing unread, so no later read ends an earlier leader's alert
 	asked     time.Time     // when the user's sessions were last looked up
 	started   chan struct{} // closed when the last delivery has ended
 }
@@ -57,7 +58,7 @@ type deviceState struct {
 // reset forgets what was read and sent.
 func (st *inboxState) reset() {
 	st.topics, st.changes = map[topicKey]*topic{}, map[topicKey]*change{}
-	st.head, st.records, st.devices, st.deletions = 0, records{}, nil, nil
+	st.head, st.records, st.devices, st.deletions, st.allRead = 0, records{}, nil, nil, false
 }
 
 // snapshot is what one read has found new in an inbox.
