@@ -41,6 +41,7 @@ type proposer struct {
 	paused  bool      // no entries are submitted; see pause
 	idle    chan struct{}
 	rtt     rttSample
+	commit  groupCommit
 }
 
 // batch is one in-flight entry.
@@ -109,6 +110,7 @@ func (l *proposer) add(p proposal) error {
 	}
 	l.waiting = append(l.waiting, p)
 	l.bytes += len(p.command)
+	l.commit.queued(len(l.waiting))
 	return nil
 }
 
@@ -157,6 +159,7 @@ func (l *proposer) run() {
 func (l *proposer) next() (*batch, raft.ApplyFuture) {
 	l.order <- struct{}{}
 	defer func() { <-l.order }()
+	l.awaitMoreCommands()
 	l.mu.Lock()
 	b, e := l.take()
 	if b == nil {
@@ -196,6 +199,7 @@ func (l *proposer) take() (*batch, entry) {
 		b.prev = closedChannel
 	}
 	l.newest = b
+	l.commit.submitted(b.start)
 	e := entry{stamp: l.g.h.cfg.Now().UnixMilli(), epoch: l.epoch, number: l.number, commands: make([][]byte, n)}
 	l.number++
 	for i, p := range b.proposals {
@@ -276,6 +280,7 @@ func (l *proposer) complete(b *batch, o *outcome, err error) {
 		l.newChain()
 	} else {
 		l.refused = time.Time{}
+		l.commit.expected = min(len(b.proposals)+len(l.waiting), fullEntry)
 	}
 	l.mu.Unlock()
 	for i, p := range b.proposals {
