@@ -14,6 +14,9 @@ type buffer struct {
 	chunk []byte    // its spare capacity is for the next records
 	bytes int       // an estimate of the memory, including that of overwritten records
 	since time.Time // when the first write came; zero if there is none
+
+	lookups int        // calls of mayHave
+	filter  *keyFilter // nil while they are few
 }
 
 // record is a write. It is immutable.
@@ -38,6 +41,9 @@ func (r record) value() []byte { return r.data[r.keyLen:] }
 
 // put adds a copy of a write.
 func (b *buffer) put(key, value []byte, deleted bool) {
+	if b.filter != nil {
+		b.filter.add(key)
+	}
 	n := len(key) + len(value)
 	if n > cap(b.chunk) {
 		b.chunk = make([]byte, 0, max(n, min(b.bytes, maxChunkBytes)))

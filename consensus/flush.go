@@ -88,7 +88,7 @@ func (f *fsm) beginFlush() func() error {
 		f.state.Lock()
 		defer f.state.Unlock()
 		f.s.buffered.Add(int64(f.newer.bytes - f.buffer.bytes))
-		f.buffer, f.newer = f.newer, nil
+		f.buffer, f.newer, f.rows = f.newer, nil, new(rowCache)
 		return nil
 	}
 }

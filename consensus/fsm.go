@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/starling-im/starling/internal/invariants"
@@ -65,11 +64,12 @@ type fsm struct {
 	logs  *logStore
 
 	flushing slowLock // held from the start to the end of a flush; taken before state
-	state    slowLock // guards the next four fields; held while entries are applied
+	state    slowLock // guards the next five fields; held while entries are applied
 	buffer   *buffer
-	buffered position // the last entry whose writes are in buffer
-	newer    *buffer  // during a flush, the writes that it does not cover
-	halted   error    // buffer holds half of an entry; see Trust.Foreign
+	rows     *rowCache // of the data beneath buffer
+	buffered position  // the last entry whose writes are in buffer
+	newer    *buffer   // during a flush, the writes that it does not cover
+	halted   error     // buffer holds half of an entry; see Trust.Foreign
 
 	marking atomic.Bool // a write of logStore.committed is scheduled
 
@@ -146,7 +146,7 @@ func (f *fsm) write(pos *position, apply func(*tx)) error {
 		return f.halted
 	}
 	t, before := newTx(f.s, f.s.db, f.group, f.buffer), f.buffer.bytes
-	t.newer = f.newer
+	t.newer, t.rows = f.newer, f.rows
 	err := t.guard(func() {
 		apply(t)
 		t.release()
@@ -237,11 +237,11 @@ func (f *fsm) wait(ctx context.Context, index uint64) error {
 func (f *fsm) read(fn func(Reader)) error {
 	f.view.RLock()
 	defer f.view.RUnlock()
-	snap, buffered, err := f.snapshot()
+	v, err := f.snapshot()
 	if err != nil {
 		return err
 	}
-	return f.readSnapshot(snap, buffered, fn)
+	return f.readSnapshot(v, fn)
 }
 
 // hold is like read, but releases f.view before it calls fn. It delays only purges and the closing
@@ -250,7 +250,7 @@ func (f *fsm) hold(fn func(Reader)) error {
 	f.s.longReads.Add(1)
 	defer f.s.longReads.Add(-1)
 	f.view.RLock()
-	snap, buffered, err := f.snapshot()
+	v, err := f.snapshot()
 	if err == nil {
 		f.s.held.Add(1)
 	}
@@ -259,25 +259,26 @@ func (f *fsm) hold(fn func(Reader)) error {
 		return err
 	}
 	defer f.s.held.Done()
-	return f.readSnapshot(snap, buffered, fn)
+	return f.readSnapshot(v, fn)
 }
 
 // snapshot returns a consistent view of the store and the buffer. The caller holds f.view.
-func (f *fsm) snapshot() (*pebble.Snapshot, runs, error) {
+func (f *fsm) snapshot() (*view, error) {
 	if f.closed {
-		return nil, nil, cmp.Or(f.s.err(), errClosed)
+		return nil, cmp.Or(f.s.err(), errClosed)
 	}
 	f.state.Lock()
 	defer f.state.Unlock()
 	if err := cmp.Or(f.s.err(), f.halted); err != nil { // the buffer may hold half of an entry
-		return nil, nil, err
+		return nil, err
 	}
-	return f.s.db.NewSnapshot(), f.buffer.indexed(), nil
+	v := newView(f.s, f.s.db.NewSnapshot(), f.group, f.buffer.indexed())
+	v.rows = f.rows
+	return v, nil
 }
 
-func (f *fsm) readSnapshot(snap *pebble.Snapshot, buffered runs, fn func(Reader)) error {
-	defer snap.Close()
-	v := newView(f.s, snap, f.group, buffered)
+func (f *fsm) readSnapshot(v *view, fn func(Reader)) error {
+	defer v.r.Close()
 	v.lookups = new(lookups)
 	defer v.lookups.close()
 	defer func() { f.s.keysRead.Add(v.keysRead) }()
@@ -320,6 +321,8 @@ func (f *fsm) Restore(io.ReadCloser) error {
 	if err := f.flush(); err != nil { // buffered writes would hide the snapshot's data
 		return err
 	}
+	f.setRowCache(nil) // no row may outlast the data that it came from
+	defer f.setRowCache(new(rowCache))
 	pos, err := f.snaps.install(&f.view)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func (l *logStore) putMark(b *pebble.Batch) {
 
 // openFSM returns a group's fsm at the position of the stored data, without a machine.
 func openFSM(s *store, logs *logStore) (*fsm, error) {
-	f := &fsm{s: s, group: logs.group, logs: logs, state: make(slowLock, 1), flushing: make(slowLock, 1), buffer: new(buffer)}
+	f := &fsm{s: s, group: logs.group, logs: logs, state: make(slowLock, 1), flushing: make(slowLock, 1), buffer: new(buffer), rows: new(rowCache)}
 	value, ok, err := s.get(key(tableMeta, f.group, positionKey))
 	if err == nil && ok {
 		f.pos, err = decodePosition(value)

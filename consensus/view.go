@@ -20,6 +20,7 @@ type view struct {
 	buf      []byte    // scratch space for the current key
 	closer   io.Closer // of the value that Get returned last
 	lookups  *lookups  // nil unless r is a snapshot
+	rows     *rowCache // of r; may be nil
 	keysRead uint64
 }
 
@@ -80,9 +81,24 @@ func (v *view) Get(k []byte) ([]byte, bool) {
 	if r, ok := v.buffered.get(k); ok {
 		return r.value(), !r.deleted
 	}
-	if it := v.lookupIter(k); it != nil {
+	return v.getUnbuffered(k)
+}
+
+// getUnbuffered is Get for a key without a buffered write.
+func (v *view) getUnbuffered(k []byte) ([]byte, bool) {
+	if r, cached := v.rows.get(k); cached {
+		return r.value, r.found
+	}
+	if it := v.lookupIter(k); it != nil { // a long read would displace the cache
 		return v.seek(it, k)
 	}
+	value, found := v.getStored(k)
+	v.rows.put(k, row{value, found}, v.s.bufferBytes/rowCacheShare)
+	return value, found
+}
+
+// getStored looks a key up in the store.
+func (v *view) getStored(k []byte) ([]byte, bool) {
 	value, closer, err := v.r.Get(v.key(k))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false
@@ -192,6 +208,10 @@ func newTx(s *store, r pebble.Reader, group uint32, b *buffer) *tx {
 func (t *tx) index() { t.buffered = t.buffer.indexed() }
 
 func (t *tx) Get(k []byte) ([]byte, bool) {
+	if !t.buffer.mayHave(k) {
+		t.release()
+		return t.getUnbuffered(k)
+	}
 	t.index()
 	return t.view.Get(k)
 }
