@@ -280,7 +280,7 @@ func (a *assembly) buildCore() {
 	}))
 	a.upstream = add(a, upstream.New(upstream.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tracer: a.tracer,
-		Hub: a.hub, Log: a.log, HasPrices: len(cfg.Costs) > 0, OnEventsReceived: a.hooks.OnEventsReceived,
+		Hub: a.hub, Tasks: &a.tasks, Log: a.log, HasPrices: len(cfg.Costs) > 0, OnEventsReceived: a.hooks.OnEventsReceived,
 	}))
 	feed.Feed = a.upstream.Feed()
 	a.consumers = add(a, consumers.New(consumers.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log}))

@@ -22,7 +22,7 @@ type Duty int
 type Feed interface {
 	// Run feeds one room until ctx ends: it calls Hub.Begin, then Hub.Append for every later event.
 	// After an interruption it resumes after the seq that last returns, if that is known. duty is
-	// this node's relay role for the room.
+	// this node's relay role for the room. Run may return earlier, and continue in the background.
 	Run(ctx context.Context, id room.ID, duty Duty, last func() (seq uint64, known bool))
 	// Read returns the encoded events after the given seq, in order. They total at most max bytes,
 	// except that the first is always included. The result is empty if there are no such events

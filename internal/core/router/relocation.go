@@ -11,35 +11,42 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// relocations holds a channel for each room whose next move is awaited.
+// relocations holds a context for each room whose next move is awaited.
 type relocations struct {
 	mu    sync.Mutex
-	rooms map[room.ID]chan struct{}
+	rooms map[room.ID]awaitedMove
 }
 
-// Relocated returns a channel that is closed when a room next changes its group.
+type awaitedMove struct {
+	moved  context.Context
+	notify context.CancelFunc
+}
+
+// Relocated returns a context that ends when a room next changes its group.
 // A caller that stops waiting must call [Router.NotifyRelocated], which frees
-// the channel and wakes any other waiter.
-func (rt *Router) Relocated(id room.ID) <-chan struct{} {
+// the context and wakes any other waiter.
+func (rt *Router) Relocated(id room.ID) context.Context {
 	r := &rt.relocations
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.rooms == nil {
-		r.rooms = make(map[room.ID]chan struct{})
+		r.rooms = make(map[room.ID]awaitedMove)
 	}
-	if r.rooms[id] == nil {
-		r.rooms[id] = make(chan struct{})
+	move, awaited := r.rooms[id]
+	if !awaited {
+		move.moved, move.notify = context.WithCancel(context.Background())
+		r.rooms[id] = move
 	}
-	return r.rooms[id]
+	return move.moved
 }
 
-// NotifyRelocated closes the channel that [Router.Relocated] returned for a room.
+// NotifyRelocated ends the context that [Router.Relocated] returned for a room.
 func (rt *Router) NotifyRelocated(id room.ID) {
 	r := &rt.relocations
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c := r.rooms[id]; c != nil {
-		close(c)
+	if move, awaited := r.rooms[id]; awaited {
+		move.notify()
 		delete(r.rooms, id)
 	}
 }

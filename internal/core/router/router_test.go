@@ -24,7 +24,7 @@ func TestBelongsByOneDirectory(t *testing.T) {
 func TestTurnsOutliveAFeed(t *testing.T) {
 	var rt Router
 	id := room.ID{App: "demo", Room: "lobby"}
-	first, second := rt.Relocated(id), rt.Relocated(id)
+	first, second := rt.Relocated(id).Done(), rt.Relocated(id).Done()
 	rt.NotifyRelocated(id) // the first feed ends
 	select {
 	case <-second:

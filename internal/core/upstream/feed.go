@@ -29,26 +29,42 @@ func (u *Upstream) Feed() relay.Feed { return feed{u} }
 // feed is a separate type because relay.Feed has its own Run method.
 type feed struct{ *Upstream }
 
-// Run implements relay.Feed.
+// Run implements relay.Feed. It returns early if a local replica takes over; see afterLocalFeed.
 func (f feed) Run(ctx context.Context, id room.ID, duty relay.Duty, last func() (uint64, bool)) {
-	c := f.addChoice(id, geo.Duty(duty))
-	defer f.removeChoice(id, c)
-	defer f.cfg.Router.NotifyRelocated(id)
+	f.serve(ctx, id, f.addChoice(id, geo.Duty(duty)), last)
+}
+
+// serve feeds a room from one source after another until ctx ends, and then removes its choice.
+func (u *Upstream) serve(ctx context.Context, id room.ID, c *choice, last func() (uint64, bool)) {
 	for ctx.Err() == nil {
-		err := f.subscribe(ctx, id, c, last)
-		if err == nil || ctx.Err() != nil {
-			continue
-		}
-		f.cfg.Log.Debug("upstream subscription failed; retrying", "app", id.App, "room", id.Room, "err", err)
-		if id == cluster.DirectoryRoom {
-			f.cfg.Cluster.DirectoryLost()
-		}
-		if wire.Code(err) == wire.CodeDeleted && f.endDeleted(ctx, id) { // deletion is permanent
-			<-ctx.Done()
+		local, err := u.subscribe(ctx, id, c, last)
+		if local != nil {
+			u.afterLocalFeed(ctx, local, func(err error) {
+				u.pauseAfter(ctx, id, err)
+				u.serve(ctx, id, c, last)
+			})
 			return
 		}
-		backoff.Sleep(ctx, max(subscribeRetryDelay, time.Duration(wire.AsError(err).RetryAfterMs)*time.Millisecond))
+		u.pauseAfter(ctx, id, err)
 	}
+	u.cfg.Router.NotifyRelocated(id)
+	u.removeChoice(id, c)
+}
+
+// pauseAfter waits until a subscription that has ended with err may be repeated.
+func (u *Upstream) pauseAfter(ctx context.Context, id room.ID, err error) {
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	u.cfg.Log.Debug("upstream subscription failed; retrying", "app", id.App, "room", id.Room, "err", err)
+	if id == cluster.DirectoryRoom {
+		u.cfg.Cluster.DirectoryLost()
+	}
+	if wire.Code(err) == wire.CodeDeleted && u.endDeleted(ctx, id) { // deletion is permanent
+		<-ctx.Done()
+		return
+	}
+	backoff.Sleep(ctx, max(subscribeRetryDelay, time.Duration(wire.AsError(err).RetryAfterMs)*time.Millisecond))
 }
 
 // endDeleted ends the subscriptions of a room that was deleted before this node had subscribed to it.
@@ -77,7 +93,8 @@ type watchFunc func(ended, gone <-chan struct{}) error
 // subscribe feeds a room from the best source until that source is lost or
 // another is better. It also returns if the room does not exist and the
 // placement changes, because the room may then be created in another group.
-func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last func() (uint64, bool)) error {
+// If the source is a local replica, it returns that feed at once.
+func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last func() (uint64, bool)) (*localFeed, error) {
 	cl := u.cfg.Cluster
 	var placementChanged <-chan struct{}
 	if id != cluster.DirectoryRoom {
@@ -86,7 +103,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	relocated := u.cfg.Router.Relocated(id)
 	at, err := u.locate(ctx, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if at.Exists {
 		placementChanged = nil
@@ -97,7 +114,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	u.refreshCarriers(ctx, c, id, at.Group)
 	way, err := u.choose(c, id, at.Group)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	refreshed := time.Now()
 	stillBest := func() bool {
@@ -126,10 +143,10 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 			case <-directoryChanged:
 			case <-placementChanged:
 				return nil
-			case <-relocated:
+			case <-relocated.Done():
 				return nil
 			case <-ended:
-				return wire.Errorf(wire.CodeUnavailable, "the room's event source ended the subscription")
+				return errSourceEnded
 			case <-gone:
 				return wire.Errorf(wire.CodeUnavailable, "the link to upstream node %q was lost", way.To.Node)
 			case <-ctx.Done():
@@ -138,13 +155,13 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 		}
 	}
 	if way.To.Node != "" {
-		return u.subscribeRemote(ctx, id, way, last, watch)
+		return nil, u.subscribeRemote(ctx, id, way, last, watch)
 	}
 	departed := u.cfg.Replicas.Departed(at.Group)
 	if err := u.beginLocal(ctx, id, at); err != nil {
-		return err
+		return nil, err
 	}
-	return watch(departed, nil)
+	return &localFeed{at.Group, relocated, departed, placementChanged, stillBest}, nil
 }
 
 // locate finds a room's group. If the room's content must not pass through this

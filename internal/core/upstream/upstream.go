@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
@@ -30,6 +31,7 @@ type Config struct {
 	Router   *router.Router
 	Tracer   *tracing.Tracer
 	Hub      *relay.Hub
+	Tasks    *tasks.Group
 	Log      *slog.Logger
 
 	// HasPrices reports whether the configuration gives any link a price.
@@ -41,9 +43,10 @@ type Config struct {
 
 // Upstream chooses and subscribes to the source of each room's events.
 type Upstream struct {
-	cfg    Config
-	stats  *statsTable
-	resets atomic.Uint32 // of local replicas
+	cfg     Config
+	stats   *statsTable
+	reviews reviews
+	resets  atomic.Uint32 // of local replicas
 
 	mu      sync.Mutex
 	choices map[room.ID]*choice
@@ -52,6 +55,7 @@ type Upstream struct {
 // New registers the operations that report round-trip times and paths.
 func New(cfg Config) *Upstream {
 	u := &Upstream{cfg: cfg, stats: newStatsTable(), choices: make(map[room.ID]*choice)}
+	u.reviews.groups = map[uint32]context.Context{}
 	cfg.Replicas.Observe(replica.Observer{Reset: func(uint32) { u.resets.Add(1) }})
 	query.Handle(cfg.Registry, admin.RTT, u.serveRTT)
 	query.Handle(cfg.Registry, admin.Path, u.servePath)
