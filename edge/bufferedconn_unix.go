@@ -7,7 +7,7 @@ import "syscall"
 // writeNow writes as much of p as the socket accepts without blocking.
 func writeNow(fd uintptr, p []byte) (int, error) {
 	for done := 0; ; {
-		n, err := syscall.Write(int(fd), p[done:])
+		n, err := socketWrite(int(fd), p[done:])
 		switch {
 		case err == syscall.EINTR:
 		case err == syscall.EAGAIN:
@@ -25,7 +25,7 @@ func writeNow(fd uintptr, p []byte) (int, error) {
 // readNow reads without blocking. It returns EAGAIN if no data is available.
 func readNow(fd uintptr, p []byte) (int, error) {
 	for {
-		if n, err := syscall.Read(int(fd), p); err != syscall.EINTR {
+		if n, err := socketRead(int(fd), p); err != syscall.EINTR {
 			return n, err
 		}
 	}

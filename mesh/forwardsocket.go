@@ -19,7 +19,7 @@ func (f *forwarder) socket() net.PacketConn {
 	f.writeClient = func(p []byte, to netip.AddrPort) { _, _ = s.WriteTo(p, net.UDPAddrFromAddrPort(to)) }
 	f.writeNode, f.diverter = f.writeClient, newDiverter(f.m.cfg)
 	if udp, ok := s.(*net.UDPConn); ok {
-		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), raw: newRawReader(udp), writer: newPacketWriter(udp), f: f}
+		return &forwardingUDP{UDPConn: udp, batches: newRawReader(udp), writer: newPacketWriter(udp), f: f}
 	}
 	return &forwarding{s, f}
 }
@@ -80,7 +80,6 @@ func (f *forwarder) read(s net.PacketConn, p []byte) (int, net.Addr, error) {
 type forwardingUDP struct {
 	*net.UDPConn
 	batches batchReader
-	raw     batchReader // used after a batch without a packet for QUIC, as during calls
 	writer  *packetWriter
 	f       *forwarder
 }
@@ -91,8 +90,8 @@ type batchReader interface {
 
 // ReadBatch is quic-go's read path, except on Windows.
 func (s *forwardingUDP) ReadBatch(all []ipv4.Message, flags int) (int, error) {
-	for reader := s.batches; ; reader = s.raw {
-		n, err := reader.ReadBatch(all, flags)
+	for {
+		n, err := s.batches.ReadBatch(all, flags)
 		if err != nil {
 			return n, err
 		}

@@ -42,6 +42,7 @@ type Queue struct {
 	mu      sync.Mutex
 	waiting []byte // to be written next
 	spare   []byte // the buffer of the last write, used again
+	direct  int    // bytes that tryWrite has passed on since the last write
 	busy    bool   // a writer goroutine runs
 	writing bool   // it has taken what is to be written
 	writes  uint64 // that are over
@@ -70,12 +71,32 @@ func (q *Queue) push(frame []byte, max int) error {
 	if len(q.waiting) > 0 && len(q.waiting)+len(frame) > max {
 		return ErrFull
 	}
+	if q.tryWrite(frame) {
+		return nil
+	}
 	q.waiting = append(q.waiting, frame...)
 	if !q.busy {
-		q.busy = true
+		q.busy, q.direct = true, 0
 		go q.write()
 	}
 	return nil
+}
+
+// A tryWriter, such as a QUIC stream, can take all of p without blocking, or else fails and takes nothing.
+type tryWriter interface{ TryWriteAll(p []byte) error }
+
+// maxDirectBytes limits what tryWrite passes on between two writes that wait for the peer. It is the
+// size of quic-go's pooled frames. quic-go itself would buffer the peer's whole flow control window.
+const maxDirectBytes = 1452
+
+// tryWrite passes a small frame to an idle stream without a goroutine. mu must be held.
+func (q *Queue) tryWrite(frame []byte) bool {
+	w, ok := q.w.(tryWriter)
+	if !ok || q.busy || q.direct+len(frame) > maxDirectBytes {
+		return false
+	}
+	q.direct += len(frame)
+	return w.TryWriteAll(frame) == nil // a write reports any other error than a full window
 }
 
 // PushWait is for bulk: it waits for space instead of returning ErrFull, and
@@ -174,7 +195,7 @@ func (q *Queue) write() {
 func (q *Queue) rest() {
 	q.busy = false
 	q.wake(&q.space)
-	if q.err != nil {
+	if rarelyWrites := q.writes < keepAfterWrites; rarelyWrites || q.err != nil {
 		q.waiting, q.spare = nil, nil
 	}
 }
@@ -199,3 +220,7 @@ func (q *Queue) wake(ch *chan struct{}) {
 // keepBuffer is the largest buffer that is kept between writes, in bytes, so
 // that an idle stream holds little.
 const keepBuffer = 64 << 10
+
+// keepAfterWrites is the number of writes from which an idle stream keeps its buffers. A client's first
+// replies are its largest.
+const keepAfterWrites = 16

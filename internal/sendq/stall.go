@@ -78,6 +78,14 @@ func (d *StallDuplex) Write(p []byte) (int, error) { return d.stall.Write(d.Dupl
 // SetWriteDeadline implements Writer.
 func (d *StallDuplex) SetWriteDeadline(t time.Time) error { return d.stall.SetDeadline(d.Duplex, t) }
 
+// TryWriteAll calls that method of the Duplex, if it has one.
+func (d *StallDuplex) TryWriteAll(p []byte) error {
+	if w, ok := d.Duplex.(tryWriter); ok {
+		return w.TryWriteAll(p)
+	}
+	return errors.ErrUnsupported
+}
+
 // StallWriter is a Writer with a StallTimer.
 type StallWriter struct {
 	Writer
