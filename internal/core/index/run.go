@@ -1,7 +1,9 @@
 package index
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -55,6 +57,7 @@ func (x *Index) Update(ctx context.Context, by time.Time) (next time.Time) {
 		var due []room.ID
 		if err == nil && !x.cfg.DiskShort() {
 			due, _ = x.dueRooms(b, maxTime(by, time.Now()))
+			slices.SortFunc(due, byKeyDescending)
 		}
 		for len(due) > 0 && err == nil && x.isTracking(group, b) {
 			start := time.Now()
@@ -71,6 +74,11 @@ func (x *Index) Update(ctx context.Context, by time.Time) (next time.Time) {
 		}
 	}
 	return next
+}
+
+// byKeyDescending orders rooms so that steps, which take them from the end, read each block of the store once.
+func byKeyDescending(a, b room.ID) int {
+	return cmp.Or(cmp.Compare(b.App, a.App), cmp.Compare(b.Room, a.Room))
 }
 
 func maxTime(a, b time.Time) time.Time {
