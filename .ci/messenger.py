@@ -25,7 +25,7 @@ def parse_options() -> argparse.Namespace:
     add("--hold", type=int, default=60, help="seconds for which a rate must hold, or is profiled")
     add("--probe", type=int, default=4, help="seconds of each probe of a search")
     add("--start-rate", type=float, help="first rate of the searches, in place of the last one found")
-    add("--rate", type=float, default=200, help="messages per second for offline, storage and profile")
+    add("--rate", type=float, default=200, help="messages per second for cpu, offline, storage and profile")
     add("--messages", type=int, default=100_000, help="messages for storage")
     add("--check", choices=["all", "connected", "none"], default="all", help="users whose unread counts are checked")
     add("--flags", default="", help="more flags for bench messenger, as in --flags='--devices 2000'")

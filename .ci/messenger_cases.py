@@ -34,14 +34,18 @@ class Build:
         saved = self.cache / hashlib.sha256(case.population.encode()).hexdigest()[:12]
         if not saved.exists():
             with self.cluster.running() as cluster:
-                cluster.bench(f"messenger --name m --populate-only {case.population}")
+                cluster.bench(f"messenger --name m --populate-only --check {self.options.check} {case.population}")
                 cluster.await_idle(12)  # consumers save their progress every 10 s
             self.cache.mkdir(exist_ok=True)
+            unindexed = cluster.data.replace(self.folder / "unindexed")
+            with self.cluster.running(unindexed) as cluster:  # a start indexes the rest without delay
+                shutil.rmtree(unindexed)
+                cluster.await_idle(6)
             cluster.data.rename(saved)
         return saved
 
     def command(self, case: Case, flags: str) -> str:
-        common = f"messenger --name m --populated --check {self.options.check}"
+        common = f"messenger --name m --populated --heartbeat 2s --check {self.options.check}"
         return f"{common} {case.population} {case.flags} {flags} {self.options.flags}"
 
     def bench(self, case: Case, flags: str, on_counting: Callable[[int], object] = lambda pid: None) -> Any:
@@ -152,6 +156,7 @@ def measurements(quick: bool) -> dict[str, list[Case]]:
     return {
         "messenger": [Case("messenger", rate, app, "--reconnect")],
         "push": [Case("push", rate, app, f"--devices {2000 // scale}")],
+        "cpu": [Case("cpu", cpu, app), Case("cpu-push", cpu, app, f"--devices {2000 // scale}")],
         "groups": [
             Case("no-members", rate, groups + " --no-members", "--connected-senders"),
             Case("groups", rate, groups, "--connected-senders --no-lists --no-marks"),

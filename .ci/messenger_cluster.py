@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 HEAP_SAMPLE_BYTES = 4096
+IDLE_CORES = 0.3  # of all three nodes
 
 
 def cpu_seconds(pids: list[int]) -> float:
@@ -58,14 +59,15 @@ class Cluster:
         return subprocess.check_output([self.program, "--json", *args], env=self.env)
 
     def await_idle(self, seconds: int) -> None:
-        """Waits until no replica has changed for a time."""
-        before = None
+        """Waits until no replica has changed for a time, and background work such as indexing has ended."""
+        before, cores = None, 0.0
         for _ in range(50):
-            if (now := self.call("groups")) == before:
+            if (now := self.call("groups")) == before and cores < IDLE_CORES:
                 return
-            before = now
+            before, used = now, cpu_seconds(self.pids)
             time.sleep(seconds)
-        sys.exit("the cluster keeps writing without any load")
+            cores = (cpu_seconds(self.pids) - used) / seconds
+        sys.exit("the cluster keeps working without any load")
 
     def bench(self, args: str, on_counting: Callable[[int], object] = lambda pid: None) -> Any:
         """Returns the result of edge-node bench, with the CPU time of its counting step."""

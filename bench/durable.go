@@ -34,6 +34,9 @@ Without --sweep the one workload is durable-256, or that of --window and
 each: 1, 16 and 4,096 in flight; 1, 8, 64 and 256 groups (starling and
 raft-bare); and disks that take 1 and 5 ms longer to sync, by strace.
 
+With --rate, starling and jetstream instead deliver that many messages per second
+to 800 clients in rooms of four. That shows what a quiet cluster costs.
+
 The result is a table, or with --json a line per turn; progress goes to standard
 error. Nothing else should run meanwhile.`
 
@@ -44,7 +47,7 @@ type durableOptions struct {
 	peers               []string
 	json                bool
 	sweep               bool
-	seconds             float64
+	seconds, rate       float64
 	warmUp              time.Duration
 	dir                 string
 	edgeNode, baseline  string
@@ -67,6 +70,7 @@ func durableCommand() *cobra.Command {
 		Example: `  go run . durable
   go run . durable --rounds 3 --peers starling,jetstream
   go run . durable --connections 32
+  go run . durable --rate 20 --peers starling,jetstream --seconds 20
   go run . durable --rounds 1 --sweep --json > rows.jsonl
   go run . durable --peers starling --edge-node ../bin/edge-node`,
 		Args: cobra.NoArgs,
@@ -85,6 +89,7 @@ func durableCommand() *cobra.Command {
 	f.BoolVar(&o.json, "json", false, "write a JSON object per turn instead of a table")
 	f.BoolVar(&o.sweep, "sweep", false, "measure the other workloads too, one round each")
 	f.Float64Var(&o.seconds, "seconds", 8, "how long to count in each turn")
+	f.Float64Var(&o.rate, "rate", 0, "deliver this many messages per second to subscribers (0 measures the highest rate)")
 	f.DurationVar(&o.warmUp, "warm-up", 3*time.Second, "how long to send before that")
 	f.StringVar(&o.dir, "dir", "", "folder on the disk to measure (default: the system's temporary folder)")
 	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
@@ -121,7 +126,7 @@ func (o *durableOptions) check() error {
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up is %v", o.warmUp)
 	}
-	return nil
+	return o.checkRate()
 }
 
 // durable measures everything that the options ask for.
@@ -170,6 +175,7 @@ type turn struct {
 // begins.
 func turns(o durableOptions) (all []turn) {
 	first := base()
+	first.Rate = o.rate
 	first.Window, first.Sessions = cmp.Or(o.window, first.Window), cmp.Or(o.connections, first.Sessions)
 	for round := range o.rounds {
 		for i := range o.peers {

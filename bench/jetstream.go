@@ -84,6 +84,9 @@ func hostPort(addr string) (host string, port int, err error) {
 // sendToJetStream makes the streams and sends to them, over one connection to
 // each server in turn.
 func sendToJetStream(ctx context.Context, s senderSpec) (measured, error) {
+	if s.Work.Rate > 0 {
+		return sendQuietly(ctx, s)
+	}
 	var all []send
 	for i := range min(s.Work.Sessions, s.Work.Window) {
 		c, err := nats.Connect("tls://"+s.Addrs[i%len(s.Addrs)], nats.RootCAs(filepath.Join(s.Certificates, caFile)))

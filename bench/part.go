@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"time"
 
@@ -315,10 +316,10 @@ func (s *sender) run(ctx context.Context, limit time.Duration, result any, count
 func follow(said io.Reader, counts func(begins bool)) (last string) {
 	lines := bufio.NewScanner(said)
 	for lines.Scan() {
-		switch last = lines.Text(); last {
-		case sayCounting:
+		switch last = lines.Text(); {
+		case last == sayCounting:
 			counts(true)
-		case sayDone:
+		case strings.HasPrefix(last, sayDone):
 			counts(false)
 		}
 	}

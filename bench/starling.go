@@ -40,6 +40,9 @@ func startStarling(ctx context.Context, m *machine, dir string, w workload) (*cl
 	}
 	c.sender = &sender{cmd: exec.Command(m.edgeNode, "bench", "--json", "--rooms", strconv.Itoa(w.Rooms), "--window", strconv.Itoa(w.Window),
 		"--size", strconv.Itoa(w.Size), "--sessions", strconv.Itoa(w.Sessions), "--warm-up", w.WarmUp.String(), "--seconds", fmt.Sprint(w.Seconds))}
+	if w.Rate > 0 {
+		c.sender.cmd = exec.Command(m.edgeNode, quietArgs(w)...)
+	}
 	c.sender.cmd.Env = s.env()
 	return c, nil
 }

@@ -13,6 +13,7 @@ type workload struct {
 	Sessions int // connections of the sender
 	Groups   int // Raft groups; 0 = as many as the system has by itself
 	Fsync    time.Duration
+	Rate     float64 // messages per second to subscribed rooms; 0 = as many as possible, without subscribers
 	Seconds  float64
 	WarmUp   time.Duration
 }
@@ -22,6 +23,9 @@ func base() workload { return workload{Window: 256, Rooms: 200, Size: 128, Sessi
 
 // Name is the name of a workload in rows and tables.
 func (w workload) Name() string {
+	if w.Rate > 0 {
+		return fmt.Sprintf("quiet-%g", w.Rate)
+	}
 	name := fmt.Sprintf("durable-%d", w.Window)
 	if w.Sessions != base().Sessions {
 		name += fmt.Sprintf("-connections-%d", w.Sessions)

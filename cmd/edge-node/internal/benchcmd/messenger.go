@@ -170,7 +170,6 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 		}
 		ctx, cancel := context.WithTimeout(ctx, messengerDialTimeout)
 		defer cancel()
-		// Heartbeats are off by default, because late ones would turn an overloaded probe into a reconnect storm.
 		return client.Dial(ctx, client.Config{
 			Addrs: addrs, Token: token, RootCAs: roots, ServerName: mesh.ServerName, Transport: a.Transport, Heartbeat: cmp.Or(o.heartbeat, -1),
 		})
