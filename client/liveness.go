@@ -21,6 +21,8 @@ const (
 	maxAckDelay = 25 * time.Millisecond
 	// A Ping may take pingPTOs, which allows for lost packets in both directions.
 	pingPTOs = 5
+	// heartbeatPings is how many Pings in a row a node may acknowledge without a response in time.
+	heartbeatPings = 4
 	// minProgressBytes is more than a Ping and the ACKs of a node whose session hangs.
 	minProgressBytes = 1000
 	// A link is busy after busyFrames within one heartbeat interval. It is then checked after busyPause
@@ -51,7 +53,7 @@ func (l *link) heartbeatLoop() {
 		case <-tick.C:
 			now := l.session.framesRead.Load()
 			if now == received && l.follows() {
-				l.probe()
+				l.heartbeat()
 				now = l.session.framesRead.Load()
 			}
 			if soon = nil; l.path != nil && now-received >= busyFrames && l.follows() {
@@ -84,6 +86,35 @@ func (l *link) probe() {
 		l.end(errSilent)
 	}
 }
+
+// heartbeat is probe for an idle link. Nearly all clients are idle, and their handshakes would turn a
+// node's short stall into a long overload. So it dials no other node early, and gives one that still
+// acknowledges packets more time.
+func (l *link) heartbeat() {
+	for range heartbeatPings {
+		before, progressed := l.currentPath(), l.watchProgress()
+		ctx, cancel := context.WithTimeout(l.ctx, pingTimeout(before))
+		_, err := l.session.Ask(ctx, pingFrame())
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || progressed() {
+			return
+		}
+		if l.currentPath().packets == before.packets {
+			break
+		}
+	}
+	l.end(errSilent)
+}
+
+// currentPath returns zeros unless the link uses QUIC.
+func (l *link) currentPath() pathStats {
+	if l.path == nil {
+		return pathStats{}
+	}
+	return l.path()
+}
+
+func pingTimeout(p pathStats) time.Duration { return max(probeTimeout, pingPTOs*p.pto) }
 
 // watchProgress returns a function that reports whether the link has carried data since this call.
 func (l *link) watchProgress() func() bool {
@@ -128,11 +159,8 @@ func pingFrame() *wire.Frame {
 // ping waits for the response to a Ping, and looks for another node if not even an ACK comes. An
 // error frame counts as a response, because older releases do not know Ping.
 func (l *link) ping() error {
-	var before pathStats
-	if l.path != nil {
-		before = l.path()
-	}
-	ctx, cancel := context.WithTimeout(l.ctx, max(probeTimeout, pingPTOs*before.pto))
+	before := l.currentPath()
+	ctx, cancel := context.WithTimeout(l.ctx, pingTimeout(before))
 	defer cancel()
 	if l.path != nil {
 		suspect := time.AfterFunc(silenceOf(before), func() { l.c.spawn(func() { l.failOver(ctx, before) }) })

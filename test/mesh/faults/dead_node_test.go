@@ -3,6 +3,7 @@ package faults_test
 import (
 	"fmt"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +47,35 @@ func TestSilentNodeIsLeftQuickly(t *testing.T) {
 			t.Errorf("after a second, the subscriber is still on %s", node)
 		}
 		w.StopAll()
+	})
+}
+
+// A node is silent for a second at a time, as under overload. Its idle subscribers stay.
+func TestIdleClientOutlastsShortStalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := simcluster.NewWorld(t, "fra", "fra")
+		defer w.StopAll()
+		w.Survive = geo.SurviveNone
+		const phone = "10.0.0.11" // the first client
+		var stalledUntil atomic.Int64
+		w.Net = simnet.New(t, simnet.Options{Seed: 1, Latency: func(from, to netip.Addr) time.Duration {
+			if to.String() == phone && from == netip.MustParseAddrPort(w.Peers[0].Addr).Addr() {
+				return max(time.Millisecond, time.Until(time.Unix(0, stalledUntil.Load())))
+			}
+			return time.Millisecond
+		}})
+		w.StartAll()
+		alice := w.DialForTest("alice", 0, 1)
+		simcluster.Say(t, alice, client.Message{Room: "r", Content: "first"})
+		w.Observe(t.Context(), alice, "r")
+		for range 8 { // at different points between two heartbeats
+			stalledUntil.Store(time.Now().Add(time.Second).UnixNano())
+			<-time.After(20250 * time.Millisecond)
+		}
+		if lost := alice.Ends().Lost; lost > 0 {
+			t.Errorf("the client reconnected %d times", lost)
+		}
 	})
 }
 
