@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
 	"github.com/starling-im/starling"
 )
 
@@ -21,9 +23,12 @@ const (
 	// stormSessions is the growth of sessions in one interval that counts as a connection storm.
 	// Rare collections would then scatter the new connections among the garbage of handshakes.
 	stormSessions = 100
-	// A busy node lets garbage grow to maxHeadroom bytes, but at most to maxBusyGCPercent of the
-	// live heap, and to the memory limit divided by headroomShare.
-	maxHeadroom      = 128 << 20
+	// A busy node lets garbage grow to the machine's memory divided by machineShare, between minHeadroom
+	// and maxHeadroom. It allows at most maxBusyGCPercent of the live heap, and the memory limit divided
+	// by headroomShare.
+	minHeadroom      = 128 << 20
+	maxHeadroom      = 512 << 20
+	machineShare     = 32
 	maxBusyGCPercent = 200
 	headroomShare    = 8
 	// gcPercentStep rounds the percentage, because each change stops the world.
@@ -45,6 +50,7 @@ type gcPacer struct {
 func (p *gcPacer) run(ctx context.Context, stats func() starling.Stats) {
 	tick := time.NewTicker(paceInterval)
 	defer tick.Stop()
+	machine, _ := memlimit.FromSystem() // 0 if it is unknown
 	for current := gcPercent; ; {
 		select {
 		case <-tick.C:
@@ -53,7 +59,7 @@ func (p *gcPacer) run(ctx context.Context, stats func() starling.Stats) {
 		}
 		want := gcPercent
 		if p.observe(stats(), readMemory().allocated) {
-			want = busyGCPercent(liveBytes(), uint64(debug.SetMemoryLimit(-1)))
+			want = busyGCPercent(liveBytes(), uint64(debug.SetMemoryLimit(-1)), machine)
 		}
 		if want != current && os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(want)
@@ -77,8 +83,9 @@ func (p *gcPacer) observe(now starling.Stats, allocated uint64) bool {
 	return p.remaining > 0
 }
 
-// busyGCPercent returns GOGC for a busy node with a live heap and a memory limit, in bytes.
-func busyGCPercent(live, limit uint64) int {
-	percent := min(maxHeadroom, limit/headroomShare) * 100 / max(live, 1)
+// busyGCPercent returns GOGC for a busy node with a live heap, a memory limit and the machine's memory, in bytes.
+func busyGCPercent(live, limit, machine uint64) int {
+	headroom := min(max(minHeadroom, machine/machineShare), maxHeadroom, limit/headroomShare)
+	percent := headroom * 100 / max(live, 1)
 	return int(min(max(percent-percent%gcPercentStep, gcPercent), maxBusyGCPercent))
 }

@@ -26,8 +26,13 @@ func TestBusyGCPercent(t *testing.T) {
 		{50 * mib, 400 * mib, 100},
 		{200 * mib, 400 * mib, gcPercent},
 	} {
-		if got := busyGCPercent(c.live, c.limit); got != c.want {
+		if got := busyGCPercent(c.live, c.limit, 1024*mib); got != c.want {
 			t.Errorf("%d bytes live, limit %d: %d%%, want %d%%", c.live, c.limit, got, c.want)
+		}
+	}
+	for machine, want := range map[uint64]int{0: gcPercent, 8192 * mib: 80, 65536 * mib: 170} {
+		if got := busyGCPercent(300*mib, unlimited, machine); got != want {
+			t.Errorf("on a machine with %d bytes: %d%%, want %d%%", machine, got, want)
 		}
 	}
 }
