@@ -79,8 +79,8 @@ func (s *store) compactPiece(ctx context.Context, from, to []byte) error {
 	return err
 }
 
-// releaseReplaced frees the data that a snapshot has replaced, if space is short. Once the deletion
-// of a range is flushed, Pebble drops the tables inside it, which takes no space.
+// releaseReplaced frees the data that a snapshot has replaced, if space is short. Compactions
+// see its deletion only after a flush, and until then they copy that data, which may not fit.
 func (s *store) releaseReplaced() error {
 	if measureDisk(s.disk.FS, s.dir).Level(budget.Normal) == budget.Normal {
 		return nil

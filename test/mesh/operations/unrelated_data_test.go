@@ -103,7 +103,8 @@ func (w *crowdedWorld) measure() map[string]uint64 {
 // measureAll adds the background loops. The slowest that is measured runs every ten minutes.
 func (w *crowdedWorld) measureAll() map[string]uint64 {
 	read := w.measure()
-	read["being idle"] = min(w.keysRead(idle), w.keysRead(idle)) // a purge may be due
+	// The hourly purge can fall into one period, and the half-hourly scan for functions into two.
+	read["being idle"] = min(w.keysRead(idle), w.keysRead(idle), w.keysRead(idle), w.keysRead(idle))
 	w.Stop("fra-1")
 	w.Start("fra-1")
 	idle()
