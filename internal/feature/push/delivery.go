@@ -19,6 +19,8 @@ import (
 const (
 	// maxQueueTime limits a delivery's wait for its origin. It then starts again, with current texts.
 	maxQueueTime = 10 * time.Second
+	// maxCheckWait limits how long a delivery holds a request slot while its inbox waits for another node.
+	maxCheckWait = 500 * time.Millisecond
 	// minDeviceBackoff and maxDeviceBackoff bound the pause after a device's request has failed.
 	minDeviceBackoff, maxDeviceBackoff = 10 * time.Second, 5 * time.Minute
 )
@@ -125,10 +127,14 @@ func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (resul
 }
 
 // finalCheck returns false if this node has lost the leadership, the device has changed, or the
-// message was read, muted or deleted while it waited.
+// message was read, muted or deleted while it waited. It also does if the inbox stays busy.
 func (s *Service) finalCheck(ctx context.Context, job *delivery, m *message) bool {
 	st := job.inbox
-	st.visiting <- struct{}{}
+	select {
+	case st.visiting <- struct{}{}:
+	case <-time.After(maxCheckWait):
+		return false
+	}
 	defer func() { <-st.visiting }()
 	if s.cfg.Replicas.Host().Leader(st.key.Group) != s.cfg.Cluster.Node || !s.leads(st) {
 		return false

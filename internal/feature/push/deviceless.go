@@ -42,7 +42,7 @@ func (s *Service) findDevices(group uint32, app string, users []string) (peerop.
 				found.Absent = append(found.Absent, user)
 				continue
 			}
-			none := room.RecordsVersion(r, inbox, room.RecordDevices) == 0 || len(room.Records(r, replica.DecodeEvent, inbox, room.RecordDevices, "", 1)) == 0
+			none := lacksDevice(r, inbox)
 			if !none {
 				found.WithDevice = append(found.WithDevice, user)
 			}
@@ -52,6 +52,10 @@ func (s *Service) findDevices(group uint32, app string, users []string) (peerop.
 		}
 	})
 	return found, err
+}
+
+func lacksDevice(r room.Reader, inbox room.ID) bool {
+	return room.RecordsVersion(r, inbox, room.RecordDevices) == 0 || len(room.Records(r, replica.DecodeEvent, inbox, room.RecordDevices, "", 1)) == 0
 }
 
 // mayHaveDevice does no I/O. If it does not know, it finds out for the next call.

@@ -11,8 +11,7 @@ import (
 )
 
 // sharedText is the last event of a notice, as one recipient has read it. It serves the others while
-// no local replica has a new event of the room, and for at most the pace of a device. A room without a
-// local replica reports a deletion in its next notice.
+// no local replica has a new event of the room, and for at most the pace of a device.
 type sharedText struct {
 	busy    chan struct{} // a lock for the fields below
 	event   *wire.Event
@@ -20,17 +19,29 @@ type sharedText struct {
 	changes uint32 // conversations.Service.Changes before the read
 }
 
-// authorName reads a display name once for the recipients of a notice.
+// remoteTextLifetime limits the sharing if this node has no replica of the room, and so sees no deletion.
+const remoteTextLifetime = 100 * time.Millisecond
+
+// sharedName is a display name, as one recipient has read it.
+type sharedName struct {
+	name string
+	read time.Time
+}
+
+// authorName reads a display name at most once per pace for the recipients of a notice.
 func (s *Service) authorName(ctx context.Context, m *message, user string) string {
 	if m.from == nil {
 		return s.cfg.Profiles.Name(ctx, m.notification.App, user)
 	}
-	name, known := m.from.names.Load(user)
-	if !known {
-		name = s.cfg.Profiles.Name(ctx, m.notification.App, user)
-		m.from.names.Store(user, name)
+	stored, _ := m.from.names.Load(user)
+	if shared, known := stored.(sharedName); known && time.Since(shared.read) <= pace {
+		return shared.name
 	}
-	return name.(string)
+	name := s.cfg.Profiles.Name(ctx, m.notification.App, user)
+	if ctx.Err() == nil {
+		m.from.names.Store(user, sharedName{name, time.Now()})
+	}
+	return name
 }
 
 // text returns a message that the recipient of m may see, unless it is deleted or has expired.
@@ -59,8 +70,11 @@ func (s *Service) readShared(ctx context.Context, m *message, seq uint64) (*wire
 		return nil, ctx.Err()
 	}
 	var err error
-	changes := s.cfg.Lists.Changes(id)
-	own := t.changes != changes || time.Since(t.read) > pace
+	changes, lifetime := s.cfg.Lists.Changes(id), pace
+	if !s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
+		lifetime = remoteTextLifetime
+	}
+	own := t.changes != changes || time.Since(t.read) > lifetime
 	if own {
 		t.event, err = s.readMessage(ctx, id, reader, seq, m.Head)
 		t.changes, t.read = changes, time.Now()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 )
@@ -17,10 +18,14 @@ const maxDeliveryAlerts = 16
 // visit is the consumer of inboxes.
 func (s *Service) visit(ctx context.Context, r consumer.Range, _ *any) (consumer.Result, error) {
 	found, err := s.findDevices(r.Group, r.ID.App, []string{ownerOf(r.ID)})
+	none := len(found.WithDevice) == 0
+	if err == nil && none { // r.Head may include a registration that the cache has not seen yet
+		err = s.cfg.Replicas.Read(r.Group, func(store consensus.Reader) { none = lacksDevice(store, r.ID) })
+	}
 	if err != nil {
 		return consumer.Result{}, err
 	}
-	if len(found.WithDevice) == 0 {
+	if none {
 		s.memory.drop(r.Key)
 		return consumer.Result{Delivered: r.Head}, nil
 	}
