@@ -56,6 +56,7 @@ func (x *Index) noteChange(group uint32, id room.ID, head uint64) {
 	}
 	wasEmpty := len(b.rooms) == 0
 	l := b.add(id, max(head, 1)-1, time.Now().Add(x.cfg.Delay))
+	x.burst.add(head-min(head, max(l.head, l.indexed)), time.Now())
 	if l.head = max(l.head, head); wasEmpty || l.events() >= urgentEvents {
 		x.wakeUp()
 	}

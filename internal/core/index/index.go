@@ -71,6 +71,7 @@ type Index struct {
 
 	mu     sync.Mutex
 	groups map[uint32]*backlog
+	burst  burstMeter
 }
 
 // New returns an Index. Register its Observer and the sources of keys, and then call Run.

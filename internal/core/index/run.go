@@ -65,7 +65,7 @@ func (x *Index) Update(ctx context.Context, by time.Time) (next time.Time) {
 				due, err = x.step(group, b, due, (*step).advance)
 				return err
 			})
-			backoff.Sleep(ctx, min(time.Since(start), time.Second))
+			x.pause(ctx, time.Since(start))
 		}
 		if err != nil {
 			x.cfg.Log.Debug("cannot update the index of a replica; retrying", "group", group, "err", err)
