@@ -35,7 +35,7 @@ type Notice struct {
 
 	Messages []NoticeMessage `json:"messages,omitempty"`
 	Deleted  []NoticeMessage `json:"deleted,omitempty"`
-	// Remaining accompanies Deleted. It has the last message, and the last of another author.
+	// Remaining accompanies Deleted. It has the last message of each of the latest authors, newest first.
 	Remaining []NoticeMessage `json:"remaining,omitempty"`
 }
 

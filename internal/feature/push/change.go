@@ -56,8 +56,10 @@ type change struct {
 // progress is how far one device has got with a change.
 type progress struct {
 	version uint64
-	retryAt time.Time // when its provider accepts that version again; zero = it is finished
+	retryAt time.Time // when that version is tried again; zero = it is finished
 	pushed  uint64    // the message that it last received
+
+	postponements int // how often it has waited for the room's text
 }
 
 // begin starts the delivery of a topic's alerts, which have changed at ts. wall is now on that clock.

@@ -54,7 +54,8 @@ func (inbox *snapshot) readEvents(r room.Reader, decode replica.Decoder, st *inb
 			replaced = replaced || e.Kind == room.Mark
 		} else if e.Kind == room.News || e.Kind == room.Mark {
 			u.Conversation = *d.Conversation
-			u.reads, u.mute = isRead(d.Key) || replaced && u.Read > 0, isMute(d.Key) || replaced && u.Quiet(e.TS)
+			u.reads = isRead(d.Key) || replaced && u.Read > 0
+			u.mute = isMute(d.Key) || replaced && u.Quiet(e.TS)
 			inbox.updates = append(inbox.updates, u)
 		}
 		if replaced || u.mayLowerBadge() || e.Kind == room.ReadThread {

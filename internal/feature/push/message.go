@@ -21,9 +21,13 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// composeTimeout limits the reads for one notification. If the room does not answer, the
-// notification has no text.
-const composeTimeout = 3 * time.Second
+const (
+	// composeTimeout limits the reads for one notification.
+	composeTimeout = 3 * time.Second
+	// If its room does not answer, a notification is postponed up to maxPostponements times, and then
+	// sent without text. A ring and its end are never postponed.
+	maxPostponements, postponeDelay = 10, 3 * time.Second
+)
 
 // message is the notification of one change for one device.
 type message struct {
@@ -32,14 +36,18 @@ type message struct {
 	// These are copies from the change.
 	version, thread uint64
 	replace         bool
+	removal, rung   bool
+	repeated        bool // this version was postponed before
 	call            peerop.NoticeMessage
 	from            *notice
 	blocks          uint64 // as in records
+	postponements   int    // as in progress
 
 	notification provider.Notification
 	seq          uint64 // of the room's message that it shows
 	expires      int64  // when that text expires, in Unix milliseconds; 0 = never
 	empty        bool   // there is nothing to show
+	postponed    bool   // its room did not answer, and is asked again
 }
 
 // record notes that a device has the message or, if retryAt is not zero, when it may get it again.
@@ -51,19 +59,24 @@ func (m *message) record(d *deviceState, retryAt time.Time) {
 	if retryAt.IsZero() && !m.empty {
 		p.pushed = m.seq
 	}
+	if m.postponed {
+		p.postponements = m.postponements + 1
+		p.retryAt = latest(retryAt, time.Now().Add(postponeDelay))
+	}
 	m.change.devices[d.name] = p
 }
 
 // newMessage returns the notification of a change, without its texts.
-func newMessage(st *inboxState, settings setup.Settings, c *change, quiet bool) *message {
-	inbox, user := st.key, ownerOf(st.key.ID)
+func newMessage(st *inboxState, settings setup.Settings, c *change, d *deviceState) *message {
+	inbox, user, previous := st.key, ownerOf(st.key.ID), c.devices[d.name]
 	m := &message{
 		Conversation: c.conversation(), change: c, version: c.version, thread: c.thread, call: c.shownCall(), from: c.from,
-		replace: c.removal || lastOf(c.deleted) > lastOf(c.alerts), blocks: st.records.blocks,
+		replace: c.removal || lastOf(c.deleted) > lastOf(c.alerts), blocks: st.records.blocks, postponements: previous.postponements,
+		removal: c.removal, rung: c.rung, repeated: previous.version == c.version && previous.postponements > 0,
 	}
 	m.notification = provider.Notification{
 		App: inbox.ID.App, User: user, Room: c.room, Seq: m.Head, Tag: deviceKey(settings.DeviceKey).tag(user, c.name()),
-		Thread: c.thread, Clear: c.clear, Quiet: quiet,
+		Thread: c.thread, Clear: c.clear, Quiet: c.quiet(d),
 	}
 	return m
 }
@@ -117,11 +130,17 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 		// The inbox's own preview can be behind a deletion, so texts come from the room.
 		if !n.Invitation && (privacy == admin.PushPrivacyText || privacy == admin.PushPrivacySender && e.User == "") {
 			stored, exists, err := s.text(ctx, m, seq)
-			if err == nil && !exists {
-				continue
-			}
-			if err == nil {
+			switch {
+			case exists:
 				e = stored
+			case err == nil:
+				continue
+			case left > 0, m.rung, m.postponements >= maxPostponements: // it is sent without text
+			case m.removal && !m.repeated: // the deleted text goes now, and the earlier one follows
+				m.postponed = true
+			default:
+				m.empty, m.postponed = true, true
+				return
 			}
 		}
 		if m.blocks != 0 && s.isBlocked(inbox, e.User) {

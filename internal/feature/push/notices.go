@@ -21,9 +21,10 @@ type userNotice struct {
 	receipt
 	entry             room.Conversation
 	messages, deleted []peerop.NoticeMessage
-	// alerted is the last deleted message that would alert the user, and remaining the last such
-	// message that is known to be left; 0 = none.
-	alerted, remaining uint64
+	// alerted is the last deleted message that would alert the user, or 0.
+	alerted uint64
+	// remaining is the last such message that is known to be left, if any.
+	remaining peerop.NoticeMessage
 }
 
 // read applies a user's choices to the notice. It returns false if the notice must wait.
@@ -75,7 +76,7 @@ func (n *userNotice) readDeleted(user string, alerts func(peerop.NoticeMessage) 
 		}
 	}
 	if i := slices.IndexFunc(n.notice.Remaining, alerts); i >= 0 {
-		n.remaining = n.notice.Remaining[i].Seq
+		n.remaining = n.notice.Remaining[i]
 	}
 }
 
@@ -95,6 +96,9 @@ func (st *inboxState) applyNotice(n *userNotice, wall time.Time) {
 	t, _ := st.topicOf(topicKey{room: n.entry.Room}, &n.entry, n.epoch)
 	if t.epoch > n.epoch {
 		return
+	}
+	if t.head == 0 {
+		t.since = n.finished
 	}
 	applied := func(m peerop.NoticeMessage) bool { return m.Event <= t.head }
 	n.deleted, n.messages = slices.DeleteFunc(n.deleted, applied), slices.DeleteFunc(n.messages, applied)
@@ -126,9 +130,11 @@ func (st *inboxState) withdraw(t *topic, n *userNotice, wall time.Time) (c *chan
 	unknown := t.display == displayUnknown
 	showsDeleted := begun == nil && t.sent < lastOf(t.alerts) && slices.Contains(t.deleted, t.sent)
 	missed := unknown || t.head == 0 // a stored alert says nothing about later messages
-	mayShowDeleted := missed && n.alerted > max(lastOf(t.alerts), n.remaining)
+	lastDeleted, deletedNewest := lastOf(t.alerts) != was, n.alerted > max(lastOf(t.alerts), n.remaining.Seq)
+	restored := t.restore(&n.entry, n.remaining)
+	mayShowDeleted := deletedNewest && (missed || restored)
 	switch {
-	case lastOf(t.alerts) != was, ringEnds, showsDeleted, mayShowDeleted:
+	case lastDeleted, ringEnds, showsDeleted, mayShowDeleted:
 		c = st.begin(t, true, last.TS, wall)
 	case begun != nil && begun.removal && last.Seq > lastOf(t.alerts):
 		c = begun // an inbox update brought the deletion first, but a new leader would ignore that
@@ -143,6 +149,17 @@ func (st *inboxState) withdraw(t *topic, n *userNotice, wall time.Time) (c *chan
 		c.roomEvent, c.withdrawal = cmp.Or(c.roomEvent, last.Event), cmp.Or(c.withdrawal, firstEvent)
 	}
 	return c
+}
+
+// restore adds the alert of a message that is older than the topic, so that it can take the place of a
+// deleted one. It reports whether that has become the last alert.
+func (t *topic) restore(entry *room.Conversation, m peerop.NoticeMessage) bool {
+	ordinary := m.Call == "" && m.Thread == 0 // a call may be answered, and a reply shown with its thread
+	if m.Seq == 0 || m.Seq > t.since || !ordinary {
+		return false
+	}
+	was := t.merge(entry, []uint64{m.Seq})
+	return lastOf(t.alerts) != was
 }
 
 // raise applies the messages of a notice. It returns nil if the notification stays.

@@ -40,6 +40,7 @@ type topic struct {
 
 	epoch    uint64
 	head     uint64   // notices are applied up to this event
+	since    uint64   // the notices up to this event went to an earlier leader, or are forgotten
 	deleted  []uint64 // the newest deleted messages, which the entry may still list
 	deletion uint64   // the event that has deleted the last of them
 	mentions []uint64 // the newest mentions of everyone that the entry does not store

@@ -113,7 +113,7 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 			job.messages = append(job.messages, badgeMessage(st.key.ID, settings))
 		}
 		for _, c := range due {
-			job.messages = append(job.messages, newMessage(st, settings, c, c.quiet(d)))
+			job.messages = append(job.messages, newMessage(st, settings, c, d))
 		}
 		st.sending(due)
 		ended := make(chan struct{})

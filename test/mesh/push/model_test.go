@@ -27,7 +27,6 @@ type modelMessage struct {
 	room, author, text, mentions string
 	seq                          uint64
 	silent, deleted              bool
-	beforeFault                  bool
 }
 
 // counts reports whether a message is in the user's badge.
@@ -47,28 +46,15 @@ func (u *modelUser) wants(m *modelMessage) bool {
 	return u.level != client.NotifyMentions || m.mentions == u.name || m.room == client.DirectRoom(m.author, u.name)
 }
 
-// allowed returns the texts that a device may show for a room; "" = no notification.
-func (all *model) allowed(u *modelUser, room string) (texts []string) {
-	newerDeleted := false
+// shown returns the text that a device must show for a room; "" = no notification.
+func (all *model) shown(u *modelUser, room string) string {
 	for _, m := range slices.Backward(all.messages) {
-		switch {
-		case m.room != room:
-		case m.deleted:
-			newerDeleted = true
-		case !u.counts(m) || !u.wants(m):
-		case !m.beforeFault:
-			return []string{m.text}
-		case !newerDeleted:
-			return []string{m.text, noText}
-		default: // a new leader may show an older message instead, or none
-			texts = append(texts, m.text, noText)
+		if m.room == room && u.counts(m) && u.wants(m) {
+			return m.text
 		}
 	}
-	return append(texts, "")
+	return ""
 }
-
-// noText stands for a notification whose room did not answer.
-const noText = "(no text)"
 
 func (all *model) badge(u *modelUser) (n int) {
 	for _, m := range all.messages {
@@ -93,7 +79,7 @@ func screen(pushes []pushtest.Push) map[string]string {
 	}
 	texts := map[string]string{}
 	for _, p := range byTag {
-		texts[p.Room] += cmp.Or(p.Body, noText)
+		texts[p.Room] += cmp.Or(p.Body, "(no text)")
 	}
 	return texts
 }
@@ -102,15 +88,16 @@ func screen(pushes []pushtest.Push) map[string]string {
 func (all *model) differences(u *modelUser, pushes []pushtest.Push) (found []string) {
 	for _, p := range pushes {
 		wanted := func(m *modelMessage) bool {
-			return m.room == p.Room && u.wants(m) && (m.text == p.Body || p.Body == "")
+			hidesDeleted := m.deleted && p.Body == "" // until the room answers
+			return m.room == p.Room && u.wants(m) && (m.text == p.Body || hidesDeleted)
 		}
 		if !p.Clear && !slices.ContainsFunc(all.messages, wanted) {
 			found = append(found, fmt.Sprintf("%s was notified of %q in %s", u.name, p.Body, p.Room))
 		}
 	}
 	for _, room := range u.rooms {
-		if got, want := screen(pushes)[room], all.allowed(u, room); !slices.Contains(want, got) {
-			found = append(found, fmt.Sprintf("%s sees %q for %s, want one of %q", u.name, got, room, want))
+		if got, want := screen(pushes)[room], all.shown(u, room); got != want {
+			found = append(found, fmt.Sprintf("%s sees %q for %s, want %q", u.name, got, room, want))
 		}
 	}
 	return found

@@ -131,9 +131,6 @@ func (r *modelRun) through(name string, fault func()) {
 	r.log("%s", name)
 	fault()
 	r.act(4)
-	for _, m := range r.messages {
-		m.beforeFault = true
-	}
 	r.check(name)
 }
 

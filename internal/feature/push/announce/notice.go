@@ -21,6 +21,8 @@ const (
 	readEvents = 1000
 	// recentEvents is how far back a notice looks for remaining and for expired messages.
 	recentEvents = 64
+	// remainingAuthors limits the remaining messages. A member may have written one, and blocked others.
+	remainingAuthors = 4
 )
 
 // extend returns a notice with the events up to r.Head, and without those that are finished or too old.
@@ -63,10 +65,14 @@ func (a *announcer) describe(b builder, group uint32, state room.State) {
 		return
 	}
 	for _, e := range slices.Backward(b.events(b.Head-min(b.Head, recentEvents), b.Head)) {
-		if rings(&e) && inRoom(e.Detail) && (len(b.Remaining) == 0 || len(b.Remaining) == 1 && b.Remaining[0].User != e.User) {
-			b.Remaining = append(b.Remaining, messageOf(&e, &e))
+		sameAuthor := func(m peerop.NoticeMessage) bool { return m.User == e.User }
+		if rings(&e) && inRoom(e.Detail) && !slices.ContainsFunc(b.Remaining, sameAuthor) {
+			m := messageOf(&e, &e)
+			m.Call = e.Detail.CallState(e.Kind)
+			b.Remaining = append(b.Remaining, m)
 		}
 	}
+	b.Remaining = b.Remaining[:min(len(b.Remaining), remainingAuthors)]
 }
 
 // builder adds a room's events to a notice.
