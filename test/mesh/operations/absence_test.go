@@ -78,7 +78,8 @@ func TestReturningNodeFetchesWhatItMissed(t *testing.T) {
 		leader := w.Until("three voters", time.Minute, func(p starling.GroupPlan) bool { return len(p.Voters) == 3 }).Leader
 		away := slices.DeleteFunc(w.Running(), func(id string) bool { return id == leader })[1]
 		w.Stop(away)
-		missed := proposeChat(w, leader, simcluster.Rounds(6, 600))
+		const minSeconds = 6 // also with the race detector: the traffic of a start would distort a shorter absence
+		missed := proposeChat(w, leader, max(minSeconds, simcluster.Rounds(minSeconds, 600)))
 		last := appliedInGroup(w, leader, 1)
 		w.Start(away)
 		w.Until("the node has caught up", 5*time.Minute, func(starling.GroupPlan) bool { return appliedInGroup(w, away, 1) >= last })
