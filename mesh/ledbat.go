@@ -48,6 +48,11 @@ const (
 	ledbatLoss = 0.02
 	// ledbatMinRate keeps bulk traffic from starving.
 	ledbatMinRate = 256 << 10
+	// A path with a base RTT below ledbatLocalRTT is a local network, which does not queue at rates
+	// below ledbatLocalRate. A delay of up to ledbatHostDelay then comes from the hosts' busy CPUs.
+	ledbatLocalRTT  = time.Millisecond
+	ledbatLocalRate = 8 << 20
+	ledbatHostDelay = 50 * time.Millisecond
 	// ledbatBurst limits the bytes written at once after a pause, and in the first round.
 	ledbatBurst = 64 << 10
 	// ledbatMinChunk and ledbatMaxChunk bound the size of other writes. ledbatFewPackets is the
@@ -108,8 +113,11 @@ func (s *ledbat) update(now time.Time, g pathSample) {
 }
 
 // target returns the tolerated queuing delay. It is lower during fast growth, but never less than
-// the time to send a few packets.
+// the time to send a few packets. On a local network it allows for busy hosts.
 func (s *ledbat) target(base time.Duration) time.Duration {
+	if base < ledbatLocalRTT && s.rate < ledbatLocalRate {
+		return ledbatHostDelay
+	}
 	few := time.Duration(ledbatFewPackets / s.rate * float64(time.Second))
 	target := max(ledbatDelay, time.Duration(float64(base)*ledbatDelayFraction))
 	if s.capacity == 0 {
