@@ -67,9 +67,10 @@ type fsm struct {
 	state    slowLock // guards the next five fields; held while entries are applied
 	buffer   *buffer
 	rows     *rowCache // of the data beneath buffer
-	buffered position  // the last entry whose writes are in buffer
-	newer    *buffer   // during a flush, the writes that it does not cover
-	halted   error     // buffer holds half of an entry; see Trust.Foreign
+	empty    emptyRanges
+	buffered position // the last entry whose writes are in buffer
+	newer    *buffer  // during a flush, the writes that it does not cover
+	halted   error    // buffer holds half of an entry; see Trust.Foreign
 
 	marking atomic.Bool // a write of logStore.committed is scheduled
 
@@ -146,7 +147,7 @@ func (f *fsm) write(pos *position, apply func(*tx)) error {
 		return f.halted
 	}
 	t, before := newTx(f.s, f.s.db, f.group, f.buffer), f.buffer.bytes
-	t.newer, t.rows = f.newer, f.rows
+	t.newer, t.rows, t.empty = f.newer, f.rows, &f.empty
 	err := t.guard(func() {
 		apply(t)
 		t.release()

@@ -53,8 +53,9 @@ func (c *rowCache) put(key []byte, r row, maxBytes int) {
 	c.bytes += len(key) + len(r.value) + rowOverhead
 }
 
+// setRowCache forgets all that is known about the stored data.
 func (f *fsm) setRowCache(c *rowCache) {
 	f.state.Lock()
 	defer f.state.Unlock()
-	f.rows = c
+	f.rows, f.empty = c, emptyRanges{}
 }

@@ -22,6 +22,7 @@ func (h *Host) ReadOutlived(id uint32, fn func(Reader)) error {
 	}
 	f.m, f.pos.index = h.cfg.Machine(id), max(f.pos.index+1, logs.first)-1
 	t := newTx(h.s, h.s.db, id, f.buffer)
+	t.empty = &f.empty
 	err = t.guard(func() {
 		f.applyStored(t, logs.last)
 		fn(t)

@@ -196,7 +196,8 @@ func (v *view) iter(from, to []byte) *pebble.Iterator {
 type tx struct {
 	*view
 	buffer *buffer
-	newer  *buffer // if not nil, it gets the writes too
+	newer  *buffer      // if not nil, it gets the writes too
+	empty  *emptyRanges // may be nil
 }
 
 // newTx returns a tx that writes to b, over the data in r.
@@ -224,13 +225,20 @@ func (t *tx) Last(from, to []byte) ([]byte, bool) {
 // Scan does not see the writes of fn.
 func (t *tx) Scan(from, to []byte, fn func(key, value []byte) bool) {
 	t.index()
-	t.view.Scan(from, to, fn)
+	if t.empty == nil || to == nil {
+		t.view.Scan(from, to, fn)
+		return
+	}
+	t.empty.scan(t.view, from, to, fn)
 }
 
 func (t *tx) Set(k, value []byte) { t.put(k, value, false) }
 func (t *tx) Delete(k []byte)     { t.put(k, nil, true) }
 
 func (t *tx) put(k, value []byte, deleted bool) {
+	if !deleted {
+		t.empty.written(k)
+	}
 	if t.buffer.put(k, value, deleted); t.newer != nil {
 		t.newer.put(k, value, deleted)
 	}
