@@ -28,10 +28,13 @@ type replicaProgress struct {
 	copying     bool
 	copies      int // snapshots begun
 	backlog     int // the size up to which a request is filled with committed entries
+	// retry is the entry before the first pipelined request that has failed; else 0. Raft continues
+	// there, even if later requests have succeeded.
+	retry uint64
 }
 
 // base returns the entry after which the replica continues, or 0 if that is unknown.
-func (n replicaProgress) base() uint64 { return cmp.Or(n.copied, n.match) }
+func (n replicaProgress) base() uint64 { return cmp.Or(n.copied, min(n.retry, n.match), n.match) }
 
 // update changes a replica's progress, unless the term is over.
 func (p *progress) update(node string, term uint64, change func(*replicaProgress)) {

@@ -101,6 +101,18 @@ func TestLogIsKeptForAbsentReplica(t *testing.T) {
 	}
 }
 
+func TestLogIsKeptForRequestThatTimedOut(t *testing.T) {
+	withRetaining(t, 1<<20, func(c *retaining) {
+		c.write("missed", 20)
+		g := c.host("a").group(1)
+		term, last := g.instance().CurrentTerm(), g.instance().LastIndex()
+		g.trans.progress.update("c", term, func(n *replicaProgress) { n.match = last }) // as if later requests had succeeded
+		c.write("later", 5)
+		c.setAway(false)
+		c.expectCaughtUp(0)
+	})
+}
+
 func TestRetainedLogHasBudget(t *testing.T) {
 	withRetaining(t, 4<<10, func(c *retaining) {
 		c.write(strings.Repeat("x", 200), 60)

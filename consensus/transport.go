@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -52,7 +53,12 @@ func (t *transport) DecodePeer(b []byte) raft.ServerAddress                  { r
 // main loop changes the term, which can lose a vote.
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse) error {
+func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse) (err error) {
+	defer func() {
+		if err == nil && to.Success && r.PrevLogEntry > 0 {
+			t.progress.update(string(id), r.Term, func(n *replicaProgress) { n.retry = 0 })
+		}
+	}()
 	if g := t.lazyGroup(string(id)); g != nil {
 		return g.appendLazily(string(id), r, to)
 	}
@@ -269,8 +275,24 @@ func (l *pipeline) AppendEntries(r *raft.AppendEntriesRequest, to *raft.AppendEn
 	l.mu.Lock()
 	l.order = append(l.order, f)
 	l.mu.Unlock()
-	l.t.append(l.p, r, to, func(err error) { adapt(err == nil && to.Success); l.finish(f, err) })
+	l.t.append(l.p, r, to, func(err error) {
+		if adapt(err == nil && to.Success); err != nil {
+			l.recordFailure(r)
+		}
+		l.finish(f, err)
+	})
 	return f, nil
+}
+
+// recordFailure makes the log keep the entries that Raft will send again.
+func (l *pipeline) recordFailure(r *raft.AppendEntriesRequest) {
+	l.t.progress.update(l.p.node, r.Term, func(n *replicaProgress) {
+		select {
+		case <-l.closed: // Raft has already left this pipeline
+		default:
+			n.retry = cmp.Or(n.retry, r.PrevLogEntry)
+		}
+	})
 }
 
 // finish marks f as done and delivers completed futures in send order. After a failed one, Raft
