@@ -57,7 +57,8 @@ func (inbox *snapshot) readEvents(r room.Reader, decode replica.Decoder, st *inb
 			u.reads, u.mute = isRead(d.Key) || replaced && u.Read > 0, isMute(d.Key) || replaced && u.Quiet(e.TS)
 			inbox.updates = append(inbox.updates, u)
 		}
-		if replaced || u.mayLowerBadge() || e.Kind == room.ReadThread {
+		hidesUnread := e.Kind == room.ReadThread || e.Kind == room.Record && d.Key == room.RecordBlocks
+		if replaced || u.mayLowerBadge() || hidesUnread {
 			inbox.lowered = cmp.Or(inbox.lowered, e.Seq)
 		}
 	})
