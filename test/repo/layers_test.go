@@ -53,6 +53,7 @@ var layers = map[int][]string{
 		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
+		"internal/feature/webhook/slacktext",
 		"internal/core/dirsync/delta", "internal/core/space/budget", "internal/gateway/adminsocket",
 		"examples/functions", // the templates of "functions init"
 	},
@@ -172,7 +173,7 @@ var importers = map[string][]string{
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
 	"github.com/go-viper/mapstructure/v2":    {"cmd/edge-node"},
 	"github.com/knadh/koanf":                 {"cmd/edge-node"},
-	"github.com/kyokomi/emoji/v2":            {"cmd/edge-node"},
+	"github.com/kyokomi/emoji/v2":            {"internal/feature/webhook/slacktext"},
 	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},
 	"github.com/spf13/pflag":                 {"cmd/edge-node"},

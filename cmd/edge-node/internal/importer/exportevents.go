@@ -11,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
 	"github.com/starling-im/starling/room"
 )
 
@@ -180,13 +181,13 @@ func (c *converter) content(m *workspace.Message) (text string, mentions []strin
 }
 
 func noteMissingFile(text string, f workspace.File) string {
-	return workspace.JoinLines(text, "(file not imported: "+f.Name+")")
+	return slacktext.JoinLines(text, "(file not imported: "+f.Name+")")
 }
 
 // annotate adds the reactions and the pin of a message.
 func (c *converter) annotate(id string, m *workspace.Message, target uint64) {
 	for _, reaction := range m.Reactions {
-		key := workspace.Emoji(reaction.Name)
+		key := slacktext.Emoji(reaction.Name)
 		react := client.Message{Kind: client.KindReact, ActAs: c.users.ID(reaction.User), ID: fmt.Sprintf("%s-r%d", id, c.model.state.Head-target)}
 		if _, err := c.add(m.Time, react, client.Detail{Target: target, Key: key}); err != nil {
 			c.leftOut["reactions that are repeated, invalid or beyond a message's limit"]++

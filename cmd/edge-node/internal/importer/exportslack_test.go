@@ -35,7 +35,7 @@ func TestSlackBlocksAndCards(t *testing.T) {
 	for _, c := range [][2]string{
 		{`"text":"Alert","blocks":[` + section + `]`, "Alert\ndisk full"},
 		{`"text":"disk full","blocks":[` + section + `]`, "disk full"},
-		{`"text":"typed","blocks":[` + rich + `]`, "typed"},
+		{`"text":"typed &lt;@U1&gt;","blocks":[` + rich + `]`, "typed <@U1>"},
 		{`"blocks":[` + rich + `]`, "@ann <@U1> https://example.org🎉"},
 		{`"attachments":[{"fallback":"none","blocks":[` + section + `]}]`, "disk full"},
 		{`"text":"t","blocks":[{"type":"table","rows":[[{"text":"a"},{"text":"b"}]]}]`, "t\na\nb"},

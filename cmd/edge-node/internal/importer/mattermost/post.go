@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/archive"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
 )
 
 type post struct {
@@ -38,7 +39,7 @@ func (r *reader) addPost(c *workspace.Channel, in *post, root *workspace.Message
 	}
 	r.leaveOut("thread followers", len(in.Followers))
 	r.leaveOut("marks on saved posts", len(in.SavedBy))
-	var cards []workspace.Card
+	var cards []slacktext.Card
 	if raw := in.Props.Attachments; raw != nil && json.Unmarshal(raw, &cards) != nil {
 		r.LeftOut["unreadable cards"]++
 	}
@@ -98,8 +99,8 @@ func (r *reader) markdown(text string, mention func(string) string) string {
 				}
 			}
 		}
-		out.WriteString(workspace.ReplaceEmoji(text[copied:at[0]]) + word)
+		out.WriteString(slacktext.ReplaceEmoji(text[copied:at[0]]) + word)
 		copied = at[1]
 	}
-	return out.String() + workspace.ReplaceEmoji(text[copied:])
+	return out.String() + slacktext.ReplaceEmoji(text[copied:])
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
 )
 
 type message struct {
@@ -79,17 +80,16 @@ func (r *reader) addMessage(c *workspace.Channel, in *message) {
 
 // contentOf returns a message's text and files, with those of its blocks and cards.
 func (r *reader) contentOf(in *message) (string, []file) {
-	text, files := withBlocks(in.Text, in.Blocks), in.Files
+	text, files := slacktext.WithBlocks(in.Text, in.Blocks), in.Files
 	if in.File != nil && len(files) == 0 && in.Subtype == "file_share" {
 		files = []file{*in.File}
 	}
 	for _, raw := range in.Attachments {
 		var card struct {
-			workspace.Card
+			slacktext.Attachment
 			From    string `json:"from_url"`
 			Shared  bool   `json:"is_share"`
 			Private bool   `json:"private_channel_prompt"`
-			Blocks  any
 			Files   []file
 		}
 		if json.Unmarshal(raw, &card) != nil || card.From != "" && !card.Shared {
@@ -100,7 +100,6 @@ func (r *reader) contentOf(in *message) (string, []file) {
 			r.LeftOut["copies of messages forwarded from private conversations"]++
 			continue
 		}
-		card.Text = withBlocks(card.Text, card.Blocks)
 		text = card.AppendTo(text)
 		for _, f := range card.Files { // only the name: the export does not say who could open a forwarded file
 			files = append(files, file{Name: cmp.Or(f.Name, f.Title, f.ID)})

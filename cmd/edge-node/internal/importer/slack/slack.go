@@ -14,6 +14,7 @@ import (
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/archive"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
 	"github.com/starling-im/starling/internal/textfile"
 )
 
@@ -52,7 +53,9 @@ type pin struct {
 // Read adds the content of an export to w.
 func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progress func(share float64)) error {
 	r := &reader{w, a, map[string]string{}, map[string]string{}, map[pin]bool{}, map[string]bool{}, map[string]bool{}}
-	w.Markdown = func(text string, mention func(string) string) string { return markdown(text, r.names, mention) }
+	w.Markdown = func(text string, mention func(string) string) string {
+		return slacktext.Markdown(text, r.names, mention)
+	}
 	var days []string
 	for _, name := range a.Names() {
 		var err error

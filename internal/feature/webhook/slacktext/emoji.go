@@ -1,10 +1,8 @@
-package workspace
+package slacktext
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -50,29 +48,4 @@ func ReplaceEmoji(text string) string {
 		}
 		return Emoji(code[1 : len(code)-1])
 	})
-}
-
-// Card is the formatted part of an integration's message. Both systems call it an attachment.
-type Card struct {
-	Pretext, Title, Text, Footer, Fallback string
-	Author                                 string `json:"author_name"`
-	Image                                  string `json:"image_url"`
-	TitleLink                              string `json:"title_link"`
-	Fields                                 []struct{ Title, Value any }
-}
-
-// AppendTo adds the card's texts to a message's text.
-func (c Card) AppendTo(text string) string {
-	lines := []string{c.Pretext, c.Title, c.TitleLink, c.Text}
-	for _, f := range c.Fields {
-		if f.Value != nil {
-			lines = append(lines, strings.TrimPrefix(fmt.Sprintf("%v: %v", cmp.Or(f.Title, ""), f.Value), ": "))
-		}
-	}
-	return JoinLines(text, c.Author, cmp.Or(JoinLines(lines...), c.Fallback), c.Image, c.Footer)
-}
-
-// JoinLines joins the lines that are not empty.
-func JoinLines(lines ...string) string {
-	return strings.Join(slices.DeleteFunc(lines, func(s string) bool { return s == "" }), "\n")
 }

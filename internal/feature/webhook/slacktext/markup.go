@@ -1,4 +1,4 @@
-package slack
+package slacktext
 
 import (
 	"cmp"
@@ -6,8 +6,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 )
 
 // hole stands for code or a reference while emphasis is converted around it.
@@ -17,12 +15,18 @@ var (
 	reference = regexp.MustCompile(`<[^<>\n]+>`)
 	verbatim  = regexp.MustCompile("(?s:```.+?```)|`[^`\n]+`|" + reference.String())
 	unescape  = strings.NewReplacer("&lt;", "<", "&gt;", ">", "&amp;", "&").Replace
-	linkLabel = strings.NewReplacer("[", "(", "]", ")").Replace
-	linkURL   = strings.NewReplacer("(", "%28", ")", "%29", " ", "%20").Replace
+	address   = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9+.-]*:\S`)
+	// bracketed matches brackets that Markdown allows in a link's label.
+	bracketed     = regexp.MustCompile(`\[[^\[\]\\]*\]([^(\[\]]|$)`)
+	roundBrackets = strings.NewReplacer("[", "(", "]", ")").Replace
+	escapeAngles  = strings.NewReplacer("<", "&lt;", ">", "&gt;").Replace
+	escapeTarget  = strings.NewReplacer("<", "%3C", ">", "%3E", "|", "%7C", "\n", "").Replace
+	linkURL       = strings.NewReplacer("(", "%28", ")", "%29", " ", "%20").Replace
 )
 
-// markdown converts Slack's markup. channels has channel names by ID.
-func markdown(text string, channels map[string]string, mention func(string) string) string {
+// Markdown converts Slack's markup. channels has channel names by ID, and mention returns the text
+// that mentions a user.
+func Markdown(text string, channels map[string]string, mention func(string) string) string {
 	if !strings.ContainsAny(text, "<&*~`:") {
 		return text
 	}
@@ -31,7 +35,7 @@ func markdown(text string, channels map[string]string, mention func(string) stri
 		held = append(held, s)
 		return hole
 	})
-	parts := strings.Split(convertLines(workspace.ReplaceEmoji(text)), hole)
+	parts := strings.Split(convertLines(ReplaceEmoji(text)), hole)
 	var out strings.Builder
 	for i, s := range held {
 		out.WriteString(parts[i])
@@ -65,12 +69,32 @@ func convertReference(ref string, inCode bool, channels map[string]string, menti
 		return cmp.Or(label, target[1:])
 	case target[0] == '!':
 		return "@" + target[1:]
-	case !strings.Contains(target, ":"):
+	case !address.MatchString(target):
 		return ref
 	case inCode, label == "", label == target:
 		return cmp.Or(label, target)
 	}
 	return "[" + linkLabel(label) + "](" + linkURL(target) + ")"
+}
+
+// linkLabel returns a label that cannot end its link early.
+func linkLabel(label string) string {
+	if strings.ContainsAny(bracketed.ReplaceAllString(label, ""), "[]") {
+		label = roundBrackets(label)
+	}
+	if strings.HasSuffix(label, `\`) {
+		return label + " "
+	}
+	return label
+}
+
+// link returns a link in Slack's markup. Integrations often send both parts without escaping them.
+func link(url, label string) string {
+	if url = strings.TrimSpace(url); !address.MatchString(url) {
+		return JoinLines(label, url)
+	}
+	label = ReplaceEmoji(strings.Join(strings.Fields(label), " "))
+	return "<" + escapeTarget(url) + "|" + escapeAngles(label) + ">"
 }
 
 // convertLines converts quotes, bold and strikethrough. Italics are the same in Markdown.

@@ -1,0 +1,71 @@
+package slacktext
+
+import (
+	"encoding/json"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestParseWebhook(t *testing.T) {
+	for _, c := range []struct {
+		payload string
+		want    Post
+	}{
+		{ // Alertmanager's default template
+			`{"channel":"#ops","username":"Alertmanager","attachments":[{"title":"[FIRING:1] DiskFull (db1 >90%)",
+			"title_link":"http://am:9093/#/alerts?receiver=ops","text":"","fallback":"unused","footer":"","color":"danger","mrkdwn_in":["text"]}]}`,
+			Post{Text: "[[FIRING:1] DiskFull (db1 >90%)](http://am:9093/#/alerts?receiver=ops)", Username: "Alertmanager"},
+		},
+		{
+			`{"attachments":[{"title":":fire: Load\n","title_link":"\nhttp://a.example/?q=a|b\n","text":"\n*Host:* db1\n",
+			"fields":[{"title":"Level","value":3}],"actions":[{"text":"Runbook","url":"https://b.example/?a&b"},{"text":"Ack"}]}]}`,
+			Post{Text: "[🔥 Load](http://a.example/?q=a%7Cb)\n**Host:** db1\nLevel: 3\n[Runbook](https://b.example/?a&b)"},
+		},
+		{
+			`{"text":"summary","blocks":[{"type":"header","text":{"type":"plain_text","text":"Build <!here>"}},{"type":"divider"},
+			{"type":"actions","elements":[{"type":"button","text":{"type":"plain_text","text":"Open"},"url":"https://a.example"}]}]}`,
+			Post{Text: "**Build <!here>**\n[Open](https://a.example)"},
+		},
+		{`{"text":"<!here|here> <@ann> <@ann>"}`, Post{Text: "@here @ann @ann", Mentions: []string{"ann"}, Everyone: true, Here: true}},
+		{`{"text":"<!here> <!channel>"}`, Post{Text: "@here @channel", Everyone: true}},
+		{"{\"text\":\"`<!channel>`\"}", Post{Text: "`@channel`"}},
+	} {
+		if got, err := ParseWebhook([]byte(c.payload)); err != nil || !reflect.DeepEqual(got, c.want) {
+			t.Errorf("got %+v and %v, want %+v", got, err, c.want)
+		}
+	}
+}
+
+func TestParseWebhookRefuses(t *testing.T) {
+	for _, c := range []struct {
+		payload string
+		want    error
+	}{
+		{``, ErrInvalidPayload},
+		{`["a"]`, ErrInvalidPayload},
+		{`{"text":"a","blocks":` + strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth) + `}`, ErrInvalidPayload},
+		{`{"text":" ","attachments":[{}]}`, ErrNoText},
+		{`{"attachments":[` + strings.Repeat("{},", maxAttachments) + `{}]}`, ErrTooManyAttachments},
+	} {
+		if _, err := ParseWebhook([]byte(c.payload)); !errors.Is(err, c.want) {
+			t.Errorf("%.40s: got %v, want %v", c.payload, err, c.want)
+		}
+	}
+}
+
+func TestRichTextIsKeptOnce(t *testing.T) {
+	var blocks any
+	err := json.Unmarshal([]byte(`[{"type":"rich_text","elements":[{"type":"rich_text_list","style":"ordered","elements":[
+		{"type":"rich_text_section","elements":[{"type":"text","text":"Pump ","style":{"bold":true}},{"type":"text","text":"A&B leaks"}]}]}]}]`), &blocks)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const words = "1. *Pump* A&amp;B leaks"
+	for text, want := range map[string]string{"": words, standIn: words, words + " ": words + " ", "New report": "New report\n" + words} {
+		if got := WithBlocks(text, blocks); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
