@@ -97,6 +97,7 @@ var callHandlers = sync.OnceValue(func() http.Handler {
 	calls.Handle(apiv1.NewBlockServiceHandler(s, options...))
 	calls.Handle(apiv1.NewModerationServiceHandler(s, options...))
 	calls.Handle(apiv1.NewSignInServiceHandler(s, options...))
+	calls.Handle(apiv1.NewSignInStateServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHomeServiceHandler(s, options...))
 	calls.Handle(apiv1.NewProfileServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHookServiceHandler(s, options...))

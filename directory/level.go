@@ -58,7 +58,10 @@ func (c Change) Level() Level {
 func (s Settings) needsLevel4() bool { return s.LinkPreviews || s.Calls || s.TURNURLs != "" }
 
 func (s Settings) needsLevel5() bool {
-	return s.Locality || s.AnyRegion || s.RevocationLog || s.KeptSignIns
+	forTeams := s.DefaultRooms != "" || s.UserInvites || s.TeamDomain != ""
+	forRevocation := s.RevocationLog || s.KeptSignIns
+	forLocality := s.Locality || s.AnyRegion
+	return forTeams || forRevocation || forLocality
 }
 
 // needsFormat7 reports whether the app has a setting that releases below

@@ -61,6 +61,13 @@ type Settings struct {
 	Locality bool `json:"locality,omitzero"`
 	// AnyRegion lets Locality use all regions, and not only the app's home regions. It needs feature level 5.
 	AnyRegion bool `json:"any_region,omitzero"`
+	// DefaultRooms lists the public channels that newcomers join, separated by commas. It needs feature level 5.
+	DefaultRooms string `json:"default_rooms,omitzero"`
+	// UserInvites lets signed-in devices invite new users. It needs feature level 5.
+	UserInvites bool `json:"user_invites,omitzero"`
+	// TeamDomain is a host whose bare address leads to the chat page. It is also the contact for Web Push,
+	// which nodes then set up at its first use. It needs feature level 5.
+	TeamDomain string `json:"team_domain,omitzero"`
 	// RevocationLog makes nodes mirror the app's log of revocations. KeptSignIns makes them look up device
 	// secrets that another cluster has issued. Nodes set both, no change clears them, and they need feature level 5.
 	RevocationLog bool `json:"revocation_log,omitzero"`

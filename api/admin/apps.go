@@ -67,6 +67,10 @@ type AppInfo struct {
 	// Locality reports whether rooms move to their users, and AnyRegion whether also beyond Homes.
 	Locality  bool `json:"locality,omitzero"`
 	AnyRegion bool `json:"any_region,omitzero"`
+	// DefaultRooms lists the public channels that newcomers join, separated by commas.
+	DefaultRooms string `json:"default_rooms,omitzero"`
+	// UserInvites reports whether users may invite colleagues.
+	UserInvites bool `json:"user_invites,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 	// Restoring names the backup of an unfinished restore; see directory.Settings.

@@ -22,6 +22,12 @@ type PermissionsInfo struct {
 	// CreateBySending means that the caller's first message creates the room.
 	CreateBySending bool `json:"create_by_sending"`
 	EditProfile     bool `json:"edit_profile"`
+	// Invite means that the caller's device may invite a colleague to the app.
+	Invite bool `json:"invite,omitzero"`
+	// ListChannels means that the caller may call [Channels].
+	ListChannels bool `json:"list_channels,omitzero"`
+	// FeatureLevel is that of the cluster.
+	FeatureLevel uint32 `json:"feature_level,omitzero"`
 	// EditS and DeleteS are how many seconds users have to change their own messages; 0 = no limit.
 	EditS   uint32 `json:"edit_s"`
 	DeleteS uint32 `json:"delete_s"`

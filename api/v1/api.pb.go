@@ -10104,7 +10104,12 @@ type AppSettings struct {
 	TurnUrls *string `protobuf:"bytes,17,opt,name=turn_urls,json=turnUrls,proto3,oneof" json:"turn_urls,omitempty"`
 	// Inboxes and rooms move to the regions where their users connect. It is on
 	// for new apps, and needs feature level 5. Operators only.
-	Locality      *bool `protobuf:"varint,18,opt,name=locality,proto3,oneof" json:"locality,omitempty"`
+	Locality *bool `protobuf:"varint,18,opt,name=locality,proto3,oneof" json:"locality,omitempty"`
+	// The public channels that newcomers join, separated by commas. Needs feature
+	// level 5.
+	DefaultRooms *string `protobuf:"bytes,19,opt,name=default_rooms,json=defaultRooms,proto3,oneof" json:"default_rooms,omitempty"`
+	// Users of the chat page can invite colleagues. Needs feature level 5.
+	UserInvites   *bool `protobuf:"varint,20,opt,name=user_invites,json=userInvites,proto3,oneof" json:"user_invites,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10261,6 +10266,20 @@ func (x *AppSettings) GetTurnUrls() string {
 func (x *AppSettings) GetLocality() bool {
 	if x != nil && x.Locality != nil {
 		return *x.Locality
+	}
+	return false
+}
+
+func (x *AppSettings) GetDefaultRooms() string {
+	if x != nil && x.DefaultRooms != nil {
+		return *x.DefaultRooms
+	}
+	return ""
+}
+
+func (x *AppSettings) GetUserInvites() bool {
+	if x != nil && x.UserInvites != nil {
+		return *x.UserInvites
 	}
 	return false
 }
@@ -13824,7 +13843,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xa2\a\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x97\b\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -13846,7 +13865,9 @@ const file_api_proto_rawDesc = "" +
 	"\rlink_previews\x18\x0f \x01(\bH\x0eR\flinkPreviews\x88\x01\x01\x12\x19\n" +
 	"\x05calls\x18\x10 \x01(\bH\x0fR\x05calls\x88\x01\x01\x12 \n" +
 	"\tturn_urls\x18\x11 \x01(\tH\x10R\bturnUrls\x88\x01\x01\x12\x1f\n" +
-	"\blocality\x18\x12 \x01(\bH\x11R\blocality\x88\x01\x01B\t\n" +
+	"\blocality\x18\x12 \x01(\bH\x11R\blocality\x88\x01\x01\x12(\n" +
+	"\rdefault_rooms\x18\x13 \x01(\tH\x12R\fdefaultRooms\x88\x01\x01\x12&\n" +
+	"\fuser_invites\x18\x14 \x01(\bH\x13R\vuserInvites\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -13868,7 +13889,9 @@ const file_api_proto_rawDesc = "" +
 	"\x06_callsB\f\n" +
 	"\n" +
 	"_turn_urlsB\v\n" +
-	"\t_locality\"\xa5\x04\n" +
+	"\t_localityB\x10\n" +
+	"\x0e_default_roomsB\x0f\n" +
+	"\r_user_invites\"\xa5\x04\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +

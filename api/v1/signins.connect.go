@@ -24,6 +24,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// SignInServiceName is the fully-qualified name of the SignInService service.
 	SignInServiceName = "starling.api.v1.SignInService"
+	// SignInStateServiceName is the fully-qualified name of the SignInStateService service.
+	SignInStateServiceName = "starling.api.v1.SignInStateService"
 )
 
 // These constants are the fully-qualified names of the RPCs defined in this package. They're
@@ -42,6 +44,9 @@ const (
 	SignInServiceListSignInsProcedure = "/starling.api.v1.SignInService/ListSignIns"
 	// SignInServiceEndSignInProcedure is the fully-qualified name of the SignInService's EndSignIn RPC.
 	SignInServiceEndSignInProcedure = "/starling.api.v1.SignInService/EndSignIn"
+	// SignInStateServiceGetSignInStatesProcedure is the fully-qualified name of the
+	// SignInStateService's GetSignInStates RPC.
+	SignInStateServiceGetSignInStatesProcedure = "/starling.api.v1.SignInStateService/GetSignInStates"
 )
 
 // SignInServiceClient is a client for the starling.api.v1.SignInService service.
@@ -184,4 +189,82 @@ func (UnimplementedSignInServiceHandler) ListSignIns(context.Context, *ListSignI
 
 func (UnimplementedSignInServiceHandler) EndSignIn(context.Context, *EndSignInRequest) (*EndSignInResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.SignInService.EndSignIn is not implemented"))
+}
+
+// SignInStateServiceClient is a client for the starling.api.v1.SignInStateService service.
+type SignInStateServiceClient interface {
+	// Summarizes the sign-ins of up to 100 users. Requires act_as and the scope
+	// read.
+	GetSignInStates(context.Context, *GetSignInStatesRequest) (*GetSignInStatesResponse, error)
+}
+
+// NewSignInStateServiceClient constructs a client for the starling.api.v1.SignInStateService
+// service. By default, it uses the Connect protocol with the binary Protobuf Codec, asks for
+// gzipped responses, and sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply
+// the connect.WithGRPC() or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewSignInStateServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) SignInStateServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	signInStateServiceMethods := File_signins_proto.Services().ByName("SignInStateService").Methods()
+	return &signInStateServiceClient{
+		getSignInStates: connect.NewClient[GetSignInStatesRequest, GetSignInStatesResponse](
+			httpClient,
+			baseURL+SignInStateServiceGetSignInStatesProcedure,
+			connect.WithSchema(signInStateServiceMethods.ByName("GetSignInStates")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// signInStateServiceClient implements SignInStateServiceClient.
+type signInStateServiceClient struct {
+	getSignInStates *connect.Client[GetSignInStatesRequest, GetSignInStatesResponse]
+}
+
+// GetSignInStates calls starling.api.v1.SignInStateService.GetSignInStates.
+func (c *signInStateServiceClient) GetSignInStates(ctx context.Context, req *GetSignInStatesRequest) (*GetSignInStatesResponse, error) {
+	response, err := c.getSignInStates.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SignInStateServiceHandler is an implementation of the starling.api.v1.SignInStateService service.
+type SignInStateServiceHandler interface {
+	// Summarizes the sign-ins of up to 100 users. Requires act_as and the scope
+	// read.
+	GetSignInStates(context.Context, *GetSignInStatesRequest) (*GetSignInStatesResponse, error)
+}
+
+// NewSignInStateServiceHandler builds an HTTP handler from the service implementation. It returns
+// the path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewSignInStateServiceHandler(svc SignInStateServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	signInStateServiceMethods := File_signins_proto.Services().ByName("SignInStateService").Methods()
+	signInStateServiceGetSignInStatesHandler := connect.NewUnaryHandlerSimple(
+		SignInStateServiceGetSignInStatesProcedure,
+		svc.GetSignInStates,
+		connect.WithSchema(signInStateServiceMethods.ByName("GetSignInStates")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/starling.api.v1.SignInStateService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case SignInStateServiceGetSignInStatesProcedure:
+			signInStateServiceGetSignInStatesHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedSignInStateServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedSignInStateServiceHandler struct{}
+
+func (UnimplementedSignInStateServiceHandler) GetSignInStates(context.Context, *GetSignInStatesRequest) (*GetSignInStatesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.SignInStateService.GetSignInStates is not implemented"))
 }

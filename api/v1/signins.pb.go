@@ -446,6 +446,178 @@ func (x *EndSignInResponse) GetEnded() bool {
 	return false
 }
 
+// The request of GetSignInStates.
+type GetSignInStatesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Users         []string               `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSignInStatesRequest) Reset() {
+	*x = GetSignInStatesRequest{}
+	mi := &file_signins_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSignInStatesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSignInStatesRequest) ProtoMessage() {}
+
+func (x *GetSignInStatesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_signins_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSignInStatesRequest.ProtoReflect.Descriptor instead.
+func (*GetSignInStatesRequest) Descriptor() ([]byte, []int) {
+	return file_signins_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *GetSignInStatesRequest) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+// The response of GetSignInStates.
+type GetSignInStatesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the order of the request.
+	States        []*SignInState `protobuf:"bytes,1,rep,name=states,proto3" json:"states,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSignInStatesResponse) Reset() {
+	*x = GetSignInStatesResponse{}
+	mi := &file_signins_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSignInStatesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSignInStatesResponse) ProtoMessage() {}
+
+func (x *GetSignInStatesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_signins_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSignInStatesResponse.ProtoReflect.Descriptor instead.
+func (*GetSignInStatesResponse) Descriptor() ([]byte, []int) {
+	return file_signins_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *GetSignInStatesResponse) GetStates() []*SignInState {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+// A summary of one user's sign-ins.
+type SignInState struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// The number of signed-in devices.
+	Devices uint32 `protobuf:"varint,2,opt,name=devices,proto3" json:"devices,omitempty"`
+	// The latest use of any of them, accurate to a day.
+	LastUsed *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_used,json=lastUsed,proto3" json:"last_used,omitempty"`
+	// When the last open invitation expires. Not set if there is none.
+	InvitedUntil *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=invited_until,json=invitedUntil,proto3" json:"invited_until,omitempty"`
+	// The user's inbox is unreachable, so only user is set.
+	Unavailable   bool `protobuf:"varint,5,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignInState) Reset() {
+	*x = SignInState{}
+	mi := &file_signins_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignInState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignInState) ProtoMessage() {}
+
+func (x *SignInState) ProtoReflect() protoreflect.Message {
+	mi := &file_signins_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignInState.ProtoReflect.Descriptor instead.
+func (*SignInState) Descriptor() ([]byte, []int) {
+	return file_signins_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *SignInState) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *SignInState) GetDevices() uint32 {
+	if x != nil {
+		return x.Devices
+	}
+	return 0
+}
+
+func (x *SignInState) GetLastUsed() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastUsed
+	}
+	return nil
+}
+
+func (x *SignInState) GetInvitedUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.InvitedUntil
+	}
+	return nil
+}
+
+func (x *SignInState) GetUnavailable() bool {
+	if x != nil {
+		return x.Unavailable
+	}
+	return false
+}
+
 var File_signins_proto protoreflect.FileDescriptor
 
 const file_signins_proto_rawDesc = "" +
@@ -477,11 +649,23 @@ const file_signins_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\")\n" +
 	"\x11EndSignInResponse\x12\x14\n" +
-	"\x05ended\x18\x01 \x01(\bR\x05ended2\x98\x02\n" +
+	"\x05ended\x18\x01 \x01(\bR\x05ended\".\n" +
+	"\x16GetSignInStatesRequest\x12\x14\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\"O\n" +
+	"\x17GetSignInStatesResponse\x124\n" +
+	"\x06states\x18\x01 \x03(\v2\x1c.starling.api.v1.SignInStateR\x06states\"\xd7\x01\n" +
+	"\vSignInState\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
+	"\adevices\x18\x02 \x01(\rR\adevices\x127\n" +
+	"\tlast_used\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\blastUsed\x12?\n" +
+	"\rinvited_until\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\finvitedUntil\x12 \n" +
+	"\vunavailable\x18\x05 \x01(\bR\vunavailable2\x98\x02\n" +
 	"\rSignInService\x12Y\n" +
 	"\x10CreateInvitation\x12(.starling.api.v1.CreateInvitationRequest\x1a\x1b.starling.api.v1.Invitation\x12X\n" +
 	"\vListSignIns\x12#.starling.api.v1.ListSignInsRequest\x1a$.starling.api.v1.ListSignInsResponse\x12R\n" +
-	"\tEndSignIn\x12!.starling.api.v1.EndSignInRequest\x1a\".starling.api.v1.EndSignInResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3"
+	"\tEndSignIn\x12!.starling.api.v1.EndSignInRequest\x1a\".starling.api.v1.EndSignInResponse2z\n" +
+	"\x12SignInStateService\x12d\n" +
+	"\x0fGetSignInStates\x12'.starling.api.v1.GetSignInStatesRequest\x1a(.starling.api.v1.GetSignInStatesResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3"
 
 var (
 	file_signins_proto_rawDescOnce sync.Once
@@ -495,7 +679,7 @@ func file_signins_proto_rawDescGZIP() []byte {
 	return file_signins_proto_rawDescData
 }
 
-var file_signins_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_signins_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_signins_proto_goTypes = []any{
 	(*CreateInvitationRequest)(nil), // 0: starling.api.v1.CreateInvitationRequest
 	(*Invitation)(nil),              // 1: starling.api.v1.Invitation
@@ -504,25 +688,33 @@ var file_signins_proto_goTypes = []any{
 	(*SignIn)(nil),                  // 4: starling.api.v1.SignIn
 	(*EndSignInRequest)(nil),        // 5: starling.api.v1.EndSignInRequest
 	(*EndSignInResponse)(nil),       // 6: starling.api.v1.EndSignInResponse
-	(*timestamppb.Timestamp)(nil),   // 7: google.protobuf.Timestamp
+	(*GetSignInStatesRequest)(nil),  // 7: starling.api.v1.GetSignInStatesRequest
+	(*GetSignInStatesResponse)(nil), // 8: starling.api.v1.GetSignInStatesResponse
+	(*SignInState)(nil),             // 9: starling.api.v1.SignInState
+	(*timestamppb.Timestamp)(nil),   // 10: google.protobuf.Timestamp
 }
 var file_signins_proto_depIdxs = []int32{
-	7, // 0: starling.api.v1.Invitation.expires:type_name -> google.protobuf.Timestamp
-	4, // 1: starling.api.v1.ListSignInsResponse.sign_ins:type_name -> starling.api.v1.SignIn
-	7, // 2: starling.api.v1.SignIn.created:type_name -> google.protobuf.Timestamp
-	7, // 3: starling.api.v1.SignIn.last_used:type_name -> google.protobuf.Timestamp
-	7, // 4: starling.api.v1.SignIn.expires:type_name -> google.protobuf.Timestamp
-	0, // 5: starling.api.v1.SignInService.CreateInvitation:input_type -> starling.api.v1.CreateInvitationRequest
-	2, // 6: starling.api.v1.SignInService.ListSignIns:input_type -> starling.api.v1.ListSignInsRequest
-	5, // 7: starling.api.v1.SignInService.EndSignIn:input_type -> starling.api.v1.EndSignInRequest
-	1, // 8: starling.api.v1.SignInService.CreateInvitation:output_type -> starling.api.v1.Invitation
-	3, // 9: starling.api.v1.SignInService.ListSignIns:output_type -> starling.api.v1.ListSignInsResponse
-	6, // 10: starling.api.v1.SignInService.EndSignIn:output_type -> starling.api.v1.EndSignInResponse
-	8, // [8:11] is the sub-list for method output_type
-	5, // [5:8] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	10, // 0: starling.api.v1.Invitation.expires:type_name -> google.protobuf.Timestamp
+	4,  // 1: starling.api.v1.ListSignInsResponse.sign_ins:type_name -> starling.api.v1.SignIn
+	10, // 2: starling.api.v1.SignIn.created:type_name -> google.protobuf.Timestamp
+	10, // 3: starling.api.v1.SignIn.last_used:type_name -> google.protobuf.Timestamp
+	10, // 4: starling.api.v1.SignIn.expires:type_name -> google.protobuf.Timestamp
+	9,  // 5: starling.api.v1.GetSignInStatesResponse.states:type_name -> starling.api.v1.SignInState
+	10, // 6: starling.api.v1.SignInState.last_used:type_name -> google.protobuf.Timestamp
+	10, // 7: starling.api.v1.SignInState.invited_until:type_name -> google.protobuf.Timestamp
+	0,  // 8: starling.api.v1.SignInService.CreateInvitation:input_type -> starling.api.v1.CreateInvitationRequest
+	2,  // 9: starling.api.v1.SignInService.ListSignIns:input_type -> starling.api.v1.ListSignInsRequest
+	5,  // 10: starling.api.v1.SignInService.EndSignIn:input_type -> starling.api.v1.EndSignInRequest
+	7,  // 11: starling.api.v1.SignInStateService.GetSignInStates:input_type -> starling.api.v1.GetSignInStatesRequest
+	1,  // 12: starling.api.v1.SignInService.CreateInvitation:output_type -> starling.api.v1.Invitation
+	3,  // 13: starling.api.v1.SignInService.ListSignIns:output_type -> starling.api.v1.ListSignInsResponse
+	6,  // 14: starling.api.v1.SignInService.EndSignIn:output_type -> starling.api.v1.EndSignInResponse
+	8,  // 15: starling.api.v1.SignInStateService.GetSignInStates:output_type -> starling.api.v1.GetSignInStatesResponse
+	12, // [12:16] is the sub-list for method output_type
+	8,  // [8:12] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_signins_proto_init() }
@@ -536,9 +728,9 @@ func file_signins_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_signins_proto_rawDesc), len(file_signins_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   10,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_signins_proto_goTypes,
 		DependencyIndexes: file_signins_proto_depIdxs,

@@ -48,6 +48,8 @@ type appSettings struct {
 	Calls               *bool   `tfsdk:"calls" json:"calls,omitempty"`
 	TURNURLs            *string `tfsdk:"turn_urls" json:"turnUrls,omitempty"`
 	Locality            *bool   `tfsdk:"locality" json:"locality,omitempty"`
+	DefaultRooms        *string `tfsdk:"default_rooms" json:"defaultRooms,omitempty"`
+	UserInvites         *bool   `tfsdk:"user_invites" json:"userInvites,omitempty"`
 }
 
 // quotas are the fields of the API's Quota.
@@ -70,7 +72,7 @@ func newApp() resource.Resource {
 			"open": off, "edit_s": zero, "recall_s": types.Int64Value(120), "keep_s": zero, "keep_messages": zero, "guests": off,
 			"devices": types.StringValue("any"), "sealed": off, "origins": empty, "reserved_rooms": empty, "chat_page": off,
 			"stream_unchecked": off, "user_search": types.StringValue("auto"), "lock_profiles": off, "ignore_profile_claims": off,
-			"link_previews": off, "calls": off, "turn_urls": empty, "locality": types.BoolValue(true),
+			"link_previews": off, "calls": off, "turn_urls": empty, "locality": types.BoolValue(true), "default_rooms": empty, "user_invites": off,
 		},
 		schema: schema.Schema{
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
@@ -96,6 +98,8 @@ func newApp() resource.Resource {
 				"calls":                 yes("Lets users make voice and video calls."),
 				"turn_urls":             text("The URLs of an external TURN server for calls, separated by commas. Set its secret with `edge-node apps set`."),
 				"locality":              yes("Moves inboxes and rooms to the regions where their users connect. It is on for new apps."),
+				"default_rooms":         text("The public channels that newcomers join, separated by commas without spaces."),
+				"user_invites":          yes("Lets users of the chat page invite colleagues."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
 					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited, but a file is at most 5 GiB. `user_streams`, `user_upload_bytes`, `user_tokens`, `user_function_seconds`, `user_searches` and `user_invitations` replace the default limits of one user.",

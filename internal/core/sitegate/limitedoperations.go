@@ -165,6 +165,13 @@ func limitRooms() {
 			*rooms = slices.DeleteFunc(*rooms, func(r admin.RoomInfo) bool { return !l.site.MayStore(r.Room) })
 		},
 	})
+	limitWith(peerop.Channels, checks[peerop.ChannelsArgs, peerop.FoundChannels]{
+		fromSite: func(l *limit, a peerop.ChannelsArgs) bool { return l.isRegion(a.Region) && l.owns(a.App, a.Reader) },
+		toSite:   anyArgs[peerop.ChannelsArgs],
+		answer: func(l *limit, a peerop.ChannelsArgs, found *peerop.FoundChannels) {
+			found.Channels = slices.DeleteFunc(found.Channels, func(c admin.Channel) bool { return !l.holds(a.App, c.Room) })
+		},
+	})
 	limitWith(peerop.SearchGroup, checks[peerop.SearchGroupArgs, peerop.SearchResult]{
 		fromSite: func(l *limit, a peerop.SearchGroupArgs) bool {
 			return l.isRegion(a.Request.Region) && l.owns(a.Request.App, a.Request.Reader)

@@ -28,6 +28,8 @@ var appRules = []rule{
 	ofApp(peerop.ConnectedUsers, bothWays),
 	ofApp(peerop.Rooms, bothWays),
 	ofApp(peerop.FindRooms, bothWays),
+	ofApp(peerop.Channels, bothWays),
+	ofApp(peerop.IncomingChanged, bothWays),
 	ofApp(peerop.ShowRoom, bothWays),
 	ofApp(peerop.Reactions, bothWays),
 	ofApp(peerop.SearchInbox, bothWays),

@@ -16,6 +16,9 @@ func (s *Service) permissions(_ context.Context, p relay.Peer, a admin.OwnPermis
 	app, _ := s.cfg.Cluster.State().App(p.App)
 	info := permissionsOf(p, app, a.Room)
 	info.NowMs = s.cfg.Cluster.Now().UnixMilli()
+	info.FeatureLevel = uint32(s.cfg.Cluster.Level())
+	mayList := grant.Authorize(p, grant.Query(admin.Channels.Name), room.ID{App: p.App}) == nil
+	info.ListChannels = mayList && s.cfg.Cluster.Supports(directory.LevelRelease05)
 	return info, nil
 }
 
@@ -33,6 +36,7 @@ func permissionsOf(p relay.Peer, app directory.App, name string) admin.Permissio
 		Create:          may("Create", name) && !private && !reserved,
 		CreateBySending: send && (private || app.Open && !reserved && !p.Guest),
 		EditProfile:     may(grant.Query(admin.SetProfile.Name), "") && (!app.LockProfiles || p.Reader() == ""),
+		Invite:          app.UserInvites && p.SignIn != "",
 		EditS:           cluster.Window(app, room.Edit),
 		DeleteS:         cluster.Window(app, room.Recall),
 	}

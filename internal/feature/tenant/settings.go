@@ -42,6 +42,7 @@ func appInfo(a directory.App) admin.AppInfo {
 		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
 		UserSearch: a.UserSearch, LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
 		LinkPreviews: a.LinkPreviews, Calls: a.Calls, TURNURLs: a.TURNURLs, Locality: a.Locality, AnyRegion: a.AnyRegion,
+		DefaultRooms: a.DefaultRooms, UserInvites: a.UserInvites,
 	}
 }
 
@@ -114,26 +115,11 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.KeepS = uint32(number)
 	case name == "keep_messages" && isNumber:
 		s.KeepMessages = uint32(number)
-	case name == "guests" && isBool:
-		s.Guests = value == "yes"
-	case name == "sealed" && isBool:
-		s.Sealed = value == "yes"
-	case name == "chat_page" && isBool:
-		s.ChatPage = value == "yes"
-	case name == "stream_unchecked" && isBool:
-		s.StreamUnchecked = value == "yes"
-	case name == "lock_profiles" && isBool:
-		s.LockProfiles = value == "yes"
-	case name == "ignore_profile_claims" && isBool:
-		s.IgnoreProfileClaims = value == "yes"
-	case name == "link_previews" && isBool:
-		s.LinkPreviews = value == "yes"
-	case name == "calls" && isBool:
-		s.Calls = value == "yes"
-	case name == "locality" && isBool:
-		s.Locality = value == "yes"
-	case name == "any_region" && isBool:
-		s.AnyRegion = value == "yes"
+	case boolSetting(s, name) != nil && isBool:
+		*boolSetting(s, name) = value == "yes"
+	case name == "default_rooms":
+		s.DefaultRooms, err = normalizeDefaultRooms(value)
+		return err
 	case name == "turn_urls":
 		s.TURNURLs = value
 	case name == "user_search" && value == admin.UserSearchAuto:
@@ -153,7 +139,37 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, locality=yes|no, any_region=yes|no, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, locality=yes|no, any_region=yes|no, user_invites=yes|no, default_rooms=ROOM,…, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
 	}
 	return nil
+}
+
+// boolSetting returns the field of a setting whose value is yes or no, or nil.
+func boolSetting(s *directory.Settings, name string) *bool {
+	return map[string]*bool{
+		"guests": &s.Guests, "sealed": &s.Sealed, "chat_page": &s.ChatPage, "stream_unchecked": &s.StreamUnchecked,
+		"lock_profiles": &s.LockProfiles, "ignore_profile_claims": &s.IgnoreProfileClaims, "link_previews": &s.LinkPreviews,
+		"calls": &s.Calls, "locality": &s.Locality, "any_region": &s.AnyRegion, "user_invites": &s.UserInvites,
+	}[name]
+}
+
+// maxDefaultRooms limits the rooms that a newcomer joins.
+const maxDefaultRooms = 20
+
+// normalizeDefaultRooms checks a list of room IDs. The rooms need not exist yet.
+func normalizeDefaultRooms(list string) (string, error) {
+	if list == "" {
+		return "", nil
+	}
+	names := strings.Split(norm.NFC.String(list), ",")
+	if len(names) > maxDefaultRooms {
+		return "", wire.Errorf(wire.CodeTooMany, "default_rooms has %d rooms, the limit is %d", len(names), maxDefaultRooms)
+	}
+	for i, name := range names {
+		names[i] = strings.TrimSpace(name)
+		if (room.ID{App: "-", Room: names[i]}).Validate() != nil || len(room.Parties(names[i])) > 0 {
+			return "", wire.Errorf(wire.CodeBadRequest, "invalid default room %.140q: must be the ID of a public channel", name)
+		}
+	}
+	return strings.Join(names, ","), nil
 }

@@ -25,7 +25,8 @@ var (
 		AppService/GetApp AppService/GetUsage AppService/ListKeys CostService/ListCosts HookService/ListHooks BotService/ListBots
 		FunctionService/GetFunction FunctionService/ListFunctions FunctionService/ListFunctionLogs FunctionService/ListFunctionFailures
 		KnowledgeService/GetEmbeddingModel KnowledgeService/ListDocuments KnowledgeService/ListKnowledgeBases
-		SignInService/ListSignIns PushService/ListPushDevices NotificationService/GetPushPreferences NotificationService/ListPushResults`)
+		SignInService/ListSignIns SignInStateService/GetSignInStates
+		PushService/ListPushDevices NotificationService/GetPushPreferences NotificationService/ListPushResults`)
 	clusterReads = strings.Fields(`
 		AppService/ListApps TenantService/ListIssuers SiteService/ListSites HealthService/ListFindings ForecastService/GetForecast
 		MeshService/GetMesh MeshService/GetTrace MeshService/ListTraces MeshService/ListJoinTokens NodeService/GetNode NodeService/ListNodes

@@ -84,6 +84,7 @@ var APICalls = map[string]APICall{
 	"GetDrainProgress":   ReadsRuntime.with(`{"node":"<node>"}`),
 	"GetFeatureLevel":    ReadsRuntime.with(`{}`),
 	"ListSignIns":        ReadsRuntime.with(`{"user":"mira"}`), // a restore ends them
+	"GetSignInStates":    ReadsRuntime.with(`{"users":["mira"]}`),
 	"GetForecast":        ReadsRuntime.with(`{}`),
 	"GetClusterSecret":   ReadsRuntime.with(`{}`),
 	"GetGossipKeys":      ReadsRuntime.with(`{}`),

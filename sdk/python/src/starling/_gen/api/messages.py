@@ -364,6 +364,9 @@ from .signins_pb import ListSignInsResponse
 from .signins_pb import SignIn
 from .signins_pb import EndSignInRequest
 from .signins_pb import EndSignInResponse
+from .signins_pb import GetSignInStatesRequest
+from .signins_pb import GetSignInStatesResponse
+from .signins_pb import SignInState
 from .sites_pb import Site
 from .sites_pb import ListSitesRequest
 from .sites_pb import ListSitesResponse
@@ -753,6 +756,9 @@ __all__ = [
     "SignIn",
     "EndSignInRequest",
     "EndSignInResponse",
+    "GetSignInStatesRequest",
+    "GetSignInStatesResponse",
+    "SignInState",
     "Site",
     "ListSitesRequest",
     "ListSitesResponse",

@@ -2799,6 +2799,22 @@ class SignInService:
         return self._transport.call(Method("starling.api.v1.SignInService/EndSignIn", pb.EndSignInResponse, "once"), _build(pb.EndSignInRequest, user=user, id=id))
 
 
+class SignInStateService:
+    """Shows who has accepted an invitation."""
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def get_sign_in_states(
+        self,
+        *,
+        users: Sequence[str] = (),
+    ) -> pb.GetSignInStatesResponse:
+        """Summarizes the sign-ins of up to 100 users. Requires act_as and the scope read.
+        """
+        return self._transport.call(Method("starling.api.v1.SignInStateService/GetSignInStates", pb.GetSignInStatesResponse, "read"), _build(pb.GetSignInStatesRequest, users=users))
+
+
 class SiteService:
     """Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat."""
 
@@ -3083,6 +3099,7 @@ class Services:
         self.search = SearchService(transport)
         self.secrets = SecretService(transport)
         self.sign_ins = SignInService(transport)
+        self.sign_in_states = SignInStateService(transport)
         self.sites = SiteService(transport)
         self.tenants = TenantService(transport)
         self.threads = ThreadService(transport)
@@ -5872,6 +5889,22 @@ class AsyncSignInService:
         return await self._transport.call(Method("starling.api.v1.SignInService/EndSignIn", pb.EndSignInResponse, "once"), _build(pb.EndSignInRequest, user=user, id=id))
 
 
+class AsyncSignInStateService:
+    """Shows who has accepted an invitation."""
+
+    def __init__(self, transport: AsyncTransport) -> None:
+        self._transport = transport
+
+    async def get_sign_in_states(
+        self,
+        *,
+        users: Sequence[str] = (),
+    ) -> pb.GetSignInStatesResponse:
+        """Summarizes the sign-ins of up to 100 users. Requires act_as and the scope read.
+        """
+        return await self._transport.call(Method("starling.api.v1.SignInStateService/GetSignInStates", pb.GetSignInStatesResponse, "read"), _build(pb.GetSignInStatesRequest, users=users))
+
+
 class AsyncSiteService:
     """Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat."""
 
@@ -6156,6 +6189,7 @@ class AsyncServices:
         self.search = AsyncSearchService(transport)
         self.secrets = AsyncSecretService(transport)
         self.sign_ins = AsyncSignInService(transport)
+        self.sign_in_states = AsyncSignInStateService(transport)
         self.sites = AsyncSiteService(transport)
         self.tenants = AsyncTenantService(transport)
         self.threads = AsyncThreadService(transport)

@@ -324,9 +324,133 @@ class EndSignInResponse(Message[_EndSignInResponseFields]):
 
         ended: bool
 
+_GetSignInStatesRequestFields: TypeAlias = Literal["users"]
+
+class GetSignInStatesRequest(Message[_GetSignInStatesRequestFields]):
+    """
+    The request of GetSignInStates.
+
+    ```proto
+    message starling.api.v1.GetSignInStatesRequest
+    ```
+
+    Attributes:
+        users:
+            ```proto
+            repeated string users = 1;
+            ```
+    """
+
+    __slots__ = ("users",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            users: list[str] | None = None,
+        ) -> None:
+            pass
+
+        users: list[str]
+
+_GetSignInStatesResponseFields: TypeAlias = Literal["states"]
+
+class GetSignInStatesResponse(Message[_GetSignInStatesResponseFields]):
+    """
+    The response of GetSignInStates.
+
+    ```proto
+    message starling.api.v1.GetSignInStatesResponse
+    ```
+
+    Attributes:
+        states:
+            In the order of the request.
+
+            ```proto
+            repeated starling.api.v1.SignInState states = 1;
+            ```
+    """
+
+    __slots__ = ("states",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            states: list[SignInState] | None = None,
+        ) -> None:
+            pass
+
+        states: list[SignInState]
+
+_SignInStateFields: TypeAlias = Literal["user", "devices", "last_used", "invited_until", "unavailable"]
+
+class SignInState(Message[_SignInStateFields]):
+    """
+    A summary of one user's sign-ins.
+
+    ```proto
+    message starling.api.v1.SignInState
+    ```
+
+    Attributes:
+        user:
+            ```proto
+            string user = 1;
+            ```
+        devices:
+            The number of signed-in devices.
+
+            ```proto
+            uint32 devices = 2;
+            ```
+        last_used:
+            The latest use of any of them, accurate to a day.
+
+            ```proto
+            optional google.protobuf.Timestamp last_used = 3;
+            ```
+        invited_until:
+            When the last open invitation expires. Not set if there is none.
+
+            ```proto
+            optional google.protobuf.Timestamp invited_until = 4;
+            ```
+        unavailable:
+            The user's inbox is unreachable, so only user is set.
+
+            ```proto
+            bool unavailable = 5;
+            ```
+    """
+
+    __slots__ = ("user", "devices", "last_used", "invited_until", "unavailable")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            user: str = "",
+            devices: int = 0,
+            last_used: Timestamp | None = None,
+            invited_until: Timestamp | None = None,
+            unavailable: bool = False,
+        ) -> None:
+            pass
+
+        user: str
+        devices: int
+        last_used: Timestamp | None
+        invited_until: Timestamp | None
+        unavailable: bool
+
 
 _DESC = file_desc(
-    b'\n\rsignins.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"\xa1\x01\n\x17CreateInvitationRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06origin\x18\x02 \x01(\tR\x06origin\x12!\n\x0cdisplay_name\x18\x03 \x01(\tR\x0bdisplayName\x12\x12\n\x04home\x18\x04 \x01(\tR\x04home\x12#\n\rvalid_seconds\x18\x05 \x01(\rR\x0cvalidSeconds"}\n\nInvitation\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n\x03url\x18\x02 \x01(\tR\x03url\x12\x17\n\x07qr_code\x18\x03 \x01(\x0cR\x06qrCode\x124\n\x07expires\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x07expires"(\n\x12ListSignInsRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"I\n\x13ListSignInsResponse\x122\n\x08sign_ins\x18\x01 \x03(\x0b2\x17.starling.api.v1.SignInR\x07signIns"\xd5\x01\n\x06SignIn\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x124\n\x07created\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x07created\x127\n\tlast_used\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x08lastUsed\x124\n\x07expires\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x07expires"6\n\x10EndSignInRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id")\n\x11EndSignInResponse\x12\x14\n\x05ended\x18\x01 \x01(\x08R\x05ended2\x98\x02\n\rSignInService\x12Y\n\x10CreateInvitation\x12(.starling.api.v1.CreateInvitationRequest\x1a\x1b.starling.api.v1.Invitation\x12X\n\x0bListSignIns\x12#.starling.api.v1.ListSignInsRequest\x1a$.starling.api.v1.ListSignInsResponse\x12R\n\tEndSignIn\x12!.starling.api.v1.EndSignInRequest\x1a".starling.api.v1.EndSignInResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
+    b'\n\rsignins.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"\xa1\x01\n\x17CreateInvitationRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06origin\x18\x02 \x01(\tR\x06origin\x12!\n\x0cdisplay_name\x18\x03 \x01(\tR\x0bdisplayName\x12\x12\n\x04home\x18\x04 \x01(\tR\x04home\x12#\n\rvalid_seconds\x18\x05 \x01(\rR\x0cvalidSeconds"}\n\nInvitation\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n\x03url\x18\x02 \x01(\tR\x03url\x12\x17\n\x07qr_code\x18\x03 \x01(\x0cR\x06qrCode\x124\n\x07expires\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x07expires"(\n\x12ListSignInsRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"I\n\x13ListSignInsResponse\x122\n\x08sign_ins\x18\x01 \x03(\x0b2\x17.starling.api.v1.SignInR\x07signIns"\xd5\x01\n\x06SignIn\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x124\n\x07created\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x07created\x127\n\tlast_used\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x08lastUsed\x124\n\x07expires\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x07expires"6\n\x10EndSignInRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id")\n\x11EndSignInResponse\x12\x14\n\x05ended\x18\x01 \x01(\x08R\x05ended".\n\x16GetSignInStatesRequest\x12\x14\n\x05users\x18\x01 \x03(\tR\x05users"O\n\x17GetSignInStatesResponse\x124\n\x06states\x18\x01 \x03(\x0b2\x1c.starling.api.v1.SignInStateR\x06states"\xd7\x01\n\x0bSignInState\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n\x07devices\x18\x02 \x01(\rR\x07devices\x127\n\tlast_used\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x08lastUsed\x12?\n\rinvited_until\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0cinvitedUntil\x12 \n\x0bunavailable\x18\x05 \x01(\x08R\x0bunavailable2\x98\x02\n\rSignInService\x12Y\n\x10CreateInvitation\x12(.starling.api.v1.CreateInvitationRequest\x1a\x1b.starling.api.v1.Invitation\x12X\n\x0bListSignIns\x12#.starling.api.v1.ListSignInsRequest\x1a$.starling.api.v1.ListSignInsResponse\x12R\n\tEndSignIn\x12!.starling.api.v1.EndSignInRequest\x1a".starling.api.v1.EndSignInResponse2z\n\x12SignInStateService\x12d\n\x0fGetSignInStates\x12\'.starling.api.v1.GetSignInStatesRequest\x1a(.starling.api.v1.GetSignInStatesResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
     [
         timestamp_pb.desc(),
     ],
@@ -338,6 +462,9 @@ _DESC = file_desc(
         "SignIn": SignIn,
         "EndSignInRequest": EndSignInRequest,
         "EndSignInResponse": EndSignInResponse,
+        "GetSignInStatesRequest": GetSignInStatesRequest,
+        "GetSignInStatesResponse": GetSignInStatesResponse,
+        "SignInState": SignInState,
     },
 )
 

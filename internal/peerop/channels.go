@@ -1,0 +1,34 @@
+package peerop
+
+import "github.com/starling-im/starling/api/admin"
+
+var (
+	// Channels returns the next public channels of a group that the node leads.
+	Channels = admin.Define[ChannelsArgs, FoundChannels](admin.Spec{Name: "channels.here", Permission: admin.NodeOnly})
+	// IncomingChanged returns once the node has an app's latest incoming webhooks.
+	IncomingChanged = admin.Define[IncomingChangedArgs, []struct{}](admin.Spec{Name: "rooms.webhooks.changed.here", Permission: admin.NodeOnly})
+)
+
+// ChannelsArgs are the arguments of Channels.
+type ChannelsArgs struct {
+	App    string `arg:"envelope"`
+	Group  uint32
+	Region string // of the node that asks, for residency rules
+	Reader string // "" = a backend
+	Query  string
+	Cursor string
+	Limit  uint32
+	Exact  bool `arg:"flag=exact"`
+}
+
+// FoundChannels is the result of Channels.
+type FoundChannels struct {
+	Channels   []admin.Channel `json:"channels"`
+	More       bool            `json:"more,omitzero"`
+	Incomplete bool            `json:"incomplete,omitzero"`
+}
+
+// IncomingChangedArgs are the arguments of IncomingChanged.
+type IncomingChangedArgs struct {
+	App string `arg:"envelope"`
+}
