@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/evanw/esbuild/pkg/api"
 )
@@ -15,8 +16,25 @@ import (
 // chatPattern matches the chat's files other than the page and the worker. Nodes serve them by that prefix.
 const chatPattern = "app*"
 
-// onDemand matches the files without which the chat works offline: calls, the highlighter and the emoji of each language.
-var onDemand = regexp.MustCompile(`^app-(calls|highlight|en|zh)-`)
+// staticImport matches the import of a chunk in minified code, unless it loads on demand.
+var staticImport = regexp.MustCompile(`(?:from|import)"\./(app-[\w-]+\.js)"`)
+
+// startupScripts returns app.js and the chunks in the folder out without which it cannot run.
+func startupScripts(out string) ([]string, error) {
+	names := []string{"app.js"}
+	for i := 0; i < len(names); i++ {
+		code, err := os.ReadFile(filepath.Join(out, names[i]))
+		if err != nil {
+			return nil, err
+		}
+		for _, match := range staticImport.FindAllStringSubmatch(string(code), -1) {
+			if !slices.Contains(names, match[1]) {
+				names = append(names, match[1])
+			}
+		}
+	}
+	return names, nil
+}
 
 // removeChat deletes the chat's files from the folder out, because the names of chunks change with their content.
 func removeChat(out string) error {
@@ -41,6 +59,10 @@ type build struct {
 func describeChat(out string) (build, error) {
 	b := build{Files: map[string]string{"": ""}, Core: []string{""}}
 	files, _ := filepath.Glob(filepath.Join(out, chatPattern))
+	startup, err := startupScripts(out)
+	if err != nil {
+		return b, err
+	}
 	version := sha256.New()
 	for _, file := range append(files, filepath.Join(out, "index.html")) {
 		content, err := os.ReadFile(file)
@@ -53,7 +75,7 @@ func describeChat(out string) (build, error) {
 			continue
 		}
 		b.Files[name] = "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
-		if !onDemand.MatchString(name) {
+		if filepath.Ext(name) != ".js" || slices.Contains(startup, name) {
 			b.Core = append(b.Core, name)
 		}
 	}
@@ -71,7 +93,7 @@ func serviceWorker(out string) error {
 	description, _ := json.Marshal(b) // it has only strings
 	file := filepath.Join(out, "sw.js")
 	result := api.Build(api.BuildOptions{
-		EntryPoints: []string{"src/chat/sw.ts"}, Outfile: file, Write: true, Bundle: true, Alias: aliases, Format: api.FormatIIFE, Target: api.ES2022,
+		EntryPoints: []string{"src/chat/sw.ts"}, Outfile: file, Write: true, Bundle: true, Alias: aliases(), Format: api.FormatIIFE, Target: api.ES2022,
 		MinifyWhitespace: true, MinifyIdentifiers: true, MinifySyntax: true, LogLevel: api.LogLevelWarning,
 		Define: map[string]string{"BUILD": string(description)},
 	})

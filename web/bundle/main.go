@@ -19,30 +19,22 @@ import (
 
 // aliases maps imports to the SDKs of this checkout, and to replacements for large packages. A package
 // that maps to itself comes from this folder's node_modules, even if the kit has its own.
-var aliases = map[string]string{
-	"@starling-im/client":                "../sdk/typescript/dist/starling.js",
-	"@starling-im/client/streams":        "../sdk/typescript/dist/streams.js",
-	"@starling-im/client/profiles":       "../sdk/typescript/dist/profiles.js",
-	"@starling-im/client/account":        "../sdk/typescript/dist/account.js",
-	"@starling-im/client/blocks":         "../sdk/typescript/dist/blocks.js",
-	"@starling-im/client/search":         "../sdk/typescript/dist/search.js",
-	"@starling-im/client/push":           "../sdk/typescript/dist/push.js",
-	"@starling-im/client/service-worker": "../sdk/typescript/dist/service-worker.js",
-	"entities":                           "./src/chat/unused-packages.ts",
-	"@starling-im/client/uploads":        "../sdk/typescript/dist/uploads.js",
-	"@starling-im/client/threads":        "../sdk/typescript/dist/threads.js",
-	"@starling-im/client/photos":         "../sdk/typescript/dist/photos.js",
-	"@starling-im/client/link-previews":  "../sdk/typescript/dist/link-previews.js",
-	"@starling-im/client/conversations":  "../sdk/typescript/dist/conversations.js",
-	"@starling-im/client/cache":          "../sdk/typescript/dist/cache.js",
-	"@starling-im/client/calls":          "../sdk/typescript/dist/calls.js",
-	"@starling-im/client/incoming-calls": "../sdk/typescript/dist/incoming-calls.js",
-	"@starling-im/react":                 "../sdk/react/src/index.ts",
-	"react":                              "preact/compat",
-	"preact":                             "preact",
-	"markdown-it":                        "markdown-it",
-	"linkify-it":                         "linkify-it",
-	"lowlight":                           "lowlight",
+func aliases() map[string]string {
+	all := map[string]string{
+		"@starling-im/client": "../sdk/typescript/dist/starling.js",
+		"@starling-im/react":  "../sdk/react/src/index.ts",
+		"entities":            "./src/chat/unused-packages.ts",
+		"react":               "preact/compat",
+		"preact":              "preact",
+		"markdown-it":         "markdown-it",
+		"linkify-it":          "linkify-it",
+		"lowlight":            "lowlight",
+	}
+	entryPoints, _ := filepath.Glob("../sdk/typescript/dist/*.js")
+	for _, file := range entryPoints {
+		all["@starling-im/client/"+strings.TrimSuffix(filepath.Base(file), ".js")] = filepath.ToSlash(file)
+	}
+	return all
 }
 
 func main() {
@@ -81,7 +73,7 @@ func bundle(out string, pages ...page) error {
 		result := api.Build(api.BuildOptions{
 			EntryPointsAdvanced: []api.EntryPoint{{InputPath: p.source + "/main.tsx", OutputPath: p.name}},
 			Charset:             api.CharsetUTF8, Splitting: true, ChunkNames: p.name + "-[name]-[hash]", Outdir: out, Write: true, Bundle: true, Metafile: true,
-			Alias: aliases, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
+			Alias: aliases(), Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
 			MinifyWhitespace: true, MinifyIdentifiers: true, MinifySyntax: true, LegalComments: api.LegalCommentsEndOfFile, LogLevel: api.LogLevelWarning,
 		})
 		if len(result.Errors) > 0 {
