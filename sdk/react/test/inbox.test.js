@@ -47,3 +47,24 @@ for (const method of ['loadMore', 'reload']) {
     )
   })
 }
+
+test('the list pages to unread conversations that the node does not send, and no further', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const pages = [1, 0, 3, 0].map((unread, i) => ({ conversations: [{ room: `r${i}`, unread }], unread: 4, first: 9 - i, cut: 0 }))
+  const inbox = new Inbox({ conversations: async () => pages.shift() }, async () => {})
+  t.after(() => inbox.stop())
+  await inbox.start()
+  t.mock.timers.tick(2000)
+  await new Promise(setImmediate)
+  assert.deepEqual([...inbox.state.byRoom.keys()], ['r0', 'r1', 'r2'])
+})
+
+test('a stale list alerts once for each new message, and not for its first page', async (t) => {
+  const page = (seq) => ({ conversations: [{ room: 'line', unread: seq, last: { seq, time: new Date(seq) } }], epoch: 0, stale: true })
+  const [pages, alerts] = [[1, 2, 2].map(page), []]
+  const inbox = new Inbox({ conversations: async () => pages.shift() })
+  t.after(() => inbox.stop())
+  inbox.onAlert((alert) => alerts.push(alert))
+  while (pages.length > 0) await inbox.reload()
+  assert.deepEqual(alerts, [{ room: 'line', seq: 2, unfiltered: true }])
+})

@@ -1,6 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { hasTyped, mentionsIn, namedMentions, nameQueries, replaceMentions, resolveTyped } from '../dist/core/mentions.js'
+import {
+  compoundMentions,
+  hasTyped,
+  mentionsIn,
+  namedMentions,
+  nameQueries,
+  replaceMentions,
+  resolveTyped,
+  unknownMentions,
+  withoutCutMention,
+} from '../dist/core/mentions.js'
 import { matchesName } from '../dist/core/names.js'
 import { resolveFilters } from '../dist/core/search-query.js'
 
@@ -16,7 +26,7 @@ test('mentions need no spaces in Chinese and Japanese', () => {
 
 test('a name matches by any of its words, each once', () => {
   for (const query of ['', 'asa', 'OVERG', 'ov å', 'lind', '小明']) assert.ok(matchesName('Åsa Øvergård-Lind 王小明', query), query)
-  for (const query of ['sa', 'Åsa a', 'Åsa ?']) assert.ok(!matchesName('Åsa Øvergård', query), query)
+  for (const query of ['sa', 'Åsa a', '?']) assert.ok(!matchesName('Åsa Øvergård', query), query)
 })
 
 test('a typed name mentions the only member who has it', () => {
@@ -82,4 +92,19 @@ test('fences and link labels have no mentions', () => {
   }
   assert.equal(resolveSam('@Sam see [@Sam](https://a.example) [@Sam]'), '@u1 see [@Sam](https://a.example) [@u1]')
   assert.equal(resolveSam('~~~\n@Sam\n~~~\n```a``` ~~~ @Sam'), '~~~\n@Sam\n~~~\n```a``` ~~~ @u1')
+})
+
+test('a word after an @ that names nobody is found, unlike addresses and code', () => {
+  const text = '@u1 @here @Nobody. `@code` a@b.example @scope/name @5pm 请@u1看'
+  assert.deepEqual(unknownMentions(text, ['u1', 'here']), ['Nobody'])
+})
+
+test('a preview can mention an ID of any form, and can end within one', () => {
+  assert.deepEqual(compoundMentions('@slack:U01, @auth0|5f7c and @ann@example.com. @bob: a@b.c'), [
+    'slack:U01',
+    'auth0|5f7c',
+    'ann@example.com',
+  ])
+  assert.ok(withoutCutMention(`${'x'.repeat(190)} @auth0|5f`).endsWith(' @…'))
+  assert.equal(withoutCutMention('hi @bob'), 'hi @bob')
 })

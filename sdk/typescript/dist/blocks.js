@@ -51,62 +51,72 @@ function reportLater(e) {
   });
 }
 
-// src/blocks/list.ts
+// src/records.ts
 import { inboxOf } from "./starling.js";
-var collection = "blocks";
-async function watchBlocks(client, signal) {
+async function watchRecords(client, collection2, onChange, signal) {
   const { room: inbox, release } = client.privateRoom(inboxOf(client.user));
   inbox.list = { options: () => ({ noUpdates: true }) };
-  const events = new Emitter();
-  let users = /* @__PURE__ */ new Set();
+  let records = /* @__PURE__ */ new Map();
   let closed = false;
-  const replace = (next) => {
-    users = next;
-    events.emit("change", users);
+  const close = () => {
+    closed = true;
+    release();
   };
   const start = async (signal2) => {
-    const { blocked, after, epoch } = await snapshot(client, signal2);
+    const { all, after, epoch } = await snapshot(client, collection2, signal2);
     if (closed) return;
-    replace(blocked);
+    records = all;
+    onChange(records);
     await inbox.follow({ after, epoch }, signal2);
   };
   inbox.on("event", ({ kind, key, subject, content }) => {
-    if (kind !== "record" || key !== collection || !subject || users.has(subject) === !!content) return;
-    replace(new Set(content ? [...users, subject] : [...users].filter((user) => user !== subject)));
+    if (kind !== "record" || key !== collection2 || !subject) return;
+    if (records.has(subject) === !!content) return;
+    if (content) records.set(subject, content);
+    else records.delete(subject);
+    onChange(records);
   });
   inbox.on("end", ({ code }) => {
     if (code === "too_far" || code === "epoch_changed") start().catch(() => {
     });
   });
   await start(signal).catch((e) => {
-    closed = true;
-    release();
+    close();
     throw e;
   });
+  return close;
+}
+async function snapshot(client, collection2, signal) {
+  const read = async (after) => {
+    const value = { room: inboxOf(client.user), linearizable: true, derived: true, records: { collection: collection2, after } };
+    return (await client.ask({ case: "history", value }, "page", signal)).value;
+  };
+  const first = await read("");
+  const all = [];
+  for (let page = first; ; page = await read(all.at(-1)[0])) {
+    const found = page.events.flatMap(({ detail, content }) => detail?.key === collection2 ? [[detail.subject, content]] : []);
+    all.push(...found);
+    if (!page.hasMore || found.length === 0) return { all: new Map(all), after: Number(first.headSeq), epoch: Number(first.epoch) };
+  }
+}
+
+// src/blocks/list.ts
+var collection = "blocks";
+async function watchBlocks(client, signal) {
+  const events = new Emitter();
+  let users = /* @__PURE__ */ new Set();
+  const close = await watchRecords(client, collection, (records) => {
+    users = new Set(records.keys());
+    events.emit("change", users);
+  }, signal);
   return {
     get users() {
       return users;
     },
     has: (user) => users.has(user),
     onChange: (listener) => events.on("change", listener),
-    close() {
-      closed = true;
-      release();
-    }
+    close
   };
-}
-async function snapshot(client, signal) {
-  const read = async (after) => {
-    const value = { room: inboxOf(client.user), linearizable: true, derived: true, records: { collection, after } };
-    return (await client.ask({ case: "history", value }, "page", signal)).value;
-  };
-  const first = await read("");
-  const blocked = [];
-  for (let page = first; ; page = await read(blocked.at(-1))) {
-    const names = page.events.flatMap(({ detail }) => detail?.key === collection ? [detail.subject] : []);
-    blocked.push(...names);
-    if (!page.hasMore || names.length === 0) return { blocked: new Set(blocked), after: Number(first.headSeq), epoch: Number(first.epoch) };
-  }
 }
 
 // src/blocks/requests.ts

@@ -271,10 +271,7 @@ var Call = class {
   /** Ends, cancels or declines the call. */
   hangUp() {
     if (this.#ended) return;
-    if (this.incoming && !this.#joining) {
-      this.#leave();
-      this.#markRead();
-    }
+    if (this.incoming && !this.#joining) this.#leave();
     this.close();
   }
   /** Like {@link Call.hangUp}, but an unanswered call keeps ringing on the user's other devices. */
@@ -309,7 +306,6 @@ var Call = class {
     if (video) void this.setVideo("camera");
     this.#joining = this.#sync(this.incoming ? { action: "answer" } : { action: "start", video });
     await this.#joining;
-    if (this.#side === "callee") this.#markRead();
   }
   /** The long poll is also the call's heartbeat. */
   async #poll() {
@@ -393,12 +389,6 @@ var Call = class {
   }
   #leave() {
     sync(this.client, this.room, { action: "end", device: this.#device, seq: this.#seq }).catch(() => {
-    });
-  }
-  /** Clears the call's notification on all devices. */
-  #markRead() {
-    const room = this.client.room(this.room);
-    room.messages({ after: (this.#seq ?? 1) - 1, limit: 1, linearizable: true }).then(({ events: [message] }) => message && room.markRead(message).committed).catch(() => {
     });
   }
   #update(change) {

@@ -5,6 +5,8 @@ export interface ConversationWatcher {
     known(): Iterable<Conversation>;
     /** Each entry replaces that of its room, and the latest change is first. A room that the user has left has the role `outsider`. */
     onChange(changed: Conversation[]): void;
+    /** A new message or an invitation alerts the user, by their mutes, levels and blocks. Quiet hours are not applied. It precedes `onChange`. */
+    onAlert?(entry: Conversation): void;
     /** Receives the inbox's events, for example for their `threadState`. Their `conversation` may be outdated. */
     onEvent?(event: RoomEvent): void;
     /** The updates ended with an error. After `too_far` or `epoch_changed`, load the list again. */

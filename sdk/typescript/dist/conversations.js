@@ -39,14 +39,22 @@ function versionsOf(watcher) {
 function applyUpdate(watcher, events, removed) {
   const changed = entriesOf(events).map((c) => keepPreview(c, entryOf(watcher, c.room)));
   for (const c of watcher.known()) if (removed.includes(c.version ?? 0)) changed.push({ ...c, role: "outsider", last: void 0 });
+  for (const event of events) reportAlert(watcher, event);
   if (changed.length > 0) watcher.onChange(changed);
 }
 function applyEvent(watcher, event, live) {
   const [[entry], thread] = [entriesOf([event]), event.threadState];
   const old = entryOf(watcher, (entry ?? thread)?.room ?? "");
   const next = entry ?? (old && thread && { ...old, version: void 0, unreadReplies: thread.roomUnreadReplies, unreadThreads: thread.roomUnreadThreads });
+  if (!live) reportAlert(watcher, event);
   if (next && (!live || old && !old.version)) watcher.onChange([next]);
   watcher.onEvent?.(event);
+}
+function reportAlert(watcher, { kind, silent, conversation: entry }) {
+  if (kind !== "news" || silent || !entry) return;
+  const muted = entry.archived || Number(entry.mutedUntil) > Date.now();
+  const unseen = entry.unread > 0 || entry.mentions.length > 0 || entry.role === "invited";
+  if (unseen && !muted) watcher.onAlert?.(entry);
 }
 export {
   watchConversations

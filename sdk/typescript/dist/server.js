@@ -146,7 +146,7 @@ var messages = {
   CreateAppRequest: { "app": ["string"], "homes": ["string", "list"], "open": ["boolean"], "clientMsgId": ["string"] },
   CreateAppResponse: { "app": ["App", "optional"], "keyId": ["string"], "secret": ["string"] },
   App: { "app": ["string"], "homes": ["string", "list"], "open": ["boolean"], "keyIds": ["string", "list"], "settings": ["AppSettings", "optional"], "quota": ["Quota", "optional"] },
-  AppSettings: { "editS": ["number", "optional"], "recallS": ["number", "optional"], "keepS": ["number", "optional"], "keepMessages": ["number", "optional"], "guests": ["boolean", "optional"], "devices": ["string", "optional"], "sealed": ["boolean", "optional"], "origins": ["string", "optional"], "reservedRooms": ["string", "optional"], "chatPage": ["boolean", "optional"], "streamUnchecked": ["boolean", "optional"], "userSearch": ["string", "optional"], "lockProfiles": ["boolean", "optional"], "ignoreProfileClaims": ["boolean", "optional"], "linkPreviews": ["boolean", "optional"], "calls": ["boolean", "optional"], "turnUrls": ["string", "optional"], "locality": ["boolean", "optional"] },
+  AppSettings: { "editS": ["number", "optional"], "recallS": ["number", "optional"], "keepS": ["number", "optional"], "keepMessages": ["number", "optional"], "guests": ["boolean", "optional"], "devices": ["string", "optional"], "sealed": ["boolean", "optional"], "origins": ["string", "optional"], "reservedRooms": ["string", "optional"], "chatPage": ["boolean", "optional"], "streamUnchecked": ["boolean", "optional"], "userSearch": ["string", "optional"], "lockProfiles": ["boolean", "optional"], "ignoreProfileClaims": ["boolean", "optional"], "linkPreviews": ["boolean", "optional"], "calls": ["boolean", "optional"], "turnUrls": ["string", "optional"], "locality": ["boolean", "optional"], "defaultRooms": ["string", "optional"], "userInvites": ["boolean", "optional"] },
   Quota: { "connections": ["number"], "sends": ["number"], "egress": ["number"], "stored": ["number"], "files": ["number"], "fileSize": ["number"], "tokens": ["number"], "functionCalls": ["number"], "functionSteps": ["number"], "functionMemory": ["number"], "userStreams": ["number"], "userUploadBytes": ["number"], "userTokens": ["number"], "userFunctionSeconds": ["number"], "userSearches": ["number"], "userInvitations": ["number"] },
   GetAppRequest: { "app": ["string"] },
   UpdateAppRequest: { "app": ["string"], "settings": ["AppSettings", "optional"], "quota": ["Quota", "optional"], "turnSecret": ["string", "optional"] },
@@ -371,6 +371,9 @@ var messages = {
   SignIn: { "id": ["string"], "device": ["string"], "created": ["Date", "optional"], "lastUsed": ["Date", "optional"], "expires": ["Date", "optional"] },
   EndSignInRequest: { "user": ["string"], "id": ["string"] },
   EndSignInResponse: { "ended": ["boolean"] },
+  GetSignInStatesRequest: { "users": ["string", "list"] },
+  GetSignInStatesResponse: { "states": ["SignInState", "list"] },
+  SignInState: { "user": ["string"], "devices": ["number"], "lastUsed": ["Date", "optional"], "invitedUntil": ["Date", "optional"], "unavailable": ["boolean"] },
   Site: { "name": ["string"], "state": ["string"], "apps": ["string", "list"], "nodes": ["string", "list"], "releases": ["string", "list"], "outdated": ["boolean"], "limited": ["boolean"], "link": ["string"], "rttMs": ["number"], "lastContact": ["Date", "optional"], "queuedAtSite": ["number", "optional"], "queuedForSite": ["number", "optional"], "offlineUntil": ["Date", "optional"], "offlineLimit": ["string"], "groups": ["number", "list"], "uncopied": ["number", "list"], "unrecovered": ["number", "list"], "successor": ["string"], "ready": ["boolean"] },
   ListSitesRequest: { "site": ["string"] },
   ListSitesResponse: { "sites": ["Site", "list"] },
@@ -636,6 +639,9 @@ var services = {
     createInvitation: { "path": "SignInService/CreateInvitation", "input": "CreateInvitationRequest", "output": "Invitation", "retry": "once" },
     listSignIns: { "path": "SignInService/ListSignIns", "input": "ListSignInsRequest", "output": "ListSignInsResponse", "retry": "read" },
     endSignIn: { "path": "SignInService/EndSignIn", "input": "EndSignInRequest", "output": "EndSignInResponse", "retry": "once" }
+  },
+  signInStates: {
+    getSignInStates: { "path": "SignInStateService/GetSignInStates", "input": "GetSignInStatesRequest", "output": "GetSignInStatesResponse", "retry": "read" }
   },
   sites: {
     listSites: { "path": "SiteService/ListSites", "input": "ListSitesRequest", "output": "ListSitesResponse", "retry": "read" },

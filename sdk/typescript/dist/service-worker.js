@@ -1,3 +1,6 @@
+// src/push/lock.ts
+var alertLock = ({ app, user, room, seq }) => `starling.alert.${JSON.stringify([app, user, room, seq])}`;
+
 // src/push/owner.ts
 var clickMessage = "starling-notification-click";
 var cacheName = "starling-push";
@@ -40,12 +43,21 @@ async function isForOwner({ app, user }) {
   const owner = await readOwner(worker.registration.scope);
   return owner?.app === app && owner.user === user;
 }
+function replaces(pushed, { tag, data }) {
+  const old = data?.starling;
+  if (old?.user !== pushed.user) return false;
+  return tag === pushed.tag || data.fromPage && old.room === pushed.room && (old.thread ?? 0) === (pushed.thread ?? 0);
+}
+async function alertedByPage(payload) {
+  const locks = await navigator.locks?.query().catch(() => void 0);
+  return !!locks?.held?.some(({ name }) => name === alertLock(payload));
+}
 async function show(pushed, { accept = isForOwner, notification }) {
   if (!await accept(pushed)) return;
   const { registration } = worker;
   const all = await registration.getNotifications();
   for (const old of all) if (old.data?.ringsUntil < Date.now()) old.close();
-  const shown = all.filter((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user);
+  const shown = all.filter((n) => replaces(pushed, n));
   const before = shown[shown.length - 1]?.data.starling;
   const late = before && (before.seq > pushed.seq || before.seq === pushed.seq && before.call === "missed");
   const payload = late && !pushed.quiet && !pushed.clear ? before : pushed;
@@ -54,10 +66,12 @@ async function show(pushed, { accept = isForOwner, notification }) {
   for (const old of shown) old.close();
   if (payload.clear) return;
   const { title = payload.title || "New message", ...custom } = notification?.(payload) ?? {};
-  const renotify = !!payload.tag && !payload.quiet && (!before || payload.seq > before.seq || !payload.room);
-  const silent = payload.quiet || before && !renotify || null;
+  const quiet = payload.quiet || await alertedByPage(payload);
+  const isNew = !before || payload.seq > before.seq || !payload.room;
+  const renotify = !!payload.tag && !quiet && isNew;
+  const silent = quiet || before && !renotify || null;
   const ringing = payload.call === "ringing" && { requireInteraction: true, ...!silent && { vibrate: ringVibration } };
-  await registration.showNotification(title, { body: payload.body, ...ringing, ...custom, tag: payload.tag, renotify, silent, data: { starling: payload, ...ringing && { ringsUntil: Date.now() + ringTimeout } } });
+  await registration.showNotification(title, { body: payload.body, ...ringing, ...custom, tag: pushed.tag, renotify, silent, data: { starling: payload, ...ringing && { ringsUntil: Date.now() + ringTimeout } } });
 }
 async function open(payload, { url }) {
   const { room, seq, thread } = payload;

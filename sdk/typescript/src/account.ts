@@ -10,6 +10,12 @@ export interface Permissions {
   /** The user's first message creates the room. */
   create_by_sending: boolean
   edit_profile: boolean
+  /** The user may browse public channels. Nodes before 0.5.0 omit this field and the next two. */
+  list_channels?: boolean
+  /** The app lets users invite colleagues. */
+  invite?: boolean
+  /** The cluster's feature level. */
+  feature_level?: number
   /** How many seconds users have to edit and to delete their own messages. 0 means no limit. */
   edit_s: number
   delete_s: number

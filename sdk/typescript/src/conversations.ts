@@ -8,6 +8,8 @@ export interface ConversationWatcher {
   known(): Iterable<Conversation>
   /** Each entry replaces that of its room, and the latest change is first. A room that the user has left has the role `outsider`. */
   onChange(changed: Conversation[]): void
+  /** A new message or an invitation alerts the user, by their mutes, levels and blocks. Quiet hours are not applied. It precedes `onChange`. */
+  onAlert?(entry: Conversation): void
   /** Receives the inbox's events, for example for their `threadState`. Their `conversation` may be outdated. */
   onEvent?(event: RoomEvent): void
   /** The updates ended with an error. After `too_far` or `epoch_changed`, load the list again. */
@@ -52,6 +54,7 @@ function versionsOf(watcher: ConversationWatcher): bigint[] {
 function applyUpdate(watcher: ConversationWatcher, events: RoomEvent[], removed: number[]): void {
   const changed = entriesOf(events).map((c) => keepPreview(c, entryOf(watcher, c.room)))
   for (const c of watcher.known()) if (removed.includes(c.version ?? 0)) changed.push({ ...c, role: 'outsider', last: undefined })
+  for (const event of events) reportAlert(watcher, event)
   if (changed.length > 0) watcher.onChange(changed)
 }
 
@@ -60,6 +63,14 @@ function applyEvent(watcher: ConversationWatcher, event: RoomEvent, live: boolea
   const [[entry], thread] = [entriesOf([event]), event.threadState]
   const old = entryOf(watcher, (entry ?? thread)?.room ?? '')
   const next = entry ?? (old && thread && { ...old, version: undefined, unreadReplies: thread.roomUnreadReplies, unreadThreads: thread.roomUnreadThreads })
+  if (!live) reportAlert(watcher, event)
   if (next && (!live || (old && !old.version))) watcher.onChange([next])
   watcher.onEvent?.(event)
+}
+
+function reportAlert(watcher: ConversationWatcher, { kind, silent, conversation: entry }: RoomEvent): void {
+  if (kind !== 'news' || silent || !entry) return
+  const muted = entry.archived || Number(entry.mutedUntil) > Date.now()
+  const unseen = entry.unread > 0 || entry.mentions.length > 0 || entry.role === 'invited'
+  if (unseen && !muted) watcher.onAlert?.(entry)
 }

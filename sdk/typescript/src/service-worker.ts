@@ -1,3 +1,4 @@
+import { alertLock } from './push/lock.js'
 import { clickMessage, readOwner } from './push/owner.js'
 
 /** The content of a push. The app's privacy level decides how much `title`, `body` and `sender` reveal. */
@@ -100,12 +101,25 @@ async function isForOwner({ app, user }: PushPayload): Promise<boolean> {
   return owner?.app === app && owner.user === user
 }
 
+/** A page's notification has another tag, because only nodes can compute theirs. */
+function replaces(pushed: PushPayload, { tag, data }: Notification): boolean {
+  const old: PushPayload | undefined = data?.starling
+  if (old?.user !== pushed.user) return false
+  return tag === pushed.tag || (data.fromPage && old.room === pushed.room && (old.thread ?? 0) === (pushed.thread ?? 0))
+}
+
+/** Whether an open page has alerted for the message. The user may have dismissed its notification since. */
+async function alertedByPage(payload: PushPayload): Promise<boolean> {
+  const locks = await navigator.locks?.query().catch(() => undefined)
+  return !!locks?.held?.some(({ name }) => name === alertLock(payload))
+}
+
 async function show(pushed: PushPayload, { accept = isForOwner, notification }: PushHandlerOptions): Promise<void> {
   if (!await accept(pushed)) return
   const { registration } = worker
   const all = await registration.getNotifications()
   for (const old of all) if (old.data?.ringsUntil < Date.now()) old.close() // the push that ends a ring can be lost
-  const shown = all.filter((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user)
+  const shown = all.filter((n) => replaces(pushed, n))
   const before: PushPayload | undefined = shown[shown.length - 1]?.data.starling
   // Browsers penalize a push that shows nothing, so a late one shows the newer notification again, without an alert.
   const late = before && (before.seq > pushed.seq || (before.seq === pushed.seq && before.call === 'missed'))
@@ -114,10 +128,12 @@ async function show(pushed: PushPayload, { accept = isForOwner, notification }: 
   for (const old of shown) old.close() // Safari on iOS does not replace a notification by its tag
   if (payload.clear) return
   const { title = payload.title || 'New message', ...custom } = notification?.(payload) ?? {}
-  const renotify = !!payload.tag && !payload.quiet && (!before || payload.seq > before.seq || !payload.room)
-  const silent = payload.quiet || (before && !renotify) || null
+  const quiet = payload.quiet || await alertedByPage(payload)
+  const isNew = !before || payload.seq > before.seq || !payload.room
+  const renotify = !!payload.tag && !quiet && isNew
+  const silent = quiet || (before && !renotify) || null
   const ringing = payload.call === 'ringing' && { requireInteraction: true, ...(!silent && { vibrate: ringVibration }) }
-  await registration.showNotification(title, { body: payload.body, ...ringing, ...custom, tag: payload.tag, renotify, silent, data: { starling: payload, ...(ringing && { ringsUntil: Date.now() + ringTimeout }) } } as NotificationOptions)
+  await registration.showNotification(title, { body: payload.body, ...ringing, ...custom, tag: pushed.tag, renotify, silent, data: { starling: payload, ...(ringing && { ringsUntil: Date.now() + ringTimeout }) } } as NotificationOptions)
 }
 
 async function open(payload: PushPayload, { url }: PushHandlerOptions): Promise<unknown> {

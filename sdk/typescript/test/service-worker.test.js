@@ -72,3 +72,15 @@ test('any push removes a ring that has expired', async (t) => {
   await push({ seq: 2, tag: 'other' })
   assert.ok(!shown.has('tag'))
 })
+
+test("a push replaces a page's notification, and is silent even if that was dismissed", async () => {
+  const { alertLock } = await import('../dist/push.js')
+  const starling = { app: 'demo', user: 'alice', room: 'a&b', seq: 20 }
+  shown.clear()
+  shown.set('page', { tag: 'page', data: { starling, fromPage: true }, close: () => shown.delete('page') })
+  assert.deepEqual([(await push({ seq: 20 })).at(-1)[0], [...shown.keys()]], ['show', ['tag']])
+  shown.clear()
+  navigator.locks = { query: async () => ({ held: [{ name: alertLock(starling) }] }) }
+  assert.equal((await push({ seq: 20 })).at(-1)[0], 'show')
+  assert.equal((await push({ seq: 21 })).at(-1)[0], 'alert')
+})

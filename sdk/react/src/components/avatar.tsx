@@ -1,7 +1,7 @@
 import { type CSSProperties, type ReactNode, useState } from 'react'
-import { handleOf, isOpaque, shortId } from '../core/names.js'
+import { handleOf, isIntegration, isOpaque, shortId } from '../core/names.js'
 import { hueOf, initialOf, printable } from '../core/text.js'
-import { useProfile } from '../hooks/profiles.js'
+import { useProfile, useStatus } from '../hooks/profiles.js'
 import { replaceable } from '../ui/components.js'
 import { useLabels } from './labels.js'
 
@@ -17,7 +17,7 @@ export const Avatar = replaceable('Avatar', function Avatar({ user, online }: Av
   return <Picture id={user} name={name} image={avatar} online={online} />
 })
 
-/** A user's name, and the ID if it differs, because display names are not unique. A UUID shows only as a tag, beside a namesake. */
+/** A user's name, and the ID if it differs, because display names are not unique. A generated ID shows only as a tag, beside a namesake. */
 export function Identity({ user, ambiguous }: { user: string; ambiguous?: boolean }): ReactNode {
   const { name, profile } = useProfile(user)
   const labels = useLabels()
@@ -25,8 +25,23 @@ export function Identity({ user, ambiguous }: { user: string; ambiguous?: boolea
     <span className="starling-identity">
       <bdi>{name}</bdi>
       {name !== shortId(user) && (ambiguous || !isOpaque(user)) && <small dir="ltr">{handleOf(user)}</small>}
+      <UserBadge user={user} />
       {profile?.deactivated && <small>{labels.deactivated}</small>}
     </span>
+  )
+}
+
+/** Follows a name: the mark of an integration, or the emoji of the user's status. */
+export function UserBadge({ user }: { user: string }): ReactNode {
+  const labels = useLabels()
+  const status = useStatus(user)
+  if (isIntegration(user)) return <span className="starling-tag">{labels.integration}</span>
+  return (
+    status && (
+      <span className="starling-status" role="img" title={status.text} aria-label={`${labels.status}: ${status.text || status.emoji}`}>
+        {status.emoji || '💬'}
+      </span>
+    )
   )
 }
 

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react'
 import { Field } from '../compose/field.js'
 import { StorageWarning } from '../compose/queued.js'
+import { ReachNotice } from '../compose/reach.js'
 import { useSubmit } from '../compose/submit.js'
 import { useKnownMembers } from '../compose/suggestions.js'
 import { AttachButton, Uploads, useDrop } from '../compose/uploads.js'
@@ -70,7 +71,7 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
     draft.edit(client, subject)
     draft.setText(text)
   }
-  const { submit, enabled, error } = useSubmit({ room, thread, alsoInRoom, draft, state, members, onEditFailed })
+  const { submit, enabled, error, sent } = useSubmit({ room, thread, alsoInRoom, draft, state, members, onEditFailed })
   const onKey = (key: string) => {
     const last =
       key === 'ArrowUp' && !draft.state.text.trim() && !hasNewer && messages.findLast((m) => m.user === client?.user && isEditable(m))
@@ -92,6 +93,7 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
       {!thread && <TypingUsers room={room} />}
       <StorageWarning />
       <Problem error={error} />
+      {sent && !error && <ReachNotice room={room} sent={sent} />}
       {about && <About message={subject} editing={!!editing} onCancel={() => draft.cancel()} />}
       {!editing && uploads.length > 0 && <Uploads uploads={uploads} onRemove={(id) => draft.detach(id)} />}
       <div className="starling-field">

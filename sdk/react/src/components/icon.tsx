@@ -8,6 +8,7 @@ const paths = {
   back: 'M15 5l-7 7 7 7',
   bell: 'M6 17v-6a6 6 0 0112 0v6M4 17h16M10 21h4',
   block: 'M12 3a9 9 0 100 18 9 9 0 000-18M5.6 5.6l12.8 12.8',
+  bookmark: 'M6 4h12v17l-6-4-6 4z',
   call: 'M4 4h5l1.5 4.5L8 10.5a12 12 0 005.5 5.5l2-2.5L20 15v5A16 16 0 014 4',
   camera: 'M3 6h12v12H3zM15 10l6-3v10l-6-3',
   cameraOff: 'M3 6h12v12H3zM15 10l6-3v10l-6-3M2 3l17 18',
@@ -22,6 +23,8 @@ const paths = {
   file: 'M6 3h8l4 4v14H6zM14 3v4h4',
   flag: 'M5 21V4h13l-3 4.5 3 4.5H5',
   forward: 'M15 6l5 5-5 5M20 11H10a6 6 0 00-6 6v1',
+  hash: 'M10 4L8 20M16 4l-2 16M5 9h15M4 15h15',
+  link: 'M10 7H8a5 5 0 000 10h2M14 7h2a5 5 0 010 10h-2M8 12h8',
   microphone: 'M9 6a3 3 0 016 0v5a3 3 0 01-6 0zM5 11a7 7 0 0014 0M12 18v3',
   microphoneOff: 'M9 6a3 3 0 016 0v5a3 3 0 01-6 0zM5 11a7 7 0 0014 0M12 18v3M4 3l17 18',
   more: 'M5 11.3a.7.7 0 100 1.4.7.7 0 000-1.4M12 11.3a.7.7 0 100 1.4.7.7 0 000-1.4M19 11.3a.7.7 0 100 1.4.7.7 0 000-1.4',
@@ -40,6 +43,7 @@ const paths = {
   thread: 'M4 5h16v11H10l-5 4v-4H4z',
   trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13M10 11v5M14 11v5',
   unpin: 'M9 4h6l-1 6 3 3H7l3-3zM12 13v7M4 4l16 16',
+  unread: 'M3 6h18v13H3zM3 7l9 7 9-7',
   up: 'M12 19V5M6 11l6-6 6 6',
 }
 

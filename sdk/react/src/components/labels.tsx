@@ -1,5 +1,5 @@
 import { createContext, type ReactNode, useContext, useMemo } from 'react'
-import { type AllLabels, defaultLabels, type Labels } from '../labels/en.js'
+import { defaultLabels, type Labels } from '../labels/en.js'
 
 const LabelsContext = createContext(defaultLabels)
 
@@ -11,4 +11,4 @@ export function LabelsProvider({ labels, children }: { labels: Partial<Labels>; 
 }
 
 /** Returns the texts of the components. */
-export const useLabels = (): AllLabels => useContext(LabelsContext)
+export const useLabels = (): typeof defaultLabels => useContext(LabelsContext)

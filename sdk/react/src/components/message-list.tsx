@@ -1,10 +1,10 @@
 import type { ReactNode } from 'react'
-import type { ChatMessage } from '../core/message.js'
-import { useConversation } from '../hooks/conversations.js'
 import { useMessages } from '../hooks/messages.js'
 import { useSession } from '../hooks/provider.js'
 import type { RenderText } from '../list/context.js'
 import { Log } from '../list/log.js'
+import { useReadState } from '../list/read-state.js'
+import type { ChatLocation } from '../shell/listing.js'
 import { replaceable } from '../ui/components.js'
 import { Overlays } from '../ui/overlays.js'
 
@@ -14,6 +14,12 @@ export interface MessageListProps {
   onOpenThread?(root: number, seq?: number): void
   /** Makes the authors' names buttons. */
   onOpenUser?(user: string): void
+  /** Makes `#name` a link to that channel. */
+  onOpenRoom?(room: string): void
+  /** Returns the URL of a message, which its menu then offers to copy. */
+  messageLink?(location: ChatLocation): string
+  /** Adds "Mark as unread" to the menu. Call the room's `mark`, and close the list or turn off `markRead`. */
+  onMarkUnread?(location: ChatLocation): void
   /** A message to scroll to. Each new object scrolls again, so keep it in state. */
   target?: { seq: number }
   /** Replaces the Markdown. Users write the text, so never insert it as HTML. */
@@ -26,14 +32,10 @@ export interface MessageListProps {
 /** A room's messages, from the first unread one. Give it a bounded height: it scrolls, and loads more near its ends. */
 export const MessageList = replaceable('MessageList', function MessageList({ markRead = true, ...props }): ReactNode {
   const { room } = props
-  const { client, identity } = useSession()
+  const { identity } = useSession()
   const timeline = useMessages(room)
-  const { conversation, loading, cached } = useConversation(room)
-  const upTo = conversation && Math.max(conversation.read, conversation.unread > 0 ? 0 : conversation.head)
-  const mark = ({ seq, event }: ChatMessage) => {
-    if (client?.state !== 'closed' && seq > (conversation?.read ?? 0)) client?.room(room).markRead(event)
-  }
-  const read = { pending: loading || !!cached, upTo, mark: markRead ? mark : undefined }
+  const state = useReadState(room, timeline)
+  const read = markRead ? state : { ...state, mark: undefined }
   return (
     <Overlays>
       <Log key={JSON.stringify([identity, room])} timeline={timeline} read={read} {...props} />

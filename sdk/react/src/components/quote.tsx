@@ -1,20 +1,22 @@
 import type { ReactNode } from 'react'
-import { namedMentions, possibleMentions } from '../core/mentions.js'
+import { namedMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
 import { printable, withoutMarkup } from '../core/text.js'
-import { useProfile, useProfiles } from '../hooks/profiles.js'
+import { useGuessedMentions, useProfile, useProfiles } from '../hooks/profiles.js'
 import { useLabels } from './labels.js'
 
 /** The most characters of a quoted message. */
 const maxQuote = 300
 
 /** Returns the IDs in a message's text that are shown as names. A forwarded copy has no list of mentions. */
-export const mentionedIn = ({ event, text }: ChatMessage): string[] =>
-  event.forward ? possibleMentions(text) : [...(event.mentions ?? [])]
+export function useMentioned({ event, text }: ChatMessage): string[] {
+  const guessed = useGuessedMentions(event.forward ? text : '')
+  return event.forward ? guessed.map(({ user }) => user) : [...(event.mentions ?? [])]
+}
 
 /** Returns a text of a message with the display names of the mentioned users. */
 export function useNamedText(message: ChatMessage, text: string): string {
-  const ids = mentionedIn(message)
+  const ids = useMentioned(message)
   const profiles = useProfiles(ids)
   return printable(namedMentions(text, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
 }

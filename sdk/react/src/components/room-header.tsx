@@ -3,6 +3,7 @@ import { errorText } from '../core/errors.js'
 import { otherUser } from '../core/inbox.js'
 import { useConversation } from '../hooks/conversations.js'
 import { usePresence } from '../hooks/presence.js'
+import { useStatus } from '../hooks/profiles.js'
 import { useClient, useConnection, useSession } from '../hooks/provider.js'
 import { checkRoom } from '../hooks/shared.js'
 import { replaceable } from '../ui/components.js'
@@ -41,7 +42,9 @@ export const RoomHeader = replaceable('RoomHeader', function RoomHeader(props): 
   const look = useRoomLook(room, title || conversation?.title, other)
   const Heading = `h${headingLevel}` as const
   const seen = presence === 'online' || presence === 'away' ? labels[presence] : '' // bots report no presence, but are not offline
-  const status = { connected: other ? seen : subtitle, connecting: labels.connecting, closed: labels.disconnected }[state]
+  const custom = useStatus(other ?? '')
+  const about = [seen, custom && `${custom.emoji} ${custom.text}`].filter(Boolean).join(' · ')
+  const status = { connected: other ? about : subtitle, connecting: labels.connecting, closed: labels.disconnected }[state]
   return (
     <header className={`starling starling-header ${className}`}>
       {onBack && <IconButton icon="back" label={labels.back} className="starling-back" onClick={() => onBack()} />}

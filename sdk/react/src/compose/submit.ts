@@ -1,10 +1,11 @@
 import { uploadQueueOf } from '@starling-im/client/uploads'
+import { useState } from 'react'
 import { useAction } from '../components/problem.js'
 import { unsentOf } from '../core/unsent.js'
 import { connected, useClient, useConnection } from '../hooks/provider.js'
 import { useStable } from '../ui/effects.js'
 import type { Draft, DraftState } from './drafts.js'
-import { useResolve } from './resolve.js'
+import { type Resolved, useResolve } from './resolve.js'
 
 interface Submission {
   room: string
@@ -22,16 +23,18 @@ function isSendable({ text, uploads, editing }: DraftState): boolean {
   return (!!text.trim() || files.length > 0) && !files.some(({ error }) => error)
 }
 
-/** Returns the function that sends a draft or saves an edit. The outbox finishes the uploads. */
-export function useSubmit(submission: Submission): { submit(): void; enabled: boolean; error?: Error } {
+/** Returns the function that sends a draft or saves an edit. The outbox finishes the uploads. `sent` is the last message, if it has an `@`. */
+export function useSubmit(submission: Submission): { submit(): void; enabled: boolean; error?: Error; sent?: Resolved } {
   const { room, thread, alsoInRoom, draft, state, members, onEditFailed } = submission
   const client = useClient()
   const open = useConnection().state !== 'closed' && !!client
   const resolve = useResolve(room, members)
   const [run, error] = useAction()
+  const [sent, setSent] = useState<Resolved>()
   const deliver = async () => {
     const { editing, replyTo, text: typed } = draft.state
     const { text, ...mentioned } = resolve(draft)
+    setSent(/[@＠]/.test(text) ? { text, ...mentioned } : undefined)
     if (editing) {
       const { committed } = connected(client).room(room).edit(editing, text, mentioned)
       draft.cancel()
@@ -44,5 +47,5 @@ export function useSubmit(submission: Submission): { submit(): void; enabled: bo
     sender.room(room).setTyping(false)
   }
   const submit = useStable(() => open && isSendable(draft.state) && run(deliver))
-  return { submit, enabled: open && isSendable(state), error }
+  return { submit, enabled: open && isSendable(state), error, sent }
 }

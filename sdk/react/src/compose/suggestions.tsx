@@ -2,7 +2,7 @@ import { profilesOf } from '@starling-im/client/profiles'
 import { type ReactNode, useEffect, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
-import { nameQueries } from '../core/mentions.js'
+import { everyoneWords, nameQueries } from '../core/mentions.js'
 import { fold, hasNamesake } from '../core/names.js'
 import { type UserProfile, useProfiles } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
@@ -58,10 +58,13 @@ export function useKnownMembers(room: string, text: string): string[] {
 /** Returns the members who match `begun`. An exact ID comes first. */
 export function useSuggestions(members: string[], begun: string | undefined): UserProfile[] {
   const me = useClient()?.user
-  const others = useProfiles(begun === undefined ? [] : members.filter((user) => user !== me))
+  const others = useProfiles(begun === undefined || everyoneWords.includes(begun) ? [] : members.filter((user) => user !== me))
   const rank = ({ user, name }: UserProfile) => (user === begun ? 0 : fold(name).startsWith(fold(begun ?? '')) ? 1 : 2)
+  // Punctuation after a name ends the mention, so that Enter sends "thanks @Ann!".
+  const ended = /\p{P}$/u.test(begun ?? '')
+  const continues = ({ user, name }: UserProfile) => fold(`${name}\n${user}`).includes(fold(begun ?? ''))
   return others
-    .filter((user) => matchesUser(user, begun ?? ''))
+    .filter((user) => matchesUser(user, begun ?? '') && (!ended || continues(user)))
     .sort((a, b) => rank(a) - rank(b) || (begun ? a.name.length - b.name.length : 0))
     .slice(0, maxSuggestions)
 }

@@ -5,13 +5,14 @@ import { printable } from '../core/text.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
+import { ChannelLink, channelPattern } from './channel-link.js'
 import { CodeBlock } from './code.js'
 import { realTarget } from './links.js'
 import { completeMarkup, type Element, parse } from './parser.js'
 
-/** Finds one of the mentioned users, or a mention of everyone. */
+/** Finds one of the mentioned users, a mention of everyone, or a channel. */
 const patternOf = (mentions: string[], everyone = false) =>
-  new RegExp(`(?<![\\w/])(?:(${mentionOf(mentions)})|${mentionOf(everyone ? everyoneWords : [])})`, 'gu')
+  new RegExp(`(?<![\\w/])(?:(${mentionOf(mentions)})|${mentionOf(everyone ? everyoneWords : [])}|${channelPattern.source})`, 'gu')
 const plainPattern = patternOf([])
 
 /** The elements that Markdown can produce as they are. None takes an attribute from the text. */
@@ -93,8 +94,10 @@ function render({ token, children }: Element, pattern: RegExp | undefined): Reac
 function withMentions(text: string, pattern: RegExp): ReactNode {
   const parts: ReactNode[] = []
   let at = 0
-  for (const { 0: whole, 1: mentioned, index } of text.matchAll(pattern)) {
-    parts.push(text.slice(at, index), mentioned ? <Mention user={mentioned.slice(1)} /> : <b className="starling-mention">{whole}</b>)
+  for (const { 0: whole, 1: mentioned, 2: channel, index } of text.matchAll(pattern)) {
+    parts.push(text.slice(at, index))
+    if (channel) parts.push(<ChannelLink name={channel} />)
+    else parts.push(mentioned ? <Mention user={mentioned.slice(1)} /> : <b className="starling-mention">{whole}</b>)
     at = index + whole.length
   }
   return at === 0 ? text : join([...parts, text.slice(at)])

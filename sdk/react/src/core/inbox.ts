@@ -10,6 +10,18 @@ const pageSize = 200
 const maxConversations = 2000
 /** How often a stale list is loaded again, in milliseconds. */
 const pollInterval = 5000
+/** How long a node has to send the unread conversations beyond the first page, in milliseconds. */
+const unreadDelay = 2000
+
+/** A new message or invitation for which the user should be notified. */
+export interface Alert {
+  room: string
+  /** It is 0 for a direct message that waits on the node. */
+  seq: number
+  thread?: number
+  /** No inbox has applied the user's mutes, levels and blocks, because it or the room is unreachable. */
+  unfiltered?: boolean
+}
 
 export interface InboxState {
   /** Every loaded conversation by room, including those that the user has left. */
@@ -36,6 +48,7 @@ export class Inbox extends Store<InboxState> {
   readonly #cache?: MessageCache
   readonly #stop = new AbortController()
   readonly #threadListeners = new Set<(thread: Thread) => void>()
+  readonly #alertListeners = new Set<(alert: Alert) => void>()
   /** The latest state of each conversation, the latest change first. */
   #entries: ReadonlyMap<string, Conversation> = new Map()
   #watch?: AbortController
@@ -43,6 +56,7 @@ export class Inbox extends Store<InboxState> {
   #from = 1
   #floor = 1
   #poll?: ReturnType<typeof setTimeout>
+  #unreadTimer?: ReturnType<typeof setTimeout>
 
   constructor(client: Client, watchList = watchConversations) {
     super(emptyInbox)
@@ -65,6 +79,7 @@ export class Inbox extends Store<InboxState> {
   stop(): void {
     this.#stop.abort()
     clearTimeout(this.#poll)
+    clearTimeout(this.#unreadTimer)
     this.#watch?.abort()
   }
 
@@ -72,6 +87,17 @@ export class Inbox extends Store<InboxState> {
   onThread(listener: (thread: Thread) => void): () => void {
     this.#threadListeners.add(listener)
     return () => this.#threadListeners.delete(listener)
+  }
+
+  /** Reports each alert, until the returned function is called. */
+  onAlert(listener: (alert: Alert) => void): () => void {
+    this.#alertListeners.add(listener)
+    return () => this.#alertListeners.delete(listener)
+  }
+
+  /** Loads further pages as long as `wanted` returns true. */
+  async loadWhile(wanted: () => boolean): Promise<void> {
+    while (this.state.hasMore && !this.#stop.signal.aborted && wanted()) await this.loadMore()
   }
 
   /** Loads the list again. Call it when the site has gone offline, because a subscription to an unreachable inbox only falls silent. */
@@ -94,6 +120,8 @@ export class Inbox extends Store<InboxState> {
     try {
       const page = await this.#client.conversations({ limit: pageSize, signal })
       if (signal.aborted) return
+      if (page.stale && this.state.epoch !== undefined) this.#alertUnfiltered(page.conversations)
+      this.#expectUnread(page.unread, page.conversations)
       this.#from = page.first
       this.#floor = page.cut + 1
       const live = [...this.#entries.values()].filter((c) => c.version && c !== before.get(c.room))
@@ -109,13 +137,45 @@ export class Inbox extends Store<InboxState> {
     }
   }
 
+  /** Pages to the unread conversations that the node does not send by itself. Nodes before 0.5.0 send none. */
+  #expectUnread(total: number, firstPage: Conversation[]): void {
+    clearTimeout(this.#unreadTimer)
+    const missing = total - unreadIn(firstPage)
+    if (!(missing > 0)) return
+    const first = new Set(firstPage.map(({ room }) => room))
+    const lacking = () => unreadIn([...this.#entries.values()].filter(({ room }) => !first.has(room))) < missing
+    this.#unreadTimer = setTimeout(() => this.loadWhile(lacking).catch(() => {}), unreadDelay) // the user can still load more
+  }
+
+  #alert(alert: Alert): void {
+    for (const listener of this.#alertListeners) listener(alert)
+  }
+
+  #alertUnfiltered(entries: Conversation[]): void {
+    for (const { room, last, unread } of entries) {
+      const isNew = last && +last.time > Number(this.#entries.get(room)?.last?.time ?? 0)
+      if (isNew && (unread > 0 || last.seq === 0)) this.#alert({ room, seq: last.seq, unfiltered: true })
+    }
+  }
+
   #startWatch(page: Page): Promise<void> {
     this.#watch = new AbortController()
     return this.#watchList(this.#client, page, {
       known: () => this.#entries.values(),
-      onChange: (changed) => this.#show([...changed, ...this.#entries.values()]),
-      onEvent: ({ threadState }) => {
-        if (threadState) for (const listener of this.#threadListeners) listener(threadState)
+      onChange: (changed) => {
+        this.#alertUnfiltered(changed.filter(({ last }) => last?.seq === 0))
+        this.#show([...changed, ...this.#entries.values()])
+      },
+      onAlert: ({ room, last, mentions }) => {
+        const known = this.#entries.get(room)?.mentions
+        const seq = mentions.findLast((seq) => !known?.includes(seq)) ?? last?.seq
+        if (seq) this.#alert({ room, seq })
+      },
+      onEvent: ({ threadState, silent, id }) => {
+        if (!threadState) return
+        for (const listener of this.#threadListeners) listener(threadState)
+        const { room, thread, lastSeq: seq, unread } = threadState
+        if (!silent && !id && unread > 0) this.#alert({ room, seq, thread }) // only the user's own read marks have an ID
       },
       onEnd: (error) => (needsReload(error) ? this.#load() : this.update({ error })),
       signal: this.#watch.signal,
@@ -146,6 +206,13 @@ function keepPreview(entry: Conversation, old?: Conversation): Conversation {
 
 /** Whether a conversation belongs in the user's list. */
 export const isListed = (conversation: Conversation): boolean => !conversation.deleted && conversation.role !== 'outsider'
+
+/** Whether a conversation neither alerts nor counts in the total. */
+export const isSilenced = ({ archived, mutedUntil }: Conversation, now = Date.now()): boolean => archived || Number(mutedUntil) > now
+
+/** Returns the total of unread messages. */
+export const unreadIn = (conversations: readonly Conversation[], now?: number): number =>
+  conversations.reduce((sum, c) => sum + (isSilenced(c, now) ? 0 : c.unread), 0)
 
 /** Returns the other user of a direct conversation, or undefined for any other room. */
 export function otherUser(me: string, room: string): string | undefined {

@@ -17,7 +17,7 @@ const isMention = (match: string) => /^[@＠]/.test(match)
 const codeOrMention = new RegExp(`${literal}|${mentionPattern.source}`, 'gu')
 
 /** What follows the `@` to mention all members. */
-export const everyoneWords = ['everyone', '所有人']
+export const everyoneWords = ['everyone', 'channel', 'all', 'here', '所有人']
 
 /** Returns the longest known name that begins a word and ends beside an `unspaced` letter. Other names end before the first one. */
 function leadingName(word: string, known: Set<string>): string {
@@ -48,6 +48,13 @@ const typedAt = /[@＠](?<![\p{sc=Latin}\w/].|(?:https?:\/\/|www\.)[!-~]{0,2000}
 /** Whether a text has an `@` and one of the words, outside code and addresses. */
 export const hasTyped = (text: string, words: string[]): boolean =>
   [...text.matchAll(new RegExp(`${literal}|(?=${mentionOf(words)})${typedAt}`, 'gu'))].some(([match]) => isMention(match))
+
+/** Returns the words after each `@` that is not followed by one of the `known` names, outside code and addresses. */
+export function unknownMentions(text: string, known: string[]): string[] {
+  const pattern = new RegExp(`${literal}|${mentionOf(known)}|(?=${typedAt}\\p{L})${mentionPattern.source}`, 'gu')
+  const words = [...text.matchAll(pattern)].flatMap(([match]) => (isMention(match) ? match.slice(1) : []))
+  return [...new Set(words)].filter((word) => !known.includes(word))
+}
 
 /** A capitalized word other than "I", which may be the rest of somebody else's name. */
 const furtherName = /^\s+(?!I[\s'’])\p{Lu}/u
@@ -122,3 +129,16 @@ export const namedMentions = (text: string, ids: string[], nameOf: (id: string) 
 
 /** Returns every word of a text that could be a mentioned ID. An inbox preview has no list of mentions. */
 export const possibleMentions = (text: string) => mentionsIn(text, new Set(), true)
+
+/** Returns the possible IDs that are more than a word, such as `slack:U01` and email addresses. */
+export const compoundMentions = (text: string): string[] =>
+  (text.match(/(?<=(?<![\w/])[@＠])[\w.-]{1,40}(?:[:|@+][\w.-]{0,41}\w){1,2}/g) ?? []).slice(0, maxMentions)
+
+/** A preview has at most 200 bytes, so one of this size may have been cut. */
+const cutPreviewBytes = 196
+
+/** Hides the part of an ID in which a preview ends. */
+export function withoutCutMention(text: string): string {
+  const cut = text.endsWith('…') || new TextEncoder().encode(text).length >= cutPreviewBytes
+  return text.replace(cut ? /(?<![\w/])[@＠][\w.:|@+-]{1,128}…?$/ : /[@＠][\da-f]{8}-[\da-f-]{0,26}$/i, '@…')
+}

@@ -45,6 +45,12 @@ export interface ChatMessage {
 /** Identifies an event across its states. Two users can choose the same ID. */
 export const keyOf = (event: RoomEvent): string => (event.id ? JSON.stringify([event.user, event.id]) : String(event.seq))
 
+/** Returns when a message was written. A room's times cannot go back, so a later import has the original time in its metadata. */
+export function timeOf({ time, imported, metadata }: RoomEvent): Date {
+  const original = imported && typeof metadata?.original_ts === 'number' ? new Date(metadata.original_ts) : time
+  return Number.isNaN(+original) ? time : original
+}
+
 /** Converts a committed event, or the event of an outgoing message. */
 export function toMessage(
   event: RoomEvent,
@@ -57,7 +63,7 @@ export function toMessage(
     seq: event.seq,
     user: event.user,
     text: event.type === 'file' && attachments.length > 0 ? '' : event.content,
-    time: event.time,
+    time: timeOf(event),
     status: !outgoing || outgoing.state === 'committed' ? 'sent' : outgoing.state,
     ...(outgoing?.error && { error: outgoing.error }),
     edited: (event.fold?.versions ?? 0) > 0 && !callOf(event),

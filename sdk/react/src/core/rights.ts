@@ -42,6 +42,13 @@ export const atLeast = (role: Role | undefined, least: string): boolean => rank(
 export const settingOf = (info: RoomInfo | undefined, name: string): string | undefined =>
   info?.settings?.find((s) => s.name === name)?.value
 
+/** A larger room without the setting notifies only of mentions. */
+const maxNotifiedMembers = 100
+
+/** Returns the notification level of the members who have chosen none. */
+export const defaultNotifyLevel = (info: RoomInfo): string =>
+  settingOf(info, 'default_notify') ?? (info.members > maxNotifiedMembers ? 'mentions' : 'all')
+
 /** The lowest role for each action, unless the room's type or a `needs.` setting has another. As in room/role.go. */
 const defaultRoles = {
   message: 'member',

@@ -1,6 +1,6 @@
 import type { Conversation } from '@starling-im/client'
 import { useEffect, useMemo, useState } from 'react'
-import { emptyInbox, Inbox, isListed, otherUser } from '../core/inbox.js'
+import { emptyInbox, Inbox, isListed, otherUser, unreadIn } from '../core/inbox.js'
 import { useClient } from './provider.js'
 import { SharedStores, useSharedStore } from './shared.js'
 
@@ -13,7 +13,7 @@ export interface ConversationItem extends Conversation {
 export interface Conversations {
   /** Pinned conversations first, then by their latest message. It includes invitations and archived conversations. */
   conversations: readonly ConversationItem[]
-  /** The unread messages in those that are neither muted nor archived. */
+  /** The unread messages in all conversations that are neither muted nor archived, also beyond the first page. */
   unread: number
   loading: boolean
   /** Why the conversations are no longer updated. */
@@ -62,7 +62,7 @@ export function useConversations(): Conversations {
       .filter(isListed)
       .map((c) => ({ ...c, otherUser: otherUser(client?.user ?? '', c.room), muted: muteEndOf(c) > now }))
       .sort((a, b) => Number(b.pinned) - Number(a.pinned) || timeOf(b) - timeOf(a))
-    const unread = conversations.reduce((sum, c) => sum + (c.muted || c.archived ? 0 : c.unread), 0)
+    const unread = unreadIn(conversations, now)
     return { conversations, unread, loading, error, hasMore, loadMore, stale }
   }, [client, byRoom, passed, loading, error, hasMore, loadMore, stale])
 }
@@ -71,4 +71,24 @@ export function useConversations(): Conversations {
 export function useConversation(room: string): { conversation?: Conversation; loading: boolean; cached?: boolean } {
   const { byRoom, loading, cached } = useSharedStore(inboxes, useClient())
   return { conversation: byRoom.get(room), loading, cached }
+}
+
+/** Loads the further pages of the list while `wanted` is true. It returns whether it is still loading. */
+export function useFurtherConversations(wanted: boolean): boolean {
+  const client = useClient()
+  const needed = useSharedStore(inboxes, client).hasMore && wanted
+  const [failed, setFailed] = useState(false)
+  useEffect(() => {
+    if (!needed) return
+    let current = true
+    setFailed(false)
+    inboxes
+      .peek(client)
+      ?.loadWhile(() => current)
+      .catch(() => setFailed(true))
+    return () => {
+      current = false
+    }
+  }, [client, needed])
+  return needed && !failed
 }

@@ -37,3 +37,9 @@ const stores = new SharedStores<Cell<KnownPermissions>, [room: string]>(unrestri
 
 /** Returns what the token and the app allow in a room, or for new rooms. Each new connection loads it again. */
 export const usePermissions = (room = ''): KnownPermissions => useSharedStore(stores, useClient(), room)
+
+/** The feature level of saved messages and incoming webhooks. */
+export const teamLevel = 5
+
+/** Returns the cluster's feature level, or 0 with a node before 0.5.0. */
+export const useFeatureLevel = (): number => usePermissions().feature_level ?? 0

@@ -1,12 +1,14 @@
 import { type Profile, profilesOf } from '@starling-im/client/profiles'
 import { useMemo, useSyncExternalStore } from 'react'
-import { shortId } from '../core/names.js'
+import { compoundMentions, possibleMentions } from '../core/mentions.js'
+import { isOpaque, shortId } from '../core/names.js'
 import { printable } from '../core/text.js'
+import { useIsFuture } from './clock.js'
 import { useClient } from './provider.js'
 
 export interface UserProfile {
   user: string
-  /** The display name, or the ID if there is none or it has not loaded yet. A UUID is shortened to a tag. */
+  /** The display name, or the ID if there is none or it has not loaded yet. A generated ID is shortened to a tag. */
   name: string
   /** An image URL, or `''`. */
   avatar: string
@@ -48,4 +50,25 @@ export function useProfiles(users: readonly string[]): readonly UserProfile[] {
 /** Returns the profile of a user, and keeps it current. */
 export function useProfile(user: string): UserProfile {
   return useProfiles([user])[0] ?? userProfile(user)
+}
+
+/** Returns the users whom a text without a list of mentions may name. */
+export function useGuessedMentions(text: string): readonly UserProfile[] {
+  const compound = useProfiles(compoundMentions(text)).filter(({ user, profile }) => profile?.known ?? isOpaque(user))
+  return [...useProfiles(possibleMentions(text)), ...compound]
+}
+
+export interface UserStatus {
+  emoji: string
+  text: string
+  until?: Date
+}
+
+/** Returns the status that a user has set, until it expires. */
+export function useStatus(user: string): UserStatus | undefined {
+  const { _status: text = '', _status_emoji: emoji = '', _status_until } = useProfile(user).profile?.fields ?? {}
+  const end = Number(_status_until) || 0
+  const expired = !useIsFuture(end) && end > 0
+  if (expired || !(text || emoji)) return undefined
+  return { emoji: printable(emoji), text: printable(text), until: end ? new Date(end) : undefined }
 }

@@ -44,6 +44,8 @@ interface Session {
   /** Replaces the client with a new one. */
   retry?(): void
   signedOut?: boolean
+  /** The first of the provider's `servers`. */
+  server?: string
 }
 
 interface OwnedSession extends Session {
@@ -184,7 +186,7 @@ function openSession(props: () => ConnectProps, onChange: (change: Partial<Sessi
       unsentOf(client)
       client.on('state', (state) => state === 'connected' && report({ error: undefined }))
       client.on('end', (error) => report({ error }))
-      report({ client, error: undefined })
+      report({ client, error: undefined, server: [options.servers].flat()[0] })
     })
     .catch((error: Error) => {
       close()

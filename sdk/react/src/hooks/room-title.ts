@@ -1,4 +1,3 @@
-import { isOpaque } from '../core/names.js'
 import { settingOf } from '../core/rights.js'
 import { Cell } from '../core/store.js'
 import { useClient, useConnection } from './provider.js'
@@ -13,8 +12,8 @@ const titles = new SharedStores<Cell<{ title: string }>, [room: string]>({ title
   return [store, () => abort.abort()]
 })
 
-/** Returns the title of a room that the inbox does not describe, if its ID is a UUID. It asks once per connection. */
+/** Returns the title of a room that the inbox does not describe. It asks once per connection. */
 export function useUnlistedTitle(room: string): string {
   const [client, { state }] = [useClient(), useConnection()]
-  return useSharedStore(titles, state === 'connected' && isOpaque(room) ? client : undefined, room).title
+  return useSharedStore(titles, state === 'connected' && room ? client : undefined, room).title
 }

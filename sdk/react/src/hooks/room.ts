@@ -2,6 +2,7 @@ import type { Role, RoomEvent, RoomInfo, StarlingError } from '@starling-im/clie
 import { useMemo } from 'react'
 import { otherUser } from '../core/inbox.js'
 import { affects, type ChatMessage, toMessage } from '../core/message.js'
+import { isIntegration } from '../core/names.js'
 import { atLeast, hasMembers, type Member, type Rights, type RoomRights, rightsOf, settingOf } from '../core/rights.js'
 import { Cell, coalesced, combined, needsReload } from '../core/store.js'
 import { useIsFuture } from './clock.js'
@@ -95,7 +96,7 @@ const rooms = new SharedStores<Cell<typeof unknown>, [room: string]>(unknown, (c
     if (before && before !== listedRole) void load()
   }
   const noteAuthors = () => {
-    const loaded = timeline.state.messages.filter((m) => m.event.kind === 'message').map((m) => m.user)
+    const loaded = timeline.state.messages.filter((m) => m.event.kind === 'message' && !isIntegration(m.user)).map((m) => m.user)
     const authors = [...new Set([...loaded.reverse(), ...store.state.authors])].slice(0, maxAuthors)
     if (authors.some((user) => !store.state.authors.includes(user))) store.update({ authors })
   }

@@ -1,7 +1,7 @@
 import type { Client, StarlingError } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
 import { useEffect, useState } from 'react'
-import { isOpaque, matchesName } from '../core/names.js'
+import { isIntegration, isOpaque, matchesName } from '../core/names.js'
 import { useConversations } from './conversations.js'
 import { type UserProfile, userProfile } from './profiles.js'
 import { useClient } from './provider.js'
@@ -64,7 +64,9 @@ export async function findUsers(
     for (const profile of (await Promise.all(groups.map(membersOf))).flat()) listed.push(userProfile(profile.user, profile))
   }
   const known = contacts.map((id) => userProfile(id, profiles.peek(id))).filter((user) => matchesUser(user, text))
-  const all = [...(exact?.known ? [userProfile(text, exact)] : []), ...known, ...listed].filter(({ user }) => user !== client.user)
+  const all = [...(exact?.known ? [userProfile(text, exact)] : []), ...known, ...listed].filter(
+    ({ user }) => user !== client.user && !isIntegration(user),
+  )
   const users = [...new Map(all.map((match) => [match.user, match])).values()].slice(0, maxMatches)
   return { text, users, exactOnly, ...(incomplete ? { incomplete } : {}) }
 }

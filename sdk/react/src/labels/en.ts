@@ -1,6 +1,7 @@
 import type { Kind, RoomEvent } from '@starling-im/client'
 import { callLabels } from './calls-en.js'
 import { shellLabels } from './shell-en.js'
+import { teamLabels } from './team-en.js'
 
 /** The texts that the type `Labels` requires. Add new ones to `defaultLabels`, so that existing translations still compile. */
 const requiredLabels = {
@@ -55,8 +56,8 @@ const requiredLabels = {
   },
 }
 
-/** The English texts of the components. */
-export const defaultLabels = {
+/** The texts that the type `AllLabels` requires. */
+const baseLabels = {
   ...requiredLabels,
   historyOffline: 'Any earlier messages appear when the site reconnects.',
   ...shellLabels,
@@ -115,8 +116,6 @@ export const defaultLabels = {
   unblockUser: (name: string) => `Unblock ${name}`,
   blockWarning:
     'They can no longer message you directly, invite you or see when you are online. Their messages in shared rooms are hidden for you.',
-  deactivated: 'Deactivated',
-  deactivatedUser: (name: string) => `${name} is deactivated and reads no messages.`,
   youBlocked: (name: string) => `You have blocked ${name}.`,
   blockedMessage: 'Message from a blocked user',
   removedFromRoom: 'You are no longer in this room',
@@ -182,13 +181,17 @@ export const defaultLabels = {
     if (kind === 'set' && key === 'history_visibility') {
       return `${user} ${content === 'joined' ? 'hid the history from' : 'opened the history to'} new members`
     }
+    if (kind === 'set' && key === 'topic') return content ? `${user} set the topic: ${content}` : `${user} cleared the topic`
     if (kind === 'set') return content ? `${user} set ${key} to ${content}` : `${user} cleared ${key}`
     return undefined
   },
 }
 
-/** Every text of the components. New releases add to it. */
-export type AllLabels = typeof defaultLabels
+/** The English texts of the components. */
+export const defaultLabels = { ...baseLabels, ...teamLabels }
+
+/** Every text of the components. Those that were added after 0.4.0 are optional. */
+export type AllLabels = typeof baseLabels & Partial<typeof teamLabels>
 
 /** A translation. Texts that it lacks stay English. */
 export type Labels = typeof requiredLabels & Partial<Omit<AllLabels, keyof typeof requiredLabels>>

@@ -1,13 +1,15 @@
 import { chineseCallLabels } from './calls-zh.js'
-import type { AllLabels } from './en.js'
+import type { defaultLabels } from './en.js'
 import { chineseShellLabels } from './shell-zh.js'
+import { chineseTeamLabels } from './team-zh.js'
 
 const roles: Record<string, string> = { member: '成员', moderator: '协管员', admin: '管理员', owner: '所有者' }
 
 /** The texts of the components in Simplified Chinese. */
-export const chineseLabels: AllLabels = {
+export const chineseLabels: typeof defaultLabels = {
   ...chineseShellLabels,
   ...chineseCallLabels,
+  ...chineseTeamLabels,
   locale: 'zh',
   conversations: '会话',
   noConversations: '还没有会话',
@@ -99,8 +101,6 @@ export const chineseLabels: AllLabels = {
   blockUser: (name) => `屏蔽 ${name}`,
   unblockUser: (name) => `取消屏蔽 ${name}`,
   blockWarning: '对方将无法给你发私信、邀请你或看到你的在线状态。对方在共同房间里的消息会对你隐藏。',
-  deactivated: '已停用',
-  deactivatedUser: (name) => `${name} 已停用，不会再查看消息。`,
   youBlocked: (name) => `你已屏蔽 ${name}。`,
   blockedMessage: '来自已屏蔽用户的消息',
   removedFromRoom: '你已不在这个房间',
@@ -172,6 +172,7 @@ export const chineseLabels: AllLabels = {
     if (kind === 'mute') return !until || until <= time ? `${user} 解除了 ${subject} 的禁言` : `${user} 禁言了 ${subject}`
     if (kind === 'appoint') return `${user} 将 ${subject} 设为${roles[role] ?? role}`
     if (kind === 'set' && key === 'history_visibility') return `${user} 对新成员${content === 'joined' ? '隐藏' : '开放'}了历史消息`
+    if (kind === 'set' && key === 'topic') return content ? `${user} 设置了主题：${content}` : `${user} 清除了主题`
     if (kind === 'set') return content ? `${user} 将 ${key} 设为 ${content}` : `${user} 清除了 ${key}`
     return undefined
   },

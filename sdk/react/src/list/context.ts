@@ -1,6 +1,7 @@
 import { createContext, type ReactNode, useContext } from 'react'
 import type { Draft } from '../compose/drafts.js'
 import type { ChatMessage } from '../core/message.js'
+import type { ChatLocation } from '../shell/listing.js'
 
 /** Renders a message's text, which grows while the message is streamed. */
 export type RenderText = (text: string, message: ChatMessage) => ReactNode
@@ -20,6 +21,9 @@ export interface ListScope {
   renderText?: RenderText
   onOpenThread?(root: number, seq?: number): void
   onOpenUser?(user: string): void
+  onOpenRoom?(room: string): void
+  onCopyLink?(location: ChatLocation): void
+  onMarkUnread?(location: ChatLocation): void
   /** Scrolls to a message. */
   show?(seq: number, thread?: number): void
 }

@@ -11,6 +11,8 @@ import { useBlocks } from '../hooks/blocks.js'
 import type { Messages } from '../hooks/messages.js'
 import { useClient, useConnection } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
+import type { ChatLocation } from '../shell/listing.js'
+import { useCopy } from '../ui/clipboard.js'
 import { useBeforePaint, useStable } from '../ui/effects.js'
 import { moveMessageFocus } from './anchor.js'
 import { ListContext, type ListScope } from './context.js'
@@ -108,13 +110,23 @@ function SkippedBar({ onShow, onSkip }: { onShow(): void; onSkip(): void }): Rea
   )
 }
 
+/** Keeps an inline callback from rendering every message again. */
+function useOptionalCallback<Args extends unknown[]>(callback?: (...args: Args) => unknown): ((...args: Args) => void) | undefined {
+  const stable = useStable(callback)
+  return callback && stable
+}
+
 function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Viewport): ListScope {
   const { otherUser, rights } = useRoom(room)
   const { blocked } = useBlocks()
   const draft = useComposerDraft(room, thread)
-  // Inline callbacks must not render every message again.
-  const [openThread, openUser] = [useStable(props.onOpenThread), useStable(props.onOpenUser)]
-  const [onOpenThread, onOpenUser] = [props.onOpenThread && openThread, props.onOpenUser && openUser]
+  const copy = useCopy()
+  const { messageLink } = props
+  const onOpenThread = useOptionalCallback(props.onOpenThread)
+  const onOpenUser = useOptionalCallback(props.onOpenUser)
+  const onOpenRoom = useOptionalCallback(props.onOpenRoom)
+  const onMarkUnread = useOptionalCallback(props.onMarkUnread)
+  const onCopyLink = useOptionalCallback(messageLink && ((location: ChatLocation) => copy(messageLink(location))))
   return useMemo(
     () => ({
       direct: !!otherUser,
@@ -127,6 +139,9 @@ function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Vi
       renderText,
       onOpenThread,
       onOpenUser,
+      onOpenRoom,
+      onMarkUnread,
+      onCopyLink,
       show: (seq, root) => (root && root !== thread ? onOpenThread?.(root, seq) : viewport.show(seq)),
     }),
     [
@@ -140,6 +155,9 @@ function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Vi
       renderText,
       onOpenThread,
       onOpenUser,
+      onOpenRoom,
+      onMarkUnread,
+      onCopyLink,
       thread,
       viewport,
     ],

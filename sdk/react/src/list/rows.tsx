@@ -17,10 +17,17 @@ import { firstUnread, rangeAround, type ViewportState } from './viewport.js'
 /** Messages of one user within this many milliseconds share a heading. */
 const groupInterval = 5 * 60_000
 
+const systemUser = 'starling/system'
+
+/** Whether a setting is one of those with which a channel starts. */
+const isChannelSetup = ({ key, content, room }: RoomEvent): boolean =>
+  key === 'title' ? content === room : key === 'needs.everyone' && content === 'member'
+
 /** Describes an event that is not a message. In a direct conversation, a ban is a block, which is not announced. */
 export function describe(labels: AllLabels, event: RoomEvent, user = '', subject = ''): string | undefined {
   if (event.kind === 'ban' && event.room.startsWith('dm/')) return undefined
-  if (event.kind === 'set' && event.key === 'default_notify' && event.user === 'starling/system') return undefined // it keeps a growing room's level
+  if (event.kind === 'set' && event.key === 'default_notify' && event.user === systemUser) return undefined // it keeps a growing room's level
+  if (event.kind === 'set' && isChannelSetup(event)) return undefined
   return labels.notice(event.kind, user, subject) ?? labels.change(event, user, subject)
 }
 
@@ -96,10 +103,11 @@ export const UnreadDivider = replaceable('UnreadDivider', function UnreadDivider
 
 /** An entry of the history that is not a message, such as a join. */
 export const Notice = replaceable('Notice', function Notice({ message: { event } }): ReactNode {
+  const labels = useLabels()
   const [user, subject] = useProfiles([event.user, event.subject ?? '']).map(({ name }) => `\u2068${name}\u2069`)
   return (
     <p className="starling-notice" dir="auto">
-      {printable(describe(useLabels(), event, user, subject) ?? '')}
+      {printable(describe(labels, event, event.user === systemUser ? labels.system : user, subject) ?? '')}
     </p>
   )
 })

@@ -57,7 +57,8 @@ export function rangeAround(rows: readonly ChatMessage[], center: number): [from
 /** Returns the seq of the first message of another user after a seq. If that can be before the loaded rows, it returns the next seq. */
 export function firstUnread({ rows, timeline, me }: Pick<Rendered, 'rows' | 'timeline' | 'me'>, after: number): number | undefined {
   if (timeline.hasOlder && (timeline.messages[0]?.seq ?? 0) > after + 1) return after + 1
-  return rows.find((row) => row.seq > after && row.user !== me && isWritten(row) && !row.deleted)?.seq
+  const counts = (row: ChatMessage) => isWritten(row) && !row.deleted && !row.event.imported
+  return rows.find((row) => row.seq > after && row.user !== me && counts(row))?.seq
 }
 
 /** Decides which rows of a list are rendered, where it scrolls, what it loads, and what counts as read. */

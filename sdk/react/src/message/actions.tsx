@@ -10,8 +10,9 @@ import { usePermissions } from '../hooks/permissions.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useReadReceipts } from '../hooks/receipts.js'
 import { useRoom } from '../hooks/room.js'
+import { useSaved } from '../hooks/saved.js'
 import { type ListScope, useList } from '../list/context.js'
-import { copyText } from '../ui/clipboard.js'
+import { useCopy } from '../ui/clipboard.js'
 import { replaceable } from '../ui/components.js'
 import { anchorOf, Menu, type MenuItem, Popup } from '../ui/dialog.js'
 import { useOverlays } from '../ui/overlays.js'
@@ -80,13 +81,27 @@ export const MessageMenu = replaceable('MessageMenu', ({ message, anchor, items 
   </Menu>
 ))
 
+function useSaveItem(message: ChatMessage): MenuItem | undefined {
+  const labels = useLabels()
+  const { attempt } = useOverlays()
+  const { supported, saved, error, setSaved } = useSaved()
+  if (!supported || error) return undefined
+  if (saved?.some(({ room, seq }) => room === message.room && seq === message.seq)) {
+    return { icon: 'bookmark', label: labels.unsaveMessage, run: () => attempt(() => setSaved(message, false)) }
+  }
+  return { icon: 'bookmark', label: labels.saveMessage, run: () => attempt(() => setSaved(message, true), labels.saved) }
+}
+
 /** Gives `MessageMenu` its items. It renders outside the list, so it takes the list's scope as a prop. */
 export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, 'items'> & { list: ListScope }): ReactNode {
   const { room, seq, user, event } = message
-  const { draft, onOpenThread, maySend = true } = list
+  const { draft, onOpenThread, onCopyLink, onMarkUnread, maySend = true } = list
   const labels = useLabels()
   const client = useClient()
-  const { show, toast, attempt } = useOverlays()
+  const { show, attempt } = useOverlays()
+  const copy = useCopy()
+  const save = useSaveItem(message)
+  const location = { room, seq, thread: event.thread }
   const text = usePlainText(message)
   const block = useBlockItem(user)
   const readers = [...useReadReceipts(room)].flatMap(([reader, upTo]) => (upTo >= seq && !event.thread ? reader : []))
@@ -101,8 +116,11 @@ export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, '
     mayChange(edit_s) &&
       isEditable(message) &&
       draft && { icon: 'edit', label: labels.edit, run: () => draft.edit(connected(client), message) },
-    finished && { icon: 'copy', label: labels.copyText, run: async () => toast((await copyText(text)) ? labels.copied : labels.notCopied) },
+    finished && { icon: 'copy', label: labels.copyText, run: () => copy(text) },
+    onCopyLink && { icon: 'link', label: labels.copyLink, run: () => onCopyLink(location) },
     finished && { icon: 'forward', label: labels.forward, run: () => show(<ForwardDialog message={message} />) },
+    save,
+    onMarkUnread && { icon: 'unread', label: labels.markUnread, run: () => onMarkUnread(location) },
     list.mayPin && {
       icon: pin,
       label: labels[`${pin}Message`],

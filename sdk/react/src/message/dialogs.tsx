@@ -5,9 +5,9 @@ import { Avatar, Identity, Picture } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
 import { Problem, useAction } from '../components/problem.js'
 import { Quote } from '../components/quote.js'
-import { shortId } from '../core/names.js'
+import { matchesTitle, shortId } from '../core/names.js'
 import { printable } from '../core/text.js'
-import { useConversations } from '../hooks/conversations.js'
+import { useConversations, useFurtherConversations } from '../hooks/conversations.js'
 import { useMessageActions } from '../hooks/messages.js'
 import { useProfiles } from '../hooks/profiles.js'
 import { connected, useClient } from '../hooks/provider.js'
@@ -88,10 +88,11 @@ function useDestinations(text: string): { found: { room: string; name: string; u
   const me = useClient()?.user ?? ''
   const conversations = useConversations().conversations.filter(({ role }) => role !== 'invited')
   const profiles = useProfiles(conversations.map(({ otherUser }) => otherUser ?? ''))
+  useFurtherConversations(!!text)
   const matches = useUserSearch(text || undefined)
   const rooms = conversations
     .map(({ room, title, otherUser }, i) => ({ room, user: otherUser, name: printable(title || profiles[i]?.name || shortId(room)) }))
-    .filter(({ name }) => name.toLowerCase().includes(text.toLowerCase()))
+    .filter(({ name }) => matchesTitle(name, text))
     .slice(0, maxDestinations)
   const people = matches.users.filter(({ user }) => !rooms.some((room) => room.user === user))
   return {

@@ -1,7 +1,7 @@
 import { callOf } from '@starling-im/client/incoming-calls'
 import { type ReactNode, useContext, useId, useState } from 'react'
 import { CallSummary } from '../calls/summary.js'
-import { Avatar } from '../components/avatar.js'
+import { Avatar, UserBadge } from '../components/avatar.js'
 import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Quote } from '../components/quote.js'
@@ -61,6 +61,7 @@ export const Message = replaceable('Message', function Message(props): ReactNode
     )
   }
   const [own, continued] = [user === me, !!props.continued && !revealed]
+  const mentioned = event.mentions?.includes(me) || event.everyone === 'member'
   const headed = !continued && !own
   const author = <bdi title={handleOf(user)}>{own ? labels.you : name}</bdi>
   return (
@@ -71,7 +72,7 @@ export const Message = replaceable('Message', function Message(props): ReactNode
       data-own={own}
       data-continued={continued}
       data-status={status}
-      data-mentioned={(!own && !deleted && event.mentions?.includes(me)) || undefined}
+      data-mentioned={(!own && !deleted && mentioned) || undefined}
       {...press}
     >
       {headed && (
@@ -87,6 +88,7 @@ export const Message = replaceable('Message', function Message(props): ReactNode
         ) : (
           author
         )}
+        {!own && <UserBadge user={user} />}
       </div>
       <div className="starling-line">
         {deleted ? <div className="starling-bubble starling-deleted">{labels.deleted}</div> : <Bubble {...props} />}

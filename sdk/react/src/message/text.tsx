@@ -1,5 +1,5 @@
 import type { ReactNode } from 'react'
-import { mentionedIn, useNamedText } from '../components/quote.js'
+import { useMentioned, useNamedText } from '../components/quote.js'
 import { Markdown } from '../content/markdown.js'
 import type { ChatMessage } from '../core/message.js'
 import { useList } from '../list/context.js'
@@ -14,13 +14,14 @@ export interface MessageTextProps {
 
 export const MessageText = replaceable('MessageText', function MessageText({ message, text, streaming = false }): ReactNode {
   const { renderText } = useList()
+  const mentions = useMentioned(message)
   const named = useNamedText(message, renderText ? text : '')
   return (
     <div className="starling-text" dir="auto" aria-busy={streaming} aria-live={streaming ? 'off' : undefined}>
       {renderText ? (
         renderText(named, message)
       ) : (
-        <Markdown text={text} mentions={mentionedIn(message)} everyone={!!message.event.everyone} streaming={streaming} />
+        <Markdown text={text} mentions={mentions} everyone={!!message.event.everyone} streaming={streaming} />
       )}
     </div>
   )

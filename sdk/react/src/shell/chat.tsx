@@ -27,6 +27,10 @@ export interface ChatProps extends Omit<UIProviderProps, 'children'>, Pick<RoomH
   room?: string
   /** Called when the user opens another room, or with '' returns to the list. */
   onRoomChange?(room: string): void
+  /** A message to show, for example from a link. Each new object jumps there. If you keep `room` yourself, set both. */
+  location?: ChatLocation
+  /** Returns the URL of a message, which its menu then offers to copy. */
+  messageLink?(location: ChatLocation): string
   /** Rooms to list although they are not in the user's inbox, such as public rooms. */
   rooms?: readonly string[]
   /** Lets the browser's Back close the top dialog, panel or search. It adds history entries with the same URL. */
@@ -50,12 +54,13 @@ export function Chat({ components, labels, theme, dir, draftStorage, ...props }:
   )
 }
 
-function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, backButton, headingLevel, className = '' }: ChatProps): ReactNode {
+function Panes(props: ChatProps): ReactNode {
+  const { defaultRoom = '', room: given, location, messageLink, onRoomChange, rooms, backButton, headingLevel, className = '' } = props
   const labels = useLabels()
   const element = useRef<HTMLDivElement>(null)
-  const [chosen, setChosen] = useState(defaultRoom)
+  const [chosen, setChosen] = useState(location?.room ?? defaultRoom)
   const room = given ?? chosen
-  const [jump, setJump] = useState<ChatLocation>()
+  const [jump, setJump] = useState(location)
   const [search, setSearch] = useState<{ request: MessageSearchProps['request']; inFront: boolean }>()
   const [visits, onLastMessage] = useVisits(room, rooms)
   const uplink = useUplink([...useConversations().conversations.map((c) => c.room), ...visits.keys()])
@@ -71,6 +76,7 @@ function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, backButton,
     setSearch((old) => old && { ...old, inFront: false })
     if (next !== room) onRoomChange?.(next)
   })
+  useBeforePaint(() => location && onOpen(location), [location, onOpen])
   const covered = !!search?.inFront
   useView(!!search && (covered || !room), () => setSearch(undefined))
   useBackButton(!!backButton)
@@ -89,7 +95,7 @@ function Panes({ defaultRoom = '', room: given, onRoomChange, rooms, backButton,
           {room ? (
             <RoomView
               key={room}
-              {...{ room, headingLevel, onePane, covered, onOpen, onLastMessage }}
+              {...{ room, headingLevel, onePane, covered, onOpen, onLastMessage, messageLink }}
               jump={jump?.room === room ? jump : undefined}
               onSearch={() => setSearch({ request: { room }, inFront: true })}
             />

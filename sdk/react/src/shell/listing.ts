@@ -2,11 +2,13 @@ import type { Conversation } from '@starling-im/client'
 import { createContext, useContext, useMemo } from 'react'
 import { useRoomLook } from '../components/avatar.js'
 import { otherUser } from '../core/inbox.js'
-import { namedMentions, possibleMentions } from '../core/mentions.js'
+import { namedMentions, withoutCutMention } from '../core/mentions.js'
+import { atLeast } from '../core/rights.js'
 import { printable } from '../core/text.js'
 import { type ConversationItem, inboxes, useConversation, useConversations } from '../hooks/conversations.js'
-import { useProfiles } from '../hooks/profiles.js'
+import { useGuessedMentions } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
+import { useUnlistedTitle } from '../hooks/room-title.js'
 import { useSharedStore } from '../hooks/shared.js'
 import { connectedUplink } from '../hooks/uplink.js'
 
@@ -61,18 +63,25 @@ export function useListing(): readonly ConversationItem[] {
   }, [client, conversations, byRoom, loading, visits])
 }
 
-/** Returns the name and picture of a room, without loading it. */
+/** Returns the name and picture of a room, without loading its messages. */
 export function useListedLook(room: string): ReturnType<typeof useRoomLook> {
   const me = useClient()?.user ?? ''
-  return useRoomLook(room, useConversation(room).conversation?.title, otherUser(me, room))
+  const { conversation, loading } = useConversation(room)
+  const other = otherUser(me, room)
+  const described = loading || conversation?.title || atLeast(conversation?.role, 'invited')
+  const unlistedTitle = useUnlistedTitle(described || other ? '' : room)
+  return useRoomLook(room, conversation?.title || unlistedTitle, other)
 }
 
-/** Returns an excerpt with display names in place of mentioned IDs. It may have been cut within a UUID. */
-export const useNamedExcerpt = (text: string): string => useNamer(text)(text.replace(/[@＠][\da-f]{8}-[\da-f-]{0,26}…?$/i, '@…'))
+/** Returns the name under which a room is shown. */
+export const useRoomName = (room: string): string => useListedLook(room).name
+
+/** Returns an excerpt with display names in place of mentioned IDs. It may have been cut within an ID. */
+export const useNamedExcerpt = (text: string): string => useNamer(text)(withoutCutMention(text))
 
 /** Returns the function that puts display names into the parts of a text. Excerpts have no list of mentions. */
 export function useNamer(text: string): (part: string) => string {
-  const ids = possibleMentions(text)
-  const profiles = useProfiles(ids)
+  const profiles = useGuessedMentions(text)
+  const ids = profiles.map(({ user }) => user)
   return (part) => printable(namedMentions(part, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
 }

@@ -3,10 +3,14 @@ import { type KeyboardEvent, type ReactNode, useRef, useState } from 'react'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Problem } from '../components/problem.js'
-import { shortId, uuidPattern } from '../core/names.js'
+import { mentionOf } from '../core/mentions.js'
+import { timeOf } from '../core/message.js'
+import { shortId } from '../core/names.js'
 import { resolveFilters } from '../core/search-query.js'
 import { isComposing } from '../core/text.js'
-import { useProfiles } from '../hooks/profiles.js'
+import { useChannels } from '../hooks/channels.js'
+import { useFurtherConversations } from '../hooks/conversations.js'
+import { useGuessedMentions, useProfiles } from '../hooks/profiles.js'
 import { type SearchResults, useSearch } from '../hooks/search.js'
 import type { AllLabels } from '../labels/en.js'
 import { replaceable } from '../ui/components.js'
@@ -105,8 +109,13 @@ export const MessageSearch = replaceable(
 function useResolvedQuery(query: string): string {
   const listing = useListing()
   const rooms = /in:/i.test(query) ? listing : []
+  useFurtherConversations(rooms.length > 0)
+  const { channels } = useChannels(/(?:^|\s)-?in:#?(?:["“„]([^"”“]+)|(\S+))/i.exec(query)?.slice(1).join(''))
   const others = useProfiles(rooms.map(({ otherUser = '' }) => otherUser))
-  return resolveFilters(query, new Map(rooms.map(({ room, title }, i) => [room, title || others[i]?.name || shortId(room)])))
+  return resolveFilters(
+    query,
+    new Map([...rooms, ...channels].map(({ room, title }, i) => [room, title || others[i]?.name || shortId(room)])),
+  )
 }
 
 function statusOf(labels: AllLabels, { loading, hits, hasMore, incomplete, warnings, unknownRoom, error }: SearchResults): string {
@@ -118,21 +127,27 @@ function statusOf(labels: AllLabels, { loading, hits, hasMore, incomplete, warni
 
 function Result({ hit, onSelect }: { hit: Hit } & Pick<MessageSearchProps, 'onSelect'>): ReactNode {
   const labels = useLabels()
-  const { room, seq, thread, user, time } = hit.event
+  const { room, seq, thread, user } = hit.event
   const { name } = useListedLook(room)
   const shown = [hit, ...hit.attachments].find((field) => field.highlights.length) ?? (hit.text ? hit : (hit.attachments[0] ?? hit))
   const named = useNamer(shown.text)
-  // A match within a UUID would cut the mention into pieces that have no name.
-  const uuids = [...shown.text.matchAll(new RegExp(`[@＠]${uuidPattern.source}`, 'gi'))].map(({ 0: id, index }) => ({
+  // A match within an ID would cut the mention into pieces that have no name.
+  const ids = useGuessedMentions(shown.text).flatMap(({ user, name }) => (user === name ? [] : user))
+  const mentions = [...shown.text.matchAll(new RegExp(mentionOf(ids), 'gu'))].map(({ 0: id, index }) => ({
     start: index,
     end: index + id.length,
   }))
-  const around = (at: number) => uuids.find(({ start, end }) => start < at && at < end)
+  const around = (at: number) => mentions.find(({ start, end }) => start < at && at < end)
   const highlights = shown.highlights.map(({ start, end }) => ({ start: around(start)?.start ?? start, end: around(end)?.end ?? end }))
   const parts = splitHighlights({ ...shown, highlights }).map((part) => ({ ...part, text: named(part.text) }))
   return (
     <li>
-      <Excerpt user={user} time={time} place={thread ? `${name} · ${labels.thread}` : name} onClick={() => onSelect({ room, seq, thread })}>
+      <Excerpt
+        user={user}
+        time={timeOf(hit.event)}
+        place={thread ? `${name} · ${labels.thread}` : name}
+        onClick={() => onSelect({ room, seq, thread })}
+      >
         {shortened(parts).map((part, i) => (
           <Part key={i} {...part} />
         ))}

@@ -30,4 +30,10 @@ export interface ShellParts {
   Settings: SettingsProps
   Sidebar: SidebarProps
   ThreadList: ThreadListProps
+  ChannelBrowser: { onOpen(room: string): void }
+  NewChannel: NewConversationProps & { name?: string }
+  TopicDialog: { room: string }
+  IncomingWebhooks: { room: string }
+  SavedMessages: ThreadListProps
+  StatusDialog: object
 }

@@ -3,8 +3,10 @@ import { type ReactNode, useEffect, useState } from 'react'
 import { Avatar, Identity } from '../components/avatar.js'
 import { useBlockItem } from '../components/block.js'
 import { useLabels } from '../components/labels.js'
+import { isIntegration } from '../core/names.js'
 import type { Member } from '../core/rights.js'
 import { usePresence } from '../hooks/presence.js'
+import { useStatus } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
 import { replaceable } from '../ui/components.js'
@@ -26,6 +28,8 @@ export const ProfileCard = replaceable('ProfileCard', function ProfileCard({ use
   const me = useClient()?.user ?? user
   const { show } = useOverlays()
   const presence = usePresence([user]).get(user)
+  const status = useStatus(user)
+  const isOtherPerson = user !== me && !isIntegration(user)
   const block = useBlockItem(user)
   const message = () => {
     show()
@@ -36,8 +40,9 @@ export const ProfileCard = replaceable('ProfileCard', function ProfileCard({ use
       <div className="starling-placeholder starling-card">
         <Avatar user={user} />
         <Identity user={user} />
+        {status && <p dir="auto">{status.text}</p>}
         <p className="starling-hint">{(presence === 'online' || presence === 'away') && labels[presence]}</p>
-        {user !== me && onOpenRoom && (
+        {isOtherPerson && onOpenRoom && (
           <button type="button" className="starling-button" onClick={message}>
             {labels.sendDirectMessage}
           </button>
@@ -47,7 +52,7 @@ export const ProfileCard = replaceable('ProfileCard', function ProfileCard({ use
             {block.label}
           </button>
         )}
-        {user !== me && room && <Moderation room={room} user={user} />}
+        {isOtherPerson && room && <Moderation room={room} user={user} />}
       </div>
     </Dialog>
   )

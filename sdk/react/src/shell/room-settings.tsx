@@ -2,11 +2,8 @@ import type { Role, RoomInfo } from '@starling-im/client'
 import { type ReactNode, useCallback } from 'react'
 import { useLabels } from '../components/labels.js'
 import { Problem } from '../components/problem.js'
-import { atLeast, settingOf } from '../core/rights.js'
+import { atLeast, defaultNotifyLevel, settingOf } from '../core/rights.js'
 import { Choices, useSetting } from './setting.js'
-
-/** A larger room without the setting notifies only of mentions. */
-const maxNotifiedMembers = 100
 
 /** The settings that a room's admins can change. */
 export function RoomSettings({ room, info }: { room: string; info: RoomInfo }): ReactNode {
@@ -25,7 +22,7 @@ export function RoomSettings({ room, info }: { room: string; info: RoomInfo }): 
       <Setting
         room={room}
         name="default_notify"
-        stored={settingOf(info, 'default_notify') ?? (info.members > maxNotifiedMembers ? 'mentions' : 'all')}
+        stored={defaultNotifyLevel(info)}
         legend={labels.notifyMembersAbout}
         options={{ all: labels.notifyAll, mentions: labels.notifyMentions }}
       />

@@ -9,16 +9,22 @@ import { useLabels } from '../components/labels.js'
 import { MessageList } from '../components/message-list.js'
 import { RoomHeader, type RoomHeaderProps } from '../components/room-header.js'
 import { Thread } from '../components/thread.js'
+import { Markdown } from '../content/markdown.js'
+import { isListed } from '../core/inbox.js'
+import { atLeast, settingOf } from '../core/rights.js'
+import { useBlocks } from '../hooks/blocks.js'
 import { useConversation, useConversations } from '../hooks/conversations.js'
 import { useMessages } from '../hooks/messages.js'
+import { teamLevel, usePermissions } from '../hooks/permissions.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
 import { useView } from '../ui/back.js'
 import { anchorOf, Dialog, Menu, type MenuItem } from '../ui/dialog.js'
 import { isTouch, useBeforePaint, useStable } from '../ui/effects.js'
 import { useOverlays } from '../ui/overlays.js'
+import { IncomingWebhooks, TopicDialog } from '../views/index.js'
 import { Invitation } from './invitation.js'
-import { type ChatLocation, ListingContext } from './listing.js'
+import { type ChatLocation, ListingContext, useNamer } from './listing.js'
 import { Members, useOnlineMembers } from './members.js'
 import { NotificationSettings } from './notification-settings.js'
 import { PinnedMessages } from './pinned-messages.js'
@@ -40,6 +46,7 @@ interface RoomViewProps extends Pick<RoomHeaderProps, 'room' | 'headingLevel'> {
   covered: boolean
   onOpen(location?: ChatLocation): void
   onSearch(): void
+  messageLink?(location: ChatLocation): string
   onLastMessage(room: string, last: Conversation['last']): void
 }
 
@@ -58,7 +65,7 @@ export function RoomView(props: RoomViewProps): ReactNode {
 }
 
 function OpenRoom(props: RoomViewProps): ReactNode {
-  const { room, jump, onePane, covered, onOpen, onLastMessage } = props
+  const { room, jump, onePane, covered, onOpen, onLastMessage, messageLink } = props
   const labels = useLabels()
   const { show } = useOverlays()
   const { uplink } = useContext(ListingContext)
@@ -79,10 +86,14 @@ function OpenRoom(props: RoomViewProps): ReactNode {
     const seq = jump?.thread ?? jump?.seq
     return seq ? { seq } : undefined
   }, [jump])
+  const [markUnread, leaving] = useMarkUnread(room, onOpen)
+  const links = { onOpenUser: openUser, onOpenRoom: openRoom, messageLink }
+  const hidden = onePane && (side || covered)
   return (
     <>
       <div className="starling-room">
-        <Header {...props} onToggle={(panel) => setSide(side === panel ? undefined : panel)} />
+        <Header {...props} onMarkUnread={markUnread} onToggle={(panel) => setSide(side === panel ? undefined : panel)} />
+        <Topic room={room} />
         {notice && (
           <p className="starling-banner" role="status">
             {notice}
@@ -91,9 +102,10 @@ function OpenRoom(props: RoomViewProps): ReactNode {
         <MessageList
           room={room}
           target={target}
-          markRead={!(onePane && (side || covered))}
+          markRead={!hidden && !leaving}
           onOpenThread={openThread}
-          onOpenUser={openUser}
+          onMarkUnread={markUnread}
+          {...links}
         />
         <Composer room={room} autoFocus={autoFocus} />
         <LastMessage room={room} onLastMessage={onLastMessage} />
@@ -102,14 +114,55 @@ function OpenRoom(props: RoomViewProps): ReactNode {
         <div className="starling-side">
           {side === 'members' && <Members room={room} onClose={close} onOpenRoom={openRoom} onLeft={() => onOpen()} />}
           {side === 'pins' && <PinnedMessages room={room} onClose={close} onSelect={onOpen} />}
-          {typeof side === 'object' && <Thread room={room} {...side} onClose={close} onOpenUser={openUser} />}
+          {typeof side === 'object' && <Thread room={room} {...side} onClose={close} {...links} />}
         </div>
       )}
     </>
   )
 }
 
-function Header({ room, headingLevel, onePane, onOpen, onSearch, onToggle }: RoomViewProps & { onToggle(panel: Side): void }): ReactNode {
+/** Returns the function that marks a conversation as unread and closes it, and whether it was called. An open room would be read again. */
+function useMarkUnread(room: string, close: () => void): [markUnread: (() => void) | undefined, leaving: boolean] {
+  const client = useClient()
+  const { attempt } = useOverlays()
+  const { conversation } = useConversation(room)
+  const [leaving, setLeaving] = useState(false)
+  const leave = useStable(() => {
+    void attempt(() => connected(client).room(room).mark({ unread: true }).committed)
+    close()
+  })
+  useEffect(() => (leaving ? leave() : undefined), [leaving, leave]) // by now, the list has stopped marking
+  return [conversation && isListed(conversation) ? () => setLeaving(true) : undefined, leaving]
+}
+
+/** One line of the room's topic or description, which opens both in full. */
+function Topic({ room }: { room: string }): ReactNode {
+  const labels = useLabels()
+  const { show } = useOverlays()
+  const { info } = useRoom(room)
+  const texts = [...new Set(['topic', 'description'].flatMap((name) => settingOf(info, name) || []))]
+  const named = useNamer(texts.join(' '))
+  if (!texts[0]) return null
+  const details = (
+    <Dialog title={labels.topic}>
+      <div className="starling-text" dir="auto">
+        <Markdown text={named(texts.join('\n\n'))} />
+      </div>
+    </Dialog>
+  )
+  return (
+    <button type="button" className="starling-topic" dir="auto" title={labels.topic} aria-haspopup="dialog" onClick={() => show(details)}>
+      {named(texts[0])}
+    </button>
+  )
+}
+
+interface HeaderProps extends RoomViewProps {
+  onToggle(panel: Side): void
+  onMarkUnread?(): void
+}
+
+function Header({ room, headingLevel, onePane, onOpen, onSearch, onToggle, onMarkUnread }: HeaderProps): ReactNode {
   const labels = useLabels()
   const { show } = useOverlays()
   const { info, title, members, subscribers, otherUser } = useRoom(room)
@@ -121,6 +174,7 @@ function Header({ room, headingLevel, onePane, onOpen, onSearch, onToggle }: Roo
     { icon: 'people', label: labels.members, run: () => onToggle('members') },
   ]
   const overflow = onePane ? tools.splice(otherUser ? 0 : 1) : []
+  if (onMarkUnread) overflow.push({ icon: 'unread', label: labels.markUnread, run: onMarkUnread })
   return (
     <RoomHeader
       room={room}
@@ -151,6 +205,9 @@ function RoomMenu({ room, other = '', anchor, first }: { room: string; other?: s
   const { show, attempt } = useOverlays()
   const { pinned, muted, archived } = useConversations().conversations.find((c) => c.room === room) ?? {}
   const block = useBlockItem(other)
+  const { rights, role } = useRoom(room)
+  const { manage, feature_level = 0 } = usePermissions(room)
+  const isAdmin = manage && !other && atLeast(role, 'admin')
   const mark = (change: Mark) => () => attempt(() => connected(client).room(room).mark(change).committed)
   const notifications = (
     <Dialog title={labels.notifications}>
@@ -168,15 +225,20 @@ function RoomMenu({ room, other = '', anchor, first }: { room: string; other?: s
     },
     { icon: 'archive', label: archived ? labels.unarchive : labels.archive, run: mark({ archived: !archived }) },
   ]
+  if (rights.rename) items.push({ icon: 'edit', label: labels.editTopic, run: () => show(<TopicDialog room={room} />) })
+  if (isAdmin && feature_level >= teamLevel) {
+    items.push({ icon: 'link', label: labels.webhooks, run: () => show(<IncomingWebhooks room={room} />) })
+  }
   return <Menu anchor={anchor} items={other ? [...items, block] : items} />
 }
 
 /** Reports the room's last message for the conversation list. It is a component so that a new message renders nothing else. */
 function LastMessage({ room, onLastMessage }: Pick<RoomViewProps, 'room' | 'onLastMessage'>): ReactNode {
   const { messages, hasNewer, loading } = useMessages(room)
-  const last = messages.findLast(
-    (m) => m.seq > 0 && m.event.kind === 'message' && !m.deleted && !m.event.ttl && (m.text || m.attachments.length),
-  )
+  const { blocked } = useBlocks()
+  const last = messages
+    .filter(({ user }) => !blocked.has(user))
+    .findLast((m) => m.seq > 0 && m.event.kind === 'message' && !m.deleted && !m.event.ttl && (m.text || m.attachments.length))
   useEffect(() => {
     if (hasNewer || loading) return
     const text = last?.text.slice(0, previewLength) || `📎 ${last?.attachments.map(({ name }) => name).join(', ')}`

@@ -7,10 +7,12 @@ import { Problem, useAction } from '../components/problem.js'
 import { isOpaque, shortId } from '../core/names.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { usePermissions } from '../hooks/permissions.js'
-import { useProfile, useProfiles } from '../hooks/profiles.js'
+import { useProfile, useProfiles, useStatus } from '../hooks/profiles.js'
 import { useSession } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { Dialog } from '../ui/dialog.js'
+import { useOverlays } from '../ui/overlays.js'
+import { StatusDialog } from '../views/index.js'
 import { NotificationSettings } from './notification-settings.js'
 import { Choices, useSetting } from './setting.js'
 
@@ -24,6 +26,7 @@ export const Settings = replaceable('Settings', function Settings({ children }):
   return (
     <Dialog title={useLabels().settings}>
       <ProfileEditor />
+      <StatusButton />
       {children}
       <NotificationSettings />
       <PresenceSetting />
@@ -31,6 +34,21 @@ export const Settings = replaceable('Settings', function Settings({ children }):
     </Dialog>
   )
 })
+
+function StatusButton(): ReactNode {
+  const labels = useLabels()
+  const { show } = useOverlays()
+  const status = useStatus(useSession().client?.user ?? '')
+  if (!usePermissions().edit_profile) return null
+  return (
+    <div className="starling-inline">
+      <button type="button" className="starling-button" data-variant="quiet" onClick={() => show(<StatusDialog />)}>
+        {labels.setStatus}
+      </button>
+      {status && <bdi className="starling-preview">{`${status.emoji} ${status.text}`}</bdi>}
+    </div>
+  )
+}
 
 /** A form for the user's own name and picture. It is empty if the app locks profiles. */
 export const ProfileEditor = replaceable('ProfileEditor', function ProfileEditor({ className = '' }): ReactNode {
@@ -80,7 +98,7 @@ function ProfileForm({ client, className }: { client: Client; className: string 
             className="starling-input"
             dir="auto"
             maxLength={64}
-            placeholder={shortId(client.user)}
+            placeholder={isOpaque(client.user) ? '' : shortId(client.user)}
             value={typed ?? profile?.name ?? ''}
             onChange={(event) => setTyped(event.target.value)}
           />

@@ -1,19 +1,20 @@
 import { directRoom } from '@starling-im/client'
 import { type KeyboardEvent, type ReactNode, type RefObject, useContext, useEffect, useRef, useState } from 'react'
-import { Avatar } from '../components/avatar.js'
+import { Avatar, UserBadge } from '../components/avatar.js'
 import { ConnectionBanner } from '../components/connection.js'
 import { ConversationList } from '../components/conversation-list.js'
-import { IconButton } from '../components/icon.js'
+import { Icon, IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { isComposing } from '../core/text.js'
-import { useConversations } from '../hooks/conversations.js'
+import { useConversations, useFurtherConversations } from '../hooks/conversations.js'
 import { useFollowedThreads } from '../hooks/followed-threads.js'
-import { usePermissions } from '../hooks/permissions.js'
+import { teamLevel, useFeatureLevel, usePermissions } from '../hooks/permissions.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { moveFocus } from '../ui/dialog.js'
 import { useOverlays } from '../ui/overlays.js'
+import { ChannelBrowser, SavedMessages } from '../views/index.js'
 import { UnreadCount } from './excerpt.js'
 import { Finder } from './finder.js'
 import { type ChatLocation, ListingContext } from './listing.js'
@@ -32,7 +33,7 @@ export interface SidebarProps {
   children?: ReactNode
 }
 
-type Tab = 'chats' | 'threads' | 'archived'
+type Tab = 'chats' | 'threads' | 'savedMessages' | 'archived'
 
 /** The first pane of `Chat`: conversations, followed threads, and a field to find or start a conversation. */
 export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSelect, onSearch, tools, children }): ReactNode {
@@ -68,6 +69,7 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
         >
           {me.user && <Avatar user={me.user} />}
           <bdi>{me.name}</bdi>
+          <UserBadge user={me.user} />
         </button>
         <IconButton icon="search" label={labels.searchMessages} onClick={() => onSearch(typed)} />
         {tools}
@@ -94,11 +96,7 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
       {/^[@#]?$/.test(typed) ? (
         <>
           <Tabs tab={tab} onChange={setTab} />
-          {tab === 'threads' ? (
-            <ThreadList onSelect={onSelect} />
-          ) : (
-            <ConversationList selected={selected} onSelect={open} filter={(c) => c.archived === (tab === 'archived')} />
-          )}
+          <TabContent tab={tab} selected={selected} onSelect={onSelect} />
         </>
       ) : (
         <Finder typed={typed} entered={entered} onEntered={() => setText(text)} onOpen={open} onSearch={onSearch} />
@@ -108,16 +106,43 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
   )
 })
 
+function TabContent({ tab, selected, onSelect }: { tab: Tab } & Pick<SidebarProps, 'selected' | 'onSelect'>): ReactNode {
+  const labels = useLabels()
+  const { show } = useOverlays()
+  const mayBrowse = usePermissions().list_channels
+  useFurtherConversations(tab === 'archived')
+  if (tab === 'threads') return <ThreadList onSelect={onSelect} />
+  if (tab === 'savedMessages') return <SavedMessages onSelect={onSelect} />
+  const open = (room: string) => onSelect({ room })
+  return (
+    <>
+      <ConversationList selected={selected} onSelect={open} filter={(c) => c.archived === (tab === 'archived')} />
+      {mayBrowse && (
+        <button
+          type="button"
+          className="starling-option starling-browse"
+          aria-haspopup="dialog"
+          onClick={() => show(<ChannelBrowser onOpen={open} />)}
+        >
+          <Icon name="hash" />
+          {labels.browseChannels}
+        </button>
+      )}
+    </>
+  )
+}
+
 function Tabs({ tab, onChange }: { tab: Tab; onChange(tab: Tab): void }): ReactNode {
   const labels = useLabels()
-  const { conversations, unread } = useConversations()
+  const { conversations, unread, hasMore } = useConversations()
   const { unreadThreads, error } = useFollowedThreads()
-  const counts = { chats: unread, threads: unreadThreads, archived: 0 }
+  const counts = { chats: unread, threads: unreadThreads, savedMessages: 0, archived: 0 }
   const unsupported = error && 'code' in error && error.code === 'unsupported'
-  const shown = { chats: true, threads: !unsupported, archived: conversations.some((c) => c.archived) }
+  const savedMessages = useFeatureLevel() >= teamLevel
+  const shown = { chats: true, threads: !unsupported, savedMessages, archived: hasMore || conversations.some((c) => c.archived) }
   return (
     <div className="starling-tabs">
-      {(['chats', 'threads', 'archived'] as const)
+      {(['chats', 'threads', 'savedMessages', 'archived'] as const)
         .filter((name) => shown[name] || name === tab)
         .map((name) => (
           <button key={name} type="button" aria-pressed={name === tab} onClick={() => onChange(name)}>

@@ -1,3 +1,6 @@
+import { useLabels } from '../components/labels.js'
+import { useOverlays } from './overlays.js'
+
 /** Copies a text, and reports whether that worked. */
 export async function copyText(text: string): Promise<boolean> {
   try {
@@ -14,4 +17,11 @@ export async function copyText(text: string): Promise<boolean> {
     document.removeEventListener('copy', fill)
     return copied
   }
+}
+
+/** Returns a function that copies a text, and shows the result as a toast. */
+export function useCopy(): (text: string) => Promise<void> {
+  const labels = useLabels()
+  const { toast } = useOverlays()
+  return async (text) => toast((await copyText(text)) ? labels.copied : labels.notCopied)
 }

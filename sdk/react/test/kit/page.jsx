@@ -29,12 +29,17 @@ function Room({ room, thread, target, markRead, settings, update }) {
   )
 }
 
+function WholeChat({ at, update }) {
+  kit.useTabNotifications({ room: at.room, onOpen: (at) => update({ at }) })
+  return <kit.Chat location={at} messageLink={JSON.stringify} />
+}
+
 function Page() {
   const [props, setProps] = useState(() => JSON.parse(new URLSearchParams(location.search).get('props')))
   const { servers, user, app, cache, dir, custom, chinese } = props
   const update = (change) => setProps((old) => ({ ...old, ...change }))
   Object.assign(window, { update, version, clearDrafts: kit.clearDrafts })
-  const room = <Room {...props} update={update} />
+  const room = props.at ? <WholeChat at={props.at} update={update} /> : <Room {...props} update={update} />
   return (
     <kit.StarlingProvider {...{ servers, user, app, cache }} getToken={() => fetchToken(`/token/${user}`)}>
       {custom || dir ? (

@@ -1,4 +1,4 @@
-import { type Client } from '../starling.js';
+import type { Client } from '../starling.js';
 /** A live list of blocked users. Get one with {@link watchBlocks}. */
 export interface BlockList {
     /** The blocked users. Each change replaces the set. */

@@ -72,10 +72,7 @@ export class Call {
   /** Ends, cancels or declines the call. */
   hangUp(): void {
     if (this.#ended) return
-    if (this.incoming && !this.#joining) {
-      this.#leave()
-      this.#markRead()
-    }
+    if (this.incoming && !this.#joining) this.#leave()
     this.close()
   }
 
@@ -116,7 +113,6 @@ export class Call {
     if (video) void this.setVideo('camera') // the call does not wait for a second prompt
     this.#joining = this.#sync(this.incoming ? { action: 'answer' } : { action: 'start', video })
     await this.#joining
-    if (this.#side === 'callee') this.#markRead()
   }
 
   /** The long poll is also the call's heartbeat. */
@@ -213,12 +209,6 @@ export class Call {
 
   #leave(): void {
     sync(this.client, this.room, { action: 'end', device: this.#device, seq: this.#seq }).catch(() => {}) // the node ends an abandoned call
-  }
-
-  /** Clears the call's notification on all devices. */
-  #markRead(): void {
-    const room = this.client.room(this.room)
-    room.messages({ after: (this.#seq ?? 1) - 1, limit: 1, linearizable: true }).then(({ events: [message] }) => message && room.markRead(message).committed).catch(() => {})
   }
 
   #update(change: Partial<CallState>): void {

@@ -1296,6 +1296,10 @@ export interface AppSettings {
     turnUrls?: string;
     /** Inboxes and rooms move to the regions where their users connect. It is on for new apps, and needs feature level 5. Operators only. */
     locality?: boolean;
+    /** The public channels that newcomers join, separated by commas. Needs feature level 5. */
+    defaultRooms?: string;
+    /** Users of the chat page can invite colleagues. Needs feature level 5. */
+    userInvites?: boolean;
 }
 /** Quota limits an app's resource use. 0 means unlimited, or the default in the fields that limit one user, or the guests at one address. */
 export interface Quota {
@@ -3132,6 +3136,27 @@ export interface EndSignInResponse {
     /** False if the user has no sign-in with this ID. */
     ended: boolean;
 }
+/** The request of GetSignInStates. */
+export interface GetSignInStatesRequest {
+    users: string[];
+}
+/** The response of GetSignInStates. */
+export interface GetSignInStatesResponse {
+    /** In the order of the request. */
+    states: SignInState[];
+}
+/** A summary of one user's sign-ins. */
+export interface SignInState {
+    user: string;
+    /** The number of signed-in devices. */
+    devices: number;
+    /** The latest use of any of them, accurate to a day. */
+    lastUsed?: Date;
+    /** When the last open invitation expires. Not set if there is none. */
+    invitedUntil?: Date;
+    /** The user's inbox is unreachable, so only user is set. */
+    unavailable: boolean;
+}
 /** An on-premises site. */
 export interface Site {
     /** Also the name of its region. */
@@ -3830,6 +3855,11 @@ export interface SignInService {
     /** Signs a device out, or cancels an invitation. Requires the scope send. */
     endSignIn(request?: Input<EndSignInRequest>, options?: CallOptions): Promise<EndSignInResponse>;
 }
+/** Shows who has accepted an invitation. */
+export interface SignInStateService {
+    /** Summarizes the sign-ins of up to 100 users. Requires act_as and the scope read. */
+    getSignInStates(request?: Input<GetSignInStatesRequest>, options?: CallOptions): Promise<GetSignInStatesResponse>;
+}
 /** Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat. */
 export interface SiteService {
     /** Lists the sites, including removed ones. */
@@ -3927,6 +3957,8 @@ export declare class Services {
     readonly secrets: SecretService;
     /** Keeps users signed in to the web chat without a backend. Requires feature level 4. */
     readonly signIns: SignInService;
+    /** Shows who has accepted an invitation. */
+    readonly signInStates: SignInStateService;
     /** Manages on-premises sites: regions that dial out, keep working offline and are trusted only with their own apps. It requires an operator's token, and changes require feature level 3. All calls are safe to repeat. */
     readonly sites: SiteService;
     /** Manages an app's identity providers and stored data. For operators. */

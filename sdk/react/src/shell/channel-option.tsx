@@ -1,0 +1,25 @@
+import type { Channel } from '@starling-im/client/channels'
+import type { ReactNode } from 'react'
+import { Icon } from '../components/icon.js'
+import { useLabels } from '../components/labels.js'
+import { shortId } from '../core/names.js'
+import { printable } from '../core/text.js'
+
+export const nameOfChannel = ({ room, title = '' }: Channel): string => printable(title) || shortId(room)
+
+/** A public channel in a list. */
+export function ChannelOption({ channel, onClick }: { channel: Channel; onClick(): void }): ReactNode {
+  const labels = useLabels()
+  const { members, topic = '' } = channel
+  return (
+    <button type="button" className="starling-option" onClick={onClick}>
+      <span className="starling-tool">
+        <Icon name="hash" />
+      </span>
+      <span className="starling-lines">
+        <bdi className="starling-title">{nameOfChannel(channel)}</bdi>
+        <span className="starling-preview">{[members && labels.memberCount(members), printable(topic)].filter(Boolean).join(' · ')}</span>
+      </span>
+    </button>
+  )
+}

@@ -1,0 +1,25 @@
+import type { Client } from './starling.js';
+/** A URL that takes Slack's webhook payloads, and posts them to one room. */
+export interface IncomingWebhook {
+    id: string;
+    /** The author of its messages, whose profile has its name and avatar. The ID starts with `webhook:`. */
+    user: string;
+    name: string;
+    creator?: string;
+    created_ms: number;
+}
+/** A new webhook. Its address is a secret, and cannot be read again. */
+export interface CreatedWebhook extends IncomingWebhook {
+    /** Works at every node, and so behind a load balancer. */
+    path: string;
+    /** The path at the connected node. */
+    url: string;
+}
+export declare function listWebhooks(client: Client, room: string, signal?: AbortSignal): Promise<IncomingWebhook[]>;
+/** Creates a webhook. `avatar` is an image or an https URL. */
+export declare function createWebhook(client: Client, room: string, { name, avatar }: {
+    name: string;
+    avatar?: Blob | string;
+}, signal?: AbortSignal): Promise<CreatedWebhook>;
+/** Revokes a webhook. Its messages stay. */
+export declare function revokeWebhook(client: Client, room: string, id: string, signal?: AbortSignal): Promise<void>;

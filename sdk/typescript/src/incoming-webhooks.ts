@@ -1,0 +1,38 @@
+// These calls are for a room's admins, and need feature level 5.
+import { encodeAvatar } from './profiles/avatar.js'
+import type { Client } from './starling.js'
+
+/** A URL that takes Slack's webhook payloads, and posts them to one room. */
+export interface IncomingWebhook {
+  id: string
+  /** The author of its messages, whose profile has its name and avatar. The ID starts with `webhook:`. */
+  user: string
+  name: string
+  creator?: string
+  created_ms: number
+}
+
+/** A new webhook. Its address is a secret, and cannot be read again. */
+export interface CreatedWebhook extends IncomingWebhook {
+  /** Works at every node, and so behind a load balancer. */
+  path: string
+  /** The path at the connected node. */
+  url: string
+}
+
+export function listWebhooks(client: Client, room: string, signal?: AbortSignal): Promise<IncomingWebhook[]> {
+  return client.query('rooms.webhooks', [room], signal)
+}
+
+/** Creates a webhook. `avatar` is an image or an https URL. */
+export async function createWebhook(client: Client, room: string, { name, avatar = '' }: { name: string; avatar?: Blob | string }, signal?: AbortSignal): Promise<CreatedWebhook> {
+  const picture = typeof avatar === 'string' ? avatar : await encodeAvatar(avatar)
+  const origin = await client.at('', signal)
+  const created = await client.query<Omit<CreatedWebhook, 'url'>>('rooms.webhooks.create', [room, name, picture], signal)
+  return { ...created, url: origin + created.path }
+}
+
+/** Revokes a webhook. Its messages stay. */
+export async function revokeWebhook(client: Client, room: string, id: string, signal?: AbortSignal): Promise<void> {
+  await client.query('rooms.webhooks.delete', [room, id], signal)
+}

@@ -1,0 +1,52 @@
+// Saved messages are private to their user, and need feature level 5.
+import { watchRecords } from './records.js'
+import type { Client } from './starling.js'
+
+/** The position of a message. */
+export interface MessageRef {
+  room: string
+  seq: number
+}
+
+/** A saved message in its current state. */
+export interface SavedMessage extends MessageRef {
+  saved_ms: number
+  /** `gone`: it was deleted, or the user may no longer read it. `unavailable`: its room is unreachable. The fields below are then missing. */
+  state?: 'gone' | 'unavailable'
+  user?: string
+  ts_ms?: number
+  thread?: number
+  /** At most 2,000 bytes of readable text. */
+  text?: string
+  mentions?: string[]
+}
+
+/** Saves a message. It rejects with `too_many` if the user has 1,000. */
+export async function saveMessage(client: Client, { room, seq }: MessageRef, signal?: AbortSignal): Promise<void> {
+  await client.query('messages.save', [room, String(seq)], signal)
+}
+
+/** Removes a message from the saved ones, if it is among them. */
+export async function unsaveMessage(client: Client, { room, seq }: MessageRef, signal?: AbortSignal): Promise<void> {
+  await client.query('messages.unsave', [room, String(seq)], signal)
+}
+
+/** Returns a page of saved messages, the last saved first. The last page has no `cursor`. */
+export function listSaved(client: Client, cursor = '', signal?: AbortSignal): Promise<{ messages: SavedMessage[]; cursor?: string }> {
+  return client.query('messages.saved', [cursor], signal)
+}
+
+/** Reports the positions of all saved messages, now and after each change on any device, until the returned function is called. */
+export function watchSaved(client: Client, onChange: (saved: MessageRef[]) => void, signal?: AbortSignal): Promise<() => void> {
+  return watchRecords(client, 'saved', (records) => onChange([...records.values()].flatMap(decode)), signal)
+}
+
+/** Skips a record in a format that is newer than this SDK. */
+function decode(content: string): MessageRef[] {
+  try {
+    const { v, room, seq } = JSON.parse(content)
+    return v === 1 ? [{ room, seq }] : []
+  } catch {
+    return []
+  }
+}
