@@ -16,7 +16,8 @@ import { useCopy } from '../ui/clipboard.js'
 import { replaceable } from '../ui/components.js'
 import { anchorOf, Menu, type MenuItem, Popup } from '../ui/dialog.js'
 import { useOverlays } from '../ui/overlays.js'
-import { DeleteDialog, ForwardDialog, ReadersDialog, ReportDialog } from './dialogs.js'
+import { ForwardDialog, ReadersDialog, ReportDialog } from '../views/index.js'
+import { DeleteDialog } from './delete-dialog.js'
 import { ReactionsDialog } from './reactions.js'
 
 const quickReactions = ['👍', '❤️', '😂', '🎉', '😮', '😢']

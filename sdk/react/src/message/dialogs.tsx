@@ -8,7 +8,6 @@ import { Quote } from '../components/quote.js'
 import { matchesTitle, shortId } from '../core/names.js'
 import { printable } from '../core/text.js'
 import { useConversations, useFurtherConversations } from '../hooks/conversations.js'
-import { useMessageActions } from '../hooks/messages.js'
 import { useProfiles } from '../hooks/profiles.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useUserSearch } from '../hooks/users.js'
@@ -20,19 +19,6 @@ import { useOverlays } from '../ui/overlays.js'
 const maxDestinations = 50
 /** The most characters of a report's note. */
 const maxNote = 600
-
-export const DeleteDialog = replaceable('DeleteDialog', function DeleteDialog({ message }): ReactNode {
-  const labels = useLabels()
-  const { attempt } = useOverlays()
-  const actions = useMessageActions(message.room)
-  // The dialog does not wait, because an offline client queues the deletion.
-  return (
-    <FormDialog title={labels.deleteMessage} submit={labels.delete} danger onSubmit={() => void attempt(() => actions.delete(message))}>
-      <Quote message={message} />
-      <p>{labels.deleteWarning}</p>
-    </FormDialog>
-  )
-})
 
 export const ReportDialog = replaceable('ReportDialog', function ReportDialog({ message }): ReactNode {
   const labels = useLabels()

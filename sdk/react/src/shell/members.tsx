@@ -8,7 +8,6 @@ import { Problem, useAction } from '../components/problem.js'
 import { hasNamesake } from '../core/names.js'
 import { hasMembers, type Member } from '../core/rights.js'
 import { useBlocks } from '../hooks/blocks.js'
-import { usePresence } from '../hooks/presence.js'
 import { useProfiles } from '../hooks/profiles.js'
 import { connected, useClient, useSession } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
@@ -17,20 +16,10 @@ import { anchorOf, FormDialog, Menu } from '../ui/dialog.js'
 import { Overlays, useOverlays } from '../ui/overlays.js'
 import { Panel } from '../ui/panel.js'
 import { roleNames, useIsMuted, useModerationItems } from './moderation.js'
+import { useOnlineMembers } from './online-members.js'
 import { PeoplePicker } from './people-picker.js'
 import { ProfileCard } from './profile-card.js'
 import { RoomSettings } from './room-settings.js'
-
-/** Presence is shown for this many members, which leaves room in the client's watch list. */
-const maxMemberPresence = 100
-
-/** Returns those of the members who are online. */
-export function useOnlineMembers(members: readonly Member[]): Set<string> {
-  const me = useClient()?.user
-  const users = members.map(({ user }) => user)
-  const presence = usePresence(users.slice(0, maxMemberPresence).sort())
-  return new Set(users.filter((user) => user === me || presence.get(user) === 'online'))
-}
 
 export interface MembersProps {
   room: string

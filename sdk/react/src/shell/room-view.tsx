@@ -22,13 +22,11 @@ import { useView } from '../ui/back.js'
 import { anchorOf, Dialog, Menu, type MenuItem } from '../ui/dialog.js'
 import { isTouch, useBeforePaint, useStable } from '../ui/effects.js'
 import { useOverlays } from '../ui/overlays.js'
-import { IncomingWebhooks, TopicDialog } from '../views/index.js'
+import { IncomingWebhooks, Members, PinnedMessages, ProfileCard, TopicDialog } from '../views/index.js'
 import { Invitation } from './invitation.js'
 import { type ChatLocation, ListingContext, useNamer } from './listing.js'
-import { Members, useOnlineMembers } from './members.js'
 import { NotificationSettings } from './notification-settings.js'
-import { PinnedMessages } from './pinned-messages.js'
-import { ProfileCard } from './profile-card.js'
+import { useOnlineMembers } from './online-members.js'
 
 /** How long a conversation stays muted, in milliseconds. */
 const muteDuration = 100 * 365 * 86_400_000

@@ -2,11 +2,14 @@ import type { ComponentType, ReactNode } from 'react'
 import { type Parts, replaceable } from '../ui/components.js'
 import { onDemand } from '../ui/on-demand.js'
 
-function view<Name extends keyof typeof import('./views.js')>(name: Name): (props: Parts[Name]) => ReactNode {
-  return replaceable(
-    name,
-    onDemand(async () => (await import('./views.js'))[name] as ComponentType<Parts[Name]>),
-  )
+type Views = typeof import('./views.js')
+
+function deferred<Name extends keyof Views>(name: Name): Views[Name] {
+  return onDemand(async () => (await import('./views.js'))[name] as ComponentType<object>) as Views[Name]
+}
+
+function view<Name extends keyof Views & keyof Parts>(name: Name): (props: Parts[Name]) => ReactNode {
+  return replaceable(name, deferred(name) as (props: object) => ReactNode)
 }
 
 /** A dialog to find, preview, join and create public channels. */
@@ -21,3 +24,14 @@ export const IncomingWebhooks = view('IncomingWebhooks')
 export const SavedMessages = view('SavedMessages')
 /** A dialog that sets the user's status. */
 export const StatusDialog = view('StatusDialog')
+
+// `Chat` loads these on demand. The package exports their own modules, which also render on a server.
+export const Members = deferred('Members')
+export const PinnedMessages = deferred('PinnedMessages')
+export const ProfileCard = deferred('ProfileCard')
+export const MessageSearch = deferred('MessageSearch')
+export const NewConversation = deferred('NewConversation')
+export const ThreadList = deferred('ThreadList')
+export const ForwardDialog = deferred('ForwardDialog')
+export const ReadersDialog = deferred('ReadersDialog')
+export const ReportDialog = deferred('ReportDialog')
