@@ -29,6 +29,7 @@ type SearchRoom struct {
 
 // The values of SearchRequest.List.
 const (
+	// SearchOpenRooms includes the public channels, except for guests and in older releases.
 	SearchOpenRooms = "open"
 	SearchAllRooms  = "all"
 	// SearchReadableRooms replaces the list in a reader's unreachable inbox. Older releases list the open rooms.

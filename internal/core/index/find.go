@@ -93,7 +93,7 @@ func (v View) Find(id room.ID, state *room.State, needs [][]uint64) (found Block
 	if !ok || !h.describes(v, id, state) {
 		return found
 	}
-	hasher := newHasher(block, id.Room)
+	hasher := h.hasher(block, id)
 	for _, s := range h.segments {
 		withAny := func(keys ...uint64) (blocks []uint64) {
 			for _, key := range keys {
@@ -133,18 +133,37 @@ func (v View) Tagged(id room.ID, tags ...Tag) Blocks {
 type Selection struct {
 	App, After string
 	Tags       []Tag
+
+	needs [][]uint64 // see PublicWith
 }
 
 // ReadRooms calls fn with a view of a replica, and with the selected rooms in order.
 func (x *Index) ReadRooms(group uint32, s Selection, fn func(View, iter.Seq[room.Info])) error {
-	b, unindexed := x.unindexedRooms(group, s) // first: a room leaves this list after its tags are stored
-	return x.Read(group, func(v View) {
-		if b == nil || !x.isTracking(group, b) {
-			fn(v, v.allRooms(s))
-		} else {
-			fn(v, v.taggedRooms(s, unindexed))
-		}
-	})
+	candidates := x.Select(group, s)
+	return x.Read(group, func(v View) { fn(v, candidates.After(v, s.After)) })
+}
+
+// Candidates are the selected rooms of a replica, which can be read in several views.
+type Candidates struct {
+	selection Selection
+	group     uint32
+	backlog   *backlog // nil if all rooms must be listed
+	unindexed []string
+}
+
+// Select must precede the views, because a room leaves the backlog after its tags are stored.
+func (x *Index) Select(group uint32, s Selection) Candidates {
+	b, unindexed := x.unindexedRooms(group, s)
+	return Candidates{s, group, b, unindexed}
+}
+
+// After returns the rooms after a name, in order.
+func (c Candidates) After(v View, name string) iter.Seq[room.Info] {
+	c.selection.After = name
+	if c.backlog == nil || !v.index.isTracking(c.group, c.backlog) {
+		return v.allRooms(c.selection)
+	}
+	return v.taggedRooms(c.selection, c.unindexed)
 }
 
 func (v View) allRooms(s Selection) iter.Seq[room.Info] {
@@ -171,7 +190,8 @@ func (v View) taggedRooms(s Selection, unindexed []string) iter.Seq[room.Info] {
 			first, _ := slices.BinarySearch(unindexed, after+"\x00")
 			names := slices.Clone(unindexed[first:min(len(unindexed), first+replica.ScanPage)])
 			if block != nil {
-				names = v.appendTagged(names, newHasher(block, ""), Selection{s.App, after, append(slices.Clip(s.Tags), unreadable)})
+				h, rest := newHasher(block, ""), Selection{s.App, after, append(slices.Clip(s.Tags), unreadable), s.needs}
+				names = v.appendChannels(v.appendTagged(names, h, rest), h, rest)
 			}
 			slices.Sort(names)
 			names = slices.Compact(names)

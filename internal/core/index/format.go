@@ -21,12 +21,13 @@ const (
 	tablePage   = 'P' // room, the seq before a segment, a page number → postings
 	tableTag    = 'T' // a tag's hash, room → nothing
 	tableRoom   = 'R' // room, a tag's hash → nothing; it lists what to delete from tableTag
+	tableWord   = 'W' // a listed hash, a channel → nothing; the channel's postings say what to delete
 )
 
-var tables = []byte{tableKey, tableHeader, tablePage, tableTag, tableRoom}
+var tables = []byte{tableKey, tableHeader, tablePage, tableTag, tableRoom, tableWord}
 
 // formatVersion covers all tables, and the meaning of all keys. An index of another version is built anew.
-const formatVersion = 2
+const formatVersion = 3
 
 func appKey(table byte, app string) []byte { return append(append([]byte{table}, app...), 0) }
 
@@ -51,6 +52,7 @@ func scanPrefix(r consensus.Reader, prefix []byte, fn func(key, value []byte) bo
 type header struct {
 	epoch    uint64
 	stay     uint32
+	channel  bool   // see IsChannel
 	msgID    string // of that event; it depends on all earlier ones
 	segments []*segment
 }
@@ -63,7 +65,11 @@ func (h *header) head() uint64 {
 }
 
 func (h *header) encode() []byte {
-	b := binary.AppendUvarint(binary.AppendUvarint(nil, h.epoch), uint64(h.stay))
+	stay := uint64(h.stay) << 1
+	if h.channel {
+		stay++
+	}
+	b := binary.AppendUvarint(binary.AppendUvarint(nil, h.epoch), stay)
 	b = binary.AppendUvarint(b, uint64(len(h.segments)))
 	for _, s := range h.segments {
 		flags := uint64(s.pageBits) << 1
@@ -83,7 +89,8 @@ func loadHeader(derived consensus.Reader, id room.ID) (h header, found bool) {
 		b = b[max(n, 0):]
 		return v
 	}
-	h.epoch, h.stay = next(), uint32(next())
+	epoch, stay := next(), next()
+	h.epoch, h.stay, h.channel = epoch, uint32(stay>>1), stay&1 == 1
 	for n := next(); n > 0 && len(b) > 0; n-- {
 		s := &segment{after: h.head(), upto: next(), asOf: next()}
 		flags := next()
@@ -95,10 +102,11 @@ func loadHeader(derived consensus.Reader, id room.ID) (h header, found bool) {
 }
 
 // describes reports whether a room still has the indexed history. It may have another one after a move,
-// a recovery with loss, a restore, or a removal and re-creation.
+// a recovery with loss, a restore, or a removal and re-creation. A room that becomes a channel, or
+// ceases to be one, needs other hashes.
 func (h *header) describes(r room.Reader, id room.ID, state *room.State) bool {
 	switch head := h.head(); {
-	case h.epoch != room.Epoch(r, id) || h.stay != state.Stay:
+	case h.epoch != room.Epoch(r, id) || h.stay != state.Stay || h.channel != IsChannel(state):
 		return false
 	case state.Deleted || head > state.Head:
 		return false
@@ -148,7 +156,8 @@ func (x *Index) isCurrent(app string, record []byte) bool {
 	return x.cipherOf(app, record) != nil && !x.cfg.Ring().Older(app, record[1:], x.cfg.Now())
 }
 
-// A hasher hashes the keys of one room. Equal words of different rooms get unrelated hashes.
+// A hasher hashes the keys of one room. Equal words of different rooms get unrelated hashes,
+// unless both are channels.
 type hasher struct {
 	block cipher.Block
 	salt  uint64
@@ -159,6 +168,14 @@ func newHasher(block cipher.Block, name string) *hasher {
 	return &hasher{block: block, salt: uint64(NewTag(name)) | 1}
 }
 
+// hasher returns the hasher of the header's room.
+func (h *header) hasher(block cipher.Block, id room.ID) *hasher {
+	if h.channel {
+		return newHasher(block, "")
+	}
+	return newHasher(block, id.Room)
+}
+
 func (h *hasher) sum(key, salt uint64) uint64 {
 	binary.BigEndian.PutUint64(h.buf[:], key)
 	binary.BigEndian.PutUint64(h.buf[8:], salt)
@@ -166,8 +183,10 @@ func (h *hasher) sum(key, salt uint64) uint64 {
 	return binary.BigEndian.Uint64(h.buf[:])
 }
 
-// ofKey returns the hash in a posting.
-func (h *hasher) ofKey(key uint64) uint32 { return uint32(h.sum(key, h.salt) >> (64 - hashBits)) }
+// ofKey returns the hash in a posting. It keeps the key's bit Listed.
+func (h *hasher) ofKey(key uint64) uint32 {
+	return uint32(h.sum(key, h.salt)>>(64-hashBits)&^Listed | key&Listed)
+}
 
 // ofTag returns the hash in tableTag and tableRoom, which is the same for all rooms.
 func (h *hasher) ofTag(t Tag) []byte { return binary.BigEndian.AppendUint64(nil, h.sum(uint64(t), 0)) }

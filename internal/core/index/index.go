@@ -2,8 +2,9 @@
 // or a user instead of reading all history.
 //
 // For each room it lists the blocks of events that have a key. The keys are words, for search, and tags,
-// such as the users whom an event concerns. For each tag it also lists the rooms. An answer may include
-// too much, and never too little: it includes all events and rooms that are not indexed yet.
+// such as the users whom an event concerns. For each tag it also lists the rooms, and for each word
+// the public channels. An answer may include too much, and never too little: it includes all events
+// and rooms that are not indexed yet.
 //
 // Each node builds its own index in the background. See docs/adr/0032-search-index.md.
 package index

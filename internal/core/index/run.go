@@ -256,7 +256,7 @@ func (s *step) settle(id room.ID) (uint64, outcome) {
 		}
 	}
 	if s.spent++; found {
-		s.drop(id)
+		s.drop(id, &h)
 	}
 	return 0, postponed
 }

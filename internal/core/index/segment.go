@@ -3,6 +3,7 @@ package index
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/room"
@@ -84,6 +85,15 @@ func (s *segment) appendBlocks(blocks []uint64, derived consensus.Reader, id roo
 		return p.hash() <= hash
 	})
 	return blocks
+}
+
+// has reports whether any block has a hash.
+func (s *segment) has(derived consensus.Reader, id room.ID, hash uint32) bool {
+	if !s.isOpen {
+		return len(s.appendBlocks(nil, derived, id, hash)) > 0
+	}
+	i, _ := slices.BinarySearch(s.postings, newPosting(hash, 0))
+	return i < len(s.postings) && s.postings[i].hash() == hash
 }
 
 // open moves a segment's postings from the store into memory.

@@ -24,6 +24,8 @@ func User(id string) Tag { return NewTag("user " + id) }
 var (
 	// Public tags the rooms that non-members may read, or could at some time.
 	Public = NewTag("public")
+	// Open tags the open and the live rooms.
+	Open = NewTag("open")
 	// Configured tags the rooms that have or had settings.
 	Configured = NewTag("configured")
 	// unreadable tags what could not be decrypted, and so may have any key.
@@ -36,6 +38,9 @@ func addRoomTags(id room.ID, state *room.State, add func(Tag)) {
 	}
 	if !state.Guarded() || state.Needs(room.Reading) <= room.Outsider {
 		add(Public)
+	}
+	if IsOpen(state) {
+		add(Open)
 	}
 	if state.Settings > 0 {
 		add(Configured)

@@ -63,7 +63,7 @@ func (s *step) advance(id room.ID) (indexed uint64, _ outcome) {
 	h, found := loadHeader(s.tx, id)
 	switch {
 	case found && (!exists || !h.describes(s.data, id, &state)):
-		s.drop(id)
+		s.drop(id, &h)
 		return 0, unfinished
 	case !exists || state.Removed() || h.head() == state.Head:
 		return state.Head, upToDate
@@ -74,7 +74,8 @@ func (s *step) advance(id room.ID) (indexed uint64, _ outcome) {
 	if block == nil || !endsAt(events, h.head()+uint64(len(events))) {
 		return state.Head, postponed
 	}
-	u := &roomUpdate{step: s, id: id, header: h, hasher: newHasher(block, id.Room), tags: map[Tag]bool{}, stale: map[uint64]bool{}}
+	h.channel = IsChannel(&state)
+	u := &roomUpdate{step: s, id: id, header: h, hasher: h.hasher(block, id), tags: map[Tag]bool{}, stale: map[uint64]bool{}}
 	u.run(&state, events)
 	if u.head() < state.Head {
 		return u.head(), unfinished
@@ -92,7 +93,8 @@ func endsAt(events [][]byte, seq uint64) bool {
 }
 
 // drop deletes the index of a room.
-func (s *step) drop(id room.ID) {
+func (s *step) drop(id room.ID, h *header) {
+	s.unlistChannel(id, h)
 	s.tx.Delete(roomKey(tableHeader, id))
 	scanPrefix(s.tx, roomKey(tablePage, id), func(key, _ []byte) bool {
 		s.tx.Delete(key)
@@ -114,6 +116,8 @@ type roomUpdate struct {
 	hasher *hasher
 	tags   map[Tag]bool
 	stale  map[uint64]bool // indexed blocks whose messages the new events change
+	// gained and lost are the listed hashes of the postings that the update adds to a channel, and removes.
+	gained, lost []uint32
 }
 
 func (u *roomUpdate) run(state *room.State, events [][]byte) {
@@ -127,8 +131,10 @@ func (u *roomUpdate) run(state *room.State, events [][]byte) {
 		added.upto, events = added.upto+uint64(n), events[n:]
 	}
 	added.postings = sorted(added.postings)
+	u.gained = u.appendListed(u.gained, added.postings...)
 	u.rebuildStale()
 	u.appendSegment(added)
+	u.storeWords()
 	for _, s := range u.segments {
 		if s.isOpen {
 			s.store(u.tx, u.id)
@@ -141,9 +147,9 @@ func (u *roomUpdate) run(state *room.State, events [][]byte) {
 	u.tx.Set(roomKey(tableHeader, u.id), u.encode())
 }
 
-func sorted(postings []posting) []posting {
-	slices.Sort(postings)
-	return slices.Compact(postings)
+func sorted[T posting | uint32](list []T) []T {
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 // appendPostings appends the postings of consecutive events in one block of a segment, and calls each for those events.
@@ -204,7 +210,14 @@ func (u *roomUpdate) rebuildStale() {
 			}
 		}
 		if s.isOpen {
-			kept := slices.DeleteFunc(s.postings, func(p posting) bool { _, is := slices.BinarySearch(stale, p.block()); return is })
+			kept := slices.DeleteFunc(s.postings, func(p posting) bool {
+				_, isStale := slices.BinarySearch(stale, p.block())
+				if isStale {
+					u.lost = u.appendListed(u.lost, p)
+				}
+				return isStale
+			})
+			u.gained = u.appendListed(u.gained, fresh...)
 			s.postings = union(kept, sorted(fresh))
 		}
 	}

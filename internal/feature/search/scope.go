@@ -24,7 +24,7 @@ func (pg *page) scope(ctx context.Context) (rooms []string, list string, err err
 	case pg.request.Reader == "":
 		return nil, peerop.SearchAllRooms, nil
 	}
-	list = peerop.SearchOpenRooms // no inbox lists these, even if the user has joined them
+	list = peerop.SearchOpenRooms // the reader needs no membership for these
 	if pg.request.Guest {
 		return nil, list, nil
 	}

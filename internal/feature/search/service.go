@@ -148,6 +148,7 @@ func (s *Service) localReplica(ctx context.Context, group uint32, linearizable b
 	}
 	return scan.Replica{
 		Read:      func(read func(index.View)) error { return s.cfg.Index.Read(group, read) },
+		Select:    func(rooms index.Selection) index.Candidates { return s.cfg.Index.Select(group, rooms) },
 		Decrypter: func(id room.ID) scan.Decrypter { return s.cfg.Keys.Decrypter(id) },
 	}, nil
 }

@@ -106,6 +106,11 @@ func TestSearchShowsOnlyWhatTheCallerMayRead(t *testing.T) {
 			}
 		}
 
+		_, err = alice.Create(t.Context(), "news", client.AccessMembers)
+		ok(t, err)
+		sayInTurn(t, alice, "news", "wombat news", "team", "wombat team")
+		expectSearch(t, carol, "wombat", "wombat news")
+
 		// The inbox no longer lists a room that its user has left, but what they hid there stays hidden.
 		simcluster.Say(t, bob, client.Message{Room: "lobby", Kind: client.KindJoin})
 		first, err := bob.Said(t.Context(), "lobby", 1)

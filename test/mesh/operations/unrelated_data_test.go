@@ -88,6 +88,7 @@ func (w *crowdedWorld) measure() map[string]uint64 {
 	}
 	w.Reader = "odo"
 	read["a user's ListRooms"] = w.leastRead(func() { w.Try("ListRooms", `{}`) })
+	read["a user's SearchMessages"] = w.leastRead(func() { w.Call("SearchMessages", `{"query":"lunch"}`) })
 	w.Reader = ""
 	read["erasing a user with one message"] = w.leastRead(func() {
 		w.leavers++

@@ -63,6 +63,7 @@ func addPrefixes(word string, add func(uint64)) {
 }
 
 // addPairs adds a key for each form of two consecutive words, so that a phrase of common words is rare.
+// Only these keys are even: they lack the bit index.Listed.
 func addPairs(first, second *unit, add func(uint64)) {
 	if first.char || second.char {
 		return
@@ -70,7 +71,7 @@ func addPairs(first, second *unit, add func(uint64)) {
 	for _, a := range [...]string{first.text, first.bare} {
 		for _, b := range [...]string{second.text, second.bare} {
 			if a != "" && b != "" {
-				add(key(key(keyToken, a), b))
+				add(key(key(keyToken, a), b) &^ 1)
 			}
 		}
 	}

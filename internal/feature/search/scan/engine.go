@@ -45,6 +45,8 @@ type Config struct {
 type Replica struct {
 	// Read calls read with a consistent view.
 	Read func(read func(index.View)) error
+	// Select is index.Index.Select.
+	Select func(index.Selection) index.Candidates
 	// Decrypter returns the decoder of a room's events.
 	Decrypter func(room.ID) Decrypter
 	// MayLeave reports whether a room's content may go to the node that asks.

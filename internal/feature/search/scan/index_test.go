@@ -138,6 +138,10 @@ func TestIndexEqualsScan(t *testing.T) {
 	unindexed.derived = newGroup(t, "").derived
 	unindexed.restart()
 	e, hits := New(Config{PageBlocks: 20}), 0
+	g.apply(create("r0", room.Members), create("r1", room.Members))
+	for _, name := range []string{"r0", "r1"} {
+		g.apply(room.Command{ID: room.ID{Room: name}, User: "bob", Kind: room.Join})
+	}
 	for round := range 40 {
 		id := room.ID{App: "demo", Room: fmt.Sprint("r", rng.IntN(3))}
 		var sends []room.Command
@@ -155,7 +159,7 @@ func TestIndexEqualsScan(t *testing.T) {
 			g.update()
 		}
 		for _, q := range append(queries[round*10:][:10:10], searchtest.Query{Text: "is:pinned"}) {
-			got, want := g.search(e, request(q.Text), math.MaxInt), unindexed.search(New(Config{}), request(q.Text), math.MaxInt)
+			got, want := g.search(e, outsiderRequest(q.Text), math.MaxInt), unindexed.search(New(Config{}), request(q.Text), math.MaxInt)
 			if hits += len(want); fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Fatalf("round %d: %q has %d hits with the index, and %d without", round, q.Text, len(got), len(want))
 			}

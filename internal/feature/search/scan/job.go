@@ -49,7 +49,11 @@ func newJob(e *Engine, replica Replica, req *peerop.SearchRequest) (*job, error)
 	if req.Limit < 1 || req.Limit > admin.MaxSearchHits {
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid limit %d: must be from 1 to %d", req.Limit, admin.MaxSearchHits)
 	}
-	return &job{engine: e, replica: replica, req: req, query: q, matcher: fulltext.NewMatcher(q), selection: newSelection(req)}, nil
+	j := &job{engine: e, replica: replica, req: req, query: q, matcher: fulltext.NewMatcher(q), selection: newSelection(req)}
+	if req.List == peerop.SearchOpenRooms {
+		j.public = replica.Select(publicRooms(req, q))
+	}
+	return j, nil
 }
 
 func (j *job) begin() { j.view++ }

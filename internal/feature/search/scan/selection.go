@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -47,6 +48,7 @@ type selection struct {
 	named []peerop.SearchRoom // not yet looked at
 	seen  map[string]bool
 
+	public     index.Candidates // of peerop.SearchOpenRooms
 	listing    bool
 	after      string // where the list continues
 	last       string // the last room that it has counted
@@ -65,7 +67,7 @@ func newSelection(req *peerop.SearchRequest) selection {
 func (s *selection) selected() bool { return len(s.named) == 0 && !s.listing }
 
 // selectRooms queues the next named room, or the next page of the group's rooms.
-func (j *job) selectRooms(r room.Reader) error {
+func (j *job) selectRooms(r index.View) error {
 	if len(j.named) == 0 {
 		return j.listRooms(r)
 	}
@@ -87,11 +89,32 @@ func (j *job) selectRooms(r room.Reader) error {
 	return nil
 }
 
-func (j *job) listRooms(r room.Reader) error {
+// publicRooms selects the rooms that a reader searches without being a member.
+func publicRooms(req *peerop.SearchRequest, q *fulltext.Query) index.Selection {
+	if req.Guest {
+		return index.Selection{App: req.App, Tags: []index.Tag{index.Open}}
+	}
+	return index.PublicWith(req.App, q.Needs())
+}
+
+// nextRooms returns the next page of the rooms that the request's list may include.
+func (j *job) nextRooms(r index.View) (page []room.Info) {
+	if j.req.List != peerop.SearchOpenRooms {
+		return room.List(r, j.req.App, j.after, listPage)
+	}
+	for info := range j.public.After(r, j.after) {
+		if page = append(page, info); len(page) == listPage {
+			break
+		}
+	}
+	return page
+}
+
+func (j *job) listRooms(r index.View) error {
 	if j.after == j.req.After {
 		j.noteTransits(r)
 	}
-	page := room.List(r, j.req.App, j.after, listPage)
+	page := j.nextRooms(r)
 	j.listing = len(page) == listPage
 	for i := range page {
 		name := page[i].ID.Room
@@ -143,8 +166,9 @@ func (j *job) skippedUpto(name string) string {
 
 // lists reports whether the request's list includes a room that was not named.
 func (j *job) lists(info room.Info) bool {
-	open := info.State.Access == room.Open || info.State.Access == room.Live
-	return (open || j.req.List != peerop.SearchOpenRooms) && !j.seen[info.ID.Room] && Searchable(j.req, j.query, info.ID.Room)
+	public := index.IsOpen(&info.State) || !j.req.Guest && index.IsChannel(&info.State)
+	included := public || j.req.List != peerop.SearchOpenRooms
+	return included && !j.seen[info.ID.Room] && Searchable(j.req, j.query, info.ID.Room)
 }
 
 // noteTransits records the rooms that a list would miss because they are between two groups.

@@ -41,6 +41,8 @@ type group struct {
 	machine *room.Machine
 	now     int64
 	sent    int
+	// wrap, if set, replaces the readers of searches.
+	wrap func(consensus.Reader) consensus.Reader
 }
 
 // newGroup returns a group in a folder, or in memory if dir is "". Its block cache is that of a node.
@@ -78,7 +80,11 @@ func (g *group) update() { g.index.Update(g.t.Context(), time.Now().Add(time.Hou
 func (g *group) Groups() []uint32 { return []uint32{1} }
 
 func (g *group) Read(_ uint32, fn func(data, derived consensus.Reader)) error {
-	fn(view{t: g.t, from: g.db}, view{t: g.t, from: g.derived})
+	var data, derived consensus.Reader = view{t: g.t, from: g.db}, view{t: g.t, from: g.derived}
+	if g.wrap != nil {
+		data, derived = g.wrap(data), g.wrap(derived)
+	}
+	fn(data, derived)
 	return nil
 }
 
@@ -183,6 +189,7 @@ func (plaintext) Err() error                          { return nil }
 func (g *group) replica() Replica {
 	return Replica{
 		Read:      func(read func(index.View)) error { return g.index.Read(1, read) },
+		Select:    func(s index.Selection) index.Candidates { return g.index.Select(1, s) },
 		Decrypter: func(room.ID) Decrypter { return plaintext{} },
 		MayLeave:  func(room.ID) bool { return true },
 	}
