@@ -30,7 +30,7 @@ type UserScan struct {
 	// Limit bounds the users returned, and Budget those examined.
 	Limit  int  `json:"limit"`
 	Budget int  `json:"budget"`
-	Guests bool `json:"guests,omitzero"` // include guests who have an inbox
+	Guests bool `json:"guests,omitzero"` // include guests who have an inbox, and incoming webhooks
 	// These select by suspension. Older releases ignore them.
 	OmitSuspended bool `json:"omit_suspended,omitzero"`
 	OmitActive    bool `json:"omit_active,omitzero"`

@@ -30,6 +30,22 @@ func TestMatching(t *testing.T) {
 		{"JOSE", "u1", "José", true},
 		{"ａｎｎ", "u1", "Ann", true},
 		{"luc", "u1", "Jean-Luc", true},
+		{"O’Dwyer", "u1", "Nora O'Dwyer", true},
+		{"D'Arcy", "u1", "Remi D’Arcy", true},
+		{"d´arcy", "u1", "Remi DʼArcy", true},
+		{"odwyer", "u1", "Nora Smith-O'Dwyer", true},
+		{"dwyer", "u1", "Nora O'Dwyer", true},
+		{"Lind, Pia", "u1", "Pia Lind", true},
+		{"Lind,Pia", "u1", "Pia Lindt", true},
+		{"Lind, Eva", "u1", "Pia Lind", false},
+		{"jean-luc", "u1", "Jean Luc", true},
+		{"jeanluc", "u1", "Jean‑Luc", true},
+		{"J.R. Ewing", "u1", "John Ross Ewing", true},
+		{"anna", "u1", "Ann Adams", false},
+		{"森花子", "u1", "森 花子", true},
+		{"花子森", "u1", "森　花子", true},
+		{"ジョンスミス", "u1", "ジョン・スミス", true},
+		{",", "u1", "Pia Lind", false},
 		{"8f3a", "u_8f3a2c91", "", true},
 		{"ada", "ada41c07-52aa-4f0e-8d3c-5b6a7e8f9a01", "Bo", false},
 		{"5B6A7E8F", "ada41c07-52aa-4f0e-8d3c-5b6a7e8f9a01", "Bo", true},
@@ -45,6 +61,11 @@ func TestMatching(t *testing.T) {
 	} {
 		if got := newMatcher(c.query).matches(c.user, c.name); got != c.want {
 			t.Errorf("%q in %q %q: got %v", c.query, c.user, c.name, got)
+		}
+		x := newIndex()
+		x.put(c.user, c.name)
+		if found := x.find(newMatcher(c.query), "", "", 1); (len(found) == 1) != c.want {
+			t.Errorf("%q in an index of %q %q: got %q", c.query, c.user, c.name, found)
 		}
 	}
 }

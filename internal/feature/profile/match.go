@@ -21,7 +21,7 @@ type matcher struct {
 }
 
 func newMatcher(query string) matcher {
-	return matcher{words: strings.Fields(textindex.Normalize(query)), byID: true}
+	return matcher{words: queryWords(query), byID: true}
 }
 
 // newNameMatcher returns a matcher for whole words, or for prefixes if the name ends with "*".
@@ -35,10 +35,18 @@ func newNameMatcher(name string) matcher {
 
 // searchText returns the text in which a user's words are looked for.
 func searchText(user, name string) string {
-	if mention.IsUUID(user) {
-		return textindex.Normalize(name)
+	name = normalize(name)
+	text := name
+	if !mention.IsUUID(user) {
+		text = normalize(user) + " " + name
 	}
-	return textindex.Normalize(user + " " + name)
+	if strings.Contains(text, "'") {
+		text += " " + strings.ReplaceAll(text, "'", "")
+	}
+	for _, spelling := range joinedSpellings(name) {
+		text += " " + spelling
+	}
+	return text
 }
 
 func partOfUUID(word string) bool {

@@ -143,3 +143,6 @@ func (s *Service) Matching(ctx context.Context, app string, users []string, quer
 	}
 	return slices.SortedFunc(maps.Keys(rank), func(a, b string) int { return cmp.Or(rank[a]-rank[b], strings.Compare(a, b)) })
 }
+
+// IsBot reports whether a user is one of an app's bots.
+func (s *Service) IsBot(app, user string) bool { return s.cfg.Bots.Has(app, user) }

@@ -116,7 +116,7 @@ func (c *claims) merge(token claims) {
 }
 
 // checkUpdate checks what does not depend on the stored profile, and trims the name.
-func checkUpdate(u *admin.ProfileUpdate) error {
+func checkUpdate(u *admin.ProfileUpdate) (err error) {
 	if u.Name != nil {
 		name := strings.TrimSpace(*u.Name)
 		if err := checkName(name); err != nil {
@@ -137,7 +137,8 @@ func checkUpdate(u *admin.ProfileUpdate) error {
 			return wire.TooLarge("the profile field "+key, uint64(len(value)), admin.MaxProfileFieldsBytes)
 		}
 	}
-	return nil
+	u.Fields, err = checkStatus(u.Fields)
+	return err
 }
 
 // trimName returns a name without surrounding spaces, or "" if it has no visible character.

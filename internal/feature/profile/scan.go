@@ -182,7 +182,10 @@ func hasRoom(r consensus.Reader, id room.ID) bool {
 // examine returns a user's profile if the user belongs in the result.
 func (x *scanner) examine(r consensus.Reader, user string) (admin.Profile, bool) {
 	scan := &x.scan
-	if room.OfMesh(user) || scan.ByPrefix != beginsID(user, scan.Query) || !scan.Guests && guestID.MatchString(user) {
+	if room.OfMesh(user) || scan.ByPrefix != beginsID(user, scan.Query) {
+		return admin.Profile{}, false
+	}
+	if !scan.Guests && (guestID.MatchString(user) || strings.HasPrefix(user, admin.WebhookUserPrefix)) {
 		return admin.Profile{}, false
 	}
 	p, ok, err := x.read(r, user, func(name string) bool { return scan.ByPrefix || x.matcher.matches(user, name) })

@@ -73,7 +73,7 @@ func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 		}
 	}
 	for key, value := range u.Fields {
-		if value == "" { // any field can be removed
+		if value == "" || key == statusUntil { // any field can be removed, and a time is no text
 			continue
 		}
 		if masked, err := s.cfg.Webhooks.Filter(app, key); err != nil {
@@ -175,7 +175,8 @@ func interrupted(err error) error {
 
 // view returns the public form of a record.
 func (s *Service) view(app, user string, r *record, version uint64) admin.Profile {
-	p := admin.Profile{User: user, Name: r.name(), Avatar: r.avatarURL(), Fields: r.Fields, Version: version}
+	p := admin.Profile{User: user, Name: r.name(), Avatar: r.avatarURL(), Version: version}
+	p.Fields = withoutExpiredStatus(r.Fields, s.cfg.Cluster.Now)
 	if r.Image != "" {
 		p.Avatar = s.avatarPath(app, user, r.Image)
 	}

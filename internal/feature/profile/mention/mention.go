@@ -19,6 +19,7 @@ const maxGuesses = 50
 var (
 	codeOrSign = regexp.MustCompile("`[^`]+`|[@＠]")
 	likelyID   = regexp.MustCompile(`^[\w.|:-]{0,127}\w`)
+	emailID    = regexp.MustCompile(`^[\w.|:+-]{1,64}@[\w.-]{0,62}\w`)
 	cutUUID    = regexp.MustCompile(`[@＠][0-9a-fA-F]{8}-[0-9a-fA-F-]{0,26}…?$`)
 )
 
@@ -69,7 +70,8 @@ func Find(text string, users []string) (spans []Span) {
 // Guess returns the words that may be mentioned IDs. Previews and forwarded copies have no list of them.
 func Guess(text string) (users []string) {
 	for _, end := range signs(text) {
-		if id := likelyID.FindString(text[end:]); id != "" && len(users) < maxGuesses && !slices.Contains(users, id) {
+		id := cmp.Or(emailID.FindString(text[end:]), likelyID.FindString(text[end:]))
+		if id != "" && len(users) < maxGuesses && !slices.Contains(users, id) {
 			users = append(users, id)
 		}
 	}

@@ -25,7 +25,7 @@ func TestReplace(t *testing.T) {
 }
 
 func TestPreviews(t *testing.T) {
-	if got := Guess("@auth0|42: 请@" + odo + "看 `@code` a@b.org @auth0|42"); !slices.Equal(got, []string{"auth0|42", odo}) {
+	if got := Guess("@auth0|42: 请@" + odo + "看 `@code` a@b.org @auth0|42 @ann+x@example.com."); !slices.Equal(got, []string{"auth0|42", odo, "ann+x@example.com"}) {
 		t.Errorf("guessed %q", got)
 	}
 	if cut, whole := TrimCut("hi @"+odo[:35]), TrimCut("@"+odo); cut != "hi @…" || whole != "@"+odo {
