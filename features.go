@@ -32,6 +32,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
+	"github.com/starling-im/starling/internal/feature/saved"
 	"github.com/starling-im/starling/internal/feature/search"
 	"github.com/starling-im/starling/internal/feature/search/scan"
 	"github.com/starling-im/starling/internal/feature/signin"
@@ -305,7 +306,8 @@ func (a *assembly) buildConversations() {
 		Cluster: a.cluster, Registry: a.registry, Router: a.router, Tasks: &a.tasks, Log: a.log, Users: a.usage.Users(),
 		Transport: hook.NewOutboundClient(networks(a.cfg.LinkPreviewNetworks), a.cfg.hookProxy(), a.env.Transport).Transport,
 	})
-	a.blocks = block.New(block.Config{Cluster: a.cluster, Lists: a.lists, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage})
+	a.blocks = block.New(block.Config{Cluster: a.cluster, Lists: a.lists, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage, PushConsumers: a.push.Consumers})
+	saved.Register(saved.Config{Cluster: a.cluster, Registry: a.registry, Router: a.router, Usage: a.usage})
 	add(a, offline.New(offline.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub,
 		Tasks: &a.tasks, Log: a.log, DataDir: a.cfg.Data,

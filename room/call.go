@@ -29,6 +29,12 @@ func (d *Detail) CallState(k Kind) string {
 	return d.Key
 }
 
+// respondsToCall reports whether e answers or declines a call.
+func (e *Event) respondsToCall() bool {
+	state := e.Detail.CallState(e.Kind)
+	return state == CallActive || state == CallDeclined
+}
+
 // callFacts is the part of a store that the rules for calls need.
 type callFacts interface{ openCall() uint64 }
 

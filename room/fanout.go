@@ -28,6 +28,8 @@ type Telling struct {
 	// Derived leaves out the members whom the events do not concern individually, and lets a message
 	// alert in a room of any size. It needs feature level 4.
 	Derived bool
+	// ReplyAuthors lets inboxes leave the replies of blocked users out of threads. It needs feature level 5.
+	ReplyAuthors bool
 	// Alerted names more recipients, each with the seq up to which their inbox has all of their own
 	// messages, or 0. Upto and To, if set, are the last event and the last user that were
 	// considered for it, and limit the page.
@@ -52,7 +54,7 @@ func Tell(r Reader, decode func([]byte) (Event, error), id ID, opts Telling) (up
 	}
 	t.since, t.after, t.old, t.extended = opts.After, opts.After, opts.Old, opts.Extended
 	t.invitations, t.keepEarlier = opts.Invitations, opts.KeepEarlier
-	t.derived = opts.Derived
+	t.derived, t.replyAuthors = opts.Derived, opts.ReplyAuthors
 	t.plan(min(t.state.Head, cmp.Or(opts.Upto, t.state.Head)))
 	if opts.Late == nil {
 		for user := range opts.Alerted {
@@ -100,12 +102,13 @@ type fanout struct {
 	withdrawn          []uint64        // deleted messages that had mentions
 	deleted            []uint64        // counted messages that were deleted
 	to                 map[string]*recipient
-	hidden             Hidden // events hidden from the user of Derive
+	hidden             Hidden  // events hidden from the user of Derive
+	blocked            Authors // whom that user has blocked
 
 	extended bool              // as in Telling
 	senders  map[uint64]Sender // of the messages that mention or alert a user
 
-	invitations, keepEarlier, derived bool // as in Telling
+	invitations, keepEarlier, derived, replyAuthors bool // as in Telling
 }
 
 // recipient is the update being built for one user.

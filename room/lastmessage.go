@@ -17,7 +17,7 @@ const previewPageSize = 64
 func (t *fanout) lastMessage() (last Glimpse, alerts bool) {
 	if t.head == t.state.Head { // no later event has changed the newest
 		e, _ := loadEvent(t, t.decode, t.id, t.head)
-		if e.Kind.isMessage() && !e.Detail.onlyInThread() && !t.hidden.Covers(e.Seq) {
+		if e.Kind.isMessage() && !e.Detail.onlyInThread() && !t.omits(e.Seq, e.User) {
 			return t.previewOf(&e), e.alerts()
 		}
 	}
@@ -28,7 +28,7 @@ func (t *fanout) lastMessage() (last Glimpse, alerts bool) {
 			break
 		}
 		for i := len(events) - 1; i >= 0; i-- {
-			if e := &events[i]; e.Kind.isMessage() && !e.Gone {
+			if e := &events[i]; e.Kind.isMessage() && !e.Gone && !t.omits(e.Seq, e.User) {
 				return t.previewOf(&e.Event), e.alerts()
 			}
 		}

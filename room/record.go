@@ -30,6 +30,8 @@ const (
 	// of system users, maps such accounts to users. Both need feature level 5.
 	RecordAccount  = "account"
 	RecordSubjects = "subjects"
+	// RecordSaved refers to the messages that the user has saved. It needs feature level 5.
+	RecordSaved = "saved"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
@@ -40,11 +42,13 @@ const (
 	maxProfileRecords      = 8
 	maxNotificationRecords = 8
 	maxSubjectRecords      = 20_000
+	maxSavedRecords        = 1000
 )
 
 var recordLimits = map[string]int{
 	RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords,
 	RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1, RecordAccount: 1, RecordSubjects: maxSubjectRecords,
+	RecordSaved: maxSavedRecords,
 }
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
@@ -194,13 +198,19 @@ func withoutBlocked(update *Conversation, f Facts) *Conversation {
 	if !ok || len(update.Senders) == 0 || records.recordSeq(RecordBlocks, "") == 0 {
 		return update
 	}
-	blocked := map[uint64]bool{}
-	for _, sender := range update.Senders {
-		blocked[sender.Seq] = records.recordSeq(RecordBlocks, sender.User) > 0
-	}
+	blocked := blockedSenders(update.Senders, records)
 	isBlocked := func(seq uint64) bool { return blocked[seq] }
 	filtered := *update
 	filtered.Mentions = slices.DeleteFunc(slices.Clone(update.Mentions), isBlocked)
 	filtered.Alerts = slices.DeleteFunc(slices.Clone(update.Alerts), isBlocked)
 	return &filtered
+}
+
+// blockedSenders reports by seq whether the inbox's owner has blocked a message's author.
+func blockedSenders(senders []Sender, records recordFacts) map[uint64]bool {
+	blocked := map[uint64]bool{}
+	for _, sender := range senders {
+		blocked[sender.Seq] = records.recordSeq(RecordBlocks, sender.User) > 0
+	}
+	return blocked
 }

@@ -15,6 +15,7 @@ type Summary struct {
 	lastAlerts     bool // the last message is complete and not silent
 	title, picture string
 	notify         string // the value of SettingNotify
+	imported       *bool  // the room's first event is imported; nil until needed
 
 	// These describe the events in (from, head].
 	from     uint64
@@ -80,11 +81,17 @@ func Look(r Reader, decode func([]byte) (Event, error), id ID, user string, c Co
 // It also returns the mentions that it has added, because only the inbox knows whether their author
 // is blocked or their thread is read. All calls must be for the same room.
 func (s *Summary) Derive(r Reader, decode func([]byte) (Event, error), room Info, epoch uint64, user string, c Conversation) (Conversation, []Mention) {
+	return s.DeriveWithout(r, decode, room, epoch, user, c, nil)
+}
+
+// DeriveWithout is like [Summary.Derive], but the messages of blocked users are not unread, mention
+// nobody and are not previewed. The result must not be stored, because a block can end.
+func (s *Summary) DeriveWithout(r Reader, decode func([]byte) (Event, error), room Info, epoch uint64, user string, c Conversation, blocked Authors) (Conversation, []Mention) {
 	t := &fanout{Reader: r, decode: decode, id: room.ID, state: room.State, epoch: epoch, head: room.State.Head, extended: true}
 	s.advance(t)
 	t.last, t.title, t.picture, t.count = s.last, s.title, s.picture, t.head-t.state.Uncounted
-	if c.Hidden.Covers(t.last.Seq) {
-		t.hidden = c.Hidden
+	t.hidden, t.blocked = c.Hidden, blocked
+	if t.omits(t.last.Seq, t.last.User) {
 		t.last, _ = t.lastMessage()
 	}
 	t.since = min(c.Read, t.head)
@@ -108,7 +115,11 @@ func (s *Summary) Derive(r Reader, decode func([]byte) (Event, error), room Info
 	slices.Sort(n.Own)
 	added := s.addMentions(t, n, since, stored)
 	n.Unmentions = append(n.Unmentions, after(s.deleted, read)...)
-	return c.merge(&n.Conversation), added
+	c = s.skipImported(t, c.merge(&n.Conversation))
+	if len(blocked) > 0 {
+		s.discountBlocked(t, &c)
+	}
+	return c, added
 }
 
 // LastAlert returns the seq of the last message, or 0 if that is silent or still being written, and

@@ -37,7 +37,7 @@ type ThreadState struct {
 	Alerts                 []uint64
 	AlertsChanged, Alerted uint64
 	Mentions               []uint64 // those of Alerts that mention the user
-	Senders                []Sender // the authors of Alerts; set only in updates
+	Senders                []Sender // the authors of Alerts, and see addReplyAuthors; set only in updates
 }
 
 // ThreadCounts sums up the unread replies in followed threads.

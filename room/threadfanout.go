@@ -21,6 +21,7 @@ type changedThread struct {
 	all    bool     // all followers need it
 	users  []string // otherwise, these have followed or unfollowed
 	alerts []replyAlert
+	added  []Sender // the new replies
 
 	loaded          bool
 	gone            bool     // the root is deleted
@@ -84,6 +85,9 @@ func (t *fanout) changedForAll(message *Event) *changedThread {
 // planReply records the event by, which has sent or edited a message.
 func (t *fanout) planReply(message, by *Event) {
 	thread, d := t.changedForAll(message), message.Detail
+	if thread != nil && message == by {
+		thread.added = append(thread.added, Sender{Seq: message.Seq, User: message.User})
+	}
 	if thread == nil || d == nil || d.Silent || by.Removed != "" || by.TS < t.old {
 		return
 	}
@@ -258,6 +262,9 @@ func (t *fanout) describeThread(state *ThreadState, thread *changedThread, user 
 	}
 	slices.Sort(state.Alerts)
 	slices.Sort(state.Mentions)
+	if t.replyAuthors {
+		state.addReplyAuthors(thread)
+	}
 }
 
 // hasConversations reports whether the room updates its members' conversation lists.

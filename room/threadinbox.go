@@ -21,7 +21,7 @@ func (s *State) mergeThread(c *Command, now int64, f Facts) (*Command, Outcome) 
 		is, n = was.read(n.Read), new(ThreadState) // the other fields of a client's command do not count
 	case n.Began == 0, n.Epoch == departure.Epoch && n.Began <= departure.Began:
 	case n.Root > 0:
-		is = was.merge(n, conversation.Hidden)
+		is = was.merge(n.withoutBlockedReplies(&was, f), conversation.Hidden)
 	case s.Access != 0: // a departure must not recreate an erased inbox
 		is.Began, is.Epoch = n.Began, n.Epoch
 		for _, ended := range endedThreads(r, decode, c.ID, &is) {

@@ -1,17 +1,23 @@
 package room
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // An inbox counts unread messages as the difference of two message counts, less the messages in
 // Conversation.Own. That list holds every counted message that is not unread for the user: their
-// own, and those that were deleted.
+// own, and those that were deleted. A call that was answered or declined counts as deleted here.
 
 // maxRecount limits the events that Look reads to count exactly for one conversation.
 const maxRecount = 10_000
 
-// deletedBy returns the counted messages that a Recall has deleted.
+// deletedBy returns the counted messages that an event has deleted.
 func (t *fanout) deletedBy(recall *Event) (seqs []uint64) {
 	d := recall.Detail
+	if recall.respondsToCall() && t.isCounted(d.Target) {
+		return []uint64{d.Target}
+	}
 	if recall.Kind != Recall || d.erases() {
 		return nil
 	}
@@ -26,15 +32,23 @@ func (t *fanout) deletedBy(recall *Event) (seqs []uint64) {
 // deletedBetween returns the counted messages after one seq and up to another that are deleted. It
 // looks at the first maxRecount messages that were changed in any way.
 func (t *fanout) deletedBetween(after, upto uint64) []uint64 {
-	var recalled, seqs []uint64
+	var recalled, firstEdits, seqs []uint64
 	n := 0
 	t.Scan(appendSeqKey(nil, tableFold, t.id, after+1), appendSeqKey(nil, tableFold, t.id, upto+1), func(key, value []byte) bool {
-		if must(decodeFold(value)).Recalled != 0 {
+		if f := must(decodeFold(value)); f.Recalled != 0 {
 			recalled = append(recalled, seqOfKey(key))
+		} else if t.state.Access == Direct && len(f.Edits) > 0 {
+			firstEdits = append(firstEdits, f.Edits[0])
 		}
 		n++
 		return n < maxRecount
 	})
+	for _, seq := range firstEdits {
+		if e, _ := loadEvent(t, t.decode, t.id, seq); e.respondsToCall() {
+			recalled = append(recalled, e.Detail.Target)
+		}
+	}
+	slices.Sort(recalled)
 	for _, seq := range recalled {
 		if t.isCounted(seq) {
 			seqs = append(seqs, seq)

@@ -33,6 +33,8 @@ type StoredEntry struct {
 	Entry Entry  `json:"entry"`
 	// NoText omits the texts, which must not enter the caller's region.
 	NoText bool `json:"no_text,omitzero"`
+	// Blocked are the users whom User has blocked. nil repeats those of the user's previous entry.
+	Blocked room.Authors `json:"blocked,omitzero"`
 	// CatchUp asks for room.CatchUp, with the cutoff Old, if the room has at most that many members.
 	CatchUp uint32 `json:"catch_up,omitzero"`
 	Old     int64  `json:"old,omitzero"`

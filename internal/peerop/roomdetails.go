@@ -9,6 +9,8 @@ type ShowRoomArgs struct {
 	After  string
 	Reader string // the user who must be allowed to read the room; "" = a server
 	Name   string `arg:"key=name"`
+	// Users, one per line, replace the page of people. It needs feature level 5.
+	Users string `arg:"key=users"`
 }
 
 // ReactionsArgs are the arguments of Reactions.

@@ -24,7 +24,9 @@ func (s *Service) block(ctx context.Context, p relay.Peer, a admin.BlockArgs) (r
 		return result, err
 	}
 	defer func() { settle(err) }()
-	if result.Changed, err = recordOutcome(s.cfg.Router.SendWait(ctx, recordCommand(p.App, user, a.Other, false))); err != nil {
+	record := recordCommand(p.App, user, a.Other, false)
+	record.Consumers = s.cfg.PushConsumers(p.App)
+	if result.Changed, err = recordOutcome(s.cfg.Router.SendWait(ctx, record)); err != nil {
 		return result, err
 	}
 	return result, s.ban(ctx, p.App, user, a.Other, false)

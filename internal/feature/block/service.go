@@ -27,6 +27,8 @@ type Config struct {
 	Log      *slog.Logger
 	// Usage limits sends. A change to a block list counts as one.
 	Usage *usage.Meter
+	// PushConsumers is push.Service.Consumers. A block can lower the badge.
+	PushConsumers func(app string) string
 }
 
 // Service serves and enforces block lists.

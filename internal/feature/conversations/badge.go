@@ -52,6 +52,7 @@ type tally struct {
 	digest  [8]byte       // of the inbox when rooms were read
 	head    uint64
 	changes uint32
+	blocks  blockList
 	rooms   map[string]*roomTally
 }
 

@@ -14,6 +14,8 @@ import (
 const (
 	// maxKnown limits the versions of wire.ListOptions that count.
 	maxKnown = 5000
+	// maxOlderEntries limits the entries beyond the first page with which a live list starts.
+	maxOlderEntries = 1000
 	// maxUpdateBytes is the size at which a frame takes no further entries.
 	maxUpdateBytes = 24 << 10
 	// slowClientDelay follows an update for which the client's connection had no room.
@@ -30,12 +32,19 @@ type change struct {
 
 func (c change) version() uint64 { return c.event.Detail.Conversation.Version }
 
+// needsAttention reports whether a client needs an entry however old it is.
+func (c change) needsAttention() bool {
+	entry := c.event.Detail.Conversation
+	hasUnread := entry.UnreadMessages > 0 || entry.UnreadThreads > 0 || len(entry.Mentions) > 0
+	return hasUnread || entry.Unread || entry.Pinned
+}
+
 // deliver sends a client the derived entries that differ from what it has.
 func (s *Service) deliver(ctx context.Context, w *list, items []*item) {
 	changes := make([]change, len(items))
 	for i, it := range items {
 		c := s.conversation(ctx, it)
-		changes[i] = change{it, it.event(c), c.Over(), s.lastAlert(ctx, it, c)}
+		changes[i] = change{it, it.event(c), c.Over(), s.lastAlert(it, c)}
 	}
 	slices.SortFunc(changes, func(a, b change) int { return cmp.Compare(a.event.TsMs, b.event.TsMs) })
 	if w.loaded && !w.started {
@@ -54,20 +63,29 @@ func (s *Service) deliver(ctx context.Context, w *list, items []*item) {
 	}
 }
 
-// start compares the complete list with the versions that the client has named.
+// start compares the complete list with the versions that the client has named. Of the entries that
+// the client lacks, it gets the first page, and the older ones that need attention.
 func (w *list) start(all []change) {
 	known, listed := map[uint64]bool{}, map[uint64]bool{} // by version; by room bits
 	w.known = w.known[:min(len(w.known), maxKnown)]
 	for _, version := range w.known {
 		known[version], listed[version>>stateBits] = true, false
 	}
-	for i, c := range all {
+	older := 0
+	for i, c := range slices.Backward(all) {
 		_, has := listed[c.version()>>stateBits]
 		listed[c.version()>>stateBits] = true
-		if known[c.version()] || !has && (c.over || i < len(all)-wire.PageEvents) {
+		onFirstPage := i >= len(all)-wire.PageEvents
+		wanted := onFirstPage && !c.over
+		if !onFirstPage && older < maxOlderEntries && c.needsAttention() {
+			wanted = true
+			older++
+		}
+		if known[c.version()] || !has && !wanted {
 			c.watched.version = c.version()
 		}
-		if c.watched.version != 0 || len(w.known) == 0 {
+		isOld := !has && !onFirstPage
+		if c.watched.version != 0 || len(w.known) == 0 || isOld {
 			c.watched.alerted = c.alert
 		}
 	}
@@ -108,13 +126,13 @@ func (s *Service) delivered(c change, sent bool) {
 }
 
 // lastAlert returns the newest unread message of a conversation that alerts its user, or 0.
-func (s *Service) lastAlert(ctx context.Context, it *item, c *room.Conversation) uint64 {
+func (s *Service) lastAlert(it *item, c *room.Conversation) uint64 {
 	seq, now := it.result.Alert, s.cfg.Cluster.Now().UnixMilli()
 	if c.Quiet(now) {
 		return 0
 	}
 	p := notify.Preferences{User: it.User, Level: it.inbox.level, RoomLevel: it.result.Level}
-	p.Blocks = func(other string) bool { return s.blocks(ctx, it.inbox, other) }
+	p.Blocks = it.inbox.blocks.Has
 	isNew := seq == c.Last.Seq && seq > max(c.LastAlert(), it.watched.judged)
 	if isNew && notify.Alerts(c, p, notify.Message{Seq: seq, Author: c.Last.User}, now) {
 		return seq

@@ -67,7 +67,7 @@ func (s *Service) deriveBatch(ctx context.Context, group uint32, batch []*item) 
 	if err != nil {
 		return err
 	}
-	remote, seqs := node != s.cfg.Cluster.Node, 0
+	remote, seqs := node != s.cfg.Cluster.Node, blockedSeqs*s.attachBlocks(node, batch)
 	args := peerop.DeriveEntriesArgs{App: batch[0].id.App, Group: group, Entries: make([]*peerop.StoredEntry, len(batch))}
 	for i, it := range batch {
 		it.NoText = remote && !s.cfg.Cluster.AllowsTransit(it.id, group, s.cfg.Cluster.Region)
@@ -102,10 +102,10 @@ type membership struct {
 // conversation returns the best known state of a derived item.
 func (s *Service) conversation(ctx context.Context, it *item) *room.Conversation {
 	if it.stale() {
-		return s.lastKnownState(it)
+		return it.withoutBlockedPreview(s.lastKnownState(it))
 	}
 	if it.result.Entry == nil {
-		return it.stored.Detail.Conversation.Known()
+		return it.withoutBlockedPreview(it.stored.Detail.Conversation.Known())
 	}
 	c := &it.result.Entry.Conversation
 	c.Room = it.id.Room // a site has no say in other rooms
@@ -118,7 +118,7 @@ func (s *Service) conversation(ctx context.Context, it *item) *room.Conversation
 		b, _ := wire.ConversationOf(&known).MarshalVT()
 		s.lastKnown.put(membership{it.id, it.User}, b, len(b))
 	}
-	return c
+	return it.withoutBlockedPreview(c)
 }
 
 // lastKnownState returns the stored entry, with any later state of its room that this node has seen.
@@ -147,7 +147,7 @@ func (it *item) changedAt(c *room.Conversation) int64 {
 func (it *item) event(c *room.Conversation) *wire.Event {
 	entry, threads := entryOf(c), it.inbox.threads[c.Room]
 	if n := len(c.Own); n > 0 {
-		entry.OwnMore, entry.OwnUpto = c.OwnMore+uint64(n), c.Own[n-1]
+		entry.OwnMore, entry.OwnUpto = c.OwnMore+uint64(n), max(c.OwnUpto, c.Own[n-1])
 	}
 	entry.Own, entry.Alerts, entry.AlertsChanged = nil, nil, 0 // only the inbox needs them
 	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale() || it.cutOff

@@ -16,8 +16,7 @@ type inboxView struct {
 	level       string // the user's default
 	threads     map[string]room.ThreadCounts
 
-	blocksVersion uint64
-	blocked       map[string]bool // nil until it is needed
+	blocks blockList
 }
 
 // maxInboxPages limits an inbox on another node to about 250,000 conversations.
@@ -38,6 +37,7 @@ func (s *Service) readInbox(ctx context.Context, v *inboxView, linearizable bool
 		if after > 0 && (page.HeadSeq < after || page.Epoch != epoch) {
 			if linearizable { // only the leader can tell a loss from lag
 				after, events, restarted = 0, nil, true
+				v.blocks = blockList{}
 			}
 			linearizable = true
 			continue
@@ -50,6 +50,9 @@ func (s *Service) readInbox(ctx context.Context, v *inboxView, linearizable bool
 	}
 	if page.Events = slices.DeleteFunc(events, func(e *wire.Event) bool { return e.Detail.GetConversation().GetRoom() == "" }); pages > 1 {
 		page.Events = withoutReplaced(page.Events)
+	}
+	if err := s.readBlocks(ctx, v, page.Seen.GetBlocksVersion(), linearizable); err != nil {
+		return nil, false, err
 	}
 	v.update(page)
 	return page, restarted, nil
@@ -76,24 +79,6 @@ func (v *inboxView) update(page *wire.Page) {
 		}
 		v.threads[t.Room] = room.ThreadCounts{Replies: t.RoomUnreadReplies, Threads: t.RoomUnreadThreads}
 	}
-	if version := page.Seen.GetBlocksVersion(); version != v.blocksVersion {
-		v.blocksVersion, v.blocked = version, nil
-	}
-}
-
-// blocks reports whether the inbox's user has blocked another. It is true if that cannot be read.
-func (s *Service) blocks(ctx context.Context, v *inboxView, other string) bool {
-	if v.blocksVersion != 0 && v.blocked == nil {
-		records, err := s.cfg.Router.Records(ctx, v.id.App, ownerOf(v.id), room.RecordBlocks, "", false)
-		if err != nil {
-			return true
-		}
-		v.blocked = map[string]bool{}
-		for _, e := range records {
-			v.blocked[e.Detail.Subject] = true
-		}
-	}
-	return v.blocked[other]
 }
 
 // dropMentions removes those of the added mentions whose author is blocked or whose thread is read.
@@ -108,7 +93,7 @@ func (s *Service) dropMentions(ctx context.Context, v *inboxView, c *room.Conver
 				read[m.Thread] = t.ReadSeq
 			}
 		}
-		if m.Seq <= read[m.Thread] || s.blocks(ctx, v, m.User) {
+		if m.Seq <= read[m.Thread] || v.blocks.Has(m.User) {
 			c.Mentions = slices.DeleteFunc(c.Mentions, func(seq uint64) bool { return seq == m.Seq })
 		}
 	}

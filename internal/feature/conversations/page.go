@@ -74,13 +74,19 @@ func fill(page *wire.Page, rows []row, limit, maxBytes int) {
 
 // Refresh brings some entries of a page of an inbox up to date, as far as their rooms are reachable.
 func (s *Service) Refresh(ctx context.Context, inbox room.ID, page *wire.Page, selected func(*wire.Event) bool) {
-	view := &inboxView{id: inbox, blocksVersion: page.Seen.GetBlocksVersion()}
+	view := &inboxView{id: inbox}
 	var items []*item
 	for _, e := range page.Events {
 		if e.Detail.GetConversation().GetRoom() != "" && !isScheduled(e) && selected(e) {
 			items = append(items, newItem(view, e))
 		}
 	}
+	if len(items) == 0 {
+		return
+	}
+	read, cancel := context.WithTimeout(ctx, groupTimeout)
+	defer cancel()
+	_ = s.readBlocks(read, view, page.Seen.GetBlocksVersion(), false) // a list without them is better than none
 	s.derive(ctx, items)
 	for _, it := range items {
 		stored, c := it.stored.Detail.Conversation, entryOf(s.conversation(ctx, it))

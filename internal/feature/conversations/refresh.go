@@ -96,7 +96,7 @@ func (s *Service) loadEntries(ctx context.Context, w *list, inbox *item) {
 		s.live.settle(inbox, true, retryDelay)
 		return
 	}
-	threads := w.inbox.threads
+	threads, blocks := w.inbox.threads, w.inbox.blocks.version
 	page, restarted, err := s.readInbox(ctx, &w.inbox, false)
 	if err != nil {
 		s.live.settle(inbox, true, retryDelay)
@@ -104,6 +104,9 @@ func (s *Service) loadEntries(ctx context.Context, w *list, inbox *item) {
 	}
 	w.loaded = true
 	s.live.store(w, page.Events, restarted, threads)
+	if w.inbox.blocks.version != blocks {
+		s.live.markAll(w)
+	}
 	behind := inbox.result.Entry != nil && inbox.result.Entry.Head > page.HeadSeq // another replica has answered
 	s.live.settle(inbox, behind, 0)
 }
@@ -142,6 +145,17 @@ func (l *liveLists) store(w *list, events []*wire.Event, complete bool, threads 
 			if e := w.entries[key(name)]; e != nil && threads[name] != w.inbox.threads[name] {
 				l.mark(e)
 			}
+		}
+	}
+}
+
+// markAll marks every conversation of a list.
+func (l *liveLists) markAll(w *list) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range w.entries {
+		if e != &w.self {
+			l.mark(e)
 		}
 	}
 }

@@ -41,7 +41,12 @@ func (s *Service) deriveHere(_ context.Context, p relay.Peer, a peerop.DeriveEnt
 	err := s.readReplica(a.Group, func(r consensus.Reader) {
 		groupEpoch := room.Epoch(r, room.ID{}) - 1 // a new room starts at 1
 		var info room.Info
+		blocked := map[string]room.Authors{}
 		for i, e := range a.Entries {
+			if e.Blocked != nil {
+				blocked[e.User] = e.Blocked
+			}
+			e.Blocked = blocked[e.User]
 			if id := (room.ID{App: a.App, Room: e.Entry.Room}); id != info.ID {
 				info.ID = id
 				info.State, _ = room.Load(r, id)
@@ -94,7 +99,7 @@ func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info ro
 	cached.mu.Lock()
 	defer cached.mu.Unlock()
 	size := cached.Size()
-	c, mentions := cached.Derive(r, decrypter.Decode, info, epoch, e.User, e.Entry.Conversation)
+	c, mentions := cached.DeriveWithout(r, decrypter.Decode, info, epoch, e.User, e.Entry.Conversation, e.Blocked)
 	// A mark for a private room must not reveal that it exists.
 	secret := c.Over() && e.Entry.Role == 0 && !c.Deleted && !room.MayRead(r, info.ID, e.User)
 	if c.Head == info.State.Head && c.Role != room.Invited && !secret {

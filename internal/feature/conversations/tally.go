@@ -16,11 +16,12 @@ func (s *Service) loadTally(group uint32, inbox room.ID, t *tally) error {
 	var events [][]byte
 	var digest [8]byte
 	var head uint64
-	changes := s.Changes(inbox)
+	changes, blocks := s.Changes(inbox), t.blocks
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
 		state, _ := room.Load(r, inbox)
 		if head, digest = state.Head, [8]byte(state.Digest[:]); digest != t.digest {
 			events, _ = room.Entries(r, inbox, 0, math.MaxInt32)
+			blocks = blocks.current(r, inbox)
 		}
 	})
 	if err != nil {
@@ -47,17 +48,19 @@ func (s *Service) loadTally(group uint32, inbox room.ID, t *tally) error {
 			stored := &wire.Event{Seq: e.Seq, TsMs: e.TsMs, Detail: &wire.Detail{Conversation: wire.ConversationOf(c)}}
 			r = &roomTally{stored: stored, changes: s.badges.counter(room.ID{App: inbox.App, Room: name})}
 		}
+		r.local = r.local && blocks.version == t.blocks.version
 		rooms[name] = r
 	}
 	t.digest, t.head, t.changes, t.rooms = digest, head, changes, rooms
-	s.badges.inboxes.put(inbox, t, len(rooms)*roomTallyBytes)
+	t.blocks = blocks
+	s.badges.inboxes.put(inbox, t, len(rooms)*roomTallyBytes+8*len(blocks.Authors))
 	return nil
 }
 
 // deriveTally is one attempt of recount.
 func (s *Service) deriveTally(ctx context.Context, inbox room.ID, t *tally) (unknown []string) {
 	var items, asked []*item
-	view, resets := &inboxView{id: inbox}, s.badges.resets.Load()
+	view, resets := &inboxView{id: inbox, blocks: t.blocks}, s.badges.resets.Load()
 	for _, r := range t.rooms {
 		if changes := r.changes.Load() + resets; !r.local || r.seen != changes {
 			it := newItem(view, r.stored)

@@ -95,7 +95,11 @@ func activityOf(r room.Reader, id room.ID, members uint32, after uint64, how *ro
 				a.everyone = min(d.Everyone, cmp.Or(a.everyone, room.Owner))
 			}
 		}
-		a.deletes = a.deletes || e.Kind == room.Recall || e.Kind == room.Expire
+		call := d.CallState(e.Kind)
+		endsRing := call == room.CallActive || call == room.CallDeclined
+		if e.Kind == room.Recall || e.Kind == room.Expire || endsRing {
+			a.deletes = true
+		}
 	})
 	return a
 }

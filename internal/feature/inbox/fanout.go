@@ -148,7 +148,8 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 func (f *Fanout) telling() room.Telling {
 	level := f.cfg.Cluster.State().Level()
 	return room.Telling{
-		Old: f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli(), Extended: level >= directory.LevelConsumers,
+		ReplyAuthors: f.cfg.Cluster.Supports(directory.LevelRelease05),
+		Old:          f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli(), Extended: level >= directory.LevelConsumers,
 		KeepEarlier: level >= directory.LevelLifecycle, Invitations: level >= directory.LevelLifecycle, Derived: level >= directory.LevelDerivedLists,
 	}
 }

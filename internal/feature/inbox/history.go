@@ -121,7 +121,8 @@ func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.His
 func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wire.History, page *wire.Page, outdated bool) {
 	stored := s.badgeOf(page.Events)
 	if s.cfg.Lists.Enabled() {
-		s.cfg.Lists.Refresh(ctx, inbox, page, func(e *wire.Event) bool { return outdated || needsRefresh(e) })
+		hasBlocks := page.Seen.GetBlocksVersion() != 0 // stored entries ignore them
+		s.cfg.Lists.Refresh(ctx, inbox, page, func(e *wire.Event) bool { return outdated || hasBlocks || needsRefresh(e) })
 	} else {
 		s.refreshOneByOne(ctx, inbox, page)
 	}

@@ -33,6 +33,9 @@ func (s *Service) listThreads(ctx context.Context, p relay.Peer, inbox room.ID, 
 	}
 	list := page.Threads
 	s.addPreviews(ctx, p, inbox, list.Threads)
+	if page.Seen.GetBlocksVersion() != 0 {
+		s.dropBlockedPreviews(ctx, inbox, list.Threads)
+	}
 	for n := len(list.Threads) - 1; n > 0 && list.SizeVT() > maxBytes-threadPageMargin; n-- {
 		list.Threads, list.NextPageToken = list.Threads[:n], router.ThreadToken(list.Threads[n-1])
 	}
@@ -81,6 +84,21 @@ func (s *Service) addPreviews(ctx context.Context, p relay.Peer, inbox room.ID, 
 				t.LastReply = previewOf(read(t.Thread, t.LastSeq))
 			}
 		})
+	}
+}
+
+// dropBlockedPreviews removes the previews of messages whose authors the inbox's user has blocked, or
+// all of them if the block list cannot be read.
+func (s *Service) dropBlockedPreviews(ctx context.Context, inbox room.ID, threads []*wire.ThreadState) {
+	records, err := s.cfg.Router.Records(ctx, inbox.App, room.Parties(inbox.Room)[0], room.RecordBlocks, "", false)
+	blocked := room.BlockedAuthors(records)
+	for _, t := range threads {
+		if err != nil || blocked.Has(t.Root.GetUser()) {
+			t.Root = nil
+		}
+		if err != nil || blocked.Has(t.LastReply.GetUser()) {
+			t.LastReply = nil
+		}
 	}
 }
 

@@ -58,7 +58,8 @@ func (inbox *snapshot) readEvents(r room.Reader, decode replica.Decoder, st *inb
 			u.mute = isMute(d.Key) || replaced && u.Quiet(e.TS)
 			inbox.updates = append(inbox.updates, u)
 		}
-		if replaced || u.mayLowerBadge() || e.Kind == room.ReadThread {
+		hidesUnread := e.Kind == room.ReadThread || e.Kind == room.Record && d.Key == room.RecordBlocks
+		if replaced || u.mayLowerBadge() || hidesUnread {
 			inbox.lowered = cmp.Or(inbox.lowered, e.Seq)
 		}
 	})

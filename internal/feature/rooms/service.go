@@ -51,6 +51,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.MissingGroups, func(context.Context, relay.Peer, admin.NoArgs) ([]uint32, error) {
 		return cfg.Cluster.UnreachableGroups(), nil
 	})
+	query.Handle(reg, admin.MentionReach, s.mentionReach)
 	query.Handle(reg, admin.ShowRoom, func(ctx context.Context, p relay.Peer, a admin.ShowRoomArgs) (admin.RoomShown, error) {
 		if a.Name != "" {
 			if err := cfg.Profiles.AdmitQuery(p, a.Name); err != nil {

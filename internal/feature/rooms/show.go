@@ -38,6 +38,9 @@ func (s *Service) showAtLeader(ctx context.Context, _ relay.Peer, a peerop.ShowR
 		if shown, showErr = s.describe(r, id, a.After, a.Reader); showErr == nil && a.Name != "" {
 			members = candidates(r, id, a.Name)
 		}
+		if showErr == nil && a.Users != "" {
+			shown.People, shown.More, shown.Settings = membersAmong(r, id, a.Users), false, nil
+		}
 	})
 	if err = cmp.Or(err, showErr); err != nil {
 		return admin.RoomShown{}, err

@@ -75,6 +75,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(events, isSavedRecord) {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease05, "restoring saved messages"); err != nil {
+			return err
+		}
+	}
 	for i := range events {
 		e := &events[i]
 		e.DropSignIn(id) // no backup can know whether it has ended since; see admin.RestoreSignIns
@@ -87,6 +92,10 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 		s.cfg.Keys.Ring().SealEvent(id, e, s.cfg.Cluster.Now())
 	}
 	return s.storePart(ctx, p, state, events, result)
+}
+
+func isSavedRecord(e room.Event) bool {
+	return e.Kind == room.Record && e.Detail != nil && e.Detail.Key == room.RecordSaved
 }
 
 func isAccountRecord(e room.Event) bool {

@@ -61,52 +61,64 @@ func TestTableIsWhole(t *testing.T) {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(audit|signins(\.(invite|end))?|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms(\.involving)?|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
+	ofApp   = regexp.MustCompile(`^Query:(audit|messages\.(save|unsave|saved)|signins(\.(invite|end))?|rooms\.find|users\.suspend(ed)?|uplink|permissions|rooms(\.involving)?|rooms\.missing|files\.(unused|delete-unused)|users\.(block|unblock|blocks|disconnect|online|forget|home(\.set)?|profiles|set|avatar\.set|list)|push\.(config|configure|key|register|unregister|devices|test|results|preferences(\.set)?)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|budget|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret)|bots\.test)$`)
 )
+
+// queryArgs returns the arguments of a query for wants.
+func queryArgs(what, app, name, id string) []string {
+	args := []string{app, name, "fra"}
+	if lateApp.MatchString(what) {
+		args = []string{id, app, name}
+	} else if what == "rooms.reactions" {
+		args = []string{name, "1"}
+	} else if what == "messages.save" || what == "messages.unsave" {
+		args = []string{name, "1"}
+		if app == "demo" { // the table covers the call, and its handler the room
+			args[0] = "lobby"
+		}
+	} else if what == "rooms.reach" {
+		args = []string{name, `["bob"]`}
+	} else if what == "calls.sync" {
+		args = []string{name, `{"action":"get"}`}
+	} else if what == "messages.link-preview" {
+		args = []string{name, "1", "https://news.test/"}
+	} else if what == "rooms.show" || what == "rooms.readers" || what == "permissions" {
+		args = args[1:2]
+	} else if what == "files.show" {
+		args = []string{name, strings.Repeat("0", 64)}
+	} else if what == "upload.begin" {
+		args = []string{name, "a.txt", "5", strings.Repeat("0", 64)}
+	} else if what == "reports.add" {
+		args = []string{name, "1", "spam", ""}
+	} else if what == "bots.approve" {
+		args = []string{name, "1", "call", "true"}
+	} else if what == "messages.search" {
+		args = []string{"only", name}
+	} else if what == "functions.call" {
+		args = []string{name, "poll", id}
+	} else if what == "users.block" || what == "users.unblock" {
+		args = []string{rand.Text()}
+	} else if what == "signins.end" {
+		args = []string{strings.Repeat("A", 16)}
+	} else if what == "users.profiles" {
+		args = []string{`["bob"]`}
+	} else if what == "users.list" || what == "rooms.involving" {
+		args = []string{"bob"}
+	} else if what == "users.set" || what == "users.avatar.set" {
+		args = []string{"", `{"name":"x"}`}
+	} else if what == "push.register" {
+		args = []string{"phone", `{"provider":"other","address":"x"}`}
+	} else if what == "users.blocks" || what == "messages.saved" || what == "signins" || what == "rooms" {
+		args = nil
+	}
+	return args
+}
 
 // wants returns the best frame for an action that a client who knows the existing data could build.
 func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 	if what, ok := strings.CutPrefix(string(a), "Query:"); ok {
-		args := []string{app, name, "fra"}
-		if lateApp.MatchString(what) {
-			args = []string{id, app, name}
-		} else if what == "rooms.reactions" {
-			args = []string{name, "1"}
-		} else if what == "calls.sync" {
-			args = []string{name, `{"action":"get"}`}
-		} else if what == "messages.link-preview" {
-			args = []string{name, "1", "https://news.test/"}
-		} else if what == "rooms.show" || what == "rooms.readers" || what == "permissions" {
-			args = args[1:2]
-		} else if what == "files.show" {
-			args = []string{name, strings.Repeat("0", 64)}
-		} else if what == "upload.begin" {
-			args = []string{name, "a.txt", "5", strings.Repeat("0", 64)}
-		} else if what == "reports.add" {
-			args = []string{name, "1", "spam", ""}
-		} else if what == "bots.approve" {
-			args = []string{name, "1", "call", "true"}
-		} else if what == "messages.search" {
-			args = []string{"only", name}
-		} else if what == "functions.call" {
-			args = []string{name, "poll", id}
-		} else if what == "users.block" || what == "users.unblock" {
-			args = []string{rand.Text()}
-		} else if what == "signins.end" {
-			args = []string{strings.Repeat("A", 16)}
-		} else if what == "users.profiles" {
-			args = []string{`["bob"]`}
-		} else if what == "users.list" || what == "rooms.involving" {
-			args = []string{"bob"}
-		} else if what == "users.set" || what == "users.avatar.set" {
-			args = []string{"", `{"name":"x"}`}
-		} else if what == "push.register" {
-			args = []string{"phone", `{"provider":"other","address":"x"}`}
-		} else if what == "users.blocks" || what == "signins" || what == "rooms" {
-			args = nil
-		}
-		return &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, App: app, Args: args}}}
+		return &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, App: app, Args: queryArgs(what, app, name, id)}}}
 	}
 	if kind, ok := strings.CutPrefix(string(a), "Publish:"); ok {
 		p := &wire.Publish{Room: name, ClientMsgId: id, Content: "x"}
@@ -226,8 +238,8 @@ func TestNothingOfAnotherApp(t *testing.T) {
 					id := fmt.Sprint(attempts)
 					none := "not-" + name // no app has a room of this name
 					told := strings.ReplaceAll(varies.ReplaceAllString(a.Ask(wants(t, action, "other", name, id)).String(), ""), name, none)
-					as := varies.ReplaceAllString(a.Ask(wants(t, action, "nobody", none, id)).String(), "")
-					if as = strings.ReplaceAll(as, "nobody", "other"); !listsRooms(action) && strings.Join(strings.Fields(told), " ") != strings.Join(strings.Fields(as), " ") {
+					as := varies.ReplaceAllString(a.Ask(wants(t, action, "no-app", none, id)).String(), "")
+					if as = strings.ReplaceAll(as, "no-app", "other"); !listsRooms(action) && strings.Join(strings.Fields(told), " ") != strings.Join(strings.Fields(as), " ") {
 						through++
 						t.Errorf("a %s takes %s on %s of another app and is told\n%s\nbut of what does not exist\n%s", who, action, name, told, as)
 					}
@@ -282,7 +294,7 @@ func TestSessionsGoByTheTable(t *testing.T) {
 					switch {
 					case slices.Contains([]grant.Action{"Ping", "Unfollow", "ReadStream", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
 						on.Room = ""
-					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:messages.link-preview", "Query:calls.sync", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:rooms.readers", "Query:rooms.reach", "Query:rooms.reactions", "Query:messages.link-preview", "Query:calls.sync", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
 						on = room.ID{}
 					}
 					want := grant.Authorize(s, action, on)

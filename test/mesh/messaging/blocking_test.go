@@ -196,7 +196,7 @@ func TestBlockStopsAlertsAndSignals(t *testing.T) {
 			t.Errorf("alice got %d alerts for bob's mention, and %d for carol's", fromBob, fromCarol)
 		}
 		alice = w.Dial("alice", 0)
-		if got, want := simcluster.Conversations(t, alice, "alice"), team+`: "from carol", 2 unread, 1 for them`; got != want {
+		if got, want := simcluster.Conversations(t, alice, "alice"), team+`: "from carol", 1 unread, 1 for them`; got != want {
 			t.Errorf("alice's inbox has %s, want %s", got, want)
 		}
 		closeClients(alice, bob, second, carol)

@@ -78,18 +78,22 @@ func TestThreadRepliesArePushed(t *testing.T) {
 
 		ok(t, w.Server.Block(t.Context(), "bob", "mallory"))
 		w.As("mallory", threadReply("hall", root, "blocked"))
+		time.Sleep(simcluster.PushSettles)
+		if page, err := w.Server.Threads(t.Context(), "bob", client.ThreadQuery{}); err != nil || page.Threads[0].Unread != 0 || page.Threads[0].LastReply != nil {
+			t.Errorf("after a blocked user's reply: %+v, %v", page, err)
+		}
 		w.As("alice", client.Message{Room: "hall", Content: "silent", Detail: &client.Detail{Thread: root, Silent: true}})
 		answer := simcluster.StartStream(t, w.Connect("alice"), threadReply("hall", root, ""), "streamed")
 		w.Expect("blocked, silent and unfinished replies", simcluster.PushSettles, phone)
 		ok(t, answer.Close())
-		w.Expect("the end of a stream", simcluster.PushSettles, phone, "alice: streamed (3)")
+		w.Expect("the end of a stream", simcluster.PushSettles, phone, "alice: streamed (2)")
 		w.As("bob", client.Marking("bob", room.MarkNotify, client.Conversation{Room: "hall", Notify: room.NotifyMentions}))
 		w.As("alice", threadReply("hall", root, "for you", "bob"))
 		w.As("alice", threadReply("hall", root, "for all"))
 		time.Sleep(simcluster.PushSettles)
-		want := "alice: for you (4)"
-		if got := w.Providers.Received(phone); got[len(got)-1].Badge == 5 { // the second reply came before the push left
-			want = "alice: for you (5)"
+		want := "alice: for you (3)"
+		if got := w.Providers.Received(phone); got[len(got)-1].Badge == 4 { // the second reply came before the push left
+			want = "alice: for you (4)"
 		}
 		w.Expect("the level mentions", 0, phone, want)
 		w.Mute("bob", "hall")

@@ -42,9 +42,25 @@ func TestCallPushEndsWithResponse(t *testing.T) {
 			seq := from.do("start", 0, "ringing caller").Call.Seq
 			w.Expect("a ring", 10*time.Second, phone, "alice: Voice call (1)")
 			to.do(action, seq, state)
-			w.Expect(action, 2*time.Second, phone, "clear (1)") // the call is unread until a client marks it
+			w.Expect(action, 2*time.Second, phone, "clear (0)")
 			w.Expect("afterwards", 3*time.Minute, phone)
-			w.Expect(action, 0, browser, "alice: Voice call (1)", "quiet Call: No longer ringing (1)")
+			w.Expect(action, 0, browser, "alice: Voice call (1)", "quiet Call: No longer ringing (0)")
+		}
+	})
+}
+
+func TestCallLeavesOtherMessagesUnread(t *testing.T) {
+	inCallWorld(t, simcluster.OnePushNode, func(t *testing.T, w *simcluster.PushWorld) {
+		from, to := callPair(w, "alice", "bob")
+		phone := w.Device("bob", "apns")
+		w.Tell("alice", "bob", "the key")
+		w.Expect("a message", time.Minute, phone, "alice: the key (1)")
+		seq := from.do("start", 0, "ringing caller").Call.Seq
+		w.Expect("a ring", 10*time.Second, phone, "alice: Voice call (2)")
+		to.do("end", seq, "declined")
+		w.Expect("the decline", 10*time.Second, phone, "quiet alice: the key (1)")
+		if got, want := simcluster.Conversations(t, to.session, "bob"), from.room+`: "Declined voice call", 1 unread, 0 for them`; got != want {
+			t.Errorf("bob's inbox has %s, want %s", got, want)
 		}
 	})
 }

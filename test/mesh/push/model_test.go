@@ -31,7 +31,8 @@ type modelMessage struct {
 
 // counts reports whether a message is in the user's badge.
 func (u *modelUser) counts(m *modelMessage) bool {
-	return u.receives(m) && !m.deleted && m.seq > u.read[m.room]
+	unread := !m.deleted && m.seq > u.read[m.room]
+	return u.receives(m) && unread && m.author != u.blocks
 }
 
 func (u *modelUser) receives(m *modelMessage) bool {

@@ -127,6 +127,21 @@ func TestPushInGroups(t *testing.T) {
 	})
 }
 
+func TestBadgeFollowsBlocks(t *testing.T) {
+	simcluster.InPushWorld(t, simcluster.OnePushNode, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		phone := w.Device("bob", push.FCM)
+		group(w, "team", "bob", "mallory")
+		w.As("mallory", client.Message{Room: "team", Content: "spam", Detail: &client.Detail{Silent: true}})
+		w.Tell("alice", "bob", "one")
+		w.Expect("before the block", time.Minute, phone, "alice: one (2)")
+		ok(t, w.Server.Block(t.Context(), "bob", "mallory"))
+		w.Expect("the block", time.Minute, phone, "badge (1)")
+		ok(t, w.Server.Unblock(t.Context(), "bob", "mallory"))
+		w.Tell("alice", "bob", "two")
+		w.Expect("after its end", time.Minute, phone, "alice: two (3)")
+	})
+}
+
 func TestPushPrivacy(t *testing.T) {
 	simcluster.InPushWorld(t, simcluster.OnePushNode, func(w *simcluster.PushWorld) {
 		w.ContentKeys = map[string]string{"iad-1": w.Path("iad-1.keys")}
