@@ -36,6 +36,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/call"
+	"github.com/starling-im/starling/internal/feature/channels"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -43,6 +44,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/home"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/profile"
@@ -130,6 +132,8 @@ type assembly struct {
 	tenants     *tenant.Service
 	signIns     *signin.Service
 	sso         *sso.Service
+	channels    *channels.Service
+	incoming    *incoming.Service
 	moderation  *moderation.Service
 	webhooks    *webhook.Service
 	bots        *catalog.Service

@@ -159,6 +159,8 @@ type App struct {
 	Calls bool `koanf:"calls,omitempty" help:"let the app's users make voice and video calls"`
 	// Locality needs feature level 5, and is also written only if set.
 	Locality bool `koanf:"locality,omitempty" help:"move rooms to the regions where their users connect; always on in a cluster that starts with one node"`
+	// TeamDomain needs feature level 5, and is also written only if set.
+	TeamDomain string `koanf:"team_domain,omitempty" help:"host of the app's chat page; it turns on Web Push, user search and deleting messages at any time"`
 }
 
 // AppKey signs tokens of an app; the secret is base64 of at least 32 bytes.
@@ -276,10 +278,7 @@ func (c Config) firstDirectory() directory.Init {
 		}
 	}
 	for _, a := range c.Apps {
-		app := directory.App{Name: a.Name, Open: a.Open, Homes: a.Homes, Settings: directory.Settings{Guests: a.Guests, ChatPage: a.ChatPage}}
-		app.Calls = a.Calls && c.maxLevel() >= directory.LevelDerivedLists
-		app.Locality = c.startsWithLocality(a)
-		app.AnyRegion = app.Locality && len(app.Homes) == 0
+		app := directory.App{Name: a.Name, Open: a.Open, Homes: a.Homes, Settings: c.initialSettings(a)}
 		if len(app.Homes) == 0 {
 			app.Homes = c.regions()
 		}

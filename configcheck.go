@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
@@ -218,4 +219,15 @@ func (c Config) checkCosts() error {
 func badURL(address string) bool {
 	u, err := url.Parse(address)
 	return err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""
+}
+
+// initialSettings returns the settings of a configured app, without those that the feature level forbids.
+func (c Config) initialSettings(a App) directory.Settings {
+	s := directory.Settings{Guests: a.Guests, ChatPage: a.ChatPage, Locality: c.startsWithLocality(a)}
+	s.Calls = a.Calls && c.maxLevel() >= directory.LevelDerivedLists
+	s.AnyRegion = s.Locality && len(a.Homes) == 0
+	if a.TeamDomain != "" && c.maxLevel() >= directory.LevelRelease05 {
+		s.TeamDomain, s.UserSearch, s.RecallS = a.TeamDomain, directory.SearchByUsers, cluster.NoTimeLimit
+	}
+	return s
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/call"
+	"github.com/starling-im/starling/internal/feature/channels"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -21,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/home"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/linkpreview"
@@ -166,6 +168,7 @@ func (a *assembly) buildSignIns() {
 	a.signIns = add(a, signin.New(signin.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
 		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, CheckUser: a.moderation.CheckUser,
+		Users: a.usage.Users(), Filter: a.webhooks.Filter, Record: a.moderation.Record,
 		Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
 	}))
 }
@@ -287,6 +290,13 @@ func (a *assembly) buildPush() {
 // buildConversations builds the features that work on rooms and inboxes.
 func (a *assembly) buildConversations() {
 	details := rooms.New(rooms.Config{Cluster: a.cluster, Index: a.index, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage, Profiles: a.profiles})
+	a.channels = add(a, channels.New(channels.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Index: a.index, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
+	}))
+	a.incoming = add(a, incoming.New(incoming.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,
+		ShowRoom: details.Show, Filter: a.webhooks.Filter, Revoked: a.tenants.Expelled, Signers: a.signIns.Signers,
+	}))
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },

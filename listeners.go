@@ -75,7 +75,7 @@ func (a *assembly) buildListeners() error {
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs, Waiting: a.catchUp.Waiting, SignIn: a.signIns,
-		ServeLogin: a.sso.ServeChat, ServeTURN: a.calls.Relay().ServeConn,
+		ServeLogin: a.sso.ServeChat, ServeTURN: a.calls.Relay().ServeConn, Incoming: a.incoming,
 	}))
 	return nil
 }
@@ -159,6 +159,7 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 	session := a.newSession(c, limits)
 	return a.inbox.LimitDevices(c, func(ctx context.Context) error {
 		defer a.locality.Connected(c)()
+		a.channels.JoinDefaults(ctx, c.Identity)
 		if c.Failover != nil && !c.Operator {
 			defer a.drain.FailBack(session, c.Failover)()
 		}

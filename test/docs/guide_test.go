@@ -18,6 +18,7 @@ import (
 var guides = map[string]func(*testing.T, *document){
 	"docs/guide/ai.md":              tryAI,
 	"docs/guide/blocking.md":        blockUsers,
+	"docs/guide/channels.md":        func(*testing.T, *document) {}, // no commands
 	"docs/guide/calls.md":           func(*testing.T, *document) {}, // no commands
 	"docs/guide/homes.md":           func(*testing.T, *document) {}, // no commands
 	"docs/guide/locality.md":        tryLocality,
@@ -77,6 +78,8 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/uplinks.md":         func(*testing.T, *document) {}, // no commands
 	"docs/guide/usage.md":           priceUsage,
 	"docs/guide/upgrade.md":         upgrade,
+
+	"docs/guide/incoming-webhooks.md": func(*testing.T, *document) {}, // no commands
 }
 
 // TestGuides runs every command of every guide.

@@ -94,10 +94,13 @@ func (s *Service) redeem(ctx context.Context, invitation code, nonce, name strin
 		case rec.Used != 0 || !hmac.Equal(rec.Hash, invitation.hash()):
 			return errUsed
 		}
+		if err := s.checkSponsor(ctx, invitation, rec); err != nil {
+			return err
+		}
 		if decrypt(invitation.providerKey(), rec.Provider, &p) {
 			rec.Provider = encrypt(device.providerKey(), p)
 		}
-		rec.Hash, rec.Device = device.hash(), name
+		rec.Hash, rec.Device, rec.Sponsor = device.hash(), name, ""
 		return s.writeUse(ctx, rec)
 	})
 	if err == nil {

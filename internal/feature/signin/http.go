@@ -5,16 +5,13 @@ import (
 	"context"
 	"crypto/hmac"
 	"encoding/json"
-	"hash/maphash"
 	"io"
 	"net/http"
 	"net/netip"
 	"strconv"
 	"strings"
-	"sync"
+	"time"
 	"unicode"
-
-	"golang.org/x/time/rate"
 
 	"github.com/starling-im/starling/wire"
 )
@@ -28,16 +25,15 @@ const (
 	minNonceBytes         = 16
 	// maxDeviceNameBytes limits the name that a device gives itself.
 	maxDeviceNameBytes = 128
-	// signInRate (per second) and signInBurst limit the requests with one secret, and those with made-up
+	// signInInterval and signInBurst limit the requests with one secret, and those with made-up
 	// secrets from one address. The latter do not affect the real devices at that address.
-	signInRate, signInBurst = 1, 60
-	limiterBuckets          = 1 << 14
+	signInInterval, signInBurst = time.Second, 60
 )
 
 var (
 	errInvalid    = wire.Errorf(wire.CodeUnauthenticated, "the invitation or device secret is not valid: check that it is complete, or sign in again")
 	errBadRequest = wire.Errorf(wire.CodeBadRequest, "the body must be a JSON object with secret and, to redeem it, a random nonce of at least %d bytes and a device name of at most %d without control characters", minNonceBytes, maxDeviceNameBytes)
-	errNoAction   = wire.Errorf(wire.CodeNotFound, "unknown action: must be redeem, token or end")
+	errNoAction   = wire.Errorf(wire.CodeNotFound, "unknown action: must be redeem, token, link, invite or end")
 	errTooOften   = wire.Errorf(wire.CodeRateLimited, "too many sign-in requests: retry in a second")
 )
 
@@ -47,6 +43,8 @@ var statuses = map[*wire.Error]int{
 	errBadRequest: http.StatusBadRequest, errNoAction: http.StatusNotFound, errTooOften: http.StatusTooManyRequests,
 	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized, errSuspended: http.StatusUnauthorized,
 	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
+	errLinkOfLogin: http.StatusForbidden, errNoInvites: http.StatusForbidden, errNoChatPage: http.StatusForbidden, errBadName: http.StatusBadRequest,
+	errTooManyNew: http.StatusTooManyRequests, errDailyLimit: http.StatusConflict, errFull: http.StatusConflict,
 }
 
 // SignedOutCookie marks a browser whose user has ended a single sign-on. The session at the provider
@@ -67,7 +65,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
-	var body struct{ Secret, Nonce, Device string }
+	var body struct{ Secret, Nonce, Device, Name string }
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInRequestBytes)).Decode(&body) != nil {
 		return errBadRequest
 	}
@@ -78,7 +76,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	succeeded := false
 	defer func() {
 		if c.unverified && !succeeded {
-			s.byAddress.allow(addressOf(r))
+			s.byAddress.Allow(addressOf(r))
 		}
 	}()
 	// A closed tab must not interrupt the replacement of a refresh token.
@@ -90,10 +88,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 			return errBadRequest
 		}
 		device, token, err := s.redeem(ctx, c, body.Nonce, body.Device)
-		if err == nil {
-			_ = json.NewEncoder(w).Encode(map[string]string{"app": c.app, "user": c.user, "secret": s.format(device), "token": token})
-		}
-		return err
+		return respond(w, map[string]string{"app": c.app, "user": c.user, "secret": s.format(device), "token": token}, err)
 	case "token":
 		token, err := s.exchange(ctx, c)
 		if succeeded = err == nil; succeeded {
@@ -101,6 +96,12 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 			_, _ = io.WriteString(w, token)
 		}
 		return err
+	case "link":
+		invitation, err := s.linkDevice(ctx, c)
+		return respond(w, invitation, err)
+	case "invite":
+		invitation, err := s.inviteColleague(ctx, c, body.Name)
+		return respond(w, invitation, err)
 	case "end":
 		_, err = s.removeIf(ctx, c.ref, func(rec record) bool {
 			isDevice := hmac.Equal(rec.Hash, c.hash())
@@ -115,6 +116,14 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return errNoAction
+}
+
+// respond writes a result unless there is an error, which it returns.
+func respond(w http.ResponseWriter, result any, err error) error {
+	if err == nil {
+		_ = json.NewEncoder(w).Encode(result)
+	}
+	return err
 }
 
 // admit returns the code of a request if this cluster has issued it, and applies the rate limits.
@@ -132,11 +141,11 @@ func (s *Service) admit(r *http.Request, secret string) (code, error) {
 	switch {
 	case !knownApp && c.app != "" && s.cfg.Cluster.AtSite():
 		return c, wire.Errorf(wire.CodeUnavailable, "this site does not serve the app: use another node")
-	case genuine && s.bySecret.allow(secret+strconv.FormatBool(r.PathValue("action") == "end")): // a copy of the secret must not prevent its end
+	case genuine && s.bySecret.Allow(secret+strconv.FormatBool(r.PathValue("action") == "end")): // a copy of the secret must not prevent its end
 		return c, nil
-	case c.unverified && s.byAddress.isOpen(addressOf(r)) && s.bySecret.allow(secret): // serve counts a failure
+	case c.unverified && s.byAddress.IsOpen(addressOf(r)) && s.bySecret.Allow(secret): // serve counts a failure
 		return c, nil
-	case !genuine && !c.unverified && s.byAddress.allow(addressOf(r)):
+	case !genuine && !c.unverified && s.byAddress.Allow(addressOf(r)):
 		return c, errInvalid
 	}
 	return c, errTooOften
@@ -145,22 +154,4 @@ func (s *Service) admit(r *http.Request, secret string) (code, error) {
 func addressOf(r *http.Request) string {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	return from.Addr().String()
-}
-
-// limiter hashes keys to at most limiterBuckets rate limits, so its memory is bounded.
-type limiter struct {
-	seed    maphash.Seed
-	buckets sync.Map // *rate.Limiter by number
-}
-
-func newLimiter() *limiter { return &limiter{seed: maphash.MakeSeed()} }
-
-func (l *limiter) allow(key string) bool { return l.bucket(key).Allow() }
-
-// isOpen reports whether allow would succeed.
-func (l *limiter) isOpen(key string) bool { return l.bucket(key).Tokens() >= 1 }
-
-func (l *limiter) bucket(key string) *rate.Limiter {
-	bucket, _ := l.buckets.LoadOrStore(maphash.String(l.seed, key)%limiterBuckets, rate.NewLimiter(signInRate, signInBurst))
-	return bucket.(*rate.Limiter)
 }

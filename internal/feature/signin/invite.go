@@ -40,6 +40,9 @@ type Invitation struct {
 	Signer string
 	// Provider is set if an identity provider has verified the user.
 	Provider *Provider
+
+	name, by string // a display name for the user, and who gives it
+	sponsor  *sponsor
 }
 
 // Invite stores an invitation, and returns its secret code.
@@ -62,18 +65,27 @@ func (s *Service) createInvitation(ctx context.Context, p relay.Peer, a admin.Cr
 	case exists && !app.ChatPage:
 		return none, wire.Errorf(wire.CodeConflict, "the chat page of app %q is off: turn it on with `edge-node apps set %[1]s --chat-page`", a.App)
 	}
-	text, rec, err := s.invite(ctx, Invitation{App: a.App, User: a.User, Home: a.Home, Life: time.Duration(a.ValidS) * time.Second, Signer: p.Signer})
+	text, rec, err := s.inviteNamed(ctx, Invitation{
+		App: a.App, User: a.User, Home: a.Home, Life: time.Duration(a.ValidS) * time.Second, Signer: p.Signer, name: a.Name, by: query.CallerName(p),
+	})
 	if err != nil {
 		return none, err
 	}
-	if a.Name != "" {
-		backend := s.cfg.Registry.As(relay.Peer{App: a.App, User: query.CallerName(p), ActAs: true})
-		if _, err := admin.SetProfile.Call(ctx, backend, admin.SetProfileArgs{User: a.User, Update: admin.ProfileUpdate{Name: &a.Name}}); err != nil {
-			_ = s.remove(ctx, rec.ref) // nobody has its code
-			return none, err
-		}
-	}
 	return admin.Invitation{User: a.User, ID: rec.id, URL: origin + web.ChatPath + url.PathEscape(a.App) + "/#invite=" + text, Expires: rec.Expires}, nil
+}
+
+// inviteNamed is invite, and then gives the user the invitation's name, if it has one.
+func (s *Service) inviteNamed(ctx context.Context, i Invitation) (string, record, error) {
+	text, rec, err := s.invite(ctx, i)
+	if err != nil || i.name == "" {
+		return text, rec, err
+	}
+	backend := s.cfg.Registry.As(relay.Peer{App: i.App, User: i.by, ActAs: true})
+	if _, err := admin.SetProfile.Call(ctx, backend, admin.SetProfileArgs{User: i.User, Update: admin.ProfileUpdate{Name: &i.name}}); err != nil {
+		_ = s.remove(ctx, rec.ref) // nobody has its code
+		return "", rec, err
+	}
+	return text, rec, nil
 }
 
 func (s *Service) invite(request context.Context, i Invitation) (text string, rec record, err error) {
@@ -95,6 +107,9 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1), Seen: s.signedOutAt(c.ref),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),
 		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
+	}
+	if i.sponsor != nil {
+		rec.Sponsor = encrypt(c.sponsorKey(), i.sponsor)
 	}
 	if i.Provider != nil {
 		if rec.Provider, err = i.Provider.encrypt(c); err != nil {

@@ -26,6 +26,7 @@ type record struct {
 	Device   string `json:"device,omitzero"`
 	Signer   string `json:"signer,omitzero"`   // see Invitation.Signer
 	Provider string `json:"provider,omitzero"` // encrypted with code.providerKey
+	Sponsor  string `json:"sponsor,omitzero"`  // of an open invitation; encrypted with code.sponsorKey
 	// Undated means that Created may be too early, because the node doubted its time.
 	Undated bool `json:"undated,omitzero"`
 	// Seen is the result of signedOutAt at its creation. Any newer sign-out ends it, whatever the clocks say.

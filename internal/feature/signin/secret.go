@@ -43,6 +43,9 @@ func (c code) hash() []byte { return derive([]byte(c.secret), "hash") }
 // providerKey encrypts the Provider, so that no node can use it without the device.
 func (c code) providerKey() []byte { return derive([]byte(c.secret), "provider") }
 
+// sponsorKey encrypts the sponsor, so that an erased inviter's ID cannot be read from the invitation.
+func (c code) sponsorKey() []byte { return derive([]byte(c.secret), "sponsor") }
+
 // key returns a sign-in's key for one purpose. All nodes and sites have its source, which no rotation
 // changes. It admits nobody: that takes a secret whose hash is in the inbox.
 func (s *Service) key(r ref, purpose string) []byte {

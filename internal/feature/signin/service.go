@@ -22,6 +22,8 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/home"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
+	"github.com/starling-im/starling/internal/feature/usage"
+	"github.com/starling-im/starling/internal/feature/usage/keylimit"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
@@ -53,6 +55,10 @@ type Config struct {
 	Tasks       *tasks.Group
 	Log         *slog.Logger
 	TokenLife   time.Duration
+	Users       *usage.Users
+	// Filter is webhook.Service.Filter, and Record is moderation.Service.Record.
+	Filter func(app, text string) (string, error)
+	Record func(app string, e admin.AuditEntry)
 	// ClaimLimited makes this node's limited site the home of new users.
 	ClaimLimited func(ctx context.Context, app string, users []string) error
 	// Revoked is edge.Config.Expelled, and CheckUser is edge.Config.CheckUser.
@@ -66,7 +72,7 @@ type Service struct {
 	confirm func(context.Context, Exchange) (Provider, error)
 	queued  chan struct{} // holds a token after a sign-out was queued
 
-	bySecret, byAddress *limiter
+	bySecret, byAddress, bySponsor *keylimit.Limiter
 
 	mu         sync.Mutex
 	exchanging map[ref]chan struct{} // closed when the exchange ends
@@ -76,7 +82,10 @@ type Service struct {
 
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, queued: make(chan struct{}, 1), bySecret: newLimiter(), byAddress: newLimiter(), exchanging: map[ref]chan struct{}{}}
+	s := &Service{
+		cfg: cfg, queued: make(chan struct{}, 1), exchanging: map[ref]chan struct{}{},
+		bySecret: keylimit.New(signInInterval, signInBurst), byAddress: keylimit.New(signInInterval, signInBurst), bySponsor: keylimit.New(sponsorInterval, sponsorBurst),
+	}
 	s.untilLeak, s.leak = context.WithCancel(context.Background())
 	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
 	query.Handle(cfg.Registry, admin.SignIns, s.list)

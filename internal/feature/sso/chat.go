@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/signin"
@@ -20,8 +21,8 @@ import (
 // handOverTimeout is how long the page may take to load and to redeem a finished login.
 const handOverTimeout = 2 * time.Minute
 
-// reservedPrefixes start the IDs of the console's users, and of imported users who have no account.
-var reservedPrefixes = []string{peerop.ConsoleUserPrefix, "slack:", "mattermost:"}
+// reservedPrefixes start the IDs of the console's users, of webhooks, and of imported users who have no account.
+var reservedPrefixes = []string{peerop.ConsoleUserPrefix, admin.WebhookUserPrefix, "slack:", "mattermost:"}
 
 // ServeChat serves /chat/app/sso/step.
 func (s *Service) ServeChat(w http.ResponseWriter, r *http.Request, app, step string) {

@@ -3,6 +3,7 @@ package tenant
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,8 +91,11 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 // requirement, the chat page or the placement, which an app cannot set for itself.
 func operatorOnly(setting string) bool {
 	name, _, _ := strings.Cut(setting, "=")
-	return slices.Contains([]string{"sealed", "chat_page", "locality", "any_region"}, name) || admin.QuotaField(new(directory.Quota), name) != nil
+	return slices.Contains([]string{"sealed", "chat_page", "team_domain", "locality", "any_region"}, name) || admin.QuotaField(new(directory.Quota), name) != nil
 }
+
+// hostPattern matches a host name, an IP address, or nothing.
+var hostPattern = regexp.MustCompile(`^[\w.:-]{0,253}$`)
 
 // applySetting applies one NAME=VALUE setting.
 func applySetting(s *directory.Settings, setting string) error {
@@ -120,6 +124,8 @@ func applySetting(s *directory.Settings, setting string) error {
 	case name == "default_rooms":
 		s.DefaultRooms, err = normalizeDefaultRooms(value)
 		return err
+	case name == "team_domain" && hostPattern.MatchString(value):
+		s.TeamDomain = value
 	case name == "turn_urls":
 		s.TURNURLs = value
 	case name == "user_search" && value == admin.UserSearchAuto:
@@ -139,7 +145,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, locality=yes|no, any_region=yes|no, user_invites=yes|no, default_rooms=ROOM,…, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, locality=yes|no, any_region=yes|no, user_invites=yes|no, team_domain=HOST, default_rooms=ROOM,…, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
 	}
 	return nil
 }

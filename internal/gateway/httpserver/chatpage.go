@@ -3,6 +3,7 @@ package httpserver
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -39,4 +40,29 @@ func (s *Server) chatPage() http.Handler {
 		r.URL.Path, r.URL.RawPath = "/"+file, ""
 		assets.ServeHTTP(w, r)
 	})
+}
+
+// serveBareAddress redirects to the chat page of the only app that has the request's host as its domain,
+// or else of the only app that has a chat page.
+func (s *Server) serveBareAddress(w http.ResponseWriter, r *http.Request) {
+	host := (&url.URL{Host: r.Host}).Hostname()
+	var apps, ofHost []string
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		if !app.ChatPage {
+			continue
+		}
+		apps = append(apps, app.Name)
+		if strings.EqualFold(app.TeamDomain, host) {
+			ofHost = append(ofHost, app.Name)
+		}
+	}
+	if len(ofHost) > 0 {
+		apps = ofHost
+	}
+	if len(apps) != 1 {
+		s.cfg.API.ServeHTTP(w, r)
+		return
+	}
+	page := url.URL{Path: web.ChatPath + apps[0] + "/", RawQuery: r.URL.RawQuery}
+	http.Redirect(w, r, page.String(), http.StatusFound)
 }

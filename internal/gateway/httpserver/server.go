@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/function/inbound"
+	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/ops/status"
@@ -87,6 +88,8 @@ type Config struct {
 	Functions http.Handler
 	// SignIn serves devices under signin.Pattern.
 	SignIn http.Handler
+	// Incoming serves incoming webhooks under incoming.Pattern.
+	Incoming http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
 	WriteError func(http.ResponseWriter, error)
 
@@ -158,6 +161,8 @@ func (s *Server) Open() error {
 	mux.Handle("GET "+profile.AvatarPath, s.cfg.Avatars)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle(signin.Pattern, s.cfg.SignIn)
+	mux.Handle(incoming.Pattern, s.cfg.Incoming)
+	mux.HandleFunc("GET /{$}", s.serveBareAddress)
 	mux.Handle(inbound.Pattern, s.cfg.Functions)
 	mux.Handle("/", s.cfg.API)
 	s.routes = withSecurityHeaders(s.resolveClient(mux))

@@ -59,11 +59,11 @@ func (d SignInDesk) Invitation(user, home string) string {
 }
 
 // answer returns the status and the body of a request. Without a token, it is the backend's.
-func (d SignInDesk) answer(path, token, body string) string {
+func (d SignInDesk) answer(path, token, contentType, body string) string {
 	d.T.Helper()
 	r, err := http.NewRequest(http.MethodPost, d.API.URL+path, strings.NewReader(body))
 	OK(d.T, err)
-	if r.Header.Set("Content-Type", "application/json"); token != "" {
+	if r.Header.Set("Content-Type", contentType); token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	response, err := d.API.HTTP.Do(r)
@@ -82,16 +82,28 @@ func (d SignInDesk) Matching(want, got string) (body string) {
 	return got[len("200 "):]
 }
 
+// Posts sends JSON without a valid token, and checks the status and the body of the response.
+func (d SignInDesk) Posts(want, path, body string) string {
+	d.T.Helper()
+	return d.PostsAs(want, path, "application/json", body)
+}
+
+// PostsAs is Posts with another content type.
+func (d SignInDesk) PostsAs(want, path, contentType, body string) string {
+	d.T.Helper()
+	return d.Matching(want, d.answer(path, "none", contentType, body))
+}
+
 func (d SignInDesk) Asks(want, action, secret string, nonce ...string) string {
 	d.T.Helper()
 	body := fmt.Sprintf(`{"secret":%q,"nonce":%q,"device":"Ines's phone"}`, secret, append(nonce, rand.Text())[0])
-	return d.Matching(want, d.answer("/v1/sign-in/"+action, "none", body))
+	return d.Posts(want, "/v1/sign-in/"+action, body)
 }
 
 func (d SignInDesk) Calls(want, token, method, body string) string {
 	d.T.Helper()
 	path := "/" + string(APISchema()[method].Parent().FullName()) + "/" + method
-	return d.Matching(want, d.answer(path, token, strings.ReplaceAll(body, "USER", InviteeID)))
+	return d.Matching(want, d.answer(path, token, "application/json", strings.ReplaceAll(body, "USER", InviteeID)))
 }
 
 func (d SignInDesk) Redeems(code string, nonce ...string) (device SignedDevice) {

@@ -72,25 +72,22 @@ or "auto", which means users in an open app and the backend in any other.
 the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
-	var edit, recall, keep, devices, origins, reserved, userSearch, turnURLs, turnSecretFile string
+	var devices, origins, reserved, userSearch, turnURLs, turnSecretFile string
 	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims, linkPreviews, calls bool
 	var messages uint32
+	var team teamFlags
 	cmd := &cobra.Command{
 		Use: "set APP", Short: "Change app settings",
 		Long:    appsSetLong,
 		Example: "  edge-node apps set demo --edit 15m --recall forever\n  edge-node apps set demo --guests\n  edge-node apps set demo --guests=false",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var settings []string
-			for _, f := range []struct{ name, value string }{{"edit", edit}, {"recall", recall}, {"keep", keep}} {
-				if !cmd.Flags().Changed(f.name) {
-					continue
-				}
-				seconds, err := parseSeconds(f.value)
-				if err != nil {
-					return cli.Usagef("invalid --%s %q: %v", f.name, f.value, err)
-				}
-				settings = append(settings, fmt.Sprintf("%s=%d", f.name, seconds))
+			settings, err := a.teamSettings(cmd, team)
+			if err == nil {
+				settings, err = withDurations(settings, cmd, "edit", "recall", "keep")
+			}
+			if err != nil {
+				return err
 			}
 			for _, f := range []struct{ name, arg string }{
 				{"keep-messages", fmt.Sprintf("keep_messages=%d", messages)}, {"guests", "guests=" + yesNo(guests)},
@@ -104,12 +101,12 @@ func (a *app) appsSetCommand() *cobra.Command {
 					settings = append(settings, f.arg)
 				}
 			}
-			settings, err := withTURNSecret(settings, turnSecretFile)
+			settings, err = withTURNSecret(settings, turnSecretFile)
 			if err != nil {
 				return err
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews, --calls, --turn-urls or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews, --calls, --team, --default-rooms, --user-invites, --turn-urls or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -118,9 +115,9 @@ func (a *app) appsSetCommand() *cobra.Command {
 			return a.showSettings(answer)
 		},
 	}
-	cmd.Flags().StringVar(&edit, "edit", forever, "how long after sending a user can edit a message")
-	cmd.Flags().StringVar(&recall, "recall", "2m", "how long after sending a user can delete a message")
-	cmd.Flags().StringVar(&keep, "keep", forever, "how long messages are kept")
+	cmd.Flags().String("edit", forever, "how long after sending a user can edit a message")
+	cmd.Flags().String("recall", "2m", "how long after sending a user can delete a message")
+	cmd.Flags().String("keep", forever, "how long messages are kept")
 	cmd.Flags().Uint32Var(&messages, "keep-messages", 0, "number of recent messages to keep per room (0 keeps all)")
 	cmd.Flags().StringVar(&devices, "devices", "any", "connected devices allowed per user: any, kind (one of each kind) or one")
 	cli.Must(cmd.RegisterFlagCompletionFunc("devices", cobra.FixedCompletions([]string{"any", "kind", "one"}, cobra.ShellCompDirectiveNoFileComp)))
@@ -138,7 +135,24 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&turnSecretFile, "turn-secret-file", "", "file with the shared secret of that server")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
+	team.add(cmd)
 	return cmd
+}
+
+// withDurations adds those of the named flags to settings that were given, in seconds.
+func withDurations(settings []string, cmd *cobra.Command, names ...string) ([]string, error) {
+	for _, name := range names {
+		flag := cmd.Flags().Lookup(name)
+		if !flag.Changed {
+			continue
+		}
+		seconds, err := parseSeconds(flag.Value.String())
+		if err != nil {
+			return nil, cli.Usagef("invalid --%s %q: %v", name, flag.Value, err)
+		}
+		settings = append(settings, fmt.Sprintf("%s=%d", name, seconds))
+	}
+	return settings, nil
 }
 
 // withTURNSecret adds the secret in a file to settings, unless file is "".
@@ -223,12 +237,13 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS RESERVED", func(i admin.AppInfo) []any {
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS USER-INVITES DEFAULT-ROOMS RESERVED", func(i admin.AppInfo) []any {
 		if i.Restoring != "" {
 			a.Warn("the restore of backup " + cli.Printable(i.Restoring) + " is unfinished: the app's bots, functions and scheduled messages wait")
 		}
 		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked),
-			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), yesNo(i.LinkPreviews), yesNo(i.Calls), cli.Printable(i.ReservedRooms)}
+			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), yesNo(i.LinkPreviews), yesNo(i.Calls),
+			yesNo(i.UserInvites), cli.Printable(cmp.Or(i.DefaultRooms, "-")), cli.Printable(i.ReservedRooms)}
 	})
 }
 

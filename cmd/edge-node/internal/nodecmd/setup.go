@@ -89,7 +89,7 @@ func (a *app) setupCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.domain, "domain", "", "host name or IP address at which browsers reach this node (required)")
 	f.StringVar(&o.app, "app", "", "name of the app to create (required)")
-	f.BoolVar(&o.chat, "chat", false, "serve the chat page for the app")
+	f.BoolVar(&o.chat, "chat", false, "serve the chat page for the app, with a team's defaults: calls, Web Push, user search, and deleting messages at any time")
 	f.StringVar(&o.region, "region", "main", "region of this node, such as fra")
 	f.StringVar(&o.listen, "listen", "", `host:port to listen on, for TCP and UDP (default ":7400", or ":443" with --acme)`)
 	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: the domain and the port of --listen)")
@@ -195,10 +195,14 @@ func (o *setupOptions) create(data string) (setupResult, error) {
 	}
 	cluster.customize = func(cfg *starling.Config) error {
 		secret := rand.Text() + rand.Text() // text, because JWT libraries take the secret as a string
-		cfg.Apps = append(cfg.Apps, starling.App{
+		app := starling.App{
 			Name: o.app, ChatPage: o.chat, Calls: o.chat,
 			Keys: []starling.AppKey{{ID: result.KeyID, Secret: base64.StdEncoding.EncodeToString([]byte(secret))}},
-		})
+		}
+		if o.chat {
+			app.TeamDomain = o.domain
+		}
+		cfg.Apps = append(cfg.Apps, app)
 		cfg.ContentKeys = o.contentKeys
 		if cluster.addr != public {
 			cfg.AdvertiseClients, cfg.CallAddress = []string{public}, public

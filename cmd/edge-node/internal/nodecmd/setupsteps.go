@@ -27,7 +27,10 @@ In another terminal, print invitations to the chat page for two users:
 {{if not .ChatPage}}
   {{.Program}} apps set {{.App}} --chat-page --data {{arg .Data}}{{end}}
   {{.Program}} apps invite {{.App}} alice bob --data {{arg .Data}}
-
+{{if .ChatPage}}
+The chat is at {{.URL}}. To add newcomers to channels, or to let users
+invite colleagues, see --default-rooms and --user-invites of "apps set".
+{{end}}
 Give {{.EnvFile}} to your backend. It holds the URL {{.URL}} and the
 secret key {{.KeyID}}, which signs your users' tokens.
 

@@ -40,7 +40,7 @@ the next page on standard error. --all lists all rooms.`,
 	cmd.Flags().StringVar(&after, "after", "", "list the rooms after this room name")
 	cmd.Flags().BoolVar(&all, "all", false, "list all rooms instead of one page")
 	cmd.AddCommand(append(a.roomPlacementCommands(), a.moveRoomCommand(), a.unpinRoomCommand())...)
-	cmd.AddCommand(append(a.roomAdminCommands(), a.showRoomCommand(), a.readersCommand())...)
+	cmd.AddCommand(append(a.roomAdminCommands(), a.showRoomCommand(), a.readersCommand(), a.channelsCommand(), a.webhooksCommand())...)
 	return cmd
 }
 

@@ -40,6 +40,12 @@ func (s *Service) show(ctx context.Context, _ relay.Peer, a admin.PushConfigArgs
 // key handles admin.PushKey.
 func (s *Service) key(ctx context.Context, p relay.Peer, _ admin.NoArgs) (admin.PushKeyInfo, error) {
 	settings, err := s.current(ctx, p.App)
+	if err == nil && settings.Credentials.WebPush == nil {
+		if err := s.setUpForTeam(ctx, p.App); err != nil { // the next client tries again
+			s.cfg.Log.Info("cannot set up Web Push yet", "app", p.App, "err", err)
+		}
+		settings, err = s.current(ctx, p.App)
+	}
 	return settings.forClients(), err
 }
 

@@ -33,6 +33,9 @@ func (r *Report) DropDeletedKeys(app directory.App, deleted []directory.DeletedK
 func (r *Report) Adopt(unused, archived directory.App) directory.App {
 	app := archived
 	app.ChatPage = app.ChatPage || unused.ChatPage
+	if app.TeamDomain != "" && unused.TeamDomain != "" {
+		app.TeamDomain = unused.TeamDomain
+	}
 	app.Keys = slices.Clone(app.Keys)
 	for _, k := range r.DropDeletedKeys(unused, archived.DeletedKeys).Keys {
 		if i := keyIndex(app, k.ID); i < 0 {
@@ -100,6 +103,13 @@ func (r *Report) Merge(app, archived directory.App) directory.App {
 	if archived.Guests && !app.Guests { // the operator may have turned them off
 		archived.Guests = false
 		r.Add(admin.ItemDiffers, "setting", "guests", "true in the backup")
+	}
+	if archived.UserInvites && !app.UserInvites { // likewise
+		archived.UserInvites = false
+		r.Add(admin.ItemDiffers, "setting", "user_invites", "true in the backup")
+	}
+	if app.TeamDomain != "" { // the new cluster may have another address
+		archived.TeamDomain = ""
 	}
 	r.mergeFields("setting", reflect.ValueOf(&app.Settings).Elem(), reflect.ValueOf(archived.Settings))
 	return app

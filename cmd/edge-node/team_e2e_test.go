@@ -1,0 +1,44 @@
+//go:build e2e && unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func TestTeamCommands(t *testing.T) {
+	t.Parallel()
+	c := newJoiner(t)
+	data := c.data("fra-1")
+	prints := func(command string, wants ...string) string {
+		t.Helper()
+		out := output(t, c.home, "", append(strings.Fields(command), "--data", data)...)
+		for _, want := range wants {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s: %s lacks %s", command, out, want)
+			}
+		}
+		return out
+	}
+	addr := freeAddr(t)
+	prints("setup --domain 127.0.0.1 --app crew --chat --region fra --listen " + addr)
+	cli.Must(program(t, c.home, "run", "--data", data).Start())
+	c.waitAlive("fra-1", 1)
+	defaults := []string{`"recall_s":0`, `"user_search":"users"`, `"chat_page":true`, `"calls":true`}
+	prints("apps show crew --json", defaults...)
+	prints("apps create older")
+	prints("apps show older --json", `"recall_s":120`)
+	prints("apps set older --team --json", defaults...)
+	prints("apps set older --team --recall 1m --user-invites --default-rooms a,b --json", `"recall_s":60`, `"user_invites":true`, `"default_rooms":"a,b"`)
+
+	prints("rooms create general --access members --app crew")
+	prints("rooms channels ener --app crew", "general")
+	prints("rooms webhooks create general CI --app crew", "https://"+addr+"/v1/webhooks/crew/")
+	hook := lines[[]admin.IncomingWebhook](t, prints("rooms webhooks list general --app crew --json", `"name":"CI"`))[0][0]
+	prints("rooms webhooks delete general --app crew "+hook.ID, "Revoked")
+	prints("rooms webhooks list general --app crew --json", "[]")
+}

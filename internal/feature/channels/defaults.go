@@ -1,0 +1,68 @@
+package channels
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/retry"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// joinTimeout limits the attempts to join one room. The user's next connection tries again.
+	joinTimeout = 10 * time.Second
+	// joinID is the client_msg_id of all such joins, so that a room takes only one from each user.
+	joinID = "default-room"
+)
+
+// JoinDefaults adds a user who has just connected to those of the app's default rooms in which the user
+// has never been. It works in the background until ctx ends, with only the user's own rights.
+func (s *Service) JoinDefaults(ctx context.Context, p relay.Peer) {
+	app, _ := s.cfg.Cluster.State().App(p.App)
+	if app.DefaultRooms == "" || app.Restoring != "" || p.Reader() == "" {
+		return
+	}
+	s.cfg.Tasks.Go(func() {
+		for name := range strings.SplitSeq(app.DefaultRooms, ",") {
+			id := room.ID{App: p.App, Room: name}
+			if ctx.Err() != nil || grant.Authorize(p, grant.Publish(room.Join), id) != nil {
+				continue
+			}
+			attempts, cancel := context.WithTimeout(retry.ForClient(ctx), joinTimeout)
+			if err := retries.Do(attempts, func() error { return s.joinOnce(attempts, id, p.User) }); err != nil {
+				s.cfg.Log.Debug("cannot add a user to a default room", "app", p.App, "code", wire.Code(err))
+			}
+			cancel()
+		}
+	})
+}
+
+// joinOnce reads only the nearest replica of the inbox if the user is or was in the room.
+func (s *Service) joinOnce(ctx context.Context, id room.ID, user string) error {
+	entry := &wire.History{Limit: router.HeadOnly, User: user, Conversation: &wire.Conversation{Room: id.Room}}
+	inbox, err := s.cfg.Router.Read(ctx, room.ID{App: id.App, Room: room.InboxID(user)}, entry, 0)
+	if err != nil || inbox.Conversation.GetRole() != 0 {
+		return err
+	}
+	head, err := s.cfg.Router.Read(ctx, id, entry, 0)
+	if err != nil {
+		return err
+	}
+	readable := head.HeadSeq > 0 && !head.Barred
+	if !readable || head.Conversation.GetRole() >= wire.Role_ROLE_MEMBER {
+		return nil
+	}
+	settle, err := s.cfg.Usage.AdmitSend(id, user)
+	if err != nil {
+		return err
+	}
+	join := room.Command{ID: id, User: user, Sender: user, ClientMsgID: joinID, Kind: room.Join, Access: room.Members} // it creates no room
+	_, err = router.Await(ctx, func(done router.Done) { s.cfg.Router.Submit(join, s.cfg.Router.Generation(), done) })
+	settle(err)
+	return err
+}

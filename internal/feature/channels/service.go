@@ -1,0 +1,65 @@
+// Package channels lists and finds public channels, and adds newcomers to an app's default ones.
+//
+// A public channel is a room that any user may read and join. The leader of each group keeps the names of
+// its channels in memory (catalogs.go). They only select candidates: each result is read from the store
+// after a Raft barrier, so a room that has just become private is never returned.
+//
+// Its cluster tests are in test/mesh/messaging/channels_test.go.
+package channels
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/index"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/usage"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Index    *index.Index
+	Keys     *replica.Keys
+	Router   *router.Router
+	Tasks    *tasks.Group
+	Log      *slog.Logger
+	Usage    *usage.Meter
+}
+
+// Service serves the list of channels.
+type Service struct {
+	cfg      Config
+	catalogs *catalogs
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, catalogs: newCatalogs(cfg)}
+	query.Handle(cfg.Registry, admin.Channels, s.list)
+	query.Handle(cfg.Registry, peerop.Channels, s.listAtLeader)
+	return s
+}
+
+// Run removes old names from memory until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, sweepInterval) {
+		s.catalogs.sweep()
+	}
+	return nil
+}
+
+// isPublic is false for deleted rooms too, because nobody may read those.
+func isPublic(state *room.State) bool {
+	return state.Access != room.Direct && state.Access != room.Inbox && max(state.Needs(room.Reading), state.Needs(room.Join)) <= room.Outsider
+}

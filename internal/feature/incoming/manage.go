@@ -1,0 +1,217 @@
+package incoming
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// The most webhooks of one room, of one user who creates them, and of one app.
+	maxPerRoom, maxPerCreator, maxPerApp = 20, 100, 2000
+	// A user may create creationBurst webhooks through a node, and then one per creationInterval.
+	creationBurst, creationInterval = 20, time.Minute
+	idLength                        = 16
+	// deletionYears is how long the revocation log must keep a deletion, since a URL never expires.
+	deletionYears = 100
+)
+
+// authorize returns an app's webhooks if the caller may manage those of a room.
+func (s *Service) authorize(ctx context.Context, p relay.Peer, name string) (map[string]webhook, error) {
+	c := s.cfg.Cluster
+	if err := c.Require(directory.LevelRelease05, "using incoming webhooks"); err != nil {
+		return nil, err
+	}
+	if site, _ := c.State().Site(c.Region); site.Limited {
+		return nil, wire.Errorf(wire.CodeForbidden, "a limited site has no incoming webhooks: use another node")
+	}
+	if len(room.Parties(name)) > 0 {
+		return nil, wire.Errorf(wire.CodeBadRequest, "direct conversations and inboxes cannot have incoming webhooks")
+	}
+	shown, err := s.cfg.ShowRoom(ctx, room.ID{App: p.App, Room: name}, "", p.Reader())
+	if err != nil {
+		return nil, err
+	}
+	isAdmin := shown.Self != nil && slices.Contains([]string{room.Admin.String(), room.Owner.String()}, shown.Self.Role)
+	if !isAdmin && p.Reader() != "" {
+		return nil, wire.Errorf(wire.CodeForbidden, "managing incoming webhooks requires the role admin in %s", name)
+	}
+	return s.current(ctx, p.App)
+}
+
+// backend returns a caller with the rights of the app's backend, for the profiles of webhooks.
+func (s *Service) backend(p relay.Peer) admin.Caller {
+	return s.cfg.Registry.As(relay.Peer{App: p.App, User: p.User, ActAs: true})
+}
+
+func (h webhook) describe(p admin.Profile) admin.IncomingWebhook {
+	return admin.IncomingWebhook{ID: h.ID, User: h.user(), Name: p.Name, Avatar: p.Avatar, Creator: h.Creator, Created: h.Created}
+}
+
+// list handles admin.IncomingWebhooks.
+func (s *Service) list(ctx context.Context, p relay.Peer, a admin.IncomingWebhooksArgs) ([]admin.IncomingWebhook, error) {
+	all, err := s.authorize(ctx, p, a.Room)
+	if err != nil {
+		return nil, err
+	}
+	var users []string
+	var hooks []webhook
+	for _, h := range all {
+		if h.Room == a.Room && !s.hasEnded(p.App, h) {
+			users, hooks = append(users, h.user()), append(hooks, h)
+		}
+	}
+	found, err := admin.Profiles.Call(ctx, s.backend(p), admin.ProfilesArgs{Users: users, Fresh: true})
+	if err != nil {
+		return nil, err
+	}
+	profiles := map[string]admin.Profile{}
+	for _, profile := range found.Profiles {
+		profiles[profile.User] = profile
+	}
+	slices.SortFunc(hooks, func(a, b webhook) int { return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.ID, b.ID)) })
+	list := []admin.IncomingWebhook{}
+	for _, h := range hooks {
+		list = append(list, h.describe(profiles[h.user()]))
+	}
+	return list, nil
+}
+
+// create handles admin.CreateIncomingWebhook.
+func (s *Service) create(ctx context.Context, p relay.Peer, a admin.CreateIncomingWebhookArgs) (none admin.IncomingWebhook, _ error) {
+	if !p.Grants(grant.Send, a.Room) {
+		return none, wire.Errorf(wire.CodeForbidden, "a webhook sends messages, so creating one also needs the send scope")
+	}
+	if strings.TrimSpace(a.Name) == "" {
+		return none, wire.Errorf(wire.CodeBadRequest, "a webhook needs a name")
+	}
+	secret := rand.Text()
+	h := webhook{
+		ID: rand.Text()[:idLength], Hash: hashOf(secret), Room: a.Room, Created: s.cfg.Cluster.Now().UnixMilli(),
+		Creator: p.Reader(), Seen: s.signedOutAt(p.App, p.Reader()), Salt: s.cfg.Cluster.State().SignInSalt(p.App),
+	}
+	all, err := s.authorize(ctx, p, a.Room)
+	if err != nil {
+		return none, err
+	}
+	if err := s.checkLimits(p.App, slices.Collect(maps.Values(all)), h); err != nil { // before it has a profile
+		return none, err
+	}
+	if err := s.throttle(p); err != nil {
+		return none, err
+	}
+	if h.Signers, err = s.cfg.Signers(ctx, p); err != nil {
+		return none, err
+	}
+	profile, err := s.setProfile(ctx, p, h.user(), a)
+	if err != nil {
+		return none, err
+	}
+	err = s.update(ctx, p.App, func(d *document) error {
+		others := slices.DeleteFunc(d.Webhooks, func(other webhook) bool { return other.ID == h.ID })
+		d.Webhooks = append(others, h)
+		return s.checkLimits(p.App, others, h)
+	})
+	if err != nil {
+		return none, err
+	}
+	created := h.describe(profile)
+	created.Path = pathPrefix + url.PathEscape(p.App) + "/" + h.ID + "/" + secret
+	return created, nil
+}
+
+// throttle limits creations, because each one changes the directory.
+func (s *Service) throttle(p relay.Peer) error {
+	if p.Reader() != "" && !s.creations.Allow(query.CallerName(p)) {
+		return wire.Errorf(wire.CodeRateLimited, "a user may create %d webhooks at once, and then one a minute", creationBurst).After(creationInterval)
+	}
+	return s.cfg.Usage.ThrottleChange(p.App)
+}
+
+func (s *Service) checkLimits(app string, existing []webhook, next webhook) error {
+	var inApp, inRoom, byCreator int
+	for _, h := range existing {
+		if s.hasEnded(app, h) {
+			continue
+		}
+		inApp++
+		if h.Room == next.Room {
+			inRoom++
+		}
+		if h.Creator != "" && h.Creator == next.Creator {
+			byCreator++
+		}
+	}
+	const text = "the %s has %d incoming webhooks, which is the limit: delete one first"
+	switch {
+	case inRoom >= maxPerRoom:
+		return wire.Errorf(wire.CodeTooMany, text, "room", maxPerRoom)
+	case byCreator >= maxPerCreator:
+		return wire.Errorf(wire.CodeTooMany, text, "user", maxPerCreator)
+	case inApp >= maxPerApp:
+		return wire.Errorf(wire.CodeTooMany, text, "app", maxPerApp)
+	}
+	return nil
+}
+
+func (s *Service) setProfile(ctx context.Context, p relay.Peer, user string, a admin.CreateIncomingWebhookArgs) (admin.Profile, error) {
+	name, err := s.cfg.Filter(p.App, a.Name)
+	if err != nil {
+		return admin.Profile{}, err
+	}
+	update := admin.ProfileUpdate{Name: &name}
+	if isURL := strings.Contains(a.Avatar, ":"); isURL {
+		update.Avatar = &a.Avatar
+	} else if a.Avatar != "" {
+		if _, err := admin.SetAvatar.Call(ctx, s.backend(p), admin.SetAvatarArgs{User: user, Image: a.Avatar}); err != nil {
+			return admin.Profile{}, err
+		}
+	}
+	return admin.SetProfile.Call(ctx, s.backend(p), admin.SetProfileArgs{User: user, Update: update})
+}
+
+// delete handles admin.DeleteIncomingWebhook. The profile stays, for the webhook's messages.
+func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.DeleteIncomingWebhookArgs) (bool, error) {
+	all, err := s.authorize(ctx, p, a.Room)
+	h, exists := all[a.ID]
+	if err != nil || !exists || h.Room != a.Room {
+		return false, err
+	}
+	now := s.cfg.Cluster.Clock.Latest()
+	deletion := entry.Entry{Key: entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(h.user(), h.ID)}, At: now.UnixMilli(), Until: now.AddDate(deletionYears, 0, 0).UnixMilli()}
+	err = s.cfg.Revocations.Append(ctx, p.App, deletion)
+	if err != nil && s.cfg.Cluster.AtSite() { // the cloud follows when the uplink is back
+		return true, s.cfg.Revocations.Remember(p.App, deletion)
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, s.remove(ctx, p.App, h.ID)
+}
+
+// update changes an app's webhooks, and waits until the reachable nodes have the change.
+func (s *Service) update(ctx context.Context, app string, change func(*document) error) error {
+	err := s.stored.Update(ctx, app, func(d *document) error {
+		d.Format = format
+		return change(d)
+	})
+	if err == nil {
+		query.Gather(ctx, s.cfg.Registry, peerop.IncomingChanged, peerop.IncomingChangedArgs{App: app})
+	}
+	return err
+}
