@@ -161,7 +161,7 @@ func TestGrowingRoomKeepsItsLevel(t *testing.T) {
 func TestSummaryLeavesOutBlockedUsers(t *testing.T) {
 	d := newDerivedRoom(t, 1, 3)
 	var last, spam Event
-	for range OwnKept + 10 {
+	for range 2 * OwnKept {
 		spam = d.send(Command{Kind: Message, User: "user2", Content: "spam", Detail: &Detail{Mentions: []string{"user1"}}})
 		d.send(Command{Kind: Message, User: "user1", Content: "own"})
 		last = d.send(Command{Kind: Message, User: "user0", Content: "hello"})
@@ -174,7 +174,7 @@ func TestSummaryLeavesOutBlockedUsers(t *testing.T) {
 	state, _ := Load(d.store, d.model.id)
 	blocked := BlockedAuthors([]Event{{Detail: &Detail{Subject: "user2"}}, {Detail: &Detail{Subject: "stranger"}}})
 	c, _ := d.summary.DeriveWithout(d.store, parseJSON, Info{d.model.id, state}, 1, "user1", *d.stored("user1"), blocked)
-	if c.Unreads() != OwnKept+10 || len(c.Mentions) > 0 || c.Last.Seq != last.Seq {
+	if c.Unreads() != 2*OwnKept || len(c.Mentions) > 0 || c.Last.Seq != last.Seq {
 		t.Errorf("%d unread, mentions %v, last %+v", c.Unreads(), c.Mentions, c.Last)
 	}
 	d.expect("the entry of a member without blocks", "user0", d.derive("user0"))

@@ -5,6 +5,9 @@ import (
 	"sort"
 )
 
+// blockedStep is how many events without a blocked user end the search for their unread messages.
+const blockedStep = 2000
+
 // Authors is a set of users, as the sorted hashes of their IDs.
 type Authors []uint64
 
@@ -33,12 +36,12 @@ func (t *fanout) omits(seq uint64, author string) bool {
 }
 
 // discountBlocked takes the messages of t.blocked out of a derived entry. It looks back in steps of
-// fanoutEvents until one has none of them, so that a block does not make every long backlog costly.
+// blockedStep until one has none of them, so that a block does not make every long backlog costly.
 func (s *Summary) discountBlocked(t *fanout, c *Conversation) {
 	oldest, from := max(c.Read, t.head-min(t.head, maxRecount)), t.head
 	for found := true; found && from > oldest; {
 		upto := from
-		from = max(oldest, upto-min(upto, fanoutEvents))
+		from = max(oldest, upto-min(upto, blockedStep))
 		s.cover(t, from, from)
 		found = s.discountBetween(t.blocked, c, from, upto)
 	}

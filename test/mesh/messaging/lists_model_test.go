@@ -43,10 +43,13 @@ type listedRoom struct {
 }
 
 // entryOf computes a user's entry from all messages and marks.
-func (r *listedRoom) entryOf(user string) client.Conversation {
+func (r *listedRoom) entryOf(user string, blocksHost bool) client.Conversation {
 	c, member := client.Conversation{Room: r.name}, r.members[user]
 	for _, m := range r.messages {
 		if m.deleted || m.root != nil && m.root.deleted || r.hidesHistory && m.seq < member.joined {
+			continue
+		}
+		if blocksHost && m.author == "host" {
 			continue
 		}
 		if m.root == nil && m.seq > member.hidden {
@@ -257,33 +260,34 @@ func (l *listModel) readThread(r *listedRoom, user string, last *listedMessage) 
 func (l *listModel) compare(when string) {
 	time.Sleep(listsSettle)
 	for _, user := range listUsers {
-		var want []client.Conversation
+		var want, stored []client.Conversation
 		wantBadge := 0
 		for _, r := range l.rooms {
 			if member := r.members[user]; member != nil && member.in {
-				if want = append(want, r.entryOf(user)); !member.muted {
+				stored = append(stored, r.entryOf(user, false)) // an inbox's events count blocked users
+				if want = append(want, r.entryOf(user, l.blocked[user])); !member.muted {
 					wantBadge += want[len(want)-1].Unread
 				}
 			}
 		}
-		check := func(view string, got []client.Conversation, badge int, rooms ...string) {
+		check := func(view string, got, want []client.Conversation, badge int, rooms ...string) {
 			if got, want := simcluster.DescribeList(got, rooms...), simcluster.DescribeList(want, rooms...); got != want || badge != wantBadge {
 				l.T.Fatalf("%s, %s of %s has the badge %d and\n    %s\nwant %d and\n    %s", when, view, user, badge, got, wantBadge, want)
 			}
 		}
 		if l.derived {
 			got, badge := pagedList(l.T, l.devices[user], user, 2, client.Derived())
-			check("the paged list", got, badge)
+			check("the paged list", got, want, badge)
 		}
 		if v := l.live[user]; v != nil {
-			check("the live list", v.Entries(), wantBadge)
+			check("the live list", v.Entries(), want, wantBadge)
 		}
 		if user == "bob" {
-			check("the released subscription", l.stored.Entries(), wantBadge, l.rooms[2].name, l.rooms[3].name)
+			check("the released subscription", l.stored.Entries(), stored, wantBadge, l.rooms[2].name, l.rooms[3].name)
 		}
 		if user == "bob" || user == "cat" && l.random.IntN(4) == 0 {
 			got, badge := pagedList(l.T, l.devices[user], user, 0)
-			check("the released page", got, badge)
+			check("the released page", got, want, badge)
 		}
 	}
 }
