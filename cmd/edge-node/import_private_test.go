@@ -28,10 +28,12 @@ func TestImportKeepsGroupsPrivate(t *testing.T) {
 		{"private", create + hello, ""},
 		{"private", create + hello + secret + many.String(), ""},
 	} {
-		var out strings.Builder
-		status := run(t.Context(), []string{"--home", home, "import", "-"}, strings.NewReader(strings.ReplaceAll(step.file, "ROOM", step.room)), &out, &out)
-		if (status == exitOK) != (step.refusal == "") || !strings.Contains(out.String(), step.refusal) {
-			t.Errorf("%s: status %d and %q, want the refusal %q", step.room, status, &out, step.refusal)
+		for _, dryRun := range []string{"--dry-run=true", "--dry-run=false"} {
+			var out strings.Builder
+			status := run(t.Context(), []string{"--home", home, "import", "-", dryRun}, strings.NewReader(strings.ReplaceAll(step.file, "ROOM", step.room)), &out, &out)
+			if (status == exitOK) != (step.refusal == "") || !strings.Contains(out.String(), step.refusal) {
+				t.Errorf("%s %s: status %d and %q, want the refusal %q", step.room, dryRun, status, &out, step.refusal)
+			}
 		}
 	}
 	for room, want := range map[string]bool{"public": false, "private": true} {

@@ -66,16 +66,7 @@ func TestImport(t *testing.T) {
 	if copied.Events != pastMessages+2 || strings.Count(now, "\n") != pastMessages+2 {
 		t.Errorf("of an export there is %+v", copied)
 	}
-	output(t, home, "", "messages", "send", "team", "hello", "--as", "ann")
-	inbox := ""
-	for !strings.Contains(inbox, "hello") {
-		inbox = output(t, home, "", "inbox", "list", "--as", "bob", "--json")
-	}
-	for _, c := range lines[cli.ExportedConversation](t, inbox) {
-		if want := map[string]int{"team": 1, "copy": 0}[c.Room]; c.Unread != want {
-			t.Errorf("in %s are %d to be read, not %d", c.Room, c.Unread, want)
-		}
-	}
+	checkUnreadAfterImport(t, home)
 	const more = `{"room":"team","user":"ann","text":"one more","ts":1201000000000,"client_msg_id":"more"}` + "\n"
 	for _, x := range []struct{ text, says string }{
 		{more, "line 1, room team: too_old: "},
@@ -106,5 +97,21 @@ func importStandardInput(t *testing.T, home string) {
 	}
 	if got := output(t, home, piped, "import", "-"); got != "imported: 1 event in 1 room\n" {
 		t.Errorf("import of standard input printed %q", got)
+	}
+}
+
+func checkUnreadAfterImport(t *testing.T, home string) {
+	output(t, home, "", "messages", "send", "team", "hello", "--as", "ann")
+	inbox := ""
+	for !strings.Contains(inbox, "hello") {
+		inbox = output(t, home, "", "inbox", "list", "--as", "bob", "--json")
+	}
+	for _, c := range lines[cli.ExportedConversation](t, inbox) {
+		if want := map[string]int{"team": 1, "copy": 0}[c.Room]; c.Unread != want {
+			t.Errorf("in %s are %d to be read, not %d", c.Room, c.Unread, want)
+		}
+		if c.Room == "team" && c.Read != c.Head-1 {
+			t.Errorf("the read position %d is not at the end of the imported history, %d", c.Read, c.Head-1)
+		}
 	}
 }

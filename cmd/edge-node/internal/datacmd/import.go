@@ -24,6 +24,8 @@ timestamps. Imported messages do not trigger webhooks or count as unread.
 FILE can be a Slack or Mattermost export: the ZIP archive, its unpacked folder, or
 Mattermost's JSONL file. Private channels and conversations stay private. Choose the user
 IDs with --user-id or --users, and check with --dry-run who will be able to read what.
+--download also fetches Slack's files and avatars. A later export, with the same flags,
+updates the rooms, and keeps what users have changed or deleted there since.
 
 Any other FILE has one JSON event per line, or a JSON array. It can be compressed with
 gzip, and "-" means standard input. The events of each room must be in time order. You
@@ -44,10 +46,10 @@ The command validates all lines before it sends any, and warns of unknown keys. 
 Events are deduplicated by user and client_msg_id, so you can safely repeat an
 interrupted import.
 
-Import a room's history before users send messages to it, because a room rejects events
-that are older than its latest event. If a room rejects a line, the room's later lines
-are skipped, except for up to --window lines already in flight. Other rooms continue,
-and the exit status is 1.`
+Import such a file before users send messages to its rooms, because a room rejects
+events that are older than its latest event. If a room rejects a line, the room's later
+lines are skipped, except for up to --window lines already in flight. Other rooms
+continue, and the exit status is 1.`
 
 // importOptions are the flags of import.
 type importOptions struct {
@@ -127,16 +129,32 @@ func (a *app) importFile(ctx context.Context, o *importOptions, path string) (er
 		return a.importExport(ctx, o, export, opts, connect)
 	}
 	if o.export != (exportFlags{}) {
-		return cli.Usagef("--users, --user-id, --room-prefix and --private need a complete Slack or Mattermost export, but %s is not one", path)
+		return cli.Usagef("--users, --user-id, --room-prefix, --download and --private need a complete Slack or Mattermost export, but %s is not one", path)
 	}
 	return a.importEvents(ctx, o, src, opts, connect)
 }
 
 func (a *app) importEvents(ctx context.Context, o *importOptions, src *importer.Source, opts importer.Options, connect func() (*client.Client, error)) error {
 	summary, err := a.validateImport(ctx, src, opts)
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
+	}
+	if summary.HasGroups() {
+		warning, err := checkCluster(ctx, o.dryRun, connect, func(c *client.Client) error {
+			var checked atomic.Value
+			checked.Store(0.0)
+			defer a.ShowProgress("import", func() (string, float64) { return "checking rooms", checked.Load().(float64) })()
+			return summary.CheckGroups(ctx, c, func(share float64) { checked.Store(share) })
+		})
+		if err != nil {
+			return err
+		}
+		if warning != "" {
+			summary.Warnings = append(summary.Warnings, warning)
+			a.Warn(cli.Printable(warning))
+		}
+	}
+	switch {
 	case o.dryRun && a.JSON:
 		return a.PrintJSON(summary)
 	case o.dryRun:
@@ -145,13 +163,6 @@ func (a *app) importEvents(ctx context.Context, o *importOptions, src *importer.
 	c, err := connect()
 	if err != nil {
 		return err
-	}
-	var checked atomic.Value
-	checked.Store(0.0)
-	stop := a.ShowProgress("import", func() (string, float64) { return "checking rooms", checked.Load().(float64) })
-	err = summary.CheckGroups(ctx, c, func(share float64) { checked.Store(share) })
-	if stop(); err != nil {
-		return fmt.Errorf("nothing was imported: %w", err)
 	}
 	return a.sendImport(ctx, c, src, opts)
 }

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,13 +16,16 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/download"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/usermap"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // exportFlags are the flags of import that apply only to Slack and Mattermost exports.
 type exportFlags struct {
-	table, userID, roomPrefix string
-	private                   bool
+	table, userID, roomPrefix   string
+	private                     bool
+	folder, tokenFile, networks string
 }
 
 var userIDSources = []string{usermap.ByUsername, usermap.ByEmail, usermap.ByID}
@@ -30,6 +35,12 @@ func (f *exportFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.userID, "user-id", "", "what becomes the ID of an export's user: username (the default without --users), email or id")
 	cmd.Flags().StringVar(&f.roomPrefix, "room-prefix", "", "prefix for the room IDs of an export's channels")
 	cmd.Flags().BoolVar(&f.private, "private", false, "make an export's public channels private too")
+	cmd.Flags().StringVar(&f.folder, "download", "", "download a Slack export's files and avatars into this folder, and import them")
+	cmd.Flags().StringVar(&f.tokenFile, "slack-token-file", "", "file with a Slack token that has the scope files:read, if the export's links need one")
+	cmd.Flags().StringVar(&f.networks, "download-networks", "", "private networks that --download may reach, separated by commas, such as 10.1.0.0/16")
+	cli.Must(cmd.MarkFlagDirname("download"))
+	cli.Must(cmd.MarkFlagFilename("slack-token-file"))
+	cli.Must(cmd.RegisterFlagCompletionFunc("download-networks", cobra.NoFileCompletions))
 	cli.Must(cmd.MarkFlagFilename("users", "csv", "tsv"))
 	cli.Must(cmd.RegisterFlagCompletionFunc("user-id", cobra.FixedCompletions(userIDSources, cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("room-prefix", cobra.NoFileCompletions))
@@ -54,15 +65,29 @@ func (a *app) openImport(ctx context.Context, path string) (*importer.Source, *i
 
 func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Export, opts importer.Options, connect func() (*client.Client, error)) error {
 	defer x.Close()
-	plan, err := a.planExport(ctx, o.export, x, opts)
+	downloads, err := o.export.downloads()
+	if err != nil {
+		return err
+	}
+	plan, err := a.planExport(ctx, o.export, x, opts, downloads)
 	if err != nil {
 		return fmt.Errorf("nothing was imported: %s", cli.Printable(err.Error()))
+	}
+	warning, err := checkCluster(ctx, o.dryRun, connect, func(c *client.Client) error {
+		defer a.ShowProgress("import", x.Progress)()
+		return x.Check(ctx, c)
+	})
+	if warning != "" {
+		plan.Warnings = append(plan.Warnings, warning)
 	}
 	for _, warning := range plan.Warnings {
 		a.Warn(cli.Printable(warning))
 	}
+	if err != nil {
+		return err
+	}
 	if o.dryRun {
-		return a.dryRunExport(ctx, x, plan, connect)
+		return a.printPlan(plan)
 	}
 	c, err := connect()
 	if err != nil {
@@ -80,26 +105,57 @@ func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Ex
 	return a.reportImport(result, err)
 }
 
-// dryRunExport prints the plan unless it conflicts with the cluster's rooms. It also works while the cluster is down.
-func (a *app) dryRunExport(ctx context.Context, x *importer.Export, plan *importer.Plan, connect func() (*client.Client, error)) error {
+// checkCluster runs the check that precedes an import. A dry run also works while the cluster is down, with a warning.
+func checkCluster(ctx context.Context, dryRun bool, connect func() (*client.Client, error), check func(*client.Client) error) (warning string, _ error) {
 	c, err := connect()
 	if err == nil {
-		stop := a.ShowProgress("import", x.Progress)
-		err = x.Check(ctx, c)
-		stop()
+		err = check(c)
 	}
-	if err != nil {
-		if errors.Is(err, importer.ErrConflict) || ctx.Err() != nil {
-			return err
-		}
-		warning := "cannot check for conflicts with existing rooms: " + err.Error()
-		plan.Warnings = append(plan.Warnings, warning)
-		a.Warn(cli.Printable(warning))
+	switch {
+	case err == nil, errors.Is(err, importer.ErrConflict), ctx.Err() != nil:
+		return "", err
+	case dryRun:
+		return "cannot check for conflicts with existing rooms: " + err.Error(), nil
 	}
-	return a.printPlan(plan)
+	return "", fmt.Errorf("nothing was imported: %w", err)
 }
 
-func (a *app) planExport(ctx context.Context, f exportFlags, x *importer.Export, opts importer.Options) (_ *importer.Plan, err error) {
+var slackToken = regexp.MustCompile(`^xox[\w.%+/=-]+$`)
+
+// downloads returns the folder of --download, or nil.
+func (f *exportFlags) downloads() (*download.Folder, error) {
+	if f.folder == "" {
+		if f.tokenFile != "" || f.networks != "" {
+			return nil, cli.Usagef("--slack-token-file and --download-networks need --download")
+		}
+		return nil, nil
+	}
+	if info, err := os.Stat(f.folder); err == nil && !info.IsDir() {
+		return nil, cli.Usagef("invalid --download %q: must be a folder", f.folder)
+	}
+	var networks []netip.Prefix
+	for text := range strings.FieldsSeq(strings.ReplaceAll(f.networks, ",", " ")) {
+		network, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, cli.Usagef("invalid --download-networks %q: must be networks such as 10.1.0.0/16", text)
+		}
+		networks = append(networks, network)
+	}
+	token := ""
+	if f.tokenFile != "" {
+		text, err := textfile.Read(f.tokenFile)
+		if err != nil {
+			return nil, err
+		}
+		if token = strings.TrimSpace(string(text)); !slackToken.MatchString(token) {
+			return nil, cli.Usagef("invalid --slack-token-file %q: must contain only a Slack token, which starts with xox", f.tokenFile)
+		}
+	}
+	transport, err := download.Guarded(networks)
+	return download.New(f.folder, token, transport), err
+}
+
+func (a *app) planExport(ctx context.Context, f exportFlags, x *importer.Export, opts importer.Options, downloads *download.Folder) (_ *importer.Plan, err error) {
 	users := usermap.Rules{By: f.userID}
 	if f.table != "" {
 		if users.Table, err = usermap.ReadTable(f.table); err != nil {
@@ -107,7 +163,7 @@ func (a *app) planExport(ctx context.Context, f exportFlags, x *importer.Export,
 		}
 	}
 	defer a.ShowProgress("import", x.Progress)()
-	return x.Plan(ctx, importer.ExportOptions{Options: opts, Users: users, RoomPrefix: f.roomPrefix, Private: f.private})
+	return x.Plan(ctx, importer.ExportOptions{Options: opts, Users: users, RoomPrefix: f.roomPrefix, Private: f.private, Downloads: downloads})
 }
 
 func (a *app) printPlan(p *importer.Plan) error {
@@ -127,6 +183,9 @@ func (a *app) printPlan(p *importer.Plan) error {
 	})
 	fmt.Fprintln(a.Stdout)
 	a.printLosses(p)
+	if p.New != p.Events {
+		fmt.Fprintf(a.Stdout, "new since the earlier import: %s\n", cli.Plural(p.New, "event"))
+	}
 	return errors.Join(usersErr, roomsErr, a.printValid(p.Summary))
 }
 

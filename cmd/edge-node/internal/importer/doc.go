@@ -5,8 +5,10 @@
 // to a model of each room and numbers them. The sender maps these numbers to the sequence numbers
 // that the cluster assigns.
 //
-// An [Export] of Slack or Mattermost is read into a workspace first. Its two passes convert each
-// channel to events, and use the same model and sender.
+// An [Export] of Slack or Mattermost is read into a workspace first. Its passes convert each
+// channel to events, and use the same model and sender. A channel's events are the difference between
+// the export and what its room holds, so a first, a resumed and a later import are one procedure.
+// What an import has stored follows the export, unless users have changed or removed it since.
 package importer
 
 import "github.com/starling-im/starling/room"
@@ -28,6 +30,8 @@ const (
 	maxFailures = 100
 	// exportWorkers is the number of an export's rooms or names that are sent at a time. A session may have 16 requests.
 	exportWorkers = 8
+	// maxRoomAttempts limits how often a room is compared again because users wrote to it meanwhile.
+	maxRoomAttempts = 10
 	// maxFileNameBytes is the length at which an attachment's name is cut.
 	maxFileNameBytes = 255
 )

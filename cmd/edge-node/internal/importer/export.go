@@ -10,7 +10,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/archive"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/download"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/mattermost"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/slack"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/usermap"
@@ -23,10 +25,11 @@ type ExportOptions struct {
 	Options
 	Users      usermap.Rules
 	RoomPrefix string
-	Private    bool // public channels become private too
+	Private    bool             // public channels become private too
+	Downloads  *download.Folder // nil leaves out what the export only links to
 }
 
-// Export is a Slack or Mattermost export. Call Plan, then Send.
+// Export is a Slack or Mattermost export. Call Plan, Check and Send in this order.
 type Export struct {
 	system string
 	zip    *archive.Archive // nil if the export is not a ZIP archive
@@ -38,6 +41,16 @@ type Export struct {
 	workspace *workspace.Workspace
 	users     *usermap.Map
 	rooms     []*Room
+	plan      *Plan
+	planned   losses // before the conversion of messages
+
+	// Check sets these.
+	later     bool                          // an earlier import has filled some of the rooms
+	outdated  bool                          // and had newer messages
+	erased    map[string]bool               // the IDs of the users to leave out
+	placed    map[*workspace.Channel]string // room IDs that differ from the names; "" leaves a channel out
+	claim     *client.Message               // records the user IDs; see checkMapping
+	downloads []workspace.File
 
 	mu    sync.Mutex
 	stage string

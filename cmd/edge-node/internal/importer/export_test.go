@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/archive"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/stored"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/usermap"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 	"github.com/starling-im/starling/wire"
@@ -47,7 +48,7 @@ func planOf(t *testing.T, content string, opts ExportOptions) (*Export, *Plan, e
 func eventsOf(t *testing.T, x *Export, room string) (events []*event) {
 	t.Helper()
 	r := x.rooms[slices.IndexFunc(x.rooms, func(r *Room) bool { return r.ID == room })]
-	if err := x.newConverter(r, func(e *event, _ []workspace.File) error { events = append(events, e); return nil }).run(t.Context()); err != nil {
+	if err := x.newConverter(r, stored.New(x.system), func(e *event, _ []workspace.File) error { events = append(events, e); return nil }).run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return events
@@ -62,24 +63,26 @@ func TestExportConversion(t *testing.T) {
 1600000000 b create "" 0 []
 1600000000 b set "titlegeneral" 0 []
 1600000000 b set "topicQ&A" 0 []
+1600000000 b set "needs.everyonemember" 0 []
 1600000000 a join "" 0 []
 1700000000 a message "**lunch**, @b?" 0 [b]
-1700000000 b react "👍" 5 []
-1700000000 a pin "" 5 []
-1700000300 b message "yes" 5 []
+1700000000 b react "👍" 6 []
+1700000000 a pin "" 6 []
+1700000300 b message "yes" 6 []
 1700000600 slack:U4 message "late\n(file not imported: gone.pdf)" 0 []
-1700000700 slack:B1 message "Build\nErrors: 0" 0 []`, 8},
+1700000700 slack:B1-fe8ee15bb86d message "Build\nErrors: 0" 0 []`, 8},
 		{"mattermost", "all/town", "[a] [b cy] [a] [b] all [cy]", `
 1700000000 a create "" 0 []
 1700000000 a set "titleTown" 0 []
+1700000000 a set "needs.everyonemember" 0 []
 1700000000 b join "" 0 []
 1700000000 a appoint "" 0 []
 1700000000 a message "Ask @b. 🎉 ` + "`@bob :tada:`" + ` x@bob" 0 [b]
-1700000000 b react "👍🏾" 5 []
-1700000000 a pin "" 5 []
+1700000000 b react "👍🏾" 6 []
+1700000000 a pin "" 6 []
 1700000200 b message "again" 0 []
 1700000200 b message "again" 0 []
-1700000300 b message "here" 5 []`, 0},
+1700000300 b message "here" 6 []`, 0},
 	} {
 		users := usermap.Rules{By: usermap.ByUsername, Table: usermap.Table{"ann@example.org": "a", "bob": "b"}}
 		x, p, err := planOf(t, packed(t, c.system), ExportOptions{Users: users})

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/stored"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
 	"github.com/starling-im/starling/room"
@@ -18,31 +18,53 @@ import (
 // maxTextBytes is the size at which a text is split. It leaves space for a message's files or their names.
 const maxTextBytes = room.MessageBytes - room.AttachmentsBytes
 
-// converter turns one channel into events. They are the same on every run, so a room recognizes them.
+// converter turns one channel into the events that its room lacks.
 type converter struct {
 	*Export
-	room  *Room
-	emit  func(*event, []workspace.File) error
-	err   error // of emit; it ends the conversion
-	model model
-	roots map[int64]uint64 // the numbers of the threads' first messages, by key
+	tally
+	room   *Room
+	stored *stored.Room
+	emit   func(*event, []workspace.File) error
+	err    error // of emit; it ends the conversion
+	model  model
+	roots  map[int64]uint64 // the numbers of the threads' first messages, by key
 
-	messages, files  int
-	leftOut, changed map[string]int
+	lastTime int64 // of the last new message
+	repeats  int   // the other new messages of that time
 }
 
-func (x *Export) newConverter(r *Room, emit func(*event, []workspace.File) error) *converter {
-	return &converter{Export: x, room: r, emit: emit, roots: map[int64]uint64{}, leftOut: map[string]int{}, changed: map[string]int{}}
+// tally counts what a conversion has emitted.
+type tally struct {
+	events, messages, attached int
+	corrections                int // the events that change or remove something stored
+	leftOut, changed           map[string]int
+	links                      []workspace.File // the files to download
+}
+
+// part is one event of a message.
+type part struct {
+	client.Message
+	suffix string // of its ID
+	detail client.Detail
+	files  []workspace.File
+}
+
+func discard(*event, []workspace.File) error { return nil }
+
+func (x *Export) newConverter(r *Room, have *stored.Room, emit func(*event, []workspace.File) error) *converter {
+	return &converter{
+		Export: x, room: r, stored: have, emit: emit, model: modelOf(have, r.Direct), roots: map[int64]uint64{},
+		tally: tally{leftOut: map[string]int{}, changed: map[string]int{}},
+	}
 }
 
 func (c *converter) run(ctx context.Context) error {
 	channel := c.room.channel
 	if !c.room.Direct {
-		c.create()
+		c.setUp()
 	} else if channel.Topic != "" {
 		c.leftOut["topics of direct conversations"]++
 	}
-	var previous, repeats int64
 	for i := 0; i < channel.Len() && c.err == nil; i++ {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -51,19 +73,24 @@ func (c *converter) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if repeats++; m.Time != previous {
-			previous, repeats = m.Time, 0
-		}
-		c.message(fmt.Sprintf("%s-%d-%d", c.system, m.Time, repeats), &m)
+		c.message(&m)
 		c.advance(1, int64(c.workspace.Messages))
+	}
+	if c.err == nil && !c.room.vanished {
+		c.deleteMissing()
 	}
 	return c.err
 }
 
 // add emits an event and returns its number, or the reason why the room would reject it.
 func (c *converter) add(micros int64, m client.Message, d client.Detail, files ...workspace.File) (uint64, error) {
-	m.Room, m.Detail, d.Sent = c.room.ID, &d, time.UnixMilli(micros/1000)
-	if c.room.Direct && !slices.Contains(c.room.Members, m.ActAs) {
+	// A room's times never decrease, so a message that comes late has its own in its metadata.
+	m.Room, m.Detail, d.Sent = c.room.ID, &d, time.UnixMilli(max(micros/1000, c.model.state.TS))
+	if micros < c.stored.Time && (m.Kind == client.KindMessage || m.Kind == client.KindAction) {
+		d.Metadata = fmt.Appendf(nil, `{"original_ts":%d}`, micros/1000)
+		c.changed["messages come after newer events of their rooms"]++
+	}
+	if c.room.Direct && !c.room.lists(m.ActAs) {
 		return 0, fmt.Errorf("%q is not a member", m.ActAs)
 	}
 	if err := m.Check(c.opts.App); err != nil {
@@ -73,10 +100,23 @@ func (c *converter) add(micros int64, m client.Message, d client.Detail, files .
 	if refusal != nil {
 		return 0, refusal
 	}
+	c.record(&m, files)
 	if c.err == nil {
 		c.err = c.emit(&event{Message: m, number: number}, files)
 	}
 	return number, nil
+}
+
+func (t *tally) record(m *client.Message, files []workspace.File) {
+	t.events++
+	if m.Detail.Undo || slices.Contains([]client.Kind{client.KindEdit, client.KindRecall, client.KindLeave, client.KindKick}, m.Kind) {
+		t.corrections++
+	}
+	for _, f := range files {
+		if f.Path == "" {
+			t.links = append(t.links, f)
+		}
+	}
 }
 
 // require is add for an event that must not be left out.
@@ -88,76 +128,91 @@ func (c *converter) require(micros int64, m client.Message, d client.Detail, fil
 	return number
 }
 
-// creation returns the event that creates a room.
-func (x *Export) creation(r *Room) client.Message {
-	access := client.AccessGroup
-	if r.Public {
-		access = client.AccessMembers
-	}
-	// The ID covers the readers. So an existing room accepts it, as a duplicate, only if it was imported with the same ones.
-	id := fmt.Sprintf("%s-%x", x.system, digestOf(append([]string{r.channel.Key, fmt.Sprint(r.Public)}, r.Members...)...))
-	return client.Message{Room: r.ID, Kind: client.KindCreate, Access: access, ActAs: r.Owner, ID: id}
-}
-
-func (c *converter) create() {
-	r, channel := c.room, c.room.channel
-	c.require(channel.Created, c.creation(r), client.Detail{})
-	plain := func(text string) string {
-		return c.workspace.Markdown(text, func(key string) string { return "@" + c.users.ID(key) })
-	}
-	for _, setting := range [][2]string{{"title", r.title}, {"topic", plain(channel.Topic)}, {"description", plain(channel.Purpose)}} {
-		if len(setting[1]) > room.SettingBytes {
-			c.changed["long titles, topics and descriptions are shortened"]++
-		}
-		if key, value := setting[0], truncate(setting[1], room.SettingBytes); value != "" {
-			c.require(channel.Created, client.Message{Kind: client.KindSet, ActAs: r.Owner, ID: c.system + "-" + key, Content: value}, client.Detail{Key: key})
-		}
-	}
-	for _, user := range r.Members {
-		if user != r.Owner {
-			c.require(channel.Created, client.Message{Kind: client.KindJoin, ActAs: user, ID: c.system + "-join"}, client.Detail{})
-		}
-	}
-	for i, user := range r.admins {
-		appoint := client.Message{Kind: client.KindAppoint, ActAs: r.Owner, ID: fmt.Sprintf("%s-admin-%d", c.system, i)}
-		c.require(channel.Created, appoint, client.Detail{Subject: user, Role: client.RoleAdmin})
-	}
-}
-
-func (c *converter) message(id string, m *workspace.Message) {
-	out := client.Message{Kind: client.KindMessage, ActAs: c.users.ID(m.User), ID: id}
-	if c.room.Direct && !slices.Contains(c.room.Members, out.ActAs) {
+func (c *converter) message(m *workspace.Message) {
+	parts := c.split(m)
+	first, isRoot := parts[0], c.room.channel.HasReplies(m.Key)
+	switch old := c.stored.Match(m.Time, first.ActAs, first.Content); {
+	case old != nil:
+		c.update(old, m, parts)
+	case c.erased[first.ActAs]:
+		c.leftOut["messages of erased users"]++
+	case c.room.Direct && !c.room.lists(first.ActAs):
 		c.leftOut["messages of third parties, such as bots, in direct conversations"]++
-		return
-	}
-	text, mentions, files := c.content(m)
-	isRoot := c.room.channel.HasReplies(m.Key)
-	if text == "" && len(files) == 0 && !isRoot {
+	case first.Content == "" && len(first.files) == 0 && !isRoot:
 		c.leftOut["messages without text or files"]++
-		return
+	default:
+		c.insert(m, parts)
 	}
-	if m.Action && len(files) == 0 {
-		out.Kind = client.KindAction
-	}
-	thread := c.roots[m.Parent]
+}
+
+// insert emits a message that the room lacks.
+func (c *converter) insert(m *workspace.Message, parts []part) {
+	thread := parts[0].detail.Thread
 	if m.Parent != 0 && thread == 0 {
 		c.changed["replies without their thread's first message become ordinary messages"]++
 	}
-	if len(text) > maxTextBytes || len(files) > room.MaxAttachments {
+	if len(parts) > 1 {
 		c.changed["messages are split, because of their length or their number of files"]++
 	}
-	c.messages, c.files = c.messages+1, c.files+len(files)
-	first := c.model.state.Head + 1
-	for part := 1; part == 1 || text != "" || len(files) > 0; part++ {
-		n := min(len(files), room.MaxAttachments)
-		out.Content = truncate(text, maxTextBytes)
-		c.require(m.Time, out, client.Detail{Thread: thread, AlsoInRoom: m.AlsoInRoom && thread != 0, Mentions: mentions}, files[:n]...)
-		text, files, out.ID = text[len(out.Content):], files[n:], fmt.Sprintf("%s-part%d", id, part+1)
+	id, first := c.newID(m.Time), c.model.state.Head+1
+	for _, p := range parts {
+		p.ID = id + p.suffix
+		c.require(m.Time, p.Message, p.detail, p.files...)
+		c.attached += len(p.files)
 	}
-	if isRoot {
+	c.messages++
+	if c.room.channel.HasReplies(m.Key) {
 		c.roots[m.Key] = cmp.Or(thread, first)
 	}
-	c.annotate(id, m, first)
+	c.annotate(id, m, &stored.Part{Seq: first})
+}
+
+// newID returns the next free ID for a message of a time.
+func (c *converter) newID(micros int64) string {
+	if micros != c.lastTime {
+		c.lastTime, c.repeats = micros, 0
+	}
+	for {
+		id := fmt.Sprintf("%s-%d-%d", c.system, micros, c.repeats)
+		c.repeats++
+		if !slices.ContainsFunc(c.stored.Messages[micros], func(m *stored.Message) bool { return m.ID == id }) {
+			return id
+		}
+	}
+}
+
+// split returns the events of a message, without IDs. There is at least one.
+func (c *converter) split(m *workspace.Message) (parts []part) {
+	text, mentions, files := c.content(m)
+	thread := c.threadOf(m)
+	p := part{
+		Message: client.Message{Kind: client.KindMessage, ActAs: c.users.ID(m.User)},
+		detail:  client.Detail{Thread: thread, AlsoInRoom: m.AlsoInRoom && thread != 0, Mentions: mentions},
+	}
+	if m.Action && len(files) == 0 {
+		p.Kind = client.KindAction
+	}
+	for len(parts) == 0 || text != "" || len(files) > 0 {
+		if len(parts) > 0 {
+			p.suffix = fmt.Sprint("-part", len(parts)+1)
+		}
+		p.Content, p.files = truncate(text, maxTextBytes), files[:min(len(files), room.MaxAttachments)]
+		parts, text, files = append(parts, p), text[len(p.Content):], files[len(p.files):]
+	}
+	return parts
+}
+
+// threadOf returns the number of the first message of m's thread, or 0. In Slack a key is a time, which
+// also finds a message from before the export's period.
+func (c *converter) threadOf(m *workspace.Message) uint64 {
+	if old := c.stored.Messages[m.Parent]; len(old) > 0 {
+		first := old[0].Parts[0]
+		if root := cmp.Or(first.Thread, first.Seq); c.model.isLive(root) {
+			old[0].Matched = true // a deletion would hide the reply
+			return root
+		}
+	}
+	return c.roots[m.Parent]
 }
 
 // content returns a message's Markdown, the users that it mentions, and the files to upload.
@@ -169,8 +224,9 @@ func (c *converter) content(m *workspace.Message) (text string, mentions []strin
 		}
 		return "@" + id
 	})
-	for _, f := range m.Files {
-		if f.Name = truncate(f.Name, maxFileNameBytes); f.Path != "" {
+	for i, f := range m.Files {
+		f.Name, f.Index = truncate(f.Name, maxFileNameBytes), i
+		if f.Path != "" || f.URL != "" && c.opts.Downloads != nil {
 			files = append(files, f)
 		} else {
 			c.leftOut["files that the export does not contain"]++
@@ -181,28 +237,7 @@ func (c *converter) content(m *workspace.Message) (text string, mentions []strin
 }
 
 func noteMissingFile(text string, f workspace.File) string {
-	return slacktext.JoinLines(text, "(file not imported: "+f.Name+")")
-}
-
-// annotate adds the reactions and the pin of a message.
-func (c *converter) annotate(id string, m *workspace.Message, target uint64) {
-	for _, reaction := range m.Reactions {
-		key := slacktext.Emoji(reaction.Name)
-		react := client.Message{Kind: client.KindReact, ActAs: c.users.ID(reaction.User), ID: fmt.Sprintf("%s-r%d", id, c.model.state.Head-target)}
-		if _, err := c.add(m.Time, react, client.Detail{Target: target, Key: key}); err != nil {
-			c.leftOut["reactions that are repeated, invalid or beyond a message's limit"]++
-		} else if strings.HasPrefix(key, ":") {
-			c.changed["reactions with custom emoji show the emoji's name"]++
-		}
-	}
-	if m.Pinned {
-		pin := client.Message{Kind: client.KindPin, ActAs: c.users.ID(m.User), ID: id + "-pin"}
-		if _, err := c.add(m.Time, pin, client.Detail{Target: target}); err != nil {
-			c.leftOut["pins beyond a room's limit"]++
-		}
-	}
-	delete(c.model.folds, target) // no later event changes this message
-	c.model.reactions = nil
+	return slacktext.JoinLines(text, stored.Note(f.Name))
 }
 
 // truncate returns the longest start of s that has whole characters and at most limit bytes.

@@ -8,12 +8,14 @@ import (
 	"io"
 	"maps"
 	"mime"
+	"os"
 	"path"
 	"slices"
 	"sync"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/stored"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 	"github.com/starling-im/starling/wire"
 )
@@ -28,13 +30,20 @@ type exportSender struct {
 	events *Sender
 }
 
-// Send imports a planned export. It adds what the cluster refuses to the plan's LeftOut.
+// Send imports a checked export. It adds what the cluster refuses to the plan's LeftOut.
 func (x *Export) Send(ctx context.Context, c *client.Client) (Result, error) {
 	s := exportSender{x, c, NewSender(c)}
-	if err := x.checkConflicts(ctx, s.create); err != nil {
+	if err := x.downloadFiles(ctx); err != nil {
 		return Result{}, err
 	}
-	if err := s.sendNames(ctx); err != nil {
+	if x.claim != nil {
+		if _, err := c.Publish(ctx, *x.claim); isTaken(err) {
+			return Result{}, errOtherMapping
+		} else if err != nil {
+			return Result{}, err
+		}
+	}
+	if err := s.sendProfiles(ctx); err != nil {
 		return Result{}, err
 	}
 	x.begin("importing")
@@ -64,80 +73,104 @@ func forEach[T any](ctx context.Context, items []T, do func(context.Context, T) 
 	return context.Cause(ctx)
 }
 
-// sendNames names the users who have no name. If all rooms exist, an earlier run has done so, and
-// doing it again would bring back the names of erased users.
-func (s exportSender) sendNames(ctx context.Context) error {
+// sendProfiles sets the names and avatars that users lack.
+func (s exportSender) sendProfiles(ctx context.Context) error {
 	x := s.export
-	x.begin("setting names")
-	if !slices.ContainsFunc(x.rooms, func(r *Room) bool { exists, _ := x.opts.RoomExists(r.ID); return !exists }) {
-		return nil
-	}
+	x.begin("setting profiles")
 	users := slices.Collect(maps.Values(x.workspace.Users))
 	return forEach(ctx, users, func(ctx context.Context, u *workspace.User) error {
 		defer x.advance(1, int64(len(users)))
 		id := x.users.ID(u.Key)
+		if x.erased[id] {
+			return nil
+		}
 		profile, err := s.client.Profile(ctx, id)
 		if err == nil && profile.Name == "" && !profile.Restricted || wire.Code(err) == wire.CodeNotFound {
 			_, err = s.client.SetProfile(ctx, id, client.ProfileUpdate{Name: new(truncate(displayName(u), admin.MaxProfileNameBytes))})
 		}
 		if wire.Code(err) == wire.CodeBadRequest {
-			s.leaveOut("invalid display names")
+			s.export.leaveOut("invalid display names")
 		} else if err != nil {
 			return fmt.Errorf("cannot set the name of %q: %w", id, err)
 		}
-		return nil
+		if profile.Avatar != "" || profile.Restricted {
+			return nil
+		}
+		return s.sendAvatar(ctx, id, u.Avatar)
 	})
 }
 
-func (s exportSender) leaveOut(what string) {
-	s.export.mu.Lock()
-	defer s.export.mu.Unlock()
-	s.export.workspace.LeftOut[what]++
+func (x *Export) leaveOut(what string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.plan.LeftOut[what]++
 }
 
-func (s exportSender) sendRoom(ctx context.Context, r *Room) error {
-	defer s.events.finish(r.ID)
-	err := s.export.newConverter(r, func(e *event, files []workspace.File) error {
-		if len(files) > 0 {
-			return s.sendWithFiles(ctx, e, files)
-		}
-		e.exclusive = e.Kind == client.KindCreate
-		if !s.events.send(ctx, e) {
-			return errRoomFailed
-		}
-		if e.exclusive { // nothing may reach a room that has other readers
-			s.events.flush(r.ID)
-		}
-		return nil
-	}).run(ctx)
-	if errors.Is(err, errRoomFailed) {
+// sendRoom sends what a room lacks. If a user's event makes the rest too old, it compares again.
+func (s exportSender) sendRoom(ctx context.Context, r *Room) (err error) {
+	x := s.export
+	s.events.countPresent(r.present)
+	if r.current {
+		s.events.begin(r.ID, 0, false)
+		x.advance(int64(r.channel.Len()), int64(x.workspace.Messages))
 		return nil
 	}
-	return err
+	for attempt := 1; ; attempt++ {
+		have := stored.New(x.system)
+		if r.exists || attempt > 1 {
+			if have, err = stored.Read(ctx, s.client, x.system, r.ID); err != nil {
+				return err
+			}
+		}
+		s.events.begin(r.ID, have.Head, attempt < maxRoomAttempts)
+		c := x.newConverter(r, have, func(e *event, files []workspace.File) error { return s.sendEvent(ctx, e, files) })
+		err = c.run(ctx)
+		if overtaken := s.events.finish(r.ID); overtaken {
+			continue
+		}
+		if errors.Is(err, errRoomFailed) {
+			return nil
+		}
+		return err
+	}
+}
+
+func (s exportSender) sendEvent(ctx context.Context, e *event, files []workspace.File) error {
+	if len(files) > 0 {
+		return s.sendWithFiles(ctx, e, files)
+	}
+	e.exclusive = e.Kind == client.KindCreate
+	if !s.events.send(ctx, e) {
+		return errRoomFailed
+	}
+	removes := e.Kind == client.KindKick || e.Kind == client.KindLeave
+	if e.exclusive || removes || e.Detail.Key == stored.NeedsRead { // nothing may reach a room that has other readers
+		s.events.flush(e.Room)
+	}
+	return nil
 }
 
 func (s exportSender) sendWithFiles(ctx context.Context, e *event, files []workspace.File) error {
-	last, ok := s.events.flush(e.Room)
-	if !ok {
+	if !s.events.flush(e.Room) {
 		return errRoomFailed
-	}
-	// A repeated import must not upload again, least of all the file of a message that was deleted since.
-	page, err := s.client.History(ctx, e.Room, last, 1)
-	if err == nil && len(page.Events) > 0 && page.Events[0].ID == e.ID {
-		s.events.complete(e, client.Ack{Seq: page.Events[0].Seq, Duplicate: true}, nil)
-		return nil
 	}
 	for _, f := range files {
 		switch uploaded, err := s.upload(ctx, e.Room, f); {
 		case err == nil:
 			e.Detail.Attachments = append(e.Detail.Attachments, uploaded)
 		case wire.Code(err) == wire.CodeTooLarge:
-			s.leaveOut("files beyond the app's size limit")
+			s.export.leaveOut("files beyond the app's size limit")
+			e.Content = noteMissingFile(e.Content, f)
+		case f.Path == "" && errors.Is(err, os.ErrNotExist): // downloadFiles has counted it
 			e.Content = noteMissingFile(e.Content, f)
 		default:
 			s.events.complete(e, client.Ack{}, fmt.Errorf("cannot upload %q: %w", f.Name, err))
 			return errRoomFailed
 		}
+	}
+	if files[0].Late && len(e.Detail.Attachments) == 0 { // its message has the note already
+		s.events.skip(e)
+		return nil
 	}
 	s.events.send(ctx, e)
 	s.events.flush(e.Room) // if attaching fails, later events would make a retry too old
@@ -146,6 +179,15 @@ func (s exportSender) sendWithFiles(ctx context.Context, e *event, files []works
 
 // upload unpacks a file first, because an upload must be able to seek.
 func (s exportSender) upload(ctx context.Context, room string, f workspace.File) (client.File, error) {
+	mimeType := mime.TypeByExtension(path.Ext(f.Name))
+	if f.Path == "" {
+		downloaded, err := os.Open(s.export.opts.Downloads.Path(f.URL))
+		if err != nil {
+			return client.File{}, err
+		}
+		defer downloaded.Close()
+		return s.client.Upload(ctx, room, f.Name, mimeType, downloaded, nil)
+	}
 	size := s.export.files.Size(f.Path)
 	if size > maxSpoolBytes {
 		return client.File{}, wire.TooLarge("a file", uint64(size), maxSpoolBytes)
@@ -158,5 +200,5 @@ func (s exportSender) upload(ctx context.Context, room string, f workspace.File)
 	if err := s.export.files.Copy(ctx, unpacked.file, f.Path); err != nil {
 		return client.File{}, err
 	}
-	return s.client.Upload(ctx, room, f.Name, mime.TypeByExtension(path.Ext(f.Name)), io.NewSectionReader(unpacked.file, 0, size), nil)
+	return s.client.Upload(ctx, room, f.Name, mimeType, io.NewSectionReader(unpacked.file, 0, size), nil)
 }

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/usermap"
 )
 
-// slackPlan plans an export with the user ann, the channel c and the given files.
-func slackPlan(t *testing.T, files map[string]string) (*Export, *Plan) {
-	t.Helper()
+// slackArchive returns an export with the user ann, the channel c and the given files.
+func slackArchive(files map[string]string) string {
 	all := map[string]string{"users.json": `[{"id":"U1","name":"ann"}]`, "channels.json": `[{"name":"c","members":["U1"]}]`}
 	maps.Copy(all, files)
 	var b strings.Builder
@@ -21,7 +23,12 @@ func slackPlan(t *testing.T, files map[string]string) (*Export, *Plan) {
 		_, _ = io.WriteString(w, content)
 	}
 	_ = z.Close()
-	x, p, err := planOf(t, b.String(), ExportOptions{})
+	return b.String()
+}
+
+func slackPlan(t *testing.T, files map[string]string) (*Export, *Plan) {
+	t.Helper()
+	x, p, err := planOf(t, slackArchive(files), ExportOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,6 +96,51 @@ func TestSlackExternalUsers(t *testing.T) {
 		_, p := slackPlan(t, map[string]string{"users.json": users})
 		if got := p.Users[0].New + " " + p.Users[1].New + " " + p.Users[2].New; got != c[3] {
 			t.Errorf("got %s, want %s", got, c[3])
+		}
+	}
+}
+
+const oneDay = `[{"user":"U1","ts":"1700000000.1","text":"hi"}]`
+
+func TestSlackFolderNames(t *testing.T) {
+	for _, folder := range []string{"表示", "C1", "\x95\x5c\x8e\xa6", "Φí¿τñ║"} { // Shift JIS with a backslash; UTF-8 read as code page 437
+		_, p := slackPlan(t, map[string]string{
+			"channels.json": `[{"id":"C1","name":"表示","members":["U1"]}]`, folder + "/2023-11-14.json": oneDay, "FC:F9:Plan/2023-11-14.json": oneDay,
+		})
+		if p.Rooms != 1 || p.Access[0].Messages != 1 {
+			t.Errorf("%q: %d rooms, and the first is %+v", folder, p.Rooms, p.Access[0])
+		}
+	}
+}
+
+func TestUselessImportsAreRefused(t *testing.T) {
+	for _, c := range []struct {
+		want  string
+		files map[string]string
+		users usermap.Rules
+	}{
+		{"no email address for 1 of 1", nil, usermap.Rules{By: usermap.ByEmail}},
+		{"matches no active user", nil, usermap.Rules{Table: usermap.Table{"bob": "b"}}},
+		{"no folder of messages", map[string]string{"d/2023-11-14.json": oneDay}, usermap.Rules{}},
+		{"has no folder", map[string]string{"channels.json": `[{"name":"c"},{"name":"表示"}]`, "c/2023-11-14.json": oneDay, "ÿÿ/2023-11-14.json": oneDay}, usermap.Rules{}},
+	} {
+		if _, _, err := planOf(t, slackArchive(c.files), ExportOptions{Users: c.users}); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want %q", err, c.want)
+		}
+	}
+}
+
+func TestIntegrationsKeepTheirNames(t *testing.T) {
+	bridge := slackArchive(map[string]string{"c/2023-11-14.json": `[{"bot_id":"B1","username":"Ines","ts":"1700000000.1","text":"yes"},
+		{"bot_id":"B1","username":"Olek","ts":"1700000000.2","text":"no"}]`})
+	for want, export := range map[string]string{"Olek": bridge, "Form": bulkPost + `"message":"a","props":{"from_webhook":"true","override_username":"Form"}}}`} {
+		x, p, err := planOf(t, export, ExportOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		events := eventsOf(t, x, p.Access[0].ID)
+		if author := events[len(events)-1].ActAs; !slices.ContainsFunc(p.Users, func(u User) bool { return u.New == author && u.Name == want }) {
+			t.Errorf("the author %s is not %s in %v", author, want, p.Users)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
 )
 
 // Result is the outcome of an import.
@@ -47,9 +48,11 @@ type Sender struct {
 }
 
 type sentRoom struct {
-	inFlight int
-	failed   bool
-	seqs     []uint64 // by number in the model; 0 until acknowledged, or if the room added no event
+	inFlight  int
+	failed    bool
+	mayRetry  bool // an event that a user's has overtaken ends this attempt, and is no failure
+	overtaken bool
+	seqs      []uint64 // by number in the model; 0 until acknowledged, or if the room added no event
 }
 
 // NewSender returns a sender for one import.
@@ -88,6 +91,32 @@ func (s *Sender) Result() Result {
 	return s.result
 }
 
+// begin starts an attempt to continue a room that has head events.
+func (s *Sender) begin(room string, head uint64, mayRetry bool) {
+	r := &sentRoom{seqs: make([]uint64, head+1), mayRetry: mayRetry}
+	for i := range r.seqs {
+		r.seqs[i] = uint64(i)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rooms[room] = r
+}
+
+// countPresent counts events that need not be sent.
+func (s *Sender) countPresent(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.Present += max(n, 0)
+}
+
+// skip passes over an event that no other refers to.
+func (s *Sender) skip(e *event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rooms[e.Room]
+	r.seqs = append(r.seqs, 0)
+}
+
 // send starts to send an event. It returns false if the room has failed.
 func (s *Sender) send(ctx context.Context, e *event) bool {
 	r, ok := s.prepare(e)
@@ -113,28 +142,25 @@ func (s *Sender) answer(r *sentRoom, e *event, ack client.Ack, err error) {
 	s.answered.Broadcast()
 }
 
-// flush waits for a room's outcomes. It returns the seq of the last event, and false if the room has failed.
-func (s *Sender) flush(room string) (last uint64, ok bool) {
+// flush waits for the outcomes of a room after begin. It returns false if the room has failed.
+func (s *Sender) flush(room string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.rooms[room]
-	if r == nil {
-		return 0, true
-	}
 	for r.inFlight > 0 {
 		s.answered.Wait()
 	}
-	return r.seqs[len(r.seqs)-1], !r.failed
+	return !r.failed
 }
 
-// finish waits for the outcomes of a room that gets no more events, and frees its memory.
-func (s *Sender) finish(room string) {
+// finish ends an attempt and frees its memory. It reports whether the room needs another.
+func (s *Sender) finish(room string) (overtaken bool) {
 	s.flush(room)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r := s.rooms[room]; r != nil {
-		r.seqs = nil
-	}
+	r := s.rooms[room]
+	r.seqs = nil
+	return r.overtaken
 }
 
 // prepare translates the references of an event, and reports whether to send it.
@@ -188,9 +214,11 @@ func (s *Sender) record(r *sentRoom, e *event, ack client.Ack, err error) {
 	rejected, isRejected := errors.AsType[*client.Rejected](err)
 	switch {
 	case e.exclusive && isTaken(err):
-		s.fail(r, e, "the room exists and may have other readers, so nothing was added to it: resume with the same export and flags, or choose other room IDs with --room-prefix")
+		s.fail(r, e, "the room exists and may have other readers, so nothing was added to it: choose other room IDs with --room-prefix")
 	case isRejected && e.changesNothing(rejected.Err.Code), err == nil && ack.Duplicate:
 		s.result.Present++
+	case isRejected && r.mayRetry && rejected.Err.Code == wire.CodeTooOld:
+		r.overtaken, r.failed = r.overtaken || !r.failed, true
 	case isRejected:
 		s.fail(r, e, rejected.Err.Error())
 	case err != nil:

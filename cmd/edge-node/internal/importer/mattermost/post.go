@@ -1,6 +1,7 @@
 package mattermost
 
 import (
+	"cmp"
 	"encoding/json"
 	"path"
 	"regexp"
@@ -14,12 +15,16 @@ import (
 type post struct {
 	Team, Channel, User, Type, Message string
 
-	Members     []string   `json:"channel_members"`
-	Created     int64      `json:"create_at"`
-	Pinned      bool       `json:"is_pinned"`
-	Followers   []struct{} `json:"thread_followers"`
-	SavedBy     []string   `json:"flagged_by"`
-	Props       struct{ Attachments json.RawMessage }
+	Members   []string   `json:"channel_members"`
+	Created   int64      `json:"create_at"`
+	Pinned    bool       `json:"is_pinned"`
+	Followers []struct{} `json:"thread_followers"`
+	SavedBy   []string   `json:"flagged_by"`
+	Props     struct {
+		Attachments json.RawMessage
+		Webhook     any `json:"from_webhook"`
+		Name        any `json:"override_username"`
+	}
 	Attachments []struct{ Path string }
 	Replies     []post
 	Reactions   []struct {
@@ -46,6 +51,13 @@ func (r *reader) addPost(c *workspace.Channel, in *post, root *workspace.Message
 	for _, card := range cards {
 		m.Text = card.AppendTo(m.Text)
 	}
+	if in.Props.Webhook == "true" { // the post is stored under the webhook's owner
+		name, _ := in.Props.Name.(string)
+		if owner := r.Users[in.User]; name != "" || owner == nil || !owner.Bot {
+			r.PostAs(c, &m, "(webhook)", cmp.Or(name, "Webhook"))
+		}
+	}
+	r.Cover(m.Time)
 	for _, reaction := range in.Reactions {
 		m.Reactions = append(m.Reactions, workspace.Reaction(reaction))
 	}

@@ -3,6 +3,7 @@ package slack
 import (
 	"cmp"
 	"encoding/json"
+	"path"
 	"strconv"
 	"strings"
 
@@ -13,10 +14,12 @@ import (
 type message struct {
 	Subtype, User, Username, Text, TS string
 
-	Thread      string   `json:"thread_ts"`
-	Bot         string   `json:"bot_id"`
-	PinnedTo    []string `json:"pinned_to"`
-	Profile     profile  `json:"user_profile"`
+	Thread      string                `json:"thread_ts"`
+	Bot         string                `json:"bot_id"`
+	OldName     string                `json:"old_name"`
+	BotProfile  struct{ Name string } `json:"bot_profile"`
+	PinnedTo    []string              `json:"pinned_to"`
+	Profile     profile               `json:"user_profile"`
 	Comment     struct{ User string }
 	File        *file // before 2018
 	Files       []file
@@ -29,7 +32,21 @@ type message struct {
 	}
 }
 
-type file struct{ ID, Name, Title string }
+type file struct {
+	ID, Name, Title, Mode string
+
+	External bool   `json:"is_external"`
+	View     string `json:"url_private"`
+	Download string `json:"url_private_download"`
+}
+
+// url returns where Slack keeps a file, or "" if it is a link to another service.
+func (f file) url() string {
+	if f.External || f.Mode == "external" {
+		return ""
+	}
+	return cmp.Or(f.Download, f.View)
+}
 
 // micros converts a timestamp such as 1700000000.000100. It returns 0 for an invalid one.
 func micros(ts string) int64 {
@@ -42,6 +59,10 @@ func micros(ts string) int64 {
 }
 
 func (r *reader) addMessage(c *workspace.Channel, in *message) {
+	r.Cover(micros(in.TS))
+	if in.OldName != "" {
+		c.FormerNames = append(c.FormerNames, path.Join(path.Dir(c.Name), in.OldName))
+	}
 	switch s := in.Subtype; {
 	case s == "message_changed", s == "message_deleted":
 		r.LeftOut["records of edits and deletions"]++
@@ -54,12 +75,9 @@ func (r *reader) addMessage(c *workspace.Channel, in *message) {
 	m := workspace.Message{
 		Time: micros(in.TS), Key: micros(in.TS), User: cmp.Or(in.User, in.Comment.User, in.Bot), Text: text,
 		Action: in.Subtype == "me_message", AlsoInRoom: in.Subtype == "thread_broadcast",
-		Pinned: len(in.PinnedTo) > 0 || r.pins[pin{c, in.TS}],
+		Pinned: len(in.PinnedTo) > 0 || r.pins[pin{c, in.TS}], Tombstone: in.Subtype == "tombstone",
 	}
-	if m.User != "" { // users.json lacks integrations and the people of other organizations
-		u := r.User(m.User)
-		u.Name, u.Bot = cmp.Or(u.Name, in.Profile.RealName, in.Username), u.Bot || m.User == in.Bot
-	}
+	r.attribute(c, in, &m)
 	if in.Thread != in.TS {
 		m.Parent = micros(in.Thread)
 	}
@@ -73,9 +91,25 @@ func (r *reader) addMessage(c *workspace.Channel, in *message) {
 	}
 	for _, f := range files {
 		delete(r.unused, r.uploads[f.ID])
-		m.Files = append(m.Files, workspace.File{Name: cmp.Or(f.Name, f.Title, f.ID), Path: r.uploads[f.ID]})
+		m.Files = append(m.Files, workspace.File{Name: cmp.Or(f.Name, f.Title, f.ID), Path: r.uploads[f.ID], URL: f.url()})
 	}
 	r.Add(c, m)
+}
+
+// attribute names the author of a message. users.json lacks integrations and the people of other organizations.
+func (r *reader) attribute(c *workspace.Channel, in *message, m *workspace.Message) {
+	if in.Username != "" && (m.User == in.Bot || in.Subtype == "bot_message") {
+		r.PostAs(c, m, cmp.Or(in.Bot, "bot"), in.Username)
+	}
+	if m.User == "" {
+		return
+	}
+	u := r.User(m.User)
+	u.Name, u.Avatar = cmp.Or(u.Name, in.Profile.RealName, in.Username, in.BotProfile.Name), cmp.Or(u.Avatar, in.Profile.avatar())
+	u.Bot = u.Bot || m.User == in.Bot
+	if m.User == "USLACKBOT" {
+		u.Name = cmp.Or(u.Name, "Slackbot")
+	}
 }
 
 // contentOf returns a message's text and files, with those of its blocks and cards.

@@ -25,12 +25,13 @@ var lists = map[string]workspace.Kind{
 }
 
 var (
-	dayFile = regexp.MustCompile(`^(teams/[^/]+/)?[^/]+/\d{4}-\d\d-\d\d\.json$`)
 	// An Enterprise Grid export has a folder for each workspace.
 	listFile = regexp.MustCompile(`^(teams/[^/]+/)?[^/]+$`)
 	// Slack exports only links to files. Tools that download them use one of these paths.
 	uploadFile = regexp.MustCompile(`^__uploads/(\w+)/|/attachments/(F[0-9A-Z]+)-`)
 )
+
+const otherFiles = "other files of the export, such as canvases and logs"
 
 // Detect reports whether an archive is a Slack export.
 func Detect(a *archive.Archive) bool { return a.Has("org_users.json") || a.Has("users.json") }
@@ -41,8 +42,9 @@ type reader struct {
 	uploads map[string]string // paths by file ID
 	names   map[string]string // of public channels, by ID
 	pins    map[pin]bool
-	unused  map[string]bool // the paths of uploads that no message refers to
-	inOrg   map[string]bool // the users of org_users.json
+	unused  map[string]bool               // the paths of uploads that no message refers to
+	inOrg   map[string]bool               // the users of org_users.json
+	aliases map[string]*workspace.Channel // by other names of their folders
 }
 
 type pin struct {
@@ -52,7 +54,7 @@ type pin struct {
 
 // Read adds the content of an export to w.
 func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progress func(share float64)) error {
-	r := &reader{w, a, map[string]string{}, map[string]string{}, map[pin]bool{}, map[string]bool{}, map[string]bool{}}
+	r := &reader{w, a, map[string]string{}, map[string]string{}, map[pin]bool{}, map[string]bool{}, map[string]bool{}, map[string]*workspace.Channel{}}
 	w.Markdown = func(text string, mention func(string) string) string {
 		return slacktext.Markdown(text, r.names, mention)
 	}
@@ -71,14 +73,21 @@ func Read(ctx context.Context, a *archive.Archive, w *workspace.Workspace, progr
 		case (base == "users.json" || base == "org_users.json") && listFile.MatchString(name):
 			err = r.readUsers(ctx, name, base == "org_users.json")
 		case base[0] != '.':
-			w.LeftOut["other files of the export, such as canvases and logs"]++
+			w.LeftOut[otherFiles]++
 		}
 		if err != nil {
 			return err
 		}
 	}
+	channels, err := r.matchFolders(days)
+	if err != nil {
+		return err
+	}
 	for i, name := range days {
-		c := w.Channel(path.Dir(name))
+		c := channels[i]
+		if c == nil {
+			continue
+		}
 		if err := each(ctx, r, name, func(m message) error { r.addMessage(c, &m); return nil }); err != nil {
 			return err
 		}
@@ -150,6 +159,7 @@ func (r *reader) addChannel(folder string, kind workspace.Kind, in channel) erro
 	c := r.Channel(key)
 	c.Name, c.Created = strings.TrimPrefix(key, "teams/"), micros(string(in.Created))
 	r.Join(c, in.Members...)
+	r.addAliases(c, folder, in)
 	for _, p := range in.Pins {
 		r.pins[pin{c, p.ID}] = true
 	}

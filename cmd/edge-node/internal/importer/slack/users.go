@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 )
@@ -12,6 +13,19 @@ type profile struct {
 	Email       string
 	RealName    string `json:"real_name"`
 	DisplayName string `json:"display_name"`
+	Original    string `json:"image_original"`
+	Large       string `json:"image_512"`
+	Medium      string `json:"image_192"`
+	Small       string `json:"image_72"`
+}
+
+// avatar returns the URL of the user's own picture. For users without one, Slack links to Gravatar.
+func (p profile) avatar() string {
+	url := cmp.Or(p.Large, p.Medium, p.Original, p.Small)
+	if strings.HasPrefix(url, "https://secure.gravatar.com/") {
+		return ""
+	}
+	return url
 }
 
 type user struct {
@@ -42,7 +56,7 @@ func (r *reader) addUser(u user, ofOrg bool) error {
 	}
 	*r.User(u.ID) = workspace.User{
 		Key: u.ID, Username: u.Name, Email: u.Profile.Email, Name: cmp.Or(u.Profile.RealName, u.RealName, u.Profile.DisplayName),
-		Deactivated: u.Deleted, Bot: u.Bot, Guest: u.Guest || u.SingleChannel,
+		Deactivated: u.Deleted, Bot: u.Bot, Guest: u.Guest || u.SingleChannel, Avatar: u.Profile.avatar(),
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ package workspace
 import (
 	"bufio"
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -28,6 +29,8 @@ type User struct {
 	Key                     string // how the export refers to the user
 	Username, Email, Name   string
 	Deactivated, Bot, Guest bool
+	Avatar                  string // a URL
+	Integration             string // the key of the bot that posts under this name
 }
 
 // Kind says who can read a channel.
@@ -46,7 +49,9 @@ type Channel struct {
 	Title, Topic, Purpose string
 	Kind                  Kind
 	Created               int64 // Unix microseconds; 0 if unknown
+	Undated               bool  // Finish has estimated Created
 	Members, Admins       []string
+	FormerNames           []string
 
 	index []entry
 	roots map[int64]bool
@@ -64,6 +69,7 @@ type Message struct {
 	Action     bool       `json:"a,omitzero"`
 	AlsoInRoom bool       `json:"b,omitzero"`
 	Pinned     bool       `json:"i,omitzero"`
+	Tombstone  bool       `json:"d,omitzero"` // it stands for a thread's deleted first message, and has another author
 	Reactions  []Reaction `json:"r,omitzero"`
 	Files      []File     `json:"f,omitzero"`
 }
@@ -72,7 +78,12 @@ type Message struct {
 type Reaction struct{ User, Name string }
 
 // File is an attachment. Path is empty if the export lacks the content.
-type File struct{ Name, Path string }
+type File struct {
+	Name, Path string
+	URL        string `json:",omitzero"` // where the content can be downloaded
+	Index      int    `json:"-"`         // among the files of its message
+	Late       bool   `json:"-"`         // its message was imported without it
+}
 
 // Workspace is the content of one export.
 type Workspace struct {
@@ -83,6 +94,10 @@ type Workspace struct {
 	// Markdown converts a message's text. mention returns the text that mentions a user.
 	Markdown func(text string, mention func(key string) string) string
 	Messages int
+	// Start and End are the times of the first and the last message or notice, in Unix microseconds.
+	Start, End int64
+	// Unlisted has the keys of the channels that have messages, but are in no list of channels.
+	Unlisted []string
 
 	now         time.Time
 	memberships int
@@ -127,6 +142,25 @@ func (w *Workspace) Join(c *Channel, users ...string) {
 func (w *Workspace) ValidTime(micros int64) bool {
 	t := time.UnixMicro(micros)
 	return t.UTC().Year() >= 1980 && t.Before(w.now.Add(24*time.Hour))
+}
+
+// Cover extends the period of the export to the time of a record.
+func (w *Workspace) Cover(micros int64) {
+	if w.ValidTime(micros) {
+		w.Start, w.End = min(cmp.Or(w.Start, micros), micros), max(w.End, micros)
+	}
+}
+
+// PostAs attributes a message to the name under which an integration has posted it. Each name becomes
+// a bot. A direct conversation has no place for one, so there the text starts with the name.
+func (w *Workspace) PostAs(c *Channel, m *Message, integration, name string) {
+	if c.Kind == Conversation && len(c.Members) <= 2 {
+		m.Text = name + ":\n" + m.Text
+		return
+	}
+	m.User = fmt.Sprintf("%s-%.6x", integration, sha256.Sum256([]byte(name)))
+	u := w.User(m.User)
+	u.Name, u.Bot, u.Integration = name, true, integration
 }
 
 // Add stores a message. Finish reports write errors.
@@ -176,7 +210,7 @@ func (w *Workspace) Finish() error {
 			w.Messages -= n
 		}
 		if !w.ValidTime(c.Created) {
-			c.Created = w.now.UnixMicro()
+			c.Created, c.Undated = w.now.UnixMicro(), true
 		}
 		if len(c.index) > 0 {
 			c.Created = min(c.Created, c.index[0].time)
@@ -192,6 +226,17 @@ func (w *Workspace) Finish() error {
 
 // Len returns the number of messages.
 func (c *Channel) Len() int { return len(c.index) }
+
+// Time returns the time of the i-th oldest message.
+func (c *Channel) Time(i int) int64 { return c.index[i].time }
+
+// SharesTime reports whether another message has the time of the i-th oldest.
+func (c *Channel) SharesTime(i int) bool {
+	if i > 0 && c.Time(i-1) == c.Time(i) {
+		return true
+	}
+	return i+1 < c.Len() && c.Time(i+1) == c.Time(i)
+}
 
 // HasReplies reports whether a message starts a thread.
 func (c *Channel) HasReplies(key int64) bool { return c.roots[key] }

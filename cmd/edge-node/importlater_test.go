@@ -1,0 +1,264 @@
+//go:build e2e
+
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"image"
+	"image/png"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/fstest"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer"
+)
+
+// importTrial imports generated Slack exports. A user's Slack ID is the username.
+type importTrial struct {
+	*testing.T
+	home string
+}
+
+const (
+	trialUsers = `{"id":"ann","name":"ann"},{"id":"bob","name":"bob"},{"id":"cy","name":"cy"}`
+	trialDay   = "/2023-11-14.json"
+)
+
+func slackChannel(name, members, more string) string {
+	return fmt.Sprintf(`{"name":%q,"created":1600000000,"creator":"ann","members":["%s"]%s}`, name, strings.ReplaceAll(members, " ", `","`), more)
+}
+
+// slackPost returns a message of some hours after the first.
+func slackPost(hour int, user, text, more string) string {
+	return fmt.Sprintf(`{"ts":"%d.000100","user":%q,"text":%q%s}`, 1700000000+3600*hour, user, text, more)
+}
+
+func slackReaction(user string) string {
+	return `,"reactions":[{"name":"tada","users":["` + user + `"]}]`
+}
+
+func (m importTrial) export(lists map[string][]string) string {
+	files, folder := fstest.MapFS{"users.json": {Data: []byte("[" + trialUsers + "]")}}, m.TempDir()
+	for name, entries := range lists {
+		files[name] = &fstest.MapFile{Data: []byte("[" + strings.Join(entries, ",") + "]")}
+	}
+	if err := os.CopyFS(folder, files); err != nil {
+		m.Fatal(err)
+	}
+	return folder
+}
+
+func (m importTrial) do(args ...string) string { return output(m.T, m.home, "", args...) }
+
+func (m importTrial) try(args ...string) string {
+	var out, problems strings.Builder
+	run(m.Context(), append([]string{"--home", m.home}, args...), strings.NewReader(""), &out, &problems)
+	return out.String() + problems.String()
+}
+
+// load imports an export. The dry run must predict its events, and another run must add none.
+func (m importTrial) load(export string, flags ...string) {
+	m.Helper()
+	args := slices.Clip(append([]string{"import", export, "--json"}, flags...))
+	plan := lines[importer.Plan](m.T, m.do(append(args, "--dry-run")...))[0]
+	first, second := lines[importer.Result](m.T, m.do(args...))[0], lines[importer.Result](m.T, m.do(args...))[0]
+	if first.Events != plan.New || second.Events != 0 {
+		m.Errorf("planned %d events, imported %d, and then %d", plan.New, first.Events, second.Events)
+	}
+}
+
+func (m importTrial) messages(room string) []cli.ExportedEvent {
+	return slices.DeleteFunc(lines[cli.ExportedEvent](m.T, m.do("messages", "list", room, "--json")), func(e cli.ExportedEvent) bool {
+		return e.Kind != "message" || e.Text == ""
+	})
+}
+
+// state describes a room's members and messages.
+func (m importTrial) state(room string) string {
+	var all []string
+	shown := lines[admin.RoomShown](m.T, m.do("rooms", "show", room, "--json"))[0]
+	for _, p := range shown.People {
+		all = append(all, p.User+"="+p.Role)
+	}
+	for _, s := range shown.Settings {
+		if s.Name == "topic" {
+			all = append(all, s.Value)
+		}
+	}
+	for _, e := range m.messages(room) {
+		text := e.User + ": " + e.Text
+		if slices.Contains(shown.Pinned, e.Seq) {
+			text += " pinned"
+		}
+		if e.Fold != nil {
+			text += strings.Repeat(" reaction", len(e.Fold.Reactions)) + strings.Repeat(" reply", e.Fold.Replies)
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, ", ")
+}
+
+func (m importTrial) want(room, state string) {
+	m.Helper()
+	if got := m.state(room); got != state {
+		m.Errorf("room %s has\n%s, want\n%s", room, got, state)
+	}
+}
+
+func TestImportLaterExport(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	startMesh(t, home, t.TempDir(), "--regions", "fra")
+	for name, test := range map[string]func(importTrial){
+		"unused": importTrial.unusedRooms, "used": importTrial.usedRooms, "channels": importTrial.changedChannels, "downloads": importTrial.downloads,
+	} {
+		t.Run(name, func(t *testing.T) { test(importTrial{t, home}) })
+	}
+}
+
+func (m importTrial) unusedRooms() {
+	const pinned = `,"pinned_to":["C1"]`
+	earlier := m.export(map[string][]string{
+		"channels.json":   {slackChannel("hall", "ann bob", `,"topic":{"value":"old"}`)},
+		"hall" + trialDay: {slackPost(0, "ann", "one", slackReaction("bob")+pinned), slackPost(1, "bob", "tow", ""), slackPost(2, "bob", "oops", "")},
+	})
+	later := m.export(map[string][]string{
+		"channels.json": {slackChannel("hall", "bob cy", `,"topic":{"value":"new"}`)},
+		"hall" + trialDay: {
+			slackPost(0, "ann", "one", ""), slackPost(1, "bob", "two", slackReaction("cy")+pinned),
+			slackPost(3, "cy", "yes", `,"thread_ts":"1700000000.000100"`), slackPost(4, "cy", "three", ""),
+		},
+	})
+	const want = "bob=owner, cy=member, new, ann: one reply, bob: two pinned reaction, cy: three"
+	m.load(later, "--room-prefix", "alone-")
+	m.want("alone-hall", want)
+	m.load(earlier, "--room-prefix", "both-")
+	for _, export := range []string{later, earlier} { // the earlier one undoes nothing
+		m.load(export, "--room-prefix", "both-")
+		m.want("both-hall", want)
+	}
+	if alone, both := m.messages("alone-hall")[2].TS, m.messages("both-hall")[2].TS; alone != both {
+		m.Errorf("the new message has the time %d, want %d", both, alone)
+	}
+}
+
+func (m importTrial) usedRooms() {
+	lists := map[string][]string{
+		"users.json":    {trialUsers, `{"id":"dee","name":"dee"},{"id":"eve","name":"eve","real_name":"Eve E"}`},
+		"channels.json": {slackChannel("used", "ann bob cy dee eve", "")},
+		"dms.json":      {`{"id":"D1","members":["ann","dee"]}`},
+		"D1" + trialDay: {slackPost(0, "ann", "hi", "")},
+		"used" + trialDay: {
+			slackPost(0, "ann", "deleted", ""), slackPost(1, "ann", "draft", slackReaction("bob")), slackPost(2, "eve", "erased", ""), slackPost(3, "dee", "bye", ""),
+		},
+	}
+	m.load(m.export(lists))
+	old := m.messages("used")
+	m.do("messages", "recall", "used", fmt.Sprint(old[0].Seq))
+	m.do("messages", "edit", "used", fmt.Sprint(old[1].Seq), "edited here", "--as", "ann")
+	m.do("messages", "react", "used", fmt.Sprint(old[1].Seq), "🎉", "--undo", "--as", "bob")
+	m.do("rooms", "kick", "used", "cy")
+	m.do("rooms", "set", "used", "topic", "set here")
+	m.do("users", "erase", "eve", "--yes")
+	m.do("messages", "send", "used", "live", "--as", "bob")
+
+	lists["users.json"][1] = strings.ReplaceAll(lists["users.json"][1], "}", `,"deleted":true}`)
+	lists["dms.json"] = append(lists["dms.json"], `{"id":"D2","members":["ann","bob"]}`)
+	lists["D1"+trialDay], lists["D2"+trialDay] = append(lists["D1"+trialDay], slackPost(4, "dee", "ho", "")), lists["D1"+trialDay]
+	lists["used"+trialDay] = []string{
+		slackPost(0, "ann", "revived", ""), slackPost(1, "ann", "edited there", slackReaction("bob")), slackPost(2, "eve", "revived", ""), slackPost(3, "dee", "bye", ""),
+		slackPost(4, "eve", "erased too", ""), slackPost(5, "dee", "new", slackReaction("eve")),
+	}
+	m.load(m.export(lists))
+	m.want("used", "ann=owner, bob=member, set here, ann: edited here, dee: bye, bob: live, dee: new")
+	if events := m.do("export", "used", "--json"); strings.Contains(events, "revived") || !strings.Contains(events, `"original_ts":1700018000000`) {
+		m.Errorf("the room has %s", events)
+	}
+	if direct, profile := m.messages("dm/3/ann/dee"), m.try("users", "show", "eve"); len(direct) != 2 || strings.Contains(profile, "Eve E") {
+		m.Errorf("the deactivated user has the messages %v, and the erased one the profile %s", direct, profile)
+	}
+}
+
+func (m importTrial) changedChannels() {
+	first, second := slackPost(0, "ann", "first", ""), slackPost(2, "ann", "second", "")
+	lists := map[string][]string{}
+	for _, name := range []string{"closed", "vanished", "deleted", "old"} {
+		lists["channels.json"], lists[name+trialDay] = append(lists["channels.json"], slackChannel(name, "ann", "")), []string{first}
+	}
+	m.load(m.export(lists), "--room-prefix", "c-")
+	m.load(m.export(lists), "--room-prefix", "c-other-")
+	m.do("rooms", "join", "c-closed", "--as", "bob")
+	m.do("rooms", "delete", "c-deleted", "--yes")
+	m.do("messages", "send", "c-taken", "ours", "--as", "bob")
+	m.load(m.export(map[string][]string{
+		"channels.json":     {slackChannel("deleted", "ann", ""), slackChannel("renamed", "ann", "")},
+		"groups.json":       {slackChannel("closed", "ann", ""), slackChannel("taken", "ann", "")},
+		"closed" + trialDay: {first, second}, "deleted" + trialDay: {first, second}, "taken" + trialDay: {second},
+		"renamed" + trialDay: {first, slackPost(1, "ann", "", `,"subtype":"channel_name","old_name":"old"`), second},
+	}), "--room-prefix", "c-")
+	m.want("c-closed", "ann=owner, ann: first, ann: second")
+	m.want("c-old", "ann=owner, ann: first, ann: second")
+	m.want("c-taken", "bob: ours")
+	token := strings.TrimSpace(m.do("token", "bob"))
+	for room, want := range map[string]bool{"c-closed": false, "c-vanished": false, "c-old": true, "c-other-vanished": true} {
+		m.try("rooms", "join", room, "--token", token)
+		if reads := strings.Contains(m.try("messages", "list", room, "--token", token), "ann: first"); reads != want {
+			m.Errorf("an outsider reads %s: %v", room, reads)
+		}
+	}
+}
+
+func (m importTrial) downloads() {
+	var requested sync.Map
+	slack := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requested.Store(r.URL.Path, true)
+		switch r.URL.Path {
+		case "/avatar":
+			_ = png.Encode(w, image.NewGray(image.Rect(0, 0, 64, 64)))
+		case "/gone":
+			http.NotFound(w, r)
+		default:
+			fmt.Fprint(w, "the plan")
+		}
+	}))
+	defer slack.Close()
+	post := func(hour int, name string) string {
+		return slackPost(hour, "ann", name, fmt.Sprintf(`,"files":[{"name":%q,"url_private":"%s/%[1]s?t=1"}]`, name, slack.URL))
+	}
+	export := m.export(map[string][]string{
+		"users.json":       {`{"id":"ann","name":"ann","profile":{"image_512":"` + slack.URL + `/avatar"}}`},
+		"channels.json":    {slackChannel("files", "ann", "")},
+		"files" + trialDay: {post(0, "deleted"), post(1, "gone"), post(2, "plan")},
+	})
+	flags := []string{"--download", m.TempDir(), "--download-networks", "127.0.0.1/32", "--room-prefix"}
+	if out := m.try("import", export, flags[0], flags[1], "--dry-run"); !strings.Contains(out, "nothing was imported: cannot download") {
+		m.Errorf("without the network, the dry run says %s", out)
+	}
+	m.load(export, "--room-prefix", "late-")
+	m.do("messages", "recall", "late-files", fmt.Sprint(m.messages("late-files")[0].Seq))
+	for range 2 {
+		m.do(slices.Concat([]string{"import", export}, flags, []string{"late-"})...)
+	}
+	m.want("late-files", "ann=owner, ann: gone\n(file not imported: gone), ann: plan\n(file not imported: plan) reply")
+	if _, ok := requested.Load("/deleted"); ok {
+		m.Error("the file of a deleted message was downloaded")
+	}
+	m.load(export, append(flags, "first-")...)
+	m.load(export, "--room-prefix", "first-")
+	m.want("first-files", "ann=owner, ann: deleted, ann: gone\n(file not imported: gone), ann: plan")
+	for _, room := range []string{"late-files", "first-files"} {
+		m.do("files", "get", room, fmt.Sprintf("%x", sha256.Sum256([]byte("the plan"))), "--to", filepath.Join(m.TempDir(), "file"))
+	}
+	if profile := m.do("users", "show", "ann", "--json"); !strings.Contains(profile, `"avatar"`) {
+		m.Errorf("the profile is %s", profile)
+	}
+}

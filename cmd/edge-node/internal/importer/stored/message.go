@@ -1,0 +1,136 @@
+package stored
+
+import (
+	"crypto/sha256"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/room"
+)
+
+// Message is an imported message. Its ID is SYSTEM-TIME-N, where N counts the messages of that time.
+type Message struct {
+	ID, User string
+	Parts    []*Part // the first has the reactions and the pin
+	Matched  bool    // Match has returned it
+}
+
+// Part is one event of a message, which is split if it is long or gets files later.
+type Part struct {
+	Suffix      string // of its ID
+	Seq, Thread uint64
+	Gone        bool // deleted, erased or expired
+	HasFiles    bool
+	Notes       string // see CutNotes
+	LocalText   bool
+	PinSettled  bool // the pin was changed locally, or removed
+	Reactions   []Reaction
+
+	text [16]byte
+}
+
+// Reaction is a reaction that a message has or had.
+type Reaction struct {
+	User, Key     string
+	Undone, Local bool
+}
+
+const notePrefix = "(file not imported: "
+
+// Note returns the line that stands for a missing file.
+func Note(name string) string { return notePrefix + strings.ReplaceAll(name, "\n", " ") + ")" }
+
+// CutNotes splits the lines of Note off the end of a text. They depend on an import's flags, so they are no edit.
+func CutNotes(text string) (words, notes string) {
+	for words = text; ; {
+		i := strings.LastIndexByte(words, '\n')
+		if !strings.HasPrefix(words[i+1:], notePrefix) {
+			return words, strings.TrimPrefix(text[len(words):], "\n")
+		}
+		words = words[:max(i, 0)]
+	}
+}
+
+func digestOf(text string) [16]byte {
+	words, _ := CutNotes(text)
+	sum := sha256.Sum256([]byte(words))
+	return [16]byte(sum[:])
+}
+
+// HasText reports whether a part has a text, apart from notes.
+func (p *Part) HasText(text string) bool { return p.text == digestOf(text) }
+
+// Is reports whether r is a user's reaction with a key.
+func (r Reaction) Is(user, key string) bool { return r.User == user && room.SameReaction(r.Key, key) }
+
+// Part returns the part whose ID has a suffix, or nil.
+func (m *Message) Part(suffix string) *Part {
+	if i := slices.IndexFunc(m.Parts, func(p *Part) bool { return p.Suffix == suffix }); i >= 0 {
+		return m.Parts[i]
+	}
+	return nil
+}
+
+// Lacks reports whether the message was imported without a file.
+func (m *Message) Lacks(name string) bool {
+	return slices.ContainsFunc(m.Parts, func(p *Part) bool { return strings.Contains(p.Notes, Note(name)) })
+}
+
+// Match returns the message that is most like one of an export, or nil. Mattermost has no message IDs,
+// and can export those of one millisecond in any order. Each message matches once.
+func (r *Room) Match(micros int64, user, text string) *Message {
+	for _, fits := range []func(*Message) bool{
+		func(m *Message) bool { return m.User == user && m.Parts[0].HasText(text) },
+		func(m *Message) bool { return m.User == user && m.Parts[0].Gone },
+		func(m *Message) bool { return m.User == user },
+		func(*Message) bool { return true },
+	} {
+		for _, m := range r.Messages[micros] {
+			if !m.Matched && fits(m) {
+				m.Matched = true
+				return m
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Room) addPart(e *client.Event) {
+	fields := strings.SplitN(e.ID, "-", 4)
+	micros, err := strconv.ParseInt(fields[1], 10, 64)
+	if err != nil || len(fields) < 3 {
+		return
+	}
+	id := strings.Join(fields[:3], "-")
+	_, notes := CutNotes(e.Content)
+	p := &Part{
+		Suffix: strings.Clone(e.ID[len(id):]), Seq: e.Seq, Thread: e.Detail.Thread, Gone: e.Removed,
+		HasFiles: len(e.Detail.Attachments) > 0, Notes: strings.Clone(notes), text: digestOf(e.Content),
+	}
+	r.parts[e.Seq] = p
+	if p.Suffix == "" {
+		r.Messages[micros] = append(r.Messages[micros], &Message{ID: id, User: strings.Clone(e.User)})
+	}
+	for _, m := range r.Messages[micros] {
+		if m.ID == id {
+			m.Parts = append(m.Parts, p)
+		}
+	}
+}
+
+// amend applies an edit, a reaction or a pin.
+func (r *Room) amend(e *client.Event, local bool) {
+	d := e.Detail
+	switch p := r.parts[d.Target]; {
+	case p == nil:
+	case e.Kind == client.KindEdit:
+		p.text, p.LocalText = digestOf(e.Content), local
+	case e.Kind == client.KindPin:
+		p.PinSettled = local || d.Undo
+	case !e.Removed:
+		p.Reactions = slices.DeleteFunc(p.Reactions, func(r Reaction) bool { return r.Is(e.User, d.Key) })
+		p.Reactions = append(p.Reactions, Reaction{e.User, d.Key, d.Undo, local})
+	}
+}
