@@ -5,8 +5,6 @@
 export { ForwardDialog, ReportDialog } from './message/dialogs.js'
 export { Members, type MembersProps } from './shell/members.js'
 export { MessageSearch, type MessageSearchProps } from './shell/message-search.js'
-export { NewConversation, type NewConversationProps } from './shell/new-conversation.js'
-export { PeoplePicker, type PeoplePickerProps } from './shell/people-picker.js'
 export { PinnedMessages, type PinnedMessagesProps } from './shell/pinned-messages.js'
 export { ProfileCard, type ProfileCardProps } from './shell/profile-card.js'
 export { ThreadList, type ThreadListProps } from './shell/thread-list.js'

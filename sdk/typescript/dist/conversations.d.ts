@@ -1,4 +1,5 @@
 import { type Client, type Conversation, type Page, type RoomEvent, type StarlingError } from './starling.js';
+export { alertLock } from './push/lock.js';
 /** The owner of a conversation list. See {@link watchConversations}. */
 export interface ConversationWatcher {
     /** Returns the entries that you have now. After each connection, the node sends only what differs from them. */

@@ -12,6 +12,11 @@ var keepPreview = (entry, old) => entry.stale && old?.last?.seq && old.last.seq 
 
 // src/conversations.ts
 import { inboxOf } from "./starling.js";
+
+// src/push/lock.ts
+var alertLock = ({ app, user, room, seq }) => `starling.alert.${JSON.stringify([app, user, room, seq])}`;
+
+// src/conversations.ts
 var maxKnown = 5e3;
 var entryOf = (watcher, room) => [...watcher.known()].find((c) => c.room === room);
 async function watchConversations(client, { head, epoch }, watcher) {
@@ -57,5 +62,6 @@ function reportAlert(watcher, { kind, silent, conversation: entry }) {
   if (unseen && !muted) watcher.onAlert?.(entry);
 }
 export {
+  alertLock,
   watchConversations
 };

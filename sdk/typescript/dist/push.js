@@ -105,11 +105,7 @@ function getPreferences(client, signal) {
 function setPreferences(client, change, signal) {
   return client.query("push.preferences.set", [JSON.stringify(change.quiet_hours === null ? { ...change, quiet_hours: {} } : change)], signal);
 }
-
-// src/push/lock.ts
-var alertLock = ({ app, user, room, seq }) => `starling.alert.${JSON.stringify([app, user, room, seq])}`;
 export {
-  alertLock,
   closeNotifications,
   getPreferences,
   listDevices,

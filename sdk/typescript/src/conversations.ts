@@ -2,6 +2,8 @@ import { throwIfAborted } from './abort.js'
 import { entriesOf, keepPreview } from './entries.js'
 import { type Client, type Conversation, type Page, type RoomEvent, type StarlingError, inboxOf } from './starling.js'
 
+export { alertLock } from './push/lock.js'
+
 /** The owner of a conversation list. See {@link watchConversations}. */
 export interface ConversationWatcher {
   /** Returns the entries that you have now. After each connection, the node sends only what differs from them. */

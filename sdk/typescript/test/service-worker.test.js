@@ -74,7 +74,7 @@ test('any push removes a ring that has expired', async (t) => {
 })
 
 test("a push replaces a page's notification, and is silent even if that was dismissed", async () => {
-  const { alertLock } = await import('../dist/push.js')
+  const { alertLock } = await import('../dist/conversations.js')
   const starling = { app: 'demo', user: 'alice', room: 'a&b', seq: 20 }
   shown.clear()
   shown.set('page', { tag: 'page', data: { starling, fromPage: true }, close: () => shown.delete('page') })

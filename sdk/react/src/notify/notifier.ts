@@ -1,6 +1,8 @@
 // This module and its imports load when `useTabNotifications` mounts.
+
 import type { Client, Conversation } from '@starling-im/client'
-import { alertLock, getPreferences, type PushPreferences } from '@starling-im/client/push'
+import { alertLock } from '@starling-im/client/conversations'
+import { getPreferences, type PushPreferences } from '@starling-im/client/push'
 import { type Alert, type Inbox, isListed, isSilenced, otherUser } from '../core/inbox.js'
 import { isQuiet } from '../core/quiet-hours.js'
 import { defaultNotifyLevel } from '../core/rights.js'

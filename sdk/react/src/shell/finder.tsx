@@ -14,7 +14,7 @@ import { useUserSearch } from '../hooks/users.js'
 import { useBeforePaint } from '../ui/effects.js'
 import { ChannelOption, nameOfChannel } from './channel-option.js'
 import { useListing } from './listing.js'
-import { nobodyFound, UserOption } from './user-option.js'
+import { nobodyFound, UserOption } from './people-picker.js'
 
 interface FinderProps {
   /** `@text` looks only for people, and `#text` only for rooms. */

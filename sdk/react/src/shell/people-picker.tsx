@@ -1,12 +1,29 @@
 import { type KeyboardEvent, type ReactNode, useRef, useState } from 'react'
+import { Avatar, Identity } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
 import { hasNamesake } from '../core/names.js'
 import { isComposing } from '../core/text.js'
-import { useUserSearch } from '../hooks/users.js'
+import { type UserMatches, useUserSearch } from '../hooks/users.js'
+import type { AllLabels } from '../labels/en.js'
 import { replaceable } from '../ui/components.js'
 import { moveFocus } from '../ui/dialog.js'
 import { useBeforePaint } from '../ui/effects.js'
-import { nobodyFound, UserOption } from './user-option.js'
+
+/** Explains why a search found nobody. */
+export function nobodyFound(labels: AllLabels, { text, exactOnly, incomplete, error }: UserMatches): string {
+  if (incomplete) return labels.usersUnreachable
+  const hint = exactOnly ? labels.enterExactId : ''
+  return error?.message ?? (text ? `${labels.noUserMatches(text)} ${hint}` : hint)
+}
+
+export function UserOption({ user, ambiguous, onClick }: { user: string; ambiguous?: boolean; onClick(): void }): ReactNode {
+  return (
+    <button type="button" className="starling-option" onClick={onClick}>
+      <Avatar user={user} />
+      <Identity user={user} ambiguous={ambiguous} />
+    </button>
+  )
+}
 
 export interface PeoplePickerProps {
   label: string

@@ -3,7 +3,6 @@
 export { ForwardDialog, ReadersDialog, ReportDialog } from '../message/dialogs.js'
 export { Members } from '../shell/members.js'
 export { MessageSearch } from '../shell/message-search.js'
-export { NewConversation } from '../shell/new-conversation.js'
 export { PinnedMessages } from '../shell/pinned-messages.js'
 export { ProfileCard } from '../shell/profile-card.js'
 export { ThreadList } from '../shell/thread-list.js'
