@@ -20,6 +20,8 @@ export interface MessageListProps {
   messageLink?(location: ChatLocation): string
   /** Adds "Mark as unread" to the menu. Call the room's `mark`, and close the list or turn off `markRead`. */
   onMarkUnread?(location: ChatLocation): void
+  /** Adds "Save for later" to the menu. Show `SavedMessages` somewhere. */
+  saving?: boolean
   /** A message to scroll to. Each new object scrolls again, so keep it in state. */
   target?: { seq: number }
   /** Replaces the Markdown. Users write the text, so never insert it as HTML. */

@@ -25,10 +25,10 @@ const stores = new SharedStores<Cell<State>, []>({}, (client) => {
   return [store, stop]
 })
 
-/** Returns the positions of the messages that the user has saved, and keeps them current. */
-export function useSaved(): Saved {
+/** Returns the positions of the messages that the user has saved, and keeps them current while `wanted` is true. */
+export function useSaved(wanted = true): Saved {
   const client = useClient()
   const supported = useFeatureLevel() >= teamLevel
-  const state = useSharedStore(stores, supported ? client : undefined)
+  const state = useSharedStore(stores, supported && wanted ? client : undefined)
   return { ...state, supported, setSaved: async (message, saved) => (saved ? saveMessage : unsaveMessage)(connected(client), message) }
 }

@@ -12,6 +12,7 @@ export interface ListScope {
   /** Default: true. */
   maySend?: boolean
   mayReact?: boolean
+  maySave?: boolean
   mayPin?: boolean
   mayModerate?: boolean
   /** The users whose messages are hidden. */

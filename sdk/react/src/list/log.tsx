@@ -116,7 +116,7 @@ function useOptionalCallback<Args extends unknown[]>(callback?: (...args: Args) 
   return callback && stable
 }
 
-function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Viewport): ListScope {
+function useScope({ room, thread, renderText, saving, ...props }: LogProps, viewport: Viewport): ListScope {
   const { otherUser, rights } = useRoom(room)
   const { blocked } = useBlocks()
   const draft = useComposerDraft(room, thread)
@@ -132,6 +132,7 @@ function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Vi
       direct: !!otherUser,
       maySend: rights.send,
       mayReact: rights.react,
+      maySave: saving,
       mayPin: rights.pin,
       mayModerate: rights.moderate,
       blocked: otherUser ? undefined : blocked,
@@ -148,6 +149,7 @@ function useScope({ room, thread, renderText, ...props }: LogProps, viewport: Vi
       otherUser,
       rights.send,
       rights.react,
+      saving,
       rights.pin,
       rights.moderate,
       blocked,

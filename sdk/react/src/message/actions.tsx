@@ -82,11 +82,11 @@ export const MessageMenu = replaceable('MessageMenu', ({ message, anchor, items 
   </Menu>
 ))
 
-function useSaveItem(message: ChatMessage): MenuItem | undefined {
+function useSaveItem(message: ChatMessage, wanted: boolean): MenuItem | undefined {
   const labels = useLabels()
   const { attempt } = useOverlays()
-  const { supported, saved, error, setSaved } = useSaved()
-  if (!supported || error) return undefined
+  const { supported, saved, error, setSaved } = useSaved(wanted)
+  if (!wanted || !supported || error) return undefined
   if (saved?.some(({ room, seq }) => room === message.room && seq === message.seq)) {
     return { icon: 'bookmark', label: labels.unsaveMessage, run: () => attempt(() => setSaved(message, false)) }
   }
@@ -101,7 +101,7 @@ export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, '
   const client = useClient()
   const { show, attempt } = useOverlays()
   const copy = useCopy()
-  const save = useSaveItem(message)
+  const save = useSaveItem(message, !!list.maySave)
   const location = { room, seq, thread: event.thread }
   const text = usePlainText(message)
   const block = useBlockItem(user)

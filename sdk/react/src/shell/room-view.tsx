@@ -85,7 +85,7 @@ function OpenRoom(props: RoomViewProps): ReactNode {
     return seq ? { seq } : undefined
   }, [jump])
   const [markUnread, leaving] = useMarkUnread(room, onOpen)
-  const links = { onOpenUser: openUser, onOpenRoom: openRoom, messageLink }
+  const links = { onOpenUser: openUser, onOpenRoom: openRoom, messageLink, saving: true }
   const hidden = onePane && (side || covered)
   return (
     <>
