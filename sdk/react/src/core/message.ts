@@ -51,11 +51,17 @@ export function timeOf({ time, imported, metadata }: RoomEvent): Date {
   return Number.isNaN(+original) ? time : original
 }
 
+const localEvents = new WeakSet<RoomEvent>()
+
+/** Whether a message is still the sender's own copy. Even when it is acknowledged, it lacks the count that a read mark needs. */
+export const isLocalCopy = ({ event }: ChatMessage): boolean => localEvents.has(event)
+
 /** Converts a committed event, or the event of an outgoing message. */
 export function toMessage(
   event: RoomEvent,
   outgoing?: Pick<Outgoing, 'state' | 'error'> & Partial<Pick<QueuedMessage, 'files'>>,
 ): ChatMessage {
+  if (outgoing) localEvents.add(event)
   const attachments = attachmentsOf(event)
   return {
     key: keyOf(event),

@@ -1,4 +1,4 @@
-import { type ChatMessage, isWritten } from '../core/message.js'
+import { type ChatMessage, isLocalCopy, isWritten } from '../core/message.js'
 import { Store } from '../core/store.js'
 import type { Messages } from '../hooks/messages.js'
 import { ScrollAnchor } from './anchor.js'
@@ -225,7 +225,7 @@ export class Viewport extends Store<ViewportState> {
     this.#set({ skipped })
     const attentive = passed || (document.hasFocus() && !document.hidden && !anchor.covered)
     if (!now.read.mark || skipped || !attentive || (after === undefined && !anchor.atEnd)) return
-    const last = now.rows.find(({ seq }) => seq === visible.at(-1))
+    const last = now.rows.findLast((row) => visible.includes(row.seq) && !isLocalCopy(row))
     if (last && last.seq > (this.#seen?.seq ?? 0)) this.#seen = last
     if (!this.#markTimer) this.#mark()
   }
