@@ -50,8 +50,8 @@ func main() {
 	}
 	err := errors.Join(
 		removeChat(dist),
-		bundle(dist, page{"src/chat", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
-		bundle(dist+"/console", page{"src/console", "console", "index.html"}),
+		bundle(dist, page{"src/chat", "app", "index.html", []api.Plugin{chatChunks}}, page{"src/map", "mesh", "mesh.html", nil}),
+		bundle(dist+"/console", page{"src/console", "console", "index.html", nil}),
 		copyFile("src/chat/app-icon.png", dist+"/app-icon.png"),
 		copyFile("src/chat/app-manifest.json", dist+"/app-manifest.json"),
 		serviceWorker(dist),
@@ -63,7 +63,10 @@ func main() {
 }
 
 // page is a folder with main.tsx and index.html, which become NAME.js, NAME.css and the file html.
-type page struct{ source, name, html string }
+type page struct {
+	source, name, html string
+	plugins            []api.Plugin
+}
 
 // bundle writes pages into the folder out, with the licenses of the packages that they use.
 // Pages share no files. What a page imports dynamically becomes NAME-MODULE-HASH.js.
@@ -73,7 +76,7 @@ func bundle(out string, pages ...page) error {
 		result := api.Build(api.BuildOptions{
 			EntryPointsAdvanced: []api.EntryPoint{{InputPath: p.source + "/main.tsx", OutputPath: p.name}},
 			Charset:             api.CharsetUTF8, Splitting: true, ChunkNames: p.name + "-[name]-[hash]", Outdir: out, Write: true, Bundle: true, Metafile: true,
-			Alias: aliases(), Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
+			Alias: aliases(), Plugins: p.plugins, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
 			MinifyWhitespace: true, MinifyIdentifiers: true, MinifySyntax: true, LegalComments: api.LegalCommentsEndOfFile, LogLevel: api.LogLevelWarning,
 		})
 		if len(result.Errors) > 0 {

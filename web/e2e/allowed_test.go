@@ -18,6 +18,7 @@ func (p *tab) advanceClock(d time.Duration) {
 func TestPageFollowsTheClock(t *testing.T) {
 	t.Parallel()
 	c := startChat(t)
+	c.cli("apps", "set", "myapp", "--recall", "2m")
 	c.send(jose, teamRoom, "good night")
 	p := c.open(jose, teamRoom)
 	c.call("RoomService/MuteMember", object{"room": teamRoom, "user": jose.id, "until": time.Now().Add(time.Hour), "client_msg_id": newUUID()})
@@ -27,7 +28,7 @@ func TestPageFollowsTheClock(t *testing.T) {
 	p.hasDraft("")
 	p.until("has dates", `() => /\d{4}/.test(document.querySelector('.starling-day').innerText) && !document.querySelector('nav time').innerText.includes(':')`)
 	p.deed("good night", "More actions")
-	p.menuIs("Reply", "Reply in thread", "Edit", "Copy text", "Forward") // too late to delete
+	p.menuIs("Reply", "Reply in thread", "Edit", "Copy text", "Copy link", "Forward", "Save for later", "Mark as unread") // too late to delete
 }
 
 func TestPageOffersWhatIsAllowed(t *testing.T) {
@@ -50,7 +51,7 @@ func TestPageOffersWhatIsAllowed(t *testing.T) {
 	p.sees("No results")
 	p.without(".starling-finder button")
 	p.fill("Search or start a conversation", "#news")
-	p.click("Open public room news")
+	p.click("Company news")
 	p.cannotWrite("You are not a member")
 	p.capture("channel-join.png")
 	p.click("Join")

@@ -145,7 +145,7 @@ func TestCallRingsByPush(t *testing.T) {
 	c, room := startChat(t, "--hook-networks", "127.0.0.0/8"), direct(zoe, jose)
 	c.cli("push", "setup", "webpush", "--subject", "mailto:ops@example.com", "--app", "myapp")
 	chat, service := c.url+"/chat/myapp/", startPushService(t)
-	callee := openWithPush(t, c.node, service, c.link(zoe, teamRoom))
+	callee := openWithPush(t, c.node, service.pushManager(), c.link(zoe, teamRoom))
 	callee.toggleNotifications(true)
 	callee.goTo(chat + "licenses.txt")
 	deliver, caller := callee.pushDeliverer(chat), c.open(jose, room)

@@ -20,10 +20,11 @@ func TestLinksOnSignedInDevice(t *testing.T) {
 	p, _ := browseWithProfile(t, t.TempDir(), strings.Replace(app.invite(zoe), "#invite=", "#login=", 1))
 	p.click("Accept invitation") // this tab began no login
 	p.sees(teamTitle)
+	p.stores(false, `\"name\":\"`+zoe.name, true)
 	follow := func(link string) { p.goTo("about:blank"); p.goTo(link) }
 	for _, link := range []string{app.link(jose, ""), app.invite(jose)} {
 		follow(link)
-		p.sees("It signs " + zoe.id + " out on this device, and signs " + jose.id)
+		p.sees("It signs " + zoe.name + " out on this device, and signs another user in")
 		p.click("Keep my account")
 		p.sees(teamTitle)
 	}

@@ -39,6 +39,8 @@ user_pref("network.connectivity-service.enabled", false);
 user_pref("app.normandy.enabled", false);
 user_pref("datareporting.healthreport.uploadEnabled", false);
 user_pref("dom.push.connection.enabled", false);
+user_pref("permissions.default.desktop-notification", 1);
+user_pref("alerts.useSystemBackend", false);
 user_pref("browser.newtabpage.enabled", false);
 user_pref("dom.ipc.processPrelaunch.enabled", false);
 user_pref("intl.accept_languages", "en-GB");

@@ -24,11 +24,10 @@ import (
 func TestNotifications(t *testing.T) {
 	t.Parallel()
 	c := startChat(t, "--hook-networks", "127.0.0.0/8")
-	c.cli("push", "setup", "webpush", "--subject", "mailto:ops@example.com", "--app", "myapp")
 	links := []string{c.link(zoe, teamRoom), c.link(sam, teamRoom)}
 	chat, _, _ := strings.Cut(links[0], "?")
 	service := startPushService(t)
-	p := openWithPush(t, c.node, service, links[0])
+	p := openWithPush(t, c.node, service.pushManager(), links[0])
 
 	p.toggleNotifications(true)
 	vapidKey := p.valueOf(`'[' + localStorage.vapidKey + ']'`)
@@ -79,7 +78,8 @@ func TestNotifications(t *testing.T) {
 
 // openWithPush signs in with permission to show notifications. It uses the default profile of a
 // new browser, because a separate context is an incognito window, which has no push.
-func openWithPush(t *testing.T, n *productionNode, service *pushService, link string) *tab {
+// The script pushManager stands in for the browser's push service.
+func openWithPush(t *testing.T, n *productionNode, pushManager, link string) *tab {
 	t.Helper()
 	ctx, err := startChromium(t.Context(), n.trusting, chromedp.Flag("disable-features", "BackForwardCache,NativeNotifications,SystemNotifications"))
 	if err != nil {
@@ -91,7 +91,7 @@ func openWithPush(t *testing.T, n *productionNode, service *pushService, link st
 			Permission: &browser.PermissionDescriptor{Name: "notifications"}, Setting: browser.PermissionSettingGranted,
 		})
 		if err == nil {
-			_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: service.pushManager()})
+			_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: pushManager})
 		}
 		if err == nil { // the chat marks messages as read only while it has the focus
 			_, err = chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
@@ -110,6 +110,9 @@ func (p *tab) toggleNotifications(on bool) {
 	p.until("sees the setting", hasState, !on)
 	p.script("changes the setting", box+`.click()`)
 	p.until("sees the new setting", hasState, on)
+	if on {
+		p.sees("You are notified even when the chat is closed")
+	}
 }
 
 // pushDeliverer returns a function that hands a payload to the service worker with this scope.

@@ -2,11 +2,13 @@ package e2e
 
 import (
 	"bufio"
+	"cmp"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,7 +32,7 @@ func setUp(t *testing.T, runFlags ...string) *productionNode {
 	}
 	home := t.TempDir()
 	n := &productionNode{mesh: mesh{env: os.Environ()}, data: filepath.Join(home, "node"), trusting: chromedp.Env("HOME=" + home)}
-	steps := string(n.run(t, "setup", "--domain", "localhost", "--app", "myapp", "--chat", "--region", "fra", "--data", n.data, "--listen", freeAddress(t)))
+	steps := string(n.run(t, append(n.readmeCommands(t)[0], "--region", "fra", "--listen", freeAddress(t))...))
 
 	// Trust the CA with the command that setup printed.
 	_, command, _ := strings.Cut(steps, "Linux, Chrome")
@@ -43,6 +45,34 @@ func setUp(t *testing.T, runFlags ...string) *productionNode {
 	n.start(t, runFlags...)
 	return n
 }
+
+// readmeCommands returns the arguments of the README's production commands, with this node's paths.
+// setUp has run the first two.
+func (n *productionNode) readmeCommands(t *testing.T) (commands [][]string) {
+	t.Helper()
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(readme), "## Run it in production")
+	_, block, _ := strings.Cut(section, "```sh\n")
+	block, _, _ = strings.Cut(block, "```")
+	paths := map[string]string{"./node": n.data, "slack-export.zip": n.exportFile()}
+	for line := range strings.Lines(block) {
+		line, _, _ = strings.Cut(line, "#")
+		args := strings.Fields(strings.TrimPrefix(line, "edge-node "))
+		for i, arg := range args {
+			args[i] = cmp.Or(paths[arg], arg)
+		}
+		commands = append(commands, args)
+	}
+	if len(commands) < 3 || !slices.Equal(commands[1], []string{"run", "--data", n.data}) {
+		t.Fatalf("the README's production commands are %q, want setup, run and more", commands)
+	}
+	return commands
+}
+
+func (n *productionNode) exportFile() string { return n.data + "-export.zip" }
 
 func (n *productionNode) start(t *testing.T, flags ...string) {
 	t.Helper()
@@ -96,7 +126,7 @@ func serve(t *testing.T, cmd *exec.Cmd, ready string) string {
 	return ""
 }
 
-// The README's way to production ends with two users chatting in a closed app.
+// Without its optional steps, the README's way to production ends with two users chatting in a closed app.
 func TestSetupChatPage(t *testing.T) {
 	t.Parallel()
 	n := setUp(t)

@@ -1,12 +1,18 @@
 import { localStore } from './storage'
 
-/** The language of the pages: the browser's, until the user chooses another. */
-export const language = (localStore.getItem('language') ?? navigator.language).startsWith('zh') ? 'zh' : 'en'
+/** The language that the user has chosen in this browser, or ''. */
+export const chosenLanguage = localStore.getItem('language') ?? ''
 
-export function switchLanguage() {
-  localStore.setItem('language', language === 'zh' ? 'en' : 'zh')
+/** The language of the pages: the browser's, until the user chooses another. */
+export const language = (chosenLanguage || navigator.language).startsWith('zh') ? 'zh' : 'en'
+
+/** Reloads the page in a language, or with '' in the browser's. */
+export function chooseLanguage(choice: string): void {
+  localStore.setItem('language', choice)
   location.reload()
 }
+
+export const switchLanguage = (): void => chooseLanguage(language === 'zh' ? 'en' : 'zh')
 
 /** Makes what says a text in the language of the page; a {} in it is for what differs. */
 export const speaker =

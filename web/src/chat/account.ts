@@ -19,6 +19,10 @@ export interface Account extends Credentials {
   user: string
   /** The user chose to stay signed in. Notifications also keep the token, but no messages. */
   stay?: boolean
+  /** The user has turned notifications on in this browser. */
+  notify?: boolean
+  /** The user's last known display name. */
+  name?: string
 }
 
 type Saved = Credentials & Partial<Account>
@@ -66,7 +70,7 @@ const sameUser = (a: Partial<Account> | undefined, b: Partial<Account> | undefin
 /** Returns the saved sign-in. The device's copy may have a newer token from another tab. */
 export function savedAccount(): Saved | undefined {
   const [own, shared] = [inTab.read(), onDevice.read()]
-  return !own || sameUser(own, shared) ? shared : { ...own, stay: false }
+  return !own || sameUser(own, shared) ? shared : { ...own, stay: false, notify: false }
 }
 
 /** Whether the user has chosen to stay signed in. */
@@ -74,6 +78,8 @@ export const staying = signal(false)
 /** Counts the changes of that choice. */
 export let stayChanges = 0
 staying.subscribe(() => void stayChanges++)
+/** Whether the user has turned notifications on. */
+export const notifying = signal(false)
 
 /** Returns the credentials in the fragment of a link, which browsers send to no server. */
 export function credentialsOf(hash: string): Credentials | undefined {
@@ -131,12 +137,18 @@ export async function verify({ token, tokenUrl }: Credentials, options: Options)
 function save(account: Account): void {
   const shared = onDevice.read()
   inTab.write(account)
-  if (sameUser(account, shared)) onDevice.write({ ...account, stay: shared?.stay })
+  if (sameUser(account, shared)) onDevice.write({ ...account, stay: shared?.stay, notify: shared?.notify })
+}
+
+/** Stores the display name, for the views that have no connection. */
+export function saveName(name: string): void {
+  const account = inTab.read() && savedAccount()
+  if (isVerified(account) && account.name !== name) save({ ...account, name })
 }
 
 /** Returns another user who would lose a device secret if this one signed in. */
-export const displacedUser = (user: string, app?: string): string | undefined =>
-  [inTab.read(), onDevice.read()].find((saved) => saved?.secret && !sameUser(saved, { user, app: app ?? saved.app }))?.user
+export const displacedUser = (user: string, app?: string): Saved | undefined =>
+  [inTab.read(), onDevice.read()].find((saved) => saved?.secret && !sameUser(saved, { user, app: app ?? saved.app }))
 
 /** Adds the user's saved secret to the account of a token link, unless that secret has ended. */
 export async function withSavedSecret(account: Account): Promise<Account> {
@@ -159,7 +171,11 @@ export async function replaceUser(next: Account): Promise<void> {
 /** Makes an account that of this tab, and returns its `getToken`. Call it once. */
 export function signIn(account: Account): () => Promise<string> {
   save(account)
-  const sync = () => (staying.value = !!savedAccount()?.stay)
+  const sync = () => {
+    const saved = savedAccount()
+    staying.value = !!saved?.stay
+    notifying.value = !!saved?.notify
+  }
   sync()
   addEventListener('storage', sync)
   signOuts.onmessage = ({ data }) => sameUser(data, account) && leave(account)
@@ -173,7 +189,7 @@ export function remember(stay: boolean, notifications: boolean): void {
   if (!isVerified(account)) return
   if (stay || notifications) {
     if (isVerified(shared) && !sameUser(account, shared)) void erase(shared, true)
-    onDevice.write({ ...account, stay })
+    onDevice.write({ ...account, stay, notify: notifications })
   } else if (!isVerified(shared) || sameUser(account, shared)) {
     inTab.write(account)
     onDevice.write()
@@ -181,6 +197,7 @@ export function remember(stay: boolean, notifications: boolean): void {
   if (account.stay && !stay) void eraseMessages(account, true)
   if (!!account.stay !== stay) moveDrafts(draftStorage(!stay), draftStorage(stay))
   staying.value = stay
+  notifying.value = notifications
 }
 
 /** Signs the user out in all tabs, and reloads. The caller deletes the unsent messages. */

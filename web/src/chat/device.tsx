@@ -1,21 +1,23 @@
 import { signal } from '@preact/signals'
 import { FormDialog, useCache, useClient, useOverlays } from '@starling-im/react'
 import { type ReactNode, useLayoutEffect } from 'react'
-import { isVerified, remember, savedAccount, signOut, staying } from './account'
-import { notificationProblem, notificationState, setNotifications, unsubscribe } from './notifications'
+import { isVerified, notifying, remember, savedAccount, signOut, staying } from './account'
+import { LanguageChoice } from './language-choice'
+import { NotificationSwitches } from './notification-views'
+import { unsubscribe } from './notifications'
 import { say } from './words'
 
-/** The number of open dialogs of this file. */
+/** The number of open dialogs that belong to the settings. */
 export const settingsOpen = signal(0)
 
-function useCountedAsOpen(): void {
+export function useCountedAsOpen(): void {
   useLayoutEffect(() => {
     settingsOpen.value++
     return () => void settingsOpen.value--
   }, [])
 }
 
-const setStaying = (stay: boolean) => remember(stay, notificationState.peek() === 'on')
+const setStaying = (stay: boolean) => remember(stay, notifying.peek())
 
 // An installed app starts without the storage of the tab that installed it.
 addEventListener('appinstalled', () => setStaying(true))
@@ -24,7 +26,6 @@ addEventListener('appinstalled', () => setStaying(true))
 export function DeviceSettings(): ReactNode {
   const client = useClient()
   const { show } = useOverlays()
-  const state = notificationState.value
   useCountedAsOpen()
   return (
     <fieldset className="device">
@@ -36,33 +37,8 @@ export function DeviceSettings(): ReactNode {
       <p id="stay-hint" className="starling-hint">
         {say('New tabs and the installed app open your chats, also offline. Leave it off on a shared computer.')}
       </p>
-      {client && state !== 'unavailable' && (
-        <>
-          <label className="starling-choice">
-            <input
-              type="checkbox"
-              name="notifications"
-              checked={state === 'on'}
-              ref={(box) => void (box && (box.indeterminate = state === 'changing'))}
-              aria-describedby="notification-hint"
-              onChange={(event) => setNotifications(client, event.target.checked)}
-            />
-            {say('Notify me on this device')}
-          </label>
-          <p id="notification-hint" className="starling-hint">
-            {say(
-              state === 'blocked'
-                ? 'Notifications are blocked in the settings of your browser.'
-                : 'You stay signed in on this browser while notifications are on.',
-            )}
-          </p>
-          {notificationProblem.value && (
-            <p className="starling-problem" role="alert">
-              {notificationProblem.value}
-            </p>
-          )}
-        </>
-      )}
+      {client && <NotificationSwitches client={client} />}
+      <LanguageChoice />
       <button className="starling-button" data-variant="quiet" onClick={() => show(<SignOut />)}>
         {say('Sign out')}
       </button>

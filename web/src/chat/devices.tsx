@@ -1,44 +1,29 @@
 import { useClient } from '@starling-im/react'
 import { type ReactNode, useEffect, useState } from 'react'
 import { savedAccount } from './account'
+import { AddDeviceButton } from './invite-buttons'
 import { signInId } from './secret'
-import { say } from './words'
+import { type Device, endSignIn, listSignIns } from './signins'
+import { day, say } from './words'
 
-interface Device {
-  id: string
-  device?: string
-  created_ms: number
-  last_used_ms?: number
-}
-
-/** The SDK's declarations leave out its method for a node's queries. */
-interface Queries {
-  query<T>(what: string, args: string[], signal: AbortSignal): Promise<T>
-}
-
-/** How long a request may take, in milliseconds. */
-const timeout = 10_000
-
-const day = (ms: number) => new Date(ms).toLocaleDateString(undefined, { dateStyle: 'medium' })
-
-/** The user's other devices and open invitations. It is empty if there are none. */
+/** The user's other devices and open invitations. Only a device with a secret can add another. */
 export function OtherDevices(): ReactNode {
-  const client = useClient() as Queries | undefined
+  const client = useClient()
   const [devices, setDevices] = useState<Device[]>([])
   const [failed, setFailed] = useState(false)
   const own = signInId(savedAccount()?.secret)
   const update = async (end?: string) => {
     if (!client) return
     try {
-      if (end) await client.query('signins.end', [end], AbortSignal.timeout(timeout))
-      setDevices((await client.query<Device[]>('signins', [], AbortSignal.timeout(timeout))).filter(({ id }) => id !== own))
+      if (end) await endSignIn(client, end)
+      setDevices((await listSignIns(client)).filter(({ id }) => id !== own))
       setFailed(false)
     } catch {
       setFailed(!!(own ?? end)) // the users of an app's own backend have no list to miss
     }
   }
   useEffect(() => void update(), [client])
-  if (!devices.length && !failed) return null
+  if (!own && !devices.length && !failed) return null
   return (
     <fieldset className="devices">
       <legend>{say('Other devices')}</legend>
@@ -61,6 +46,7 @@ export function OtherDevices(): ReactNode {
           {say('The server is not available. Try again.')}
         </p>
       )}
+      {own && <AddDeviceButton />}
     </fieldset>
   )
 }

@@ -1,6 +1,8 @@
 import { type ReactNode, useEffect, useState } from 'react'
+import { isOpaque } from '../../../sdk/react/src/core/names'
 import { localStore } from '../storage'
 import type { Account } from './account'
+import { LanguageChoice } from './language-choice'
 import { post } from './secret'
 import { SignIn } from './signin'
 import { say } from './words'
@@ -29,12 +31,15 @@ async function redeem(secret: string): Promise<Account | Refusal> {
 /** Call it once the device's secret is saved. */
 export const forgetNonce = (): void => localStore.setItem(nonceKey, '')
 
+const readableId = (user = '') => (isOpaque(user) ? '' : user)
+
 /** Asks before a link, which anyone can send, signs this device's user out. */
-export function ConfirmSwitch({ from, to, onAnswer }: { from: string; to: string; onAnswer(confirmed: boolean): void }): ReactNode {
+export function ConfirmSwitch({ from, to, onAnswer }: { from: Partial<Account>; to: string; onAnswer(confirmed: boolean): void }): ReactNode {
+  const names = [from.name || readableId(from.user) || say('you'), readableId(to) || say('another user')]
   return (
     <div className="starling starling-placeholder signin">
       <h1>{say('This link is for another account')}</h1>
-      <p className="starling-hint">{say('It signs {} out on this device, and signs {} in. To go back, you may need a new invitation.', from, to)}</p>
+      <p className="starling-hint">{say('It signs {} out on this device, and signs {} in. To go back, you may need a new invitation.', ...names)}</p>
       <button className="starling-button" onClick={() => onAnswer(false)}>
         {say('Keep my account')}
       </button>
@@ -77,6 +82,7 @@ export function Invitation({ code, automatic, onAccepted }: { code: string; auto
       <button className="starling-button" onClick={() => setState('connecting')}>
         {say('Accept invitation')}
       </button>
+      <LanguageChoice />
     </div>
   )
 }

@@ -5,7 +5,6 @@ import { openCache } from '@starling-im/client/cache'
 import { isSuspension } from '@starling-im/react'
 import { render } from 'preact'
 import type { ReactElement } from 'react'
-import { language } from '../language'
 import { localStore } from '../storage'
 import { theme } from '../theme'
 import {
@@ -23,12 +22,15 @@ import {
   verify,
   withSavedSecret,
 } from './account'
+import { keepDestination, restoreDestination } from './address'
 import { App } from './app'
 import { ConfirmSwitch, Invitation, forgetNonce } from './invitation'
 import { unsubscribe } from './notifications'
 import { invitationOf, invitedUser, signInId } from './secret'
 import { connectOptions } from './servers'
 import { SignIn } from './signin'
+import { loadWords } from './words'
+import { installWorker } from './worker'
 import './style.css'
 
 const show = (page: ReactElement) => render(page, document.getElementById('page')!)
@@ -54,7 +56,10 @@ async function start(): Promise<void> {
   const invited = await acceptInvitation()
   const linked = invited ?? credentialsOf(location.hash)
   const known = linked ?? savedAccount()
-  if (!known) return show(<SignIn state="signed-out" />)
+  if (!known) {
+    keepDestination()
+    return show(<SignIn state="signed-out" />)
+  }
   show(<SignIn state="connecting" />)
   const options = await connectOptions(known.token)
   if (!linked && !savedAccount()) return show(<SignIn state="signed-out" />) // another tab has signed out meanwhile
@@ -71,6 +76,7 @@ async function start(): Promise<void> {
     remember(!!invited.stay, false)
     forgetNonce()
   }
+  restoreDestination()
   show(<App account={account} options={{ ...options, getToken }} onRefused={onRefused} />)
 }
 
@@ -87,6 +93,7 @@ const causedBySuspension = (error: unknown): boolean => isSuspension(error) || (
 /** A node's reason is written for operators, so it goes to the console. */
 function refuse(error: unknown, onSignOut?: () => void): void {
   console.warn(error)
+  keepDestination()
   show(<SignIn state={causedBySuspension(error) ? 'suspended' : 'refused'} onSignOut={onSignOut} />)
 }
 
@@ -103,10 +110,10 @@ effect(() => {
   root.dataset.starlingTheme = theme.value !== 'system' ? theme.value : prefersDark.value ? 'dark' : 'light'
   document.querySelector('meta[name=theme-color]')!.setAttribute('content', getComputedStyle(document.body).backgroundColor)
 })
-root.lang = language
 root.dir = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/.test(navigator.language) ? 'rtl' : 'ltr'
 addEventListener('hashchange', () => (credentialsOf(location.hash) ?? invitationOf(location.hash)) && location.reload())
-start()
+loadWords()
+  .then(start)
   .catch(refuse)
-  .then(() => navigator.serviceWorker?.register('sw.js'))
+  .then(() => navigator.serviceWorker && installWorker())
   .catch(console.warn)

@@ -1,33 +1,82 @@
+// An open tab notifies by itself. Web Push adds the time in which no tab is open, where the app and the browser have it.
 import { signal } from '@preact/signals'
 import type { Client } from '@starling-im/client'
 import { closeNotifications, onNotificationClick, pushSupported, resumeBrowser, subscribeBrowser, unsubscribeBrowser, vapidKey } from '@starling-im/client/push'
-import { type ConversationItem, useConversations } from '@starling-im/react'
+import { type ChatLocation, type ConversationItem, useClient, useConversations, useTabNotifications } from '@starling-im/react'
 import { useEffect } from 'react'
-import { remember, savedAccount, staying } from './account'
+import { notifying, remember, savedAccount, staying } from './account'
+import { storedFlag } from './flag'
 import { signInId } from './secret'
+import { labels } from './words'
+import { installWorker, ownRegistration } from './worker'
 
-/** `unavailable`: the browser has no Web Push, or the app has not configured it. `blocked`: the user denied the permission. */
-export type NotificationState = 'unavailable' | 'blocked' | 'off' | 'changing' | 'on'
+export type PushState = 'connecting' | 'on' | 'not-in-browser' | 'not-in-app' | 'unreachable'
+export type Obstacle = 'insecure' | 'not-installed' | 'unsupported' | 'blocked' | 'unanswered'
 
-export const notificationState = signal<NotificationState>('unavailable')
-/** Why the last change failed. */
-export const notificationProblem = signal('')
+/** Whether a closed page is notified too, or why not. It applies while notifications are on. */
+export const pushState = signal<PushState>('connecting')
+/** Why this browser shows no notifications. */
+export const obstacle = signal(findObstacle())
+export const [silent, setSilent] = storedFlag('silent')
 
-/** How long a request to a node may take, in milliseconds. */
+/** How long a request to a node or to the browser's push service may take, in milliseconds. */
 const requestTimeout = 10_000
 
-/** Restores the user's notification setting, opens the room of a clicked notification, and closes those that have been read. */
-export function useNotifications(client: Client | undefined, open: (room: string) => void): void {
+function findObstacle(): Obstacle | undefined {
+  if (!isSecureContext) return 'insecure'
+  // Only Apple's browsers have `standalone`. On iOS, they notify only from the home screen.
+  if (!('Notification' in window)) return 'standalone' in navigator && !navigator.standalone ? 'not-installed' : 'unsupported'
+  return Notification.permission === 'denied' ? 'blocked' : undefined
+}
+
+const permitted = () => window.Notification?.permission === 'granted'
+
+/** Notifies of new messages, opens the message of a clicked notification, and closes those that have been read. */
+export function useNotifications(room: string, onOpen: (message: ChatLocation) => void): void {
+  const client = useClient()
   const { conversations, unread } = useConversations()
-  const on = notificationState.value === 'on'
+  const enabled = notifying.value
+  useTabNotifications({ enabled, sound: !silent.value, room, onOpen, registration: ownRegistration, labels })
+  useEffect(() => navigator.serviceWorker && onNotificationClick(onOpen), [onOpen])
+  useEffect(() => void (client && resume(client)), [client])
   useEffect(() => {
-    if (!client || !pushSupported()) return
-    void resume(client)
-    return onNotificationClick(({ room }) => open(room))
-  }, [client, open])
+    // When the user returns, they may have changed the browser's settings, or the uplink may be back.
+    const check = () => {
+      checkPermission()
+      if (client && notifying.peek() && pushState.peek() !== 'on') void connectPush(client)
+    }
+    pushState.value = 'connecting'
+    check()
+    addEventListener('focus', check)
+    return () => removeEventListener('focus', check)
+  }, [client, enabled])
   useEffect(() => {
-    if (on) clearRead(conversations, unread).catch(() => {})
-  }, [on, conversations, unread])
+    if (enabled) clearRead(conversations).catch(() => {})
+    navigator.setAppBadge?.(unread).catch(() => {})
+  }, [enabled, conversations, unread])
+}
+
+function checkPermission(): void {
+  if (notifying.peek() && !permitted()) remember(staying.peek(), false)
+  if (obstacle.peek() !== 'unanswered' || permitted()) obstacle.value = findObstacle()
+}
+
+/** Call it from a click, because the browser may ask for permission. */
+export async function enableNotifications(): Promise<void> {
+  if (!findObstacle()) await Notification.requestPermission()
+  obstacle.value = findObstacle() ?? (permitted() ? undefined : 'unanswered')
+  if (!obstacle.peek()) remember(staying.peek(), true)
+}
+
+export async function disableNotifications(client: Client): Promise<void> {
+  await unsubscribe(client).catch(console.warn)
+  remember(staying.peek(), false)
+}
+
+/** Ends this browser's notifications. It does that even if it rejects because no node answers. */
+export async function unsubscribe(client: Client): Promise<void> {
+  const registration = await ownRegistration()
+  if (registration) await unsubscribeBrowser(client, registration, AbortSignal.timeout(requestTimeout))
 }
 
 /** Nodes remove the push device with this name when the sign-in ends. */
@@ -36,69 +85,39 @@ function pushOptions(): { device?: string } {
   return { device: id && `sign-in-${id}` }
 }
 
+/** Takes over a subscription from the user's earlier sign-in, and ends that of another user. */
 async function resume(client: Client): Promise<void> {
-  try {
-    const registration = await ownRegistration()
-    const on = !!registration && (await resumeBrowser(client, registration, undefined, pushOptions()))
-    settle(on, on || (await vapidKey(client).then(Boolean, () => false)))
-  } catch (e) {
-    if (client.state === 'closed') return
-    // The earlier subscription may still work, so the user must be able to end it.
-    notificationState.value = 'on'
-    notificationProblem.value = (e as Error).message
-  }
-}
-
-/** Turns notifications on or off. Call it from a click, because the browser may ask for permission. */
-export async function setNotifications(client: Client, on: boolean): Promise<void> {
-  if (!pushSupported() || notificationState.peek() === 'changing') return
-  notificationState.value = 'changing'
-  notificationProblem.value = ''
-  try {
-    if (on) {
-      // Ask before the worker is installed: that can outlast the user's gesture.
-      if ((await Notification.requestPermission()) !== 'granted') return settle(false)
-      await subscribeBrowser(client, await install(), AbortSignal.timeout(requestTimeout), pushOptions())
-    } else {
-      await unsubscribe(client)
-    }
-    settle(on)
-  } catch (e) {
-    settle(false)
-    notificationProblem.value = (e as Error).message
-  }
-}
-
-/** Ends this browser's notifications. It does that even if it rejects because no node answers. */
-export async function unsubscribe(client: Client): Promise<void> {
   const registration = pushSupported() && (await ownRegistration())
-  if (registration) await unsubscribeBrowser(client, registration, AbortSignal.timeout(requestTimeout))
+  if (!registration || notifying.peek()) return
+  // After an error the subscription may still work, so the user must be able to end it.
+  const subscribed = await resumeBrowser(client, registration, undefined, pushOptions()).catch(permitted)
+  if (client.state !== 'closed' && !notifying.peek()) remember(staying.peek(), subscribed)
 }
 
-function settle(on: boolean, available = true) {
-  remember(staying.peek(), on)
-  notificationState.value = on ? 'on' : !available ? 'unavailable' : Notification.permission === 'denied' ? 'blocked' : 'off'
+/** The clients that are subscribing. */
+const subscribing = new WeakSet<Client>()
+
+async function connectPush(client: Client): Promise<void> {
+  const report = (state: PushState) => void (client.state !== 'closed' && (pushState.value = state))
+  // Some browsers without a push service never answer.
+  setTimeout(() => subscribing.has(client) && report('unreachable'), requestTimeout)
+  if (subscribing.has(client)) return
+  subscribing.add(client)
+  report((await subscribe(client).catch(console.warn)) ?? 'unreachable')
+  subscribing.delete(client)
 }
 
-/** Returns this chat's registration, and not that of another worker on the origin whose scope includes the chat. */
-async function ownRegistration(): Promise<ServiceWorkerRegistration | undefined> {
-  const registration = await navigator.serviceWorker.getRegistration().catch(() => undefined)
-  return registration?.scope === new URL('.', location.href).href ? registration : undefined
+async function subscribe(client: Client): Promise<PushState> {
+  if (!pushSupported()) return 'not-in-browser'
+  if (!(await vapidKey(client))) return 'not-in-app'
+  await subscribeBrowser(client, await installWorker(), undefined, pushOptions())
+  if (notifying.peek()) return 'on'
+  await unsubscribe(client) // the user has turned them off meanwhile
+  return 'connecting'
 }
 
-/** Registers the service worker, and waits until it is active. */
-async function install(): Promise<ServiceWorkerRegistration> {
-  const registration = await navigator.serviceWorker.register('sw.js')
-  const worker = registration.active ?? registration.waiting ?? registration.installing
-  while (worker && !registration.active && worker.state !== 'redundant') {
-    await new Promise((resolve) => worker.addEventListener('statechange', resolve, { once: true }))
-  }
-  return registration
-}
-
-/** Closes the notifications of messages that the user has read on any device, and corrects the badge. */
-async function clearRead(conversations: readonly ConversationItem[], unread: number): Promise<void> {
+/** Closes the notifications of messages that the user has read on any device. */
+async function clearRead(conversations: readonly ConversationItem[]): Promise<void> {
   const registration = await ownRegistration()
   if (registration) await closeNotifications(registration, ({ room, seq }) => conversations.some((c) => c.room === room && c.read >= seq))
-  await navigator.setAppBadge?.(unread)
 }

@@ -1,5 +1,6 @@
 import { type ReactNode, useState } from 'react'
 import { useSingleSignOn } from '../sso'
+import { LanguageChoice } from './language-choice'
 import { endFailed } from './secret'
 import { say } from './words'
 
@@ -35,7 +36,7 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
   const submit = (event: { preventDefault(): void }) => {
     event.preventDefault()
     const { search, hash } = new URL(link)
-    location.replace(location.pathname + search + hash)
+    location.replace(location.pathname + (search || location.search) + hash)
   }
   return (
     <div className="starling starling-placeholder signin">
@@ -80,6 +81,7 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
           {say('Sign out')}
         </button>
       )}
+      <LanguageChoice />
     </div>
   )
 }

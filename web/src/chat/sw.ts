@@ -1,5 +1,6 @@
 // The chat's service worker shows pushes, and serves the page's own files when its node does not. It stores nothing about a user.
 import { handlePush } from '@starling-im/client/service-worker'
+import { queryOf } from './links'
 
 /** The bundler defines it. `files` has the integrity hash of each file, and `core` lists those that the page needs to start. */
 declare const BUILD: { version: string; files: Record<string, string>; core: string[] }
@@ -62,4 +63,4 @@ self.addEventListener('fetch', (event) => {
   if (method === 'GET' && url.startsWith(scope) && Object.hasOwn(BUILD.files, name)) event.respondWith(respond(event, name))
 })
 
-handlePush()
+handlePush({ url: (message) => scope + queryOf(message) })

@@ -1,50 +1,19 @@
-import { speaker } from '../language'
+import type { Labels } from '@starling-im/react'
+import { language, speaker } from '../language'
 
-/** Translates the texts that the page adds to the kit. English is the key. */
-export const say = speaker({
-  'Connecting…': '连接中…',
-  reconnecting: '正在重新连接',
-  disconnected: '已断开',
-  'Sign in': '登录',
-  'Continue with single sign-on': '使用单点登录',
-  'Sign out': '退出登录',
-  'Sign-in link': '登录链接',
-  'You are signed out': '已退出登录',
-  'Your sign-in has expired or is not valid': '登录已过期或无效',
-  'Open a new sign-in link, or paste it here. The person or service that invited you can give you one.':
-    '请打开新的登录链接，或将它粘贴到这里。邀请你的人或服务可以提供链接。',
-  'Your drafts, unsent messages and saved conversations will be removed from this device.': '草稿、未发送的消息和已保存的会话将从此设备移除。',
-  'Your account is suspended': '你的账号已被停用',
-  'You cannot read or send messages until a moderator restores it.': '在管理员恢复之前，你无法查看或发送消息。',
-  'You are invited to this chat': '你受邀加入此聊天',
-  'The invitation works once. Accept it on the device and in the browser that you want to use.': '邀请只能使用一次。请在你要使用的设备和浏览器中接受。',
-  'Accept invitation': '接受邀请',
-  'The server is not available. Try again.': '服务器暂时不可用，请重试。',
-  'This invitation has already been used': '此邀请已被使用',
-  'This invitation has expired': '此邀请已过期',
-  'This invitation is incomplete or no longer valid': '此邀请不完整或已失效',
-  'This link is for another account': '此链接属于另一个账号',
-  'It signs {} out on this device, and signs {} in. To go back, you may need a new invitation.':
-    '它会在此设备上退出 {}，并登录 {}。如需换回，可能需要新的邀请。',
-  'Keep my account': '保留当前账号',
-  'Switch account': '切换账号',
-  'The server did not confirm the sign-out. To be safe, remove this device in the settings on another device, or ask an administrator.':
-    '服务器未确认退出。为安全起见，请在另一台设备的设置中移除此设备，或联系管理员。',
-  'Other devices': '其他设备',
-  'Unnamed device': '未命名设备',
-  'Unused invitation': '未使用的邀请',
-  'Last used {}': '最近使用：{}',
-  Revoke: '撤销',
-  Retry: '重试',
-  Theme: '配色',
-  system: '跟随系统',
-  light: '浅色',
-  dark: '深色',
-  'This device': '此设备',
-  'Stay signed in': '保持登录',
-  'New tabs and the installed app open your chats, also offline. Leave it off on a shared computer.':
-    '新标签页和已安装的应用可直接打开会话，离线时也可以。请勿在公用电脑上开启。',
-  'Notify me on this device': '在此设备上通知我',
-  'You stay signed in on this browser while notifications are on.': '通知开启期间，你会在此浏览器中保持登录。',
-  'Notifications are blocked in the settings of your browser.': '浏览器设置已阻止通知。',
-})
+/** The texts of the kit. */
+export let labels: Partial<Labels> = { locale: navigator.language.match(/^en-[A-Z]{2}/)?.[0] ?? 'en' }
+
+/** Translates the texts that the page adds to the kit. */
+export let say = speaker({})
+
+export const day = (ms: number): string => new Date(ms).toLocaleDateString(labels.locale, { dateStyle: 'medium' })
+
+/** Loads the user's language. Call it before the first view. If it fails, the page is in English. */
+export async function loadWords(): Promise<void> {
+  const translation = language === 'zh' && (await import('./chinese').catch(console.warn))
+  if (!translation) return
+  labels = translation.labels
+  say = speaker(translation.words)
+  document.documentElement.lang = language
+}

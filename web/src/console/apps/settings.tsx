@@ -28,6 +28,11 @@ function fieldsOf(now: AppSettings) {
     ['kind', t('One of each kind')],
     ['one', t('One')],
   ]
+  const searchers: [string, string][] = [
+    ['auto', t('Users, only in an open app')],
+    ['users', t('All users')],
+    ['backend', t('Only the backend')],
+  ]
   return {
     editS: integer('Seconds to edit a message', { value: now.editS, placeholder }),
     recallS: integer('Seconds to delete a message', { value: now.recallS, placeholder }),
@@ -35,7 +40,10 @@ function fieldsOf(now: AppSettings) {
     keepMessages: integer('Messages to retain per room', { value: now.keepMessages, placeholder }),
     origins: text('Allowed web origins', { value: now.origins, placeholder: t('All'), hint: 'Separate several with commas.' }),
     reservedRooms: text('Reserved rooms', { value: now.reservedRooms, hint: 'Only the backend may create these: room IDs, or prefixes followed by *.' }),
+    defaultRooms: text('Default channels', { value: now.defaultRooms, hint: 'Newcomers join these public channels. Separate room IDs with commas.' }),
+    userSearch: select('Who can find people by name', searchers, { value: now.userSearch }),
     devices: select('Devices per user', devices, { value: now.devices }),
+    userInvites: checkbox('Let users invite colleagues', { value: now.userInvites, hint: 'Each invitation from the chat page creates a new user.' }),
     guests: checkbox('Allow guests', { value: now.guests, hint: 'Clients without a token can connect.' }),
     streamUnchecked: checkbox('Show streamed text before it is checked', { value: now.streamUnchecked, hint: 'A pre-send hook checks only the final text.' }),
     linkPreviews: checkbox('Show link previews', { value: now.linkPreviews, hint: 'Nodes fetch the pages that messages link to.' }),
@@ -60,7 +68,7 @@ function fieldsOf(now: AppSettings) {
 
 /** Sends only what was changed. A shorter retention deletes messages, so it asks first. */
 async function save(app: string, now: AppSettings, values: AppSettings) {
-  const old: AppSettings = { ...now, devices: now.devices || 'any' }
+  const old: AppSettings = { ...now, devices: now.devices || 'any', userSearch: now.userSearch || 'auto' }
   const forbidden = isOperator() ? [] : ['locality', 'chatPage', 'sealed']
   const changes = Object.entries(values).filter(
     ([name, value]) => (value || undefined) !== (old[name as keyof AppSettings] || undefined) && !forbidden.includes(name),

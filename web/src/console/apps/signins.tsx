@@ -1,12 +1,12 @@
-import { call } from '../api'
+import { call, callEach } from '../api'
 import { dateTime, none } from '../format'
 import { part, useQuery } from '../query'
-import type { SignIn } from '../schema'
+import type { SignIn, SignInState } from '../schema'
 import { ask, confirm } from '../ui/dialog'
 import { text } from '../ui/fields'
-import { Card, Secrets } from '../ui/page'
-import { Table } from '../ui/table'
-import { t } from '../words'
+import { Badge, Card, Secrets } from '../ui/page'
+import { Table, TwoLines } from '../ui/table'
+import { type Text, t } from '../words'
 import type { User } from './useractions'
 
 export const invite = (app: string, user?: string) =>
@@ -32,6 +32,36 @@ export const invite = (app: string, user?: string) =>
       )
     },
   })
+
+/** The most users in one request for their states. */
+const statesBatchSize = 100
+
+/** Returns the states by user, without those that could not be read. */
+export async function signInStates(app: string, users: string[]): Promise<Map<string, SignInState>> {
+  const found = new Map<string, SignInState>()
+  const batches = Array.from({ length: Math.ceil(users.length / statesBatchSize) }, (_, i) => users.slice(i * statesBatchSize, (i + 1) * statesBatchSize))
+  await callEach(batches, async (users) => {
+    const { states = [] } = await call('SignInStateService/GetSignInStates', { users }, app)
+    for (const state of states) if (!state.unavailable) found.set(state.user!, state)
+  })
+  return found
+}
+
+export function acceptance(state?: SignInState): Text {
+  if (!state) return 'Unknown'
+  if (state.devices) return 'Accepted'
+  return state.invitedUntil ? 'Invited' : 'No invitation'
+}
+
+/** Whether a user has accepted an invitation. */
+export function Acceptance({ state }: { state?: SignInState }) {
+  const { devices, lastUsed, invitedUntil } = state ?? {}
+  return (
+    <TwoLines below={devices ? t('Last used {0}', dateTime(lastUsed)) : invitedUntil && t('Expires {0}', dateTime(invitedUntil))}>
+      <Badge tone={devices ? 'good' : invitedUntil ? 'warn' : 'plain'}>{t(acceptance(state))}</Badge>
+    </TwoLines>
+  )
+}
 
 const nameOf = (s: SignIn) => (s.lastUsed ? (s.device ?? s.id!) : t('Unused invitation'))
 

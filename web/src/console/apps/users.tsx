@@ -1,28 +1,36 @@
 import { useState } from 'preact/hooks'
-import { call } from '../api'
+import { call, may } from '../api'
 import type { Place } from '../pages'
 import { useList } from '../query'
 import { href } from '../route'
+import type { SignInState } from '../schema'
 import { Badge, Button, Card, Lookup, Notice, Page } from '../ui/page'
-import { Table, TwoLines } from '../ui/table'
+import { type Column, Table, TwoLines } from '../ui/table'
 import { t } from '../words'
-import { invite } from './signins'
+import { Acceptance, acceptance, invite, signInStates } from './signins'
 import { UserPage } from './user'
 
 export const Users = ({ app, rest: [user] }: Place) => (user ? <UserPage app={app} user={user} /> : <UserList app={app} />)
 
+const acceptanceColumn: Column<{ signIn?: SignInState }> = ['Web chat', (u) => <Acceptance state={u.signIn} />]
+
 function UserList({ app }: { app: string }) {
   const [query, setQuery] = useState('')
   const [incomplete, setIncomplete] = useState(false)
+  const seesSignIns = may('SignInStateService/GetSignInStates')
   const users = useList(
     async (pageToken) => {
       const page = await call('ProfileService/ListUsers', { query, pageToken }, app)
       setIncomplete((before) => !!page.incomplete || (before && !!pageToken))
-      const suspensions = await call('ModerationService/GetSuspensions', { users: page.users?.map((u) => u.user!) }, app).then(
-        (r) => r.suspensions ?? [],
-        () => undefined,
-      )
-      return [page.users?.map((u) => ({ ...u, suspended: suspensions?.some((s) => s.user === u.user) })), page.nextPageToken]
+      const ids = page.users?.map((u) => u.user!) ?? []
+      const [signIns, suspensions] = await Promise.all([
+        signInStates(app, seesSignIns ? ids : []),
+        call('ModerationService/GetSuspensions', { users: ids }, app).then(
+          (r) => r.suspensions ?? [],
+          () => undefined,
+        ),
+      ])
+      return [page.users?.map((u) => ({ ...u, signIn: signIns.get(u.user!), suspended: suspensions?.some((s) => s.user === u.user) })), page.nextPageToken]
     },
     [query],
   )
@@ -41,7 +49,8 @@ function UserList({ app }: { app: string }) {
           key={query}
           list={users}
           name={(u) => u.user}
-          keywords={(u) => [u.name]}
+          label={(u) => u.name ?? u.user}
+          keywords={(u) => [u.name, seesSignIns ? t(acceptance(u.signIn)) : '']}
           empty="No users found. Only users with a profile or an inbox are listed."
           columns={[
             [
@@ -55,6 +64,7 @@ function UserList({ app }: { app: string }) {
               ),
               'prose',
             ],
+            ...(seesSignIns ? [acceptanceColumn] : []),
             [
               'State',
               (u) => (
@@ -62,6 +72,7 @@ function UserList({ app }: { app: string }) {
               ),
             ],
           ]}
+          actions={(u) => [!u.signIn?.devices && !u.suspended && ['Invite', () => invite(app, u.user)]]}
         />
       </Card>
       {query && !users.data?.some((u) => u.user === query) && <a href={href('apps', app, 'users', query)}>{t('Open the user with the ID “{0}”', query)}</a>}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/evanw/esbuild/pkg/api"
+)
+
+// chatChunks keeps the chat's first load small. esbuild has no option that assigns modules to chunks:
+// it makes a chunk for each set of entry points from which a module is reachable.
+var chatChunks = api.Plugin{Name: "chat-chunks", Setup: func(b api.PluginBuild) {
+	b.OnLoad(api.OnLoadOptions{Filter: `[/\\](views|notifier|calls|invite|chinese)\.tsx?$`}, importApp)
+	b.OnResolve(api.OnResolveOptions{Filter: `/sdk/react/src/labels/zh$`}, separateLabels)
+}}
+
+// importApp makes an on-demand module reach the whole app, which then is one chunk. A dozen small
+// chunks compress worse, and need more requests.
+func importApp(args api.OnLoadArgs) (api.OnLoadResult, error) {
+	source, err := os.ReadFile(args.Path)
+	if err != nil {
+		return api.OnLoadResult{}, err
+	}
+	app, err := filepath.Abs("src/chat/app.tsx")
+	contents := fmt.Sprintf("%s\nimport %q\n", source, app)
+	return api.OnLoadResult{Contents: &contents, Loader: api.LoaderDefault}, err
+}
+
+// separateLabels gives the page its own instance of the kit's translation. The one that the kit's
+// index exports is reachable from the app, so using it would put it into the first load.
+func separateLabels(args api.OnResolveArgs) (api.OnResolveResult, error) {
+	return api.OnResolveResult{Path: filepath.Join(args.ResolveDir, args.Path+".ts"), Suffix: "?on-demand"}, nil
+}
