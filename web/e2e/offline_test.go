@@ -143,7 +143,11 @@ func TestFirstSignInAtOfflineSite(t *testing.T) {
 	ada.keys("\r")
 	ada.shows(".starling-room h1", "#f256") // the site cannot load a name
 	ada.shows(".starling-log", "Any earlier messages appear")
+	bo.shows(".starling-sidebar", "The site plant is offline")
+	bo.enter("")
+	bo.script("notes sounds", `window.AudioContext = class extends AudioContext { constructor() { super(); window.chimed = true } }; undefined`)
 	ada.say("first from ada")
+	bo.until("is alerted", `() => window.chimed`)
 	bo.shows(".starling-conversations", "first from ada")
 	bo.do("opens the conversation", chromedp.Click(".starling-conversations li button"))
 	bo.shows(".starling-log", "first from ada")

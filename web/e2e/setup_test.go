@@ -59,7 +59,6 @@ func (n *productionNode) readmeCommands(t *testing.T) (commands [][]string) {
 	block, _, _ = strings.Cut(block, "```")
 	paths := map[string]string{"./node": n.data, "slack-export.zip": n.exportFile()}
 	for line := range strings.Lines(block) {
-		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(strings.TrimPrefix(line, "edge-node "))
 		for i, arg := range args {
 			args[i] = cmp.Or(paths[arg], arg)

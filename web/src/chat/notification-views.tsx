@@ -23,6 +23,7 @@ const staysSignedIn = 'You stay signed in on this browser while notifications ar
 
 const [declined, setDeclined] = storedFlag(`notifications declined:${location.pathname}`)
 
+const hasOutcome = () => notifying.value || !!obstacle.value
 const explanation = () => say(explanations[obstacle.value ?? pushState.value])
 
 /** Offers notifications once the user has sent or missed a message. Browsers block a page that asks for permission by itself. */
@@ -40,7 +41,7 @@ export function NotificationOffer(): ReactNode {
   }
   const asking = step === 'offered' && !declined.value && !notifying.value
   const complete = notifying.value && pushState.value === 'on'
-  const explaining = step === 'accepted' && !complete && (notifying.value || !!obstacle.value)
+  const explaining = step === 'accepted' && !complete && hasOutcome()
   if (!asking && !explaining) return null
   return (
     <aside className="offer" aria-label={say('Notify me on this device')}>
@@ -82,7 +83,7 @@ export function NotificationSwitches({ client }: { client: Client }): ReactNode 
         {say('Notify me on this device')}
       </label>
       <p id="notification-hint" className="starling-hint" role="status">
-        {(notifying.value || obstacle.value) && explanation()} {!obstacle.value && !staying.value && say(staysSignedIn)}
+        {hasOutcome() && explanation()} {!obstacle.value && !staying.value && say(staysSignedIn)}
       </p>
       <label className="starling-choice">
         <input type="checkbox" name="sound" checked={!silent.value} onChange={(event) => setSilent(!event.target.checked)} />
