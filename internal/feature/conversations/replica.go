@@ -89,6 +89,20 @@ func (s *Service) deriveEntry(r room.Reader, info room.Info, epoch uint64, e *pe
 	return result
 }
 
+// withReadCount corrects a read mark that counts every event as a message. A client sends one for its
+// own copy of a sent message, because an acknowledgement has no count.
+func withReadCount(r room.Reader, info room.Info, c room.Conversation) room.Conversation {
+	if c.Read == 0 || c.ReadCount != c.Read || info.State.Uncounted == 0 {
+		return c
+	}
+	room.Visit(r, info.ID, c.Read-1, 1, func(b []byte) {
+		if e, err := replica.DecodeEvent(b); err == nil {
+			c.ReadCount = e.Seq - e.Uncounted
+		}
+	})
+	return c
+}
+
 // summarize derives an entry from the room's cached summary.
 func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info room.Info, epoch uint64, e *peerop.StoredEntry, result *peerop.DerivedEntry) {
 	key := summaryKey{info.ID, s.cfg.Keys.Ring()}
@@ -99,7 +113,8 @@ func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info ro
 	cached.mu.Lock()
 	defer cached.mu.Unlock()
 	size := cached.Size()
-	c, mentions := cached.DeriveWithout(r, decrypter.Decode, info, epoch, e.User, e.Entry.Conversation, e.Blocked)
+	stored := withReadCount(r, info, e.Entry.Conversation)
+	c, mentions := cached.DeriveWithout(r, decrypter.Decode, info, epoch, e.User, stored, e.Blocked)
 	// A mark for a private room must not reveal that it exists.
 	secret := c.Over() && e.Entry.Role == 0 && !c.Deleted && !room.MayRead(r, info.ID, e.User)
 	if c.Head == info.State.Head && c.Role != room.Invited && !secret {

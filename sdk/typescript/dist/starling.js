@@ -5191,7 +5191,10 @@ var Outgoing = class {
    * resolves with false if the client has no storage, or if that failed.
    */
   stored;
-  /** The message as a room event. Its `seq` is 0 until the message is committed. */
+  /**
+   * The message as a room event. Its `seq` is 0 until the message is committed, and its `uncounted` stays 0. For
+   * {@link Room.markRead}, prefer the event from the room: nodes correct the count only in conversation lists, from 0.5.0.
+   */
   event;
   #resolve;
   #reject;

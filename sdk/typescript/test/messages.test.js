@@ -94,3 +94,16 @@ test('search pages through all hits, with highlights as string indexes', { timeo
   assert.deepEqual((await searchPage(client, 'absent')).hits, [])
   await assert.rejects(searchPage(client, '"open'), { code: 'bad_request' })
 })
+
+test('a message is unread after the user has marked their own copy of a sent one', { timeout }, async (t) => {
+  const [ann, bob] = [await join(t, fresh('ann')), await join(t, fresh('bob'))]
+  const room = ann.room(directRoom(ann.user, bob.user))
+  await room.react((await room.send('first').committed).seq, '👍').committed // an event that is not a message
+  const sent = room.send('second')
+  await sent.committed
+  await room.markRead(sent.event).committed
+  const { seq } = await bob.room(room.name).send('reply').committed
+  let entry
+  while (entry?.head !== seq) [entry] = (await ann.conversations({ linearizable })).conversations
+  assert.deepEqual([entry.read, entry.unread], [sent.event.seq, 1])
+})
