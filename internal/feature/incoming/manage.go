@@ -29,6 +29,8 @@ const (
 	idLength                        = 16
 	// deletionYears is how long the revocation log must keep a deletion, since a URL never expires.
 	deletionYears = 100
+	// afterAllUsers makes Config.ShowRoom leave out the members and the settings.
+	afterAllUsers = "\U0010FFFF"
 )
 
 // authorize returns an app's webhooks if the caller may manage those of a room.
@@ -43,15 +45,18 @@ func (s *Service) authorize(ctx context.Context, p relay.Peer, name string) (map
 	if len(room.Parties(name)) > 0 {
 		return nil, wire.Errorf(wire.CodeBadRequest, "direct conversations and inboxes cannot have incoming webhooks")
 	}
-	shown, err := s.cfg.ShowRoom(ctx, room.ID{App: p.App, Room: name}, "", p.Reader())
+	shown, err := s.cfg.ShowRoom(ctx, room.ID{App: p.App, Room: name}, afterAllUsers, p.Reader())
 	if err != nil {
 		return nil, err
 	}
-	isAdmin := shown.Self != nil && slices.Contains([]string{room.Admin.String(), room.Owner.String()}, shown.Self.Role)
-	if !isAdmin && p.Reader() != "" {
+	if !isAdmin(shown.Self) && p.Reader() != "" {
 		return nil, wire.Errorf(wire.CodeForbidden, "managing incoming webhooks requires the role admin in %s", name)
 	}
 	return s.current(ctx, p.App)
+}
+
+func isAdmin(p *admin.PersonInfo) bool {
+	return p != nil && (p.Role == room.Admin.String() || p.Role == room.Owner.String())
 }
 
 // backend returns a caller with the rights of the app's backend, for the profiles of webhooks.

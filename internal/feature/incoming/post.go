@@ -32,6 +32,8 @@ const (
 	postBurst, postInterval = 100, time.Second
 	// postTimeout covers a failover, and is within the server's limit for a response.
 	postTimeout = 8 * time.Second
+	// roleTimeout limits one attempt to read the creator's role, so that the next finds a new leader.
+	roleTimeout = 3 * time.Second
 )
 
 var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, UseRetryAfter: true}
@@ -99,6 +101,9 @@ func (s *Service) post(r *http.Request) answer {
 	if c.Validate() != nil {
 		return invalid
 	}
+	if err := retries.Do(ctx, func() error { return s.checkCreator(ctx, c.ID, h.Creator) }); err != nil {
+		return answerTo(err)
+	}
 	return answerTo(retries.Do(ctx, func() error { return s.send(ctx, h, c) }))
 }
 
@@ -133,6 +138,26 @@ func commandOf(app string, h webhook, post slacktext.Post) room.Command {
 		c.Detail.Everyone = room.Member
 	}
 	return c
+}
+
+// checkCreator refuses a post unless the user who knows the URL still has the rights with which it sends.
+func (s *Service) checkCreator(ctx context.Context, id room.ID, creator string) error {
+	if creator == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
+	defer cancel()
+	shown, err := s.cfg.ShowRoom(ctx, id, afterAllUsers, creator)
+	if ctx.Err() != nil {
+		return wire.Errorf(wire.CodeUnavailable, "the leader of room %q does not respond", id.Room).After(cluster.RetryDelay)
+	}
+	if err != nil && wire.Code(err) != wire.CodeNotFound { // a room is not found by those who may not read it
+		return err
+	}
+	if !isAdmin(shown.Self) {
+		return wire.Errorf(wire.CodeForbidden, "the webhook's creator is no longer an admin of its room")
+	}
+	return nil
 }
 
 // send may be repeated: the room recognizes the command's ID.

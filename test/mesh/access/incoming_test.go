@@ -129,6 +129,44 @@ func TestIncomingWebhookRightsAndLimits(t *testing.T) {
 	})
 }
 
+func TestIncomingWebhookNeedsItsCreatorAsAdmin(t *testing.T) {
+	inConsole(t, []string{"fra"}, func(t *testing.T, w *simcluster.World, _ *simcluster.Words) {
+		d, ann, bob := w.SignInDesk(0), w.DialForTest("ann", 0), w.DialForTest("bob", 0)
+		for name, loss := range map[string]client.Message{
+			"banned":  {Kind: client.KindBan, Detail: &client.Detail{Subject: "bob"}},
+			"removed": {Kind: client.KindKick, Detail: &client.Detail{Subject: "bob"}},
+			"demoted": {Kind: client.KindAppoint, Detail: &client.Detail{Subject: "bob", Role: client.RoleMember}},
+		} {
+			kept := newWebhook(t, ann, name)
+			d.Calls("200", "", "AddMember", `{"room":"`+name+`","user":"bob"}`)
+			simcluster.Say(t, ann, client.Message{Room: name, Kind: client.KindAppoint, Detail: &client.Detail{Subject: "bob", Role: client.RoleAdmin}})
+			hook, err := admin.CreateIncomingWebhook.Call(t.Context(), bob, admin.CreateIncomingWebhookArgs{Room: name, Name: "CI"})
+			ok(t, err)
+			d.Posts("200", hook.Path, anAlert)
+			loss.Room = name
+			simcluster.Say(t, ann, loss)
+			d.Posts("403 action_prohibited", hook.Path, anAlert)
+			d.Posts("200", kept.Path, anAlert)
+			deleteWebhook(t, ann, name, hook.ID, true)
+		}
+	})
+}
+
+func TestIncomingWebhookOfUserDuringFailover(t *testing.T) {
+	inRevocationWorld(t, geo.SurviveNode, nil, func(t *testing.T, w *simcluster.World, _ []*accessPoint) {
+		hook := newWebhook(t, w.DialForTest("ann", 0), "ops")
+		leaders, _ := w.LeadersAndTerms()
+		leader, survivor := leaders[len(leaders)-1], 0
+		if w.Peers[0].ID == leader {
+			survivor = 1
+		}
+		d := w.SignInDesk(survivor)
+		d.Posts("200", hook.Path, anAlert)
+		w.Kill(leader, 0)
+		d.Posts("200", hook.Path, anAlert)
+	})
+}
+
 func TestIncomingWebhooksAfterErasureAndRestore(t *testing.T) {
 	inConsole(t, []string{"fra"}, func(t *testing.T, w *simcluster.World, _ *simcluster.Words) {
 		d, ann, leaver := w.SignInDesk(0), w.DialForTest("ann", 0), w.DialForTest("leaver", 0)
