@@ -141,7 +141,7 @@ func TestFirstSignInAtOfflineSite(t *testing.T) {
 	ada.shows(".starling-sidebar", "The site plant is offline")
 	ada.fill("Search or start a conversation", "@"+boID)
 	ada.keys("\r")
-	ada.shows(".starling-room h1", "#f256") // the site cannot load a name
+	ada.shows(".starling-room h1", "Unknown user") // the site cannot load a name
 	ada.shows(".starling-log", "Any earlier messages appear")
 	bo.shows(".starling-sidebar", "The site plant is offline")
 	bo.enter("")

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { channelName, matchesName, shortId } from '../dist/core/names.js'
+import { isPlainWord } from '../dist/hooks/profiles.js'
 
 test('names match despite punctuation and order', () => {
   const queries = {
@@ -39,6 +40,15 @@ test('a generated ID is not shown, and a chosen one is', () => {
   ]) {
     assert.equal(shortId(id), id)
   }
+})
+
+test('a hash after an @ stays text unless it is a user', () => {
+  const plain = (user, known) => isPlainWord({ user, profile: { known } })
+  const hash = '5f7c8ec7c33c6c004bbafe82'
+  assert.deepEqual(
+    [plain(hash, false), plain(hash, true), plain(`auth0|${hash}`, false), plain(crypto.randomUUID(), false)],
+    [true, false, false, false],
+  )
 })
 
 test('a title becomes a name that can follow a #', () => {

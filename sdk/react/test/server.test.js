@@ -16,6 +16,14 @@ test('all components render on a server', () => {
   for (const part of ['Loading…', 'Connecting…', 'role="log"', '写消息', 'Write a reply']) assert.ok(html.includes(part), part)
 })
 
+test('a label stands for a generated ID without a name', () => {
+  const Name = ({ user }) => starling.useProfile(user).name
+  const generated = h(Name, { user: crypto.randomUUID() })
+  assert.equal(render(generated), 'Unknown user')
+  assert.equal(render(h(starling.LabelsProvider, { labels: starling.chineseLabels }, generated)), '未知用户')
+  assert.equal(render(h(Name, { user: 'bob' })), 'bob')
+})
+
 test('bad input gets an error that names it', () => {
   assert.throws(() => renderToString(h(starling.MessageList, { room: 'lobby' })), /inside a StarlingProvider/)
   assert.throws(() => renderToString(h(starling.StarlingProvider, { servers: 'localhost:1', getToken })), /invalid user undefined/)

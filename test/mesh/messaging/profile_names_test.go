@@ -46,7 +46,7 @@ func TestNamesInPushTexts(t *testing.T) {
 		expect(simcluster.MingID, "@, please sign", simcluster.ReneID, "王小明: @René Falk, please sign (1)")
 		rename(w, simcluster.ReneID, "René Berg")
 		expect(simcluster.MingID, "请@看", simcluster.ReneID, "王小明: 请@René Berg看 (2)")
-		expect(simcluster.AnonID, "I am @", simcluster.AnonID, "#9a03: I am @#9a03 (3)")
+		expect(simcluster.AnonID, "I am @", simcluster.AnonID, "Unknown user: I am @Unknown user (3)")
 	})
 }
 

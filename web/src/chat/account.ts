@@ -1,6 +1,6 @@
 // The sign-in of this tab is in sessionStorage. If the user stays signed in, localStorage has a copy for other tabs.
 import { signal } from '@preact/signals'
-import { type Options, type Storage as KeyValueStorage, type StarlingError, connect, fetchToken } from '@starling-im/client'
+import { type Options, type Storage as KeyValueStorage, StarlingError, connect, fetchToken } from '@starling-im/client'
 import { type CacheOptions, clearCache } from '@starling-im/client/cache'
 import { clearDrafts } from '@starling-im/react'
 import { localStore, sessionStore } from '../storage'
@@ -88,6 +88,20 @@ export function credentialsOf(hash: string): Credentials | undefined {
   return token ? { token, tokenUrl: params.get('token_url') ?? undefined } : undefined
 }
 
+/** The token in use, if the page has no way to renew it. */
+let fixed: { token: string; revoked?: boolean } | undefined
+
+/** For 30 seconds after a revocation, nodes ask clients to retry with a new token. A page that can get none need not wait. */
+export function onConnectError({ message }: Error): void {
+  if (fixed && message.includes("has just ended the user's sessions")) fixed.revoked = true
+}
+
+function unlessRevoked(token: string): string {
+  if (fixed?.token !== token) fixed = { token }
+  if (fixed.revoked) throw new StarlingError('unauthenticated', 'the token was revoked', { retryable: false })
+  return token
+}
+
 /**
  * Returns a `getToken` that starts with the given token unless it has expired, and later asks the token URL if there is one.
  * With a device secret it always asks first, because the stored token's key may have been rotated.
@@ -96,6 +110,7 @@ function tokenSource(current: () => Credentials, onRenewed: (token: string) => v
   let used = false
   return async () => {
     const { token, tokenUrl, secret } = current()
+    if (!secret && !tokenUrl) return unlessRevoked(token)
     const renew = (used || hasExpired(token)) && tokenUrl
     used = true
     const keepToken = (error: StarlingError) => (error.retryable && !hasExpired(token, minTokenLife) ? token : Promise.reject(error))

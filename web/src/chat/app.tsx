@@ -4,6 +4,7 @@ import {
   type ChatLocation,
   type Components,
   IconButton,
+  LabelsProvider,
   Settings,
   Sidebar,
   StarlingProvider,
@@ -70,7 +71,9 @@ export function App({ account: { app, user }, options, onRefused }: Props): Reac
         headingLevel={1}
         backButton
       />
-      <Effects room={at.room} onOpen={open} onVisited={onVisited} onRefused={onRefused} />
+      <LabelsProvider labels={labels}>
+        <Effects room={at.room} onOpen={open} onVisited={onVisited} onRefused={onRefused} />
+      </LabelsProvider>
     </StarlingProvider>
   )
 }

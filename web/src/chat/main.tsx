@@ -14,6 +14,7 @@ import {
   displacedUser,
   eraseMessages,
   isVerified,
+  onConnectError,
   remember,
   replaceUser,
   savedAccount,
@@ -61,7 +62,7 @@ async function start(): Promise<void> {
     return show(<SignIn state="signed-out" />)
   }
   show(<SignIn state="connecting" />)
-  const options = await connectOptions(known.token)
+  const options = { ...(await connectOptions(known.token)), onConnectError }
   if (!linked && !savedAccount()) return show(<SignIn state="signed-out" />) // another tab has signed out meanwhile
   const account = isVerified(known) ? known : await verify(known, options).then(withSavedSecret).finally(clearFragment)
   if (linked && !invited && !(await maySwitchTo(account.user, account.app))) return start()

@@ -110,10 +110,10 @@ func IsUUID(id string) bool {
 	return len(id) == 36 && id[8] == '-' && id[13] == '-' && id[18] == '-' && id[23] == '-' && strings.Trim(id, "0123456789abcdefABCDEF-") == ""
 }
 
-// Unnamed returns what stands for a user without a name: the ID, or a short tag for a UUID.
+// Unnamed returns what stands for a user without a name: the ID, unless that is a UUID.
 func Unnamed(id string) string {
 	if IsUUID(id) {
-		return "#" + id[32:]
+		return "Unknown user"
 	}
 	return id
 }

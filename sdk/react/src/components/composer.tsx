@@ -68,7 +68,7 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
   const subject = useSingleMessage(room, listed ? undefined : about) ?? listed
   const onEditFailed = (text: string) => {
     if (!client || client.state === 'closed' || !subject || draft.state.editing) return
-    draft.edit(client, subject)
+    draft.edit(client, subject, labels.unknownUser)
     draft.setText(text)
   }
   const { submit, enabled, error, sent } = useSubmit({ room, thread, alsoInRoom, draft, state, members, onEditFailed })
@@ -77,7 +77,7 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
       key === 'ArrowUp' && !draft.state.text.trim() && !hasNewer && messages.findLast((m) => m.user === client?.user && isEditable(m))
     if (key === 'Enter') submit()
     else if (key === 'Escape' && about) draft.cancel()
-    else if (last && client) draft.edit(client, last)
+    else if (last && client) draft.edit(client, last, labels.unknownUser)
     else return false
     return true
   }

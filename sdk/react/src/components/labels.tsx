@@ -1,4 +1,5 @@
 import { createContext, type ReactNode, useContext, useMemo } from 'react'
+import { UnknownUserContext } from '../hooks/profiles.js'
 import { defaultLabels, type Labels } from '../labels/en.js'
 
 const LabelsContext = createContext(defaultLabels)
@@ -7,7 +8,11 @@ const LabelsContext = createContext(defaultLabels)
 export function LabelsProvider({ labels, children }: { labels: Partial<Labels>; children?: ReactNode }): ReactNode {
   const outer = useLabels()
   const merged = useMemo(() => ({ ...outer, ...labels }), [outer, labels])
-  return <LabelsContext.Provider value={merged}>{children}</LabelsContext.Provider>
+  return (
+    <LabelsContext.Provider value={merged}>
+      <UnknownUserContext.Provider value={merged.unknownUser}>{children}</UnknownUserContext.Provider>
+    </LabelsContext.Provider>
+  )
 }
 
 /** Returns the texts of the components. */

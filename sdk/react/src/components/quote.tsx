@@ -2,7 +2,7 @@ import type { ReactNode } from 'react'
 import { namedMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
 import { printable, withoutMarkup } from '../core/text.js'
-import { useGuessedMentions, useProfile, useProfiles } from '../hooks/profiles.js'
+import { isPlainWord, useGuessedMentions, useProfile, useProfiles } from '../hooks/profiles.js'
 import { useLabels } from './labels.js'
 
 /** The most characters of a quoted message. */
@@ -16,8 +16,8 @@ export function useMentioned({ event, text }: ChatMessage): string[] {
 
 /** Returns a text of a message with the display names of the mentioned users. */
 export function useNamedText(message: ChatMessage, text: string): string {
-  const ids = useMentioned(message)
-  const profiles = useProfiles(ids)
+  const profiles = useProfiles(useMentioned(message)).filter((word) => !isPlainWord(word))
+  const ids = profiles.map(({ user }) => user)
   return printable(namedMentions(text, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
 }
 

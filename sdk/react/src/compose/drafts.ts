@@ -3,9 +3,9 @@ import { profilesOf } from '@starling-im/client/profiles'
 import { FileUpload } from '@starling-im/client/uploads'
 import { namedMentions, replaceMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
-import { shortId } from '../core/names.js'
 import { Store } from '../core/store.js'
 import { printable } from '../core/text.js'
+import { isPlainWord, userProfile } from '../hooks/profiles.js'
 import { tryStorage } from '../ui/storage.js'
 
 /** A room rejects a message with more files. */
@@ -122,11 +122,14 @@ export class Draft extends Store<DraftState> {
   }
 
   /** Puts a message's text in place of the draft, until `cancel`. */
-  edit(client: Client, message: ChatMessage): void {
+  edit(client: Client, message: ChatMessage, unknownUser?: string): void {
     const { text, mentions, replyTo, focusRequests } = this.state
     this.#suspended ??= { text, mentions, replyTo }
     this.update({ ...blank, editing: message.seq, focusRequests: focusRequests + 1 })
-    const labelOf = (user: string) => this.mention(user, printable(profilesOf(client).peek(user)?.name || shortId(user)))
+    const labelOf = (user: string) => {
+      const mentioned = userProfile(user, profilesOf(client).peek(user), unknownUser)
+      return this.mention(user, isPlainWord(mentioned) ? user : mentioned.name)
+    }
     this.update({ text: namedMentions(message.text, [...(message.event.mentions ?? [])], labelOf) })
   }
 

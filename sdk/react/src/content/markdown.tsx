@@ -2,7 +2,7 @@ import { createElement, Fragment, type ReactNode, useMemo } from 'react'
 import { everyoneWords, mentionOf } from '../core/mentions.js'
 import { handleOf, isOpaque } from '../core/names.js'
 import { printable } from '../core/text.js'
-import { useProfile } from '../hooks/profiles.js'
+import { isPlainWord, useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { ChannelLink, channelPattern } from './channel-link.js'
@@ -104,10 +104,12 @@ function withMentions(text: string, pattern: RegExp): ReactNode {
 }
 
 export const Mention = replaceable('Mention', function Mention({ user }): ReactNode {
-  const { name, profile } = useProfile(user)
+  const mentioned = useProfile(user)
+  const { name, profile } = mentioned
   const isMe = useClient()?.user === user
   // Without a full member list, any `@word` is sent as a mention, though it may be nobody's ID.
-  if (!isMe && !profile?.known && !isOpaque(user)) return `@${name}`
+  const isText = isOpaque(user) ? isPlainWord(mentioned) : !profile?.known
+  if (!isMe && isText) return `@${printable(user)}`
   return (
     <b className="starling-mention" data-me={isMe}>
       <bdi title={handleOf(user)}>@{name}</bdi>

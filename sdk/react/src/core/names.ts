@@ -21,7 +21,10 @@ export const isOpaque = (id: string): boolean => generatedIds.some((form) => for
 /** Whether a user stands for an incoming webhook. */
 export const isIntegration = (user: string): boolean => user.startsWith('webhook:')
 
-/** Returns what stands for a user or a room without a name: the ID, or a short tag for an opaque one. */
+/** The English text for a user with a generated ID and no known name. */
+export const unknownUser = 'Unknown user'
+
+/** Returns the ID, or a short tag for an opaque one. */
 export const shortId = (id: string): string => (isOpaque(id) ? `#${id.replace(/\W/g, '').slice(-4)}` : printable(id))
 
 /** Returns what tells a user from a namesake. */

@@ -1,14 +1,14 @@
 import { type Profile, profilesOf } from '@starling-im/client/profiles'
-import { useMemo, useSyncExternalStore } from 'react'
+import { createContext, useContext, useMemo, useSyncExternalStore } from 'react'
 import { compoundMentions, possibleMentions } from '../core/mentions.js'
-import { isOpaque, shortId } from '../core/names.js'
+import { isOpaque, unknownUser, uuidPattern } from '../core/names.js'
 import { printable } from '../core/text.js'
 import { useIsFuture } from './clock.js'
 import { useClient } from './provider.js'
 
 export interface UserProfile {
   user: string
-  /** The display name, or the ID if there is none or it has not loaded yet. A generated ID is shortened to a tag. */
+  /** The display name, or the ID if there is none or it has not loaded yet. The label `unknownUser` replaces a generated ID. */
   name: string
   /** An image URL, or `''`. */
   avatar: string
@@ -16,34 +16,43 @@ export interface UserProfile {
   profile?: Profile
 }
 
-export function userProfile(user: string, profile?: Profile): UserProfile {
+/** The label `unknownUser`. Hooks do not import the other labels. */
+export const UnknownUserContext = createContext(unknownUser)
+
+export function userProfile(user: string, profile?: Profile, unknown = unknownUser): UserProfile {
   return {
     user,
-    name: printable(profile?.name ?? '') || shortId(user),
+    name: printable(profile?.name ?? '') || (isOpaque(user) ? unknown : printable(user)),
     avatar: profile?.avatar ?? '',
     profile,
   }
 }
 
+/** Whether a word after an `@` is nobody's ID, and so stays as typed. A commit's hash looks like a generated ID. */
+export const isPlainWord = ({ user, profile }: UserProfile): boolean =>
+  profile?.known === false && !uuidPattern.test(user) && !/[:|]/.test(user)
+
 /** Returns the profiles of users in the same order, and keeps them current. The lookups of one commit share a request. */
 export function useProfiles(users: readonly string[]): readonly UserProfile[] {
   const client = useClient()
+  const unknown = useContext(UnknownUserContext)
   const id = JSON.stringify(users)
   const { subscribe, read, initial } = useMemo(() => {
     const list = JSON.parse(id) as string[]
     const cache = client && list.some(Boolean) ? profilesOf(client) : undefined
-    const initial = list.map((user) => userProfile(user))
+    const initial = list.map((user) => userProfile(user, undefined, unknown))
     let current = initial
     return {
       subscribe: (notify: () => void) => cache?.onChange(({ user }) => list.includes(user) && notify()) ?? (() => {}),
       read() {
         const profiles = list.map((user) => (user ? cache?.peek(user) : undefined)) // it loads what is missing
-        if (profiles.some((profile, i) => profile !== current[i]?.profile)) current = list.map((user, i) => userProfile(user, profiles[i]))
+        if (profiles.some((profile, i) => profile !== current[i]?.profile))
+          current = list.map((user, i) => userProfile(user, profiles[i], unknown))
         return current
       },
       initial: () => initial,
     }
-  }, [client, id])
+  }, [client, id, unknown])
   return useSyncExternalStore(subscribe, read, initial)
 }
 
@@ -55,7 +64,7 @@ export function useProfile(user: string): UserProfile {
 /** Returns the users whom a text without a list of mentions may name. */
 export function useGuessedMentions(text: string): readonly UserProfile[] {
   const compound = useProfiles(compoundMentions(text)).filter(({ user, profile }) => profile?.known ?? isOpaque(user))
-  return [...useProfiles(possibleMentions(text)), ...compound]
+  return [...useProfiles(possibleMentions(text)).filter((word) => !isPlainWord(word)), ...compound]
 }
 
 export interface UserStatus {

@@ -29,8 +29,9 @@ export interface UserMatches {
 const none: UserMatches = { users: [], exactOnly: false }
 
 /** Whether a text matches a user's name or ID. Short words such as "Ada" occur in UUIDs by chance. */
-export const matchesUser = ({ name, user }: UserProfile, text: string): boolean =>
-  matchesName(name, text) || ((!isOpaque(user) || text.length >= 8) && user.toLowerCase().includes(text.toLowerCase()))
+export const matchesUser = ({ name, user, profile }: UserProfile, text: string): boolean =>
+  matchesName(isOpaque(user) ? (profile?.name ?? '') : name, text) ||
+  ((!isOpaque(user) || text.length >= 8) && user.toLowerCase().includes(text.toLowerCase()))
 
 /** Finds other users: an exact ID, then matching `contacts`, then the app's users or else the members of `groups`. */
 export async function findUsers(

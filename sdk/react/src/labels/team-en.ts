@@ -1,8 +1,11 @@
+import { unknownUser } from '../core/names.js'
+
 /** The English texts of channels, saved messages, statuses and webhooks. A translation may lack them. */
 export const teamLabels = {
   deactivated: 'Deactivated',
   deactivatedUser: (name: string) => `${name} is deactivated and reads no messages.`,
   notLoaded: 'This view could not be loaded. Check your connection and reload the page.',
+  unknownUser,
   system: 'System',
   newMessage: 'New message',
   channels: 'Channels',

@@ -4,6 +4,7 @@ export const chineseTeamLabels: typeof teamLabels = {
   deactivated: '已停用',
   deactivatedUser: (name) => `${name} 已停用，不会再查看消息。`,
   notLoaded: '无法加载此视图。请检查网络并刷新页面。',
+  unknownUser: '未知用户',
   system: '系统',
   newMessage: '新消息',
   channels: '频道',

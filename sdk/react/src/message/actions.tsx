@@ -116,7 +116,7 @@ export function PreparedMenu({ message, anchor, list }: Omit<MessageMenuProps, '
     maySend && onOpenThread && { icon: 'thread', label: labels.replyInThread, run: () => onOpenThread(event.thread || seq) },
     mayChange(edit_s) &&
       isEditable(message) &&
-      draft && { icon: 'edit', label: labels.edit, run: () => draft.edit(connected(client), message) },
+      draft && { icon: 'edit', label: labels.edit, run: () => draft.edit(connected(client), message, labels.unknownUser) },
     finished && { icon: 'copy', label: labels.copyText, run: () => copy(text) },
     onCopyLink && { icon: 'link', label: labels.copyLink, run: () => onCopyLink(location) },
     finished && { icon: 'forward', label: labels.forward, run: () => show(<ForwardDialog message={message} />) },

@@ -5,7 +5,7 @@ import { compoundMentions, namedMentions, possibleMentions, withoutCutMention } 
 import { toMessage } from '../core/message.js'
 import { shortId } from '../core/names.js'
 import { printable, withoutMarkup } from '../core/text.js'
-import { userProfile } from '../hooks/profiles.js'
+import { isPlainWord, userProfile } from '../hooks/profiles.js'
 import type { defaultLabels } from '../labels/en.js'
 import { optional } from './wait.js'
 
@@ -46,8 +46,8 @@ export async function describeAlert(
   const profiles = profilesOf(client)
   const [words, compound] = [possibleMentions(preview), compoundMentions(preview)]
   await optional(Promise.allSettled([user, ...words, ...compound].filter(Boolean).map(async (id) => profiles.get(id))))
-  const profileOf = (id: string) => userProfile(id, id ? profiles.peek(id) : undefined)
-  const mentioned = [...words, ...compound.filter((id) => profiles.peek(id)?.known)]
+  const profileOf = (id: string) => userProfile(id, id ? profiles.peek(id) : undefined, labels.unknownUser)
+  const mentioned = [...words.filter((id) => !isPlainWord(profileOf(id))), ...compound.filter((id) => profiles.peek(id)?.known)]
   const text = printable(withoutMarkup(namedMentions(withoutCutMention(preview), mentioned, (id) => profileOf(id).name)))
   const { name, avatar } = profileOf(user)
   const place = !otherUser(client.user, alert.room) && (printable(entry?.title ?? '') || shortId(alert.room))

@@ -16,6 +16,7 @@ import { useBlocks } from '../hooks/blocks.js'
 import { useConversation, useConversations } from '../hooks/conversations.js'
 import { useMessages } from '../hooks/messages.js'
 import { teamLevel, usePermissions } from '../hooks/permissions.js'
+import { useGuessedMentions } from '../hooks/profiles.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
 import { useView } from '../ui/back.js'
@@ -140,11 +141,12 @@ function Topic({ room }: { room: string }): ReactNode {
   const { info } = useRoom(room)
   const texts = [...new Set(['topic', 'description'].flatMap((name) => settingOf(info, name) || []))]
   const named = useNamer(texts.join(' '))
+  const mentions = useGuessedMentions(texts.join(' ')).map(({ user }) => user)
   if (!texts[0]) return null
   const details = (
     <Dialog title={labels.topic}>
       <div className="starling-text" dir="auto">
-        <Markdown text={named(texts.join('\n\n'))} />
+        <Markdown text={texts.join('\n\n')} mentions={mentions} />
       </div>
     </Dialog>
   )
