@@ -72,6 +72,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/http-api.md":        speakJSON,
 	"docs/guide/reverse-proxy.md":   func(*testing.T, *document) {}, // no commands; open fails if one is added and not run
 	"docs/guide/streaming.md":       streamMessages,
+	"docs/guide/team-chat.md":       func(*testing.T, *document) {}, // no commands; web/e2e plays a first day
 	"docs/guide/threads.md":         followThreads,
 	"docs/guide/troubleshooting.md": troubleshoot,
 	"docs/guide/tutorial.md":        followTutorial,
