@@ -91,6 +91,10 @@ func elementText(element map[string]any) (string, bool) {
 		return "<@" + field("user_id") + ">", true
 	case "channel":
 		return "<#" + field("channel_id") + ">", true
+	case "usergroup":
+		return "<!subteam^" + field("usergroup_id") + ">", true
+	case "color":
+		return field("value"), true
 	case "broadcast":
 		return "<!" + field("range") + ">", true
 	case "emoji":

@@ -2,7 +2,7 @@ package slacktext
 
 import (
 	"cmp"
-	"fmt"
+	"encoding/json"
 	"slices"
 	"strings"
 )
@@ -13,16 +13,25 @@ type Card struct {
 	Author                                 string `json:"author_name"`
 	Image                                  string `json:"image_url"`
 	TitleLink                              string `json:"title_link"`
-	Fields                                 []struct{ Title, Value any }
+	Fields                                 []struct{ Title, Value literal }
+}
+
+// literal is a JSON string, or another value as it is written. A float64 would round long numbers.
+type literal string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *literal) UnmarshalJSON(data []byte) error {
+	if json.Unmarshal(data, (*string)(l)) != nil {
+		*l = literal(data)
+	}
+	return nil
 }
 
 // AppendTo adds the card's texts to a message's text.
 func (c Card) AppendTo(text string) string {
 	lines := []string{c.Pretext, c.Title, c.TitleLink, c.Text}
 	for _, f := range c.Fields {
-		if f.Value != nil {
-			lines = append(lines, strings.TrimPrefix(fmt.Sprintf("%v: %v", cmp.Or(f.Title, ""), f.Value), ": "))
-		}
+		lines = append(lines, strings.TrimPrefix(string(f.Title+": "+f.Value), ": "))
 	}
 	return JoinLines(text, c.Author, cmp.Or(JoinLines(lines...), c.Fallback), c.Image, c.Footer)
 }

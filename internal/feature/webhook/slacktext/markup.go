@@ -3,6 +3,7 @@ package slacktext
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -71,10 +72,20 @@ func convertReference(ref string, inCode bool, channels map[string]string, menti
 		return "@" + target[1:]
 	case !address.MatchString(target):
 		return ref
-	case inCode, label == "", label == target:
-		return cmp.Or(label, target)
+	case label == "", label == target:
+		return target
+	case inCode && isAutoLink(target, label):
+		return label
+	case inCode:
+		return label + " (" + target + ")"
 	}
 	return "[" + linkLabel(label) + "](" + linkURL(target) + ")"
+}
+
+// isAutoLink reports whether a link only adds a scheme to what its author typed.
+func isAutoLink(target, label string) bool {
+	scheme, rest, _ := strings.Cut(target, ":")
+	return scheme == "tel" || slices.Contains([]string{strings.Trim(rest, "/"), strings.Trim(target, "/")}, strings.Trim(label, "/"))
 }
 
 // linkLabel returns a label that cannot end its link early.

@@ -13,6 +13,7 @@ func TestMarkdown(t *testing.T) {
 		"<https://a.example|[a](b)> <https://a.example|]>":    "[(a)(b)](https://a.example) [)](https://a.example)",
 		"free < 5: load > 3":                                  "free < 5: load > 3",
 		"`*a* :tada: <http://a.example|a.example>`":           "`*a* :tada: a.example`",
+		"`<https://a.example/c/1f|1f>`":                       "`1f (https://a.example/c/1f)`",
 		"run```a &lt; *b*```now":                              "run\n```\na < *b*\n```\nnow",
 		"&gt;quote\nanswer":                                   "> quote\n\nanswer",
 		"&gt;&gt;&gt;a\nb":                                    "> a\n> b",

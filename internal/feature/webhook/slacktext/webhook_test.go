@@ -28,6 +28,11 @@ func TestParseWebhook(t *testing.T) {
 			{"type":"actions","elements":[{"type":"button","text":{"type":"plain_text","text":"Open"},"url":"https://a.example"}]}]}`,
 			Post{Text: "**Build <!here>**\n[Open](https://a.example)"},
 		},
+		{`{"attachments":[{"fields":[{"title":"Paid"},{"title":"Order","value":9007199254740993}]}]}`, Post{Text: "Paid: \nOrder: 9007199254740993"}},
+		{
+			`{"blocks":[{"type":"rich_text_section","elements":[{"type":"usergroup","usergroup_id":"S1"},{"type":"text","text":" use "},{"type":"color","value":"#F405B3"}]}]}`,
+			Post{Text: "subteam^S1 use #F405B3"},
+		},
 		{`{"text":"<!here|here> <@ann> <@ann>"}`, Post{Text: "@here @ann @ann", Mentions: []string{"ann"}, Everyone: true, Here: true}},
 		{`{"text":"<!here> <!channel>"}`, Post{Text: "@here @channel", Everyone: true}},
 		{"{\"text\":\"`<!channel>`\"}", Post{Text: "`@channel`"}},
