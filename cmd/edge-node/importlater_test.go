@@ -120,6 +120,7 @@ func TestImportLaterExport(t *testing.T) {
 	startMesh(t, home, t.TempDir(), "--regions", "fra")
 	for name, test := range map[string]func(importTrial){
 		"unused": importTrial.unusedRooms, "used": importTrial.usedRooms, "channels": importTrial.changedChannels, "downloads": importTrial.downloads,
+		"generated": importTrial.generatedIDs, "successor": importTrial.reusedName, "threads": importTrial.deletedRoots,
 	} {
 		t.Run(name, func(t *testing.T) { test(importTrial{t, home}) })
 	}
@@ -208,13 +209,88 @@ func (m importTrial) changedChannels() {
 	m.want("c-closed", "ann=owner, ann: first, ann: second")
 	m.want("c-old", "ann=owner, ann: first, ann: second")
 	m.want("c-taken", "bob: ours")
+	m.wantPublic(map[string]bool{"c-closed": false, "c-vanished": false, "c-old": true, "c-other-vanished": true})
+}
+
+// wantPublic checks in which rooms bob can read the first message, after he has tried to join.
+func (m importTrial) wantPublic(rooms map[string]bool) {
+	m.Helper()
 	token := strings.TrimSpace(m.do("token", "bob"))
-	for room, want := range map[string]bool{"c-closed": false, "c-vanished": false, "c-old": true, "c-other-vanished": true} {
+	for room, want := range rooms {
 		m.try("rooms", "join", room, "--token", token)
 		if reads := strings.Contains(m.try("messages", "list", room, "--token", token), "ann: first"); reads != want {
 			m.Errorf("an outsider reads %s: %v", room, reads)
 		}
 	}
+}
+
+// roomsOf returns the IDs that an export's channels get, in the order of their names.
+func (m importTrial) roomsOf(export, prefix string) (ids []string) {
+	for _, r := range lines[importer.Plan](m.T, m.do("import", export, "--room-prefix", prefix, "--dry-run", "--json"))[0].Access {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
+func (m importTrial) generatedIDs() {
+	hall, first := slackChannel("hall", "ann", ""), slackPost(0, "ann", "first", "")
+	m.load(m.export(map[string][]string{"channels.json": {hall}}), "--room-prefix", "g-")
+	m.do("messages", "send", "g-a", "ours", "--as", "bob")
+	m.do("messages", "send", "g-b", "ours", "--as", "bob")
+	earlier := m.export(map[string][]string{
+		"channels.json": {slackChannel("a", "ann", ""), slackChannel("b", "ann", ""), slackChannel("c", "ann cy", ""), hall},
+		"a" + trialDay:  {first}, "b" + trialDay: {first}, "c" + trialDay: {first},
+	})
+	m.load(earlier, "--room-prefix", "g-")
+	ids := m.roomsOf(earlier, "g-")
+	m.do("rooms", "invite", ids[0], "bob", "--as", "ann")
+	m.load(m.export(map[string][]string{
+		"users.json":         {`{"id":"ann","name":"ann"},{"id":"cy","name":"cy","deleted":true}`},
+		"channels.json":      {hall, slackChannel("renamed", "ann", "")},
+		"renamed" + trialDay: {first, slackPost(1, "ann", "", `,"subtype":"channel_name","old_name":"b"`), slackPost(2, "ann", "second", "")},
+	}), "--room-prefix", "g-")
+	m.want(ids[1], "ann=owner, ann: first, ann: second")
+	m.wantPublic(map[string]bool{ids[0]: false, ids[1]: true, "g-c": false})
+}
+
+func (m importTrial) reusedName() {
+	plans, first := slackChannel("plans", "ann", ""), slackPost(0, "ann", "first", "")
+	m.load(m.export(map[string][]string{"groups.json": {plans}, "plans" + trialDay: {first}}), "--room-prefix", "r-")
+	later := m.export(map[string][]string{
+		"groups.json":          {slackChannel("plans-old", "ann bob", ""), strings.Replace(plans, "1600000000", "1700005000", 1)},
+		"plans-old" + trialDay: {first, slackPost(1, "ann", "", `,"subtype":"group_name","old_name":"plans"`)},
+		"plans" + trialDay:     {slackPost(2, "ann", "secret", "")},
+	})
+	ids := m.roomsOf(later, "r-")
+	if ids[0] == ids[1] {
+		m.Fatalf("two channels get the room %s", ids[0])
+	}
+	m.load(later, "--room-prefix", "r-")
+	m.want("r-plans", "ann=owner, bob=member, ann: first")
+	m.want(ids[0], "ann=owner, ann: secret")
+}
+
+func (m importTrial) deletedRoots() {
+	lists := map[string][]string{
+		"channels.json": {slackChannel("hall", "ann bob", "")}, "__uploads/F1/pay.txt": {"pay"},
+		"hall" + trialDay: {slackPost(0, "ann", "file", `,"files":[{"id":"F1","name":"pay.txt"}]`), slackPost(1, "ann", "oops", "")},
+	}
+	m.load(m.export(lists), "--room-prefix", "t-")
+	old := m.messages("t-hall")
+	reply := []string{"messages", "send", "t-hall", "ours", "--thread", fmt.Sprint(old[1].Seq), "--as", "bob"}
+	m.do(reply...)
+	lists["hall"+trialDay] = []string{
+		slackPost(0, "USLACKBOT", "This message was deleted.", `,"subtype":"tombstone"`), slackPost(2, "bob", "theirs", `,"thread_ts":"1700000000.000100"`),
+	}
+	m.load(m.export(lists), "--room-prefix", "t-")
+	if events := m.do("export", "t-hall", "--json"); strings.Contains(events, "pay.txt") {
+		m.Error("the deleted message keeps its file")
+	}
+	if thread := m.do("messages", "list", "t-hall", "--thread", fmt.Sprint(old[0].Seq), "--as", "bob"); !strings.Contains(thread, "theirs") {
+		m.Errorf("the thread has %s", thread)
+	}
+	m.do(reply...)
+	m.want("t-hall", "ann=owner, bob=member, ann: This message was deleted. reply reply")
 }
 
 func (m importTrial) downloads() {

@@ -29,6 +29,9 @@ type converter struct {
 	model  model
 	roots  map[int64]uint64 // the numbers of the threads' first messages, by key
 
+	hasWalkins bool              // the room keeps members who may not be in its private channel
+	tombstones []*stored.Message // the deleted first messages of threads
+
 	lastTime int64 // of the last new message
 	repeats  int   // the other new messages of that time
 }
@@ -73,10 +76,11 @@ func (c *converter) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.message(&m)
+		c.message(&m, channel.SharesTime(i))
 		c.advance(1, int64(c.workspace.Messages))
 	}
 	if c.err == nil && !c.room.vanished {
+		c.deleteRoots()
 		c.deleteMissing()
 	}
 	return c.err
@@ -128,12 +132,14 @@ func (c *converter) require(micros int64, m client.Message, d client.Detail, fil
 	return number
 }
 
-func (c *converter) message(m *workspace.Message) {
+func (c *converter) message(m *workspace.Message, sharesTime bool) {
 	parts := c.split(m)
 	first, isRoot := parts[0], c.room.channel.HasReplies(m.Key)
-	switch old := c.stored.Match(m.Time, first.ActAs, first.Content); {
+	switch old := c.stored.Match(m.Time, first.ActAs, first.Content, sharesTime); {
 	case old != nil:
 		c.update(old, m, parts)
+	case c.hasWalkins:
+		c.leftOut["new messages of unlisted folders, because users joined their rooms while these were public"]++
 	case c.erased[first.ActAs]:
 		c.leftOut["messages of erased users"]++
 	case c.room.Direct && !c.room.lists(first.ActAs):
@@ -208,7 +214,7 @@ func (c *converter) threadOf(m *workspace.Message) uint64 {
 	if old := c.stored.Messages[m.Parent]; len(old) > 0 {
 		first := old[0].Parts[0]
 		if root := cmp.Or(first.Thread, first.Seq); c.model.isLive(root) {
-			old[0].Matched = true // a deletion would hide the reply
+			old[0].Kept = true // a deletion would close the thread
 			return root
 		}
 	}

@@ -42,10 +42,10 @@ func (c *converter) setUp() {
 	}
 	c.describe()
 	for _, user := range r.Members {
-		if _, seen := c.stored.People[user]; !seen && !c.isMember(user) {
-			c.manage(client.KindJoin, user, "join", client.Detail{})
-		} else if !c.isMember(user) {
+		if c.stored.People[user].LocalExit {
 			c.leftOut["memberships that have ended since the earlier import"]++
+		} else if !c.isMember(user) {
+			c.manage(client.KindJoin, user, "join", client.Detail{})
 		}
 	}
 	roles := c.roles()
@@ -99,15 +99,22 @@ func (c *converter) closeRoom() {
 		c.set(stored.NeedsRead, client.RoleMember.String())
 		c.changed["public rooms become private"]++
 	}
-	if c.room.vanished { // its members are unknown, and it gets no new messages
-		return
-	}
+	membersUnknown := c.room.vanished || c.isUnlisted()
 	for i, user := range slices.Sorted(maps.Keys(c.stored.People)) {
-		if p := c.stored.People[user]; p.Walkin && p.Role >= client.RoleInvited && !c.room.lists(user) {
+		switch {
+		case !c.stored.People[user].Walkin, c.room.lists(user):
+		case membersUnknown && c.isMember(user):
+			c.hasWalkins = true
+		default:
 			c.manage(client.KindKick, c.room.Owner, fmt.Sprint("kick-", i), client.Detail{Subject: user})
-			c.changed["users who joined a public room are removed, because its channel is private"]++
+			c.changed["users who joined a public room or were invited to it are removed, because its channel is private"]++
 		}
 	}
+}
+
+// isUnlisted reports whether the export has the channel's messages, but not its kind and members.
+func (c *converter) isUnlisted() bool {
+	return slices.Contains(c.workspace.Unlisted, c.room.channel.Key)
 }
 
 // roles returns the members who stay, with their roles. One of them is an owner.

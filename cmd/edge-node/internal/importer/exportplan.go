@@ -185,8 +185,14 @@ func (x *Export) namedID(name string) (string, bool) {
 }
 
 // derivedID returns the room ID of a channel that cannot have its name.
-func (x *Export) derivedID(c *workspace.Channel) string {
-	return fmt.Sprintf("%s%s-%.8x", x.opts.RoomPrefix, x.system, digestOf(c.Key))
+func (x *Export) derivedID(key string) string {
+	return fmt.Sprintf("%s%s-%.8x", x.opts.RoomPrefix, x.system, digestOf(key))
+}
+
+// isDerivedID reports whether derivedID can return an ID.
+func (x *Export) isDerivedID(id string) bool {
+	digits, found := strings.CutPrefix(id, x.opts.RoomPrefix+x.system+"-")
+	return found && len(id) == len(x.derivedID("")) && strings.Trim(digits, "0123456789abcdef") == ""
 }
 
 // planRoom decides a room's ID and readers. Only the export's member lists grant access: an author may have left.
@@ -210,7 +216,7 @@ func (x *Export) planRoom(c *workspace.Channel, taken map[string]bool) *Room {
 	if id, ok := x.placed[c]; ok {
 		r.ID = id
 	} else if c.Kind == workspace.Conversation || !usable || taken[r.ID] {
-		r.ID = x.derivedID(c)
+		r.ID = x.derivedID(c.Key)
 	}
 	var regular []string
 	for _, key := range c.Members {
@@ -247,7 +253,7 @@ func (x *Export) warn(names []string, noun, text string) {
 }
 
 func (x *Export) addWarnings() {
-	x.warn(x.workspace.Unlisted, "unlisted folder", "the export names no members, so nobody can read these rooms until you add some")
+	x.warn(x.workspace.Unlisted, "unlisted folder", "the export names no members, so nobody can read these rooms until you add some; rooms of an earlier import close and keep theirs")
 	x.warn(x.users.Unmapped, "unmapped user", "they get placeholder IDs and will not find their history; list them in --users")
 	x.warn(x.users.Unused, "unused table row", "the export has no such user")
 	var guests []string

@@ -73,6 +73,8 @@ func (s *survey) locate(ctx context.Context, r *Room) error {
 		if id, ok := s.namedID(name); ok {
 			ids = append(ids, id)
 		}
+		formerKey := strings.TrimSuffix(r.channel.Key, r.channel.Name) + name
+		ids = append(ids, s.derivedID(formerKey))
 	}
 	for i := 0; i < len(ids); i++ {
 		have, err := stored.Read(ctx, s.client, s.system, ids[i])
@@ -84,7 +86,7 @@ func (s *survey) locate(ctx context.Context, r *Room) error {
 		}
 		deleted = deleted || have.Deleted
 		if occupied := have.Head > 0 || have.Deleted; occupied && i == 0 && !r.Direct {
-			taken, ids = true, append(ids, s.derivedID(r.channel))
+			taken, ids = true, append(ids, s.derivedID(r.channel.Key))
 		}
 	}
 	s.mu.Lock()
@@ -106,7 +108,9 @@ func (s *survey) holds(have *stored.Room, r *Room) bool {
 		return len(have.Messages) > 0
 	case !have.Imported():
 		return false
-	case have.First.ID == s.creation(r).ID, have.First.Detail.Sent.UnixMilli() == c.Created/1000:
+	case c.Undated && have.First.ID == s.creation(r).ID: // a dated one can be a successor with the same name and members
+		return true
+	case have.First.Detail.Sent.UnixMilli() == c.Created/1000:
 		return true
 	case len(have.Messages) == 0:
 		return c.Undated
@@ -169,10 +173,10 @@ func (s *survey) placeRooms() error {
 		deleted = append(deleted, r.ID)
 	}
 	for _, r := range s.taken {
-		if r.ID == s.derivedID(r.channel) {
+		if r.ID == s.derivedID(r.channel.Key) {
 			return errTaken(r.ID)
 		}
-		set(&s.placed, r.channel, s.derivedID(r.channel))
+		set(&s.placed, r.channel, s.derivedID(r.channel.Key))
 		taken = append(taken, r.ID)
 	}
 	if all := slices.Concat(taken, deleted); len(all) > 0 && s.channels == 0 {
@@ -235,14 +239,15 @@ func (s *survey) findVanished(ctx context.Context) error {
 		return err
 	}
 	var closed []string
+	team := s.teamIDs()
 	err = forEach(ctx, others, func(ctx context.Context, id string) error {
 		have, err := stored.Read(ctx, s.client, s.system, id)
-		if err != nil || !have.Imported() {
+		if err != nil || !have.Imported() || have.Group {
 			return err
 		}
 		slices.Sort(have.Founders)
-		samePrefix := have.First.ID == s.creationID(strings.TrimPrefix(id, s.opts.RoomPrefix), true, have.Founders)
-		sameTeam := !slices.ContainsFunc(have.Founders, func(user string) bool { return !s.users.Has(user) })
+		samePrefix := s.isDerivedID(id) || have.First.ID == s.creationID(strings.TrimPrefix(id, s.opts.RoomPrefix), true, have.Founders)
+		sameTeam := !slices.ContainsFunc(have.Founders, func(user string) bool { return !team[user] })
 		untouched := have.Settings[stored.NeedsRead] == stored.Setting{}
 		if samePrefix && sameTeam && untouched {
 			s.mu.Lock()
@@ -256,6 +261,18 @@ func (s *survey) findVanished(ctx context.Context) error {
 		s.rooms = append(s.rooms, &Room{ID: id, Owner: s.users.ID(nobody), vanished: true, channel: &workspace.Channel{}})
 	}
 	return err
+}
+
+// teamIDs returns the IDs that the export's users have, or had before they were mapped or deactivated.
+func (s *survey) teamIDs() map[string]bool {
+	ids := map[string]bool{}
+	for key, u := range s.workspace.Users {
+		ids[s.users.ID(key)], ids[s.users.Placeholder(key)] = true, true
+		if u.Deactivated {
+			ids[s.opts.Users.Derive(u)] = true
+		}
+	}
+	return ids
 }
 
 // otherRooms lists the app's rooms that have the import's prefix and are not in its plan.

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,18 +10,11 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/stored"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
-	"github.com/starling-im/starling/room"
-)
-
-// An export that lacks more than this many of a room's messages, and more than this share, is taken as incomplete.
-const (
-	maxDeletions       = 20
-	maxDeletionPercent = 10
 )
 
 // keepsState reports whether the room has better information than the export, which then only adds messages.
 func (c *converter) keepsState() bool {
-	return c.stored.Head > 0 && (c.outdated || slices.Contains(c.workspace.Unlisted, c.room.channel.Key))
+	return c.stored.Head > 0 && (c.outdated || c.isUnlisted())
 }
 
 // changeID returns the ID of an event that is not a message. Each update of a room has its own,
@@ -48,12 +40,14 @@ func (c *converter) update(old *stored.Message, m *workspace.Message, parts []pa
 	if c.keepsState() {
 		return
 	}
-	// Among several messages of one time, the match of a changed one could be another, deleted one.
-	certain := len(c.stored.Messages[m.Time]) == 1 || first.HasText(parts[0].Content)
-	if certain && !first.LocalText {
+	switch {
+	case first.LocalText:
+	case m.Tombstone:
+		c.tombstones = append(c.tombstones, old)
+	default:
 		c.updateText(old, m, parts)
 	}
-	if certain && c.model.isLive(thread) {
+	if c.model.isLive(thread) {
 		c.addMissingFiles(old, m, parts, thread)
 	}
 	c.annotate(old.ID, m, first)
@@ -132,46 +126,4 @@ func (c *converter) annotate(id string, m *workspace.Message, p *stored.Part) {
 			c.leftOut["pins beyond a room's limit"]++
 		}
 	}
-}
-
-// deleteMissing deletes the stored messages that were deleted in the other system. An export can be
-// limited to a period, and says nothing about the messages outside it.
-func (c *converter) deleteMissing() {
-	var missing []*stored.Message
-	covered := 0
-	for _, micros := range slices.Sorted(maps.Keys(c.stored.Messages)) {
-		if micros < c.workspace.Start || micros > c.workspace.End {
-			continue
-		}
-		for _, m := range c.stored.Messages[micros] {
-			covered++
-			if !m.Matched && !m.Parts[0].Gone && !m.Parts[0].LocalText {
-				missing = append(missing, m)
-			}
-		}
-	}
-	if len(missing) == 0 || c.keepsState() {
-		return
-	}
-	if len(missing) == covered || len(missing) > max(maxDeletions, covered*maxDeletionPercent/100) {
-		c.changed["messages stay although the export lacks them, because it seems incomplete"] += len(missing)
-		return
-	}
-	for _, m := range missing {
-		for _, p := range m.Parts {
-			c.recall(m, p)
-		}
-	}
-}
-
-func (c *converter) recall(m *stored.Message, p *stored.Part) {
-	if p.Gone {
-		return
-	}
-	if c.model.Setting(room.SettingHold) {
-		c.leftOut["deletions in rooms with a legal hold"]++
-		return
-	}
-	c.require(c.stored.Time, client.Message{Kind: client.KindRecall, ActAs: m.User, ID: c.changeID(m.ID + p.Suffix + "-delete")}, client.Detail{Target: p.Seq})
-	c.changed["messages are deleted, because the export no longer has them"]++
 }

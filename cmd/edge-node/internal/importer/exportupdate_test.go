@@ -1,7 +1,9 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,36 +12,77 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
 )
 
-// updateOf returns the kinds of the events that a Mattermost export adds after another. A post is "MILLISECOND TEXT".
-func updateOf(t *testing.T, earlier, later []string) string {
-	t.Helper()
-	plan := func(posts []string) *Export {
-		export := `{"type":"version","version":1}`
-		for _, post := range posts {
-			at, text, _ := strings.Cut(post, " ")
-			export += fmt.Sprintf("\n"+`{"type":"post","post":{"team":"t","channel":"c","user":"ann","create_at":1700000000%03s,"message":%q}}`, at, text)
-		}
-		x, _, err := planOf(t, export, ExportOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return x
+// trialRoom is the log of a room that imports and users write to.
+type trialRoom struct {
+	*testing.T
+	events []client.Event
+}
+
+func (r *trialRoom) add(e client.Event) {
+	e.Seq = uint64(len(r.events) + 1)
+	if e.Kind == client.KindRecall {
+		target := &r.events[e.Detail.Target-1]
+		target.Removed, target.Content = true, ""
 	}
-	have := stored.New("mattermost")
-	for _, e := range eventsOf(t, plan(earlier), "t/c") {
-		have.Add(client.Event{Seq: e.number, User: e.ActAs, Kind: e.Kind, ID: e.ID, Content: e.Content, Time: e.Detail.Sent, Detail: e.Detail})
-	}
-	have.Group = true
-	var kinds []string
-	x := plan(later)
-	err := x.newConverter(x.rooms[0], have, func(e *event, _ []workspace.File) error {
-		kinds = append(kinds, e.Kind.String())
-		return nil
-	}).run(t.Context())
+	r.events = append(r.events, e)
+}
+
+// local adds an event that no import has caused.
+func (r *trialRoom) local(kind client.Kind, user, text string, d client.Detail) {
+	r.add(client.Event{Kind: kind, User: user, Content: text, Time: r.events[len(r.events)-1].Time, Detail: &d})
+}
+
+func (r *trialRoom) seqOf(text string) uint64 {
+	return r.events[slices.IndexFunc(r.events, func(e client.Event) bool { return e.Content == text })].Seq
+}
+
+// load imports the first room of an export, and describes the new events.
+func (r *trialRoom) load(export string) string {
+	r.Helper()
+	x, _, err := planOf(r.T, export, ExportOptions{})
 	if err != nil {
-		t.Fatal(err)
+		r.Fatal(err)
 	}
-	return strings.Join(kinds, " ")
+	have := stored.New(x.system)
+	have.Group = x.system == "mattermost"
+	for _, e := range r.events {
+		have.Add(e)
+	}
+	var added []string
+	err = x.newConverter(x.rooms[0], have, func(e *event, files []workspace.File) error {
+		e.Detail.Attachments = make([]client.File, len(files))
+		r.add(client.Event{User: e.ActAs, Kind: e.Kind, ID: e.ID, Content: e.Content, Time: e.Detail.Sent, Detail: e.Detail})
+		added = append(added, fmt.Sprintf("%v %.4s", e.Kind, cmp.Or(e.Content, e.Detail.Subject, e.ActAs)))
+		return nil
+	}).run(r.Context())
+	if err != nil {
+		r.Fatal(err)
+	}
+	return strings.Join(added, ", ")
+}
+
+// want checks what an export adds, and that it adds nothing the second time.
+func (r *trialRoom) want(export, events string) {
+	r.Helper()
+	if first, second := r.load(export), r.load(export); first != events || second != "" {
+		r.Errorf("got %q and then %q, want %q", first, second, events)
+	}
+}
+
+func newTrialRoom(t *testing.T, export string) *trialRoom {
+	r := &trialRoom{T: t}
+	r.load(export)
+	return r
+}
+
+// bulkOf returns a Mattermost export. A post is "MILLISECOND TEXT".
+func bulkOf(posts ...string) string {
+	export := `{"type":"version","version":1}`
+	for _, post := range posts {
+		at, text, _ := strings.Cut(post, " ")
+		export += fmt.Sprintf("\n"+`{"type":"post","post":{"team":"t","channel":"c","user":"ann","create_at":1700000000%03s,"message":%q}}`, at, text)
+	}
+	return export
 }
 
 func TestUpdateOfMessages(t *testing.T) {
@@ -53,15 +96,46 @@ func TestUpdateOfMessages(t *testing.T) {
 		earlier, later []string
 		want           string
 	}{
-		{"another order within a millisecond", []string{"1 a", "1 b"}, []string{"1 b", "1 a", "1 c"}, "message"},
-		{"a deletion", []string{"1 a", "2 b"}, []string{"1 a", "3 c"}, "message recall"},
-		{"a later period", []string{"1 a", "2 b"}, []string{"2 b", "3 c"}, "message"},
+		{"another order within a millisecond", []string{"1 a", "1 b"}, []string{"1 b", "1 a", "1 c"}, "message c"},
+		{"a new message before one of its time", []string{"1 a"}, []string{"1 b", "1 a"}, "message b"},
+		{"an edit within a millisecond", []string{"1 a", "1 b"}, []string{"1 c", "1 a"}, "message c, recall matt"},
+		{"a deletion", []string{"1 a", "2 b"}, []string{"1 a", "3 c"}, "message c, recall matt"},
+		{"a later period", []string{"1 a", "2 b"}, []string{"2 b", "3 c"}, "message c"},
 		{"an incomplete export", many, []string{many[0], many[len(many)-1]}, ""},
-		{"a text that grows", []string{"1 a"}, []string{long}, "edit message"},
-		{"a text that shrinks", []string{long}, []string{"1 a"}, "edit recall"},
+		{"a text that grows", []string{"1 a"}, []string{long}, "edit aaaa, message a"},
+		{"a text that shrinks", []string{long}, []string{"1 a"}, "edit a, recall matt"},
 	} {
-		if got := updateOf(t, c.earlier, c.later); got != c.want {
-			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) { newTrialRoom(t, bulkOf(c.earlier...)).want(bulkOf(c.later...), c.want) })
+	}
+}
+
+func TestLocalChangesWithinAMillisecond(t *testing.T) {
+	r := newTrialRoom(t, bulkOf("1 a", "2 b"))
+	r.local(client.KindRecall, "ann", "", client.Detail{Target: r.seqOf("a")})
+	r.local(client.KindEdit, "ann", "edited", client.Detail{Target: r.seqOf("b")})
+	r.want(bulkOf("1 c", "1 a", "2 d", "2 b"), "message d")
+}
+
+func TestDeletionKeepsLocalThreadOpen(t *testing.T) {
+	r := newTrialRoom(t, bulkOf("1 a", "2 b", "3 c"))
+	r.local(client.KindMessage, "bob", "reply", client.Detail{Thread: r.seqOf("b")})
+	r.want(bulkOf("1 a", "3 c"), "edit This")
+	r.local(client.KindRecall, "bob", "", client.Detail{Target: r.seqOf("reply")})
+	r.want(bulkOf("1 a", "3 c"), "recall matt")
+}
+
+func TestTombstoneRemovesFiles(t *testing.T) {
+	const day, root = "c/2023-11-14.json", `[{"user":"U1","ts":"1700000000.1","text":"root","files":[{"id":"F1","name":"pay.pdf"}]}]`
+	linked, attached := slackArchive(map[string]string{day: root}), slackArchive(map[string]string{day: root, "__uploads/F1/pay.pdf": "a"})
+	deleted := slackArchive(map[string]string{day: `[{"user":"USLACKBOT","ts":"1700000000.1","subtype":"tombstone","text":"This message was deleted."},
+		{"user":"U1","ts":"1700000000.2","thread_ts":"1700000000.1","text":"yes"}]`})
+	newTrialRoom(t, attached).want(deleted, "message yes, recall ann")
+	newTrialRoom(t, deleted).want(deleted, "")
+
+	r := newTrialRoom(t, linked)
+	r.want(attached, "message ann")
+	r.want(deleted, "message yes, recall ann, edit This")
+	if text := r.events[len(r.events)-1].Content; text != "This message was deleted." {
+		t.Errorf("the last event has the text %q", text)
 	}
 }

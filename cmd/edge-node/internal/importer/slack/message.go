@@ -114,6 +114,9 @@ func (r *reader) attribute(c *workspace.Channel, in *message, m *workspace.Messa
 
 // contentOf returns a message's text and files, with those of its blocks and cards.
 func (r *reader) contentOf(in *message) (string, []file) {
+	if in.Subtype == "tombstone" {
+		return workspace.TombstoneText, nil
+	}
 	text, files := slacktext.WithBlocks(in.Text, in.Blocks), in.Files
 	if in.File != nil && len(files) == 0 && in.Subtype == "file_share" {
 		files = []file{*in.File}

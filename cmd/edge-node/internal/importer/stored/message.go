@@ -14,7 +14,9 @@ import (
 type Message struct {
 	ID, User string
 	Parts    []*Part // the first has the reactions and the pin
-	Matched  bool    // Match has returned it
+	Kept     bool    // the export has it, or may have it
+
+	matched bool
 }
 
 // Part is one event of a message, which is split if it is long or gets files later.
@@ -25,10 +27,11 @@ type Part struct {
 	HasFiles    bool
 	Notes       string // see CutNotes
 	LocalText   bool
+	LocalReply  bool // its thread has one that is not deleted
 	PinSettled  bool // the pin was changed locally, or removed
 	Reactions   []Reaction
 
-	text [16]byte
+	text [16]byte // as last imported
 }
 
 // Reaction is a reaction that a message has or had.
@@ -59,7 +62,7 @@ func digestOf(text string) [16]byte {
 	return [16]byte(sum[:])
 }
 
-// HasText reports whether a part has a text, apart from notes.
+// HasText reports whether a part was last imported with a text, apart from notes.
 func (p *Part) HasText(text string) bool { return p.text == digestOf(text) }
 
 // Is reports whether r is a user's reaction with a key.
@@ -78,24 +81,40 @@ func (m *Message) Lacks(name string) bool {
 	return slices.ContainsFunc(m.Parts, func(p *Part) bool { return strings.Contains(p.Notes, Note(name)) })
 }
 
-// Match returns the message that is most like one of an export, or nil. Mattermost has no message IDs,
-// and can export those of one millisecond in any order. Each message matches once.
-func (r *Room) Match(micros int64, user, text string) *Message {
-	for _, fits := range []func(*Message) bool{
-		func(m *Message) bool { return m.User == user && m.Parts[0].HasText(text) },
-		func(m *Message) bool { return m.User == user && m.Parts[0].Gone },
-		func(m *Message) bool { return m.User == user },
-		func(*Message) bool { return true },
-	} {
-		for _, m := range r.Messages[micros] {
-			if !m.Matched && fits(m) {
-				m.Matched = true
-				return m
-			}
+// Match returns the stored form of an export's message, or nil. sharesTime says that the export has
+// others of its time. Mattermost has no message IDs, and can export those of one millisecond in any
+// order. Only the text tells them apart, so an edited one counts as a new one.
+func (r *Room) Match(micros int64, user, text string, sharesTime bool) *Message {
+	all := r.Messages[micros]
+	if len(all) == 1 && !sharesTime {
+		all[0].Kept = true
+		return all[0]
+	}
+	var own []*Message
+	for _, m := range all {
+		remapped := r.isPlaceholder(m.User) != r.isPlaceholder(user)
+		if m.User == user || remapped {
+			own = append(own, m)
 		}
 	}
-	return nil
+	for _, m := range own {
+		if !m.matched && m.Parts[0].HasText(text) {
+			m.matched, m.Kept = true, true
+			return m
+		}
+	}
+	// A deleted message has no text to compare, so this could be it, or an edit of any other.
+	deleted := slices.IndexFunc(own, func(m *Message) bool { return m.Parts[0].Gone })
+	if deleted < 0 {
+		return nil
+	}
+	for _, m := range own {
+		m.Kept = true
+	}
+	return own[deleted]
 }
+
+func (r *Room) isPlaceholder(user string) bool { return strings.HasPrefix(user, r.system+":") }
 
 func (r *Room) addPart(e *client.Event) {
 	fields := strings.SplitN(e.ID, "-", 4)
@@ -125,8 +144,10 @@ func (r *Room) amend(e *client.Event, local bool) {
 	d := e.Detail
 	switch p := r.parts[d.Target]; {
 	case p == nil:
+	case e.Kind == client.KindEdit && local:
+		p.LocalText = true
 	case e.Kind == client.KindEdit:
-		p.text, p.LocalText = digestOf(e.Content), local
+		p.text, p.LocalText = digestOf(e.Content), false
 	case e.Kind == client.KindPin:
 		p.PinSettled = local || d.Undo
 	case !e.Removed:

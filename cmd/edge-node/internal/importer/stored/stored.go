@@ -38,7 +38,8 @@ type Person struct {
 	Role      client.Role
 	Imported  bool // an import has made the user a member
 	LocalRole bool // the role was assigned locally
-	Walkin    bool // the user came in locally while all users could
+	Walkin    bool // the user joined or was invited locally while the room was public
+	LocalExit bool // the user left or was removed locally
 }
 
 // Setting is the value of a setting.
@@ -80,6 +81,8 @@ func (r *Room) Add(e client.Event) {
 	case client.KindMessage, client.KindAction:
 		if !local {
 			r.addPart(&e)
+		} else if root := r.parts[e.Detail.Thread]; root != nil && !e.Removed {
+			root.LocalReply = true
 		}
 	case client.KindEdit, client.KindReact, client.KindPin:
 		r.amend(&e, local)
@@ -92,19 +95,19 @@ func (r *Room) Add(e client.Event) {
 
 func (r *Room) addMembership(e *client.Event, local bool) {
 	user := cmp.Or(e.Detail.Subject, e.User)
-	p := r.People[user]
+	p, public := r.People[user], r.OpenTo(NeedsJoin) || r.OpenTo(NeedsRead)
 	switch e.Kind {
 	case client.KindCreate:
 		p, r.Founders = Person{Role: client.RoleOwner, Imported: !local}, []string{user}
 	case client.KindJoin:
-		p = Person{Role: client.RoleMember, Imported: !local, Walkin: local && r.OpenTo(NeedsJoin)}
+		p = Person{Role: client.RoleMember, Imported: !local, Walkin: local && (public || p.Walkin)}
 		if !local && e.ID == r.system+"-join" {
 			r.Founders = append(r.Founders, user)
 		}
 	case client.KindInvite:
-		p = Person{Role: client.RoleInvited, Walkin: r.OpenTo(NeedsJoin)}
+		p = Person{Role: client.RoleInvited, Walkin: public}
 	case client.KindLeave, client.KindKick, client.KindBan:
-		p.Role = client.RoleOutsider
+		p = Person{Role: client.RoleOutsider, Imported: p.Imported, LocalExit: local}
 	case client.KindAppoint:
 		p.Role, p.LocalRole = e.Detail.Role, local
 	default:

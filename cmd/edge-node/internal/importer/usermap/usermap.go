@@ -39,8 +39,11 @@ func (m *Map) ID(key string) string {
 	if id := m.ids[key]; id != "" {
 		return id
 	}
-	return m.system + ":" + key
+	return m.Placeholder(key)
 }
+
+// Placeholder returns the ID that a user has while unmapped.
+func (m *Map) Placeholder(key string) string { return m.system + ":" + key }
 
 // IsPlaceholder reports whether an ID is one with which nobody can sign in.
 func (m *Map) IsPlaceholder(id string) bool { return strings.HasPrefix(id, m.system+":") }

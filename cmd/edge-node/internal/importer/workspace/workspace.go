@@ -74,6 +74,9 @@ type Message struct {
 	Files      []File     `json:"f,omitzero"`
 }
 
+// TombstoneText is the text of a tombstone, as in Slack.
+const TombstoneText = "This message was deleted."
+
 // Reaction is one user's reaction. Name is a short code without colons.
 type Reaction struct{ User, Name string }
 

@@ -1,0 +1,83 @@
+package importer
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/stored"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/room"
+)
+
+// An export that lacks more than this many of a room's messages, and more than this share, is taken as incomplete.
+const (
+	maxDeletions       = 20
+	maxDeletionPercent = 10
+)
+
+// deleteRoots applies the export's tombstones. It runs after the new replies, which a deleted message would refuse.
+func (c *converter) deleteRoots() {
+	for _, m := range c.tombstones {
+		c.deleteMessage(m, true)
+	}
+}
+
+// deleteMissing deletes the stored messages that were deleted in the other system. An export can be
+// limited to a period, and says nothing about the messages outside it.
+func (c *converter) deleteMissing() {
+	var missing []*stored.Message
+	covered := 0
+	for _, micros := range slices.Sorted(maps.Keys(c.stored.Messages)) {
+		if micros < c.workspace.Start || micros > c.workspace.End {
+			continue
+		}
+		for _, m := range c.stored.Messages[micros] {
+			covered++
+			first := m.Parts[0]
+			deleted := first.Gone || first.LocalReply && first.HasText(workspace.TombstoneText)
+			if !m.Kept && !deleted && !first.LocalText {
+				missing = append(missing, m)
+			}
+		}
+	}
+	if len(missing) == 0 || c.keepsState() {
+		return
+	}
+	if len(missing) == covered || len(missing) > max(maxDeletions, covered*maxDeletionPercent/100) {
+		c.changed["messages stay although the export lacks them, because it seems incomplete"] += len(missing)
+		return
+	}
+	for _, m := range missing {
+		c.deleteMessage(m, m.Parts[0].LocalReply)
+	}
+}
+
+// deleteMessage deletes all parts of a message, the first one last so that an import can resume. A recall
+// closes a thread and takes it off its followers' lists. So a message with replies only loses its text,
+// unless it has files, which no edit removes.
+func (c *converter) deleteMessage(m *stored.Message, hasReplies bool) {
+	for _, p := range m.Parts[1:] {
+		c.recall(m, p)
+	}
+	switch first := m.Parts[0]; {
+	case !hasReplies, first.HasFiles:
+		c.recall(m, first)
+	case !first.HasText(workspace.TombstoneText):
+		edit := client.Message{Kind: client.KindEdit, ActAs: m.User, ID: c.changeID(m.ID + "-edit"), Content: workspace.TombstoneText}
+		c.require(c.stored.Time, edit, client.Detail{Target: first.Seq})
+		c.changed["deleted messages with replies get a notice as their text, and keep their edit history"]++
+	}
+}
+
+func (c *converter) recall(m *stored.Message, p *stored.Part) {
+	if p.Gone {
+		return
+	}
+	if c.model.Setting(room.SettingHold) {
+		c.leftOut["deletions in rooms with a legal hold"]++
+		return
+	}
+	c.require(c.stored.Time, client.Message{Kind: client.KindRecall, ActAs: m.User, ID: c.changeID(m.ID + p.Suffix + "-delete")}, client.Detail{Target: p.Seq})
+	c.changed["messages are deleted, because the export no longer has them"]++
+}
