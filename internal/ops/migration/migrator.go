@@ -34,6 +34,7 @@ type migrator struct {
 	restores  endedRestores
 	announcer *announcer
 	pacers    sync.Map // by region, the *rate.Limiter of automatic moves to it
+	bulk      throttle
 
 	mu      sync.Mutex
 	moves   map[moveKey]*move
@@ -56,6 +57,9 @@ type move struct {
 	progressed time.Time // when the target last accepted something
 	stay       uint32    // the room's State.Stay in the source
 	unpaced    int       // the bytes sent since the last call of pace
+	// throttled is the event up to which the copy yields to senders. Later events are copied at full
+	// speed, so that the target catches up with a busy room.
+	throttled uint64
 
 	mu           sync.Mutex
 	copied, head uint64        // the last event at the target and at the source
@@ -200,10 +204,23 @@ func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 		}
 		backoff.Sleep(ctx, replica.DepartureGrace)
 	}
-	if !m.hasOldCopy(ctx, mv) {
-		return nil // the leader resumes what is left
+	more, err := m.shrinkOldCopy(ctx, mv)
+	for more && err == nil {
+		err = m.bulk.do(ctx, mv.from, func() (err error) {
+			more, err = m.shrinkOldCopy(ctx, mv)
+			return err
+		})
 	}
-	return m.discard(ctx, mv, mv.from)
+	return err
+}
+
+// shrinkOldCopy removes one batch of the source's copy, and reports whether this node must remove more.
+func (m *migrator) shrinkOldCopy(ctx context.Context, mv *move) (more bool, err error) {
+	if !m.hasOldCopy(ctx, mv) {
+		return false, nil // the leader resumes what is left
+	}
+	ack, err := m.proposeRetrying(ctx, mv, mv.from, room.Command{ID: mv.id, Kind: room.Forget})
+	return err == nil && ack.Seq != 0, err
 }
 
 // hasOldCopy reports whether this node leads the source, and that still has the copy that a move has

@@ -45,7 +45,7 @@ func (s *Service) rebalanceRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	for i, r := range rooms {
 		movable := !r.State.Deleted && r.ID.App != directory.SystemApp && !room.NodesOnly(r.ID.Room)
 		if to, ok := s.rebalanceTarget(dir, r.ID, a.Group); ok && movable {
-			mv := s.migrator.start(r.ID, a.Group, to)
+			mv := s.migrator.startMove(&move{moveKey: moveKey{r.ID, a.Group}, to: to, progressed: time.Now(), throttled: r.State.Head})
 			if mv == nil {
 				return page, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 			}

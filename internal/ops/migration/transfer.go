@@ -17,6 +17,8 @@ import (
 const (
 	// batchBytes is how much of a room is read at once.
 	batchBytes = 1 << 20
+	// throttledBatchBytes replaces it while a move yields to senders, who wait behind each batch.
+	throttledBatchBytes = 128 << 10
 	// maxBatchParts bounds the parts in flight to the target. Each is one command in its log.
 	maxBatchParts = 8
 	// maxLagAtDeparture is how many events the target may lack when the room departs.
@@ -70,7 +72,7 @@ func copyUntilArrival(ctx context.Context, copyEvents func() (arrived bool, err 
 // copyEvents copies until the target is nearly caught up or, after the departure, until the room has arrived.
 func (m *migrator) copyEvents(ctx context.Context, mv *move) (arrived bool, err error) {
 	for caughtUp := false; !arrived && !caughtUp; {
-		if arrived, caughtUp, err = m.copyBatch(ctx, mv); err != nil {
+		if arrived, caughtUp, err = m.copyBatchInTurn(ctx, mv); err != nil {
 			if err = m.waitToRetry(ctx, mv, err); err != nil {
 				return false, err
 			}
@@ -80,8 +82,20 @@ func (m *migrator) copyEvents(ctx context.Context, mv *move) (arrived bool, err 
 	return arrived, nil
 }
 
+// copyBatchInTurn is copyBatch, but waits for the throttle if the move yields to senders.
+func (m *migrator) copyBatchInTurn(ctx context.Context, mv *move) (arrived, caughtUp bool, err error) {
+	if mv.departed || mv.copied+maxLagAtDeparture >= mv.throttled {
+		return m.copyBatch(ctx, mv, batchBytes)
+	}
+	err = m.bulk.do(ctx, mv.to, func() (err error) {
+		arrived, caughtUp, err = m.copyBatch(ctx, mv, throttledBatchBytes)
+		return err
+	})
+	return arrived, caughtUp, err
+}
+
 // copyBatch is one round of copyEvents. A departed room needs no slot, because its senders are waiting.
-func (m *migrator) copyBatch(ctx context.Context, mv *move) (arrived, caughtUp bool, err error) {
+func (m *migrator) copyBatch(ctx context.Context, mv *move, maxBytes int) (arrived, caughtUp bool, err error) {
 	if !mv.departed {
 		select {
 		case m.copySlots <- struct{}{}:
@@ -90,7 +104,7 @@ func (m *migrator) copyBatch(ctx context.Context, mv *move) (arrived, caughtUp b
 		}
 		defer func() { <-m.copySlots }()
 	}
-	parts, departed, err := m.readBatch(mv)
+	parts, departed, err := m.readBatch(mv, maxBytes)
 	mv.departed = mv.departed || departed
 	switch {
 	case err != nil, len(parts) == 0:
@@ -122,7 +136,7 @@ func (m *migrator) copyBatch(ctx context.Context, mv *move) (arrived, caughtUp b
 
 // readBatch returns the next commands for the target. The last batch of a departed room
 // ends with the arrival, which saves the waiting senders a round trip.
-func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err error) {
+func (m *migrator) readBatch(mv *move, maxBytes int) (parts []room.Command, departed bool, err error) {
 	var (
 		events  [][]byte
 		state   room.State
@@ -135,7 +149,7 @@ func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err
 			state, departed = room.Left(r, mv.id)
 			target, _ = room.Moved(r, mv.id)
 		}
-		events = room.Read(r, mv.id, mv.copied, batchBytes/64, batchBytes)
+		events = room.Read(r, mv.id, mv.copied, maxBytes/64, maxBytes)
 		backlog = room.OwedToAll(r, mv.id)
 	})
 	if err != nil {
