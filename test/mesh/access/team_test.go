@@ -52,3 +52,15 @@ func TestTeamDomain(t *testing.T) {
 		expectPush("other", "")
 	})
 }
+
+func TestTeamPushTurnedOffBeforeItsFirstUse(t *testing.T) {
+	inConsole(t, []string{"fra"}, func(t *testing.T, w *simcluster.World, _ *simcluster.Words) {
+		w.ConsoleOperate("apps.set", "1", "demo", "team_domain=chat.example.com")
+		simcluster.OperateFirst(w, admin.ConfigurePush, admin.ConfigurePushArgs{App: "demo", Change: admin.PushChange{Remove: []string{"webpush"}}})
+		_, err := w.AskAs(relay.Peer{App: "demo", User: "ann"}, admin.PushKey.Name)
+		ok(t, err)
+		if info := simcluster.OperateFirst(w, admin.PushConfig, admin.PushConfigArgs{App: "demo"}); info.WebPush != nil {
+			t.Error("a client's request for the key has turned Web Push on")
+		}
+	})
+}

@@ -78,7 +78,9 @@ func (d document) apply(c admin.PushChange) (_ document, err error) {
 		d.DeviceKey = make([]byte, deviceKeyBytes)
 		rand.Read(d.DeviceKey)
 	}
-	if d.WebPush != nil && d.VAPIDKey == nil {
+	// A key without settings records that Web Push was turned off, which setUpForTeam respects.
+	decided := d.WebPush != nil || slices.Contains(c.Remove, provider.WebPush)
+	if decided && d.VAPIDKey == nil {
 		d.VAPIDKey, err = provider.GenerateVAPIDKey()
 	}
 	return d, err
