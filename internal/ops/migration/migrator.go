@@ -34,7 +34,6 @@ type migrator struct {
 	restores  endedRestores
 	announcer *announcer
 	pacers    sync.Map // by region, the *rate.Limiter of automatic moves to it
-	bulk      throttle
 
 	mu      sync.Mutex
 	moves   map[moveKey]*move
@@ -204,23 +203,10 @@ func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 		}
 		backoff.Sleep(ctx, replica.DepartureGrace)
 	}
-	more, err := m.shrinkOldCopy(ctx, mv)
-	for more && err == nil {
-		err = m.bulk.do(ctx, mv.from, func() (err error) {
-			more, err = m.shrinkOldCopy(ctx, mv)
-			return err
-		})
-	}
-	return err
-}
-
-// shrinkOldCopy removes one batch of the source's copy, and reports whether this node must remove more.
-func (m *migrator) shrinkOldCopy(ctx context.Context, mv *move) (more bool, err error) {
 	if !m.hasOldCopy(ctx, mv) {
-		return false, nil // the leader resumes what is left
+		return nil // the leader resumes what is left
 	}
-	ack, err := m.proposeRetrying(ctx, mv, mv.from, room.Command{ID: mv.id, Kind: room.Forget})
-	return err == nil && ack.Seq != 0, err
+	return m.discard(ctx, mv, mv.from)
 }
 
 // hasOldCopy reports whether this node leads the source, and that still has the copy that a move has

@@ -14,7 +14,24 @@ const (
 	automaticCopyRate = 1 << 20
 	// smallBatchBytes is the size up to which a batch does not wait, so that large rooms delay no new one.
 	smallBatchBytes = 16 << 10
+	// restFactor is how many times longer than a throttled batch the pause after it lasts.
+	restFactor = 3
+	// maxRest limits that pause, because a batch may have waited for an election.
+	maxRest = 2 * time.Second
 )
+
+// throttle copies one batch. While the move yields to senders, the batch is small and a pause follows.
+// A busy group takes longer for a batch, and so gets longer pauses.
+func (mv *move) throttle(ctx context.Context, copyBatch func(maxBytes int)) {
+	if mv.departed || mv.copied+maxLagAtDeparture >= mv.throttled {
+		copyBatch(batchBytes)
+		return
+	}
+	start := time.Now()
+	if copyBatch(throttledBatchBytes); !mv.departed {
+		backoff.Sleep(ctx, min(restFactor*time.Since(start), maxRest))
+	}
+}
 
 // pace charges the last batch of an automatic move to its link, and waits for the link's rate. A departed room
 // does not wait, because its senders do.

@@ -19,6 +19,9 @@ const (
 	rebalanceDuration = 3 * time.Second
 	// maxConcurrentRebalances limits the rooms that leave a group at once.
 	maxConcurrentRebalances = 8
+	// maxRebalancedEvents makes long histories leave one at a time: no further move starts while the
+	// leaving rooms have this many events.
+	maxRebalancedEvents = maxConcurrentRebalances * maxLagAtDeparture
 )
 
 // rebalanceRooms handles peerop.RebalanceRooms. It moves the next few rooms of a group that this
@@ -42,6 +45,7 @@ func (s *Service) rebalanceRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	defer cancel()
 	page.AfterApp, page.AfterRoom = a.AfterApp, a.AfterRoom
 	var moves []*move
+	var events uint64
 	for i, r := range rooms {
 		movable := !r.State.Deleted && r.ID.App != directory.SystemApp && !room.NodesOnly(r.ID.Room)
 		if to, ok := s.rebalanceTarget(dir, r.ID, a.Group); ok && movable {
@@ -49,16 +53,17 @@ func (s *Service) rebalanceRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 			if mv == nil {
 				return page, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 			}
-			moves = append(moves, mv)
+			moves, events = append(moves, mv), events+r.State.Head
 		}
-		if len(moves) < maxConcurrentRebalances && i < len(rooms)-1 {
+		if len(moves) < maxConcurrentRebalances && events < maxRebalancedEvents && i < len(rooms)-1 {
 			continue
 		}
 		failed, finished := awaitMoves(ctx, moves)
 		if !finished {
 			return page, nil
 		}
-		page.Failed, page.AfterApp, page.AfterRoom, moves = page.Failed+failed, r.ID.App, r.ID.Room, nil
+		page.Failed, page.AfterApp, page.AfterRoom = page.Failed+failed, r.ID.App, r.ID.Room
+		moves, events = nil, 0
 	}
 	page.Done = len(rooms) < replica.ScanPage
 	return page, nil

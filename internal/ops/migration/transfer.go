@@ -72,7 +72,8 @@ func copyUntilArrival(ctx context.Context, copyEvents func() (arrived bool, err 
 // copyEvents copies until the target is nearly caught up or, after the departure, until the room has arrived.
 func (m *migrator) copyEvents(ctx context.Context, mv *move) (arrived bool, err error) {
 	for caughtUp := false; !arrived && !caughtUp; {
-		if arrived, caughtUp, err = m.copyBatchInTurn(ctx, mv); err != nil {
+		mv.throttle(ctx, func(maxBytes int) { arrived, caughtUp, err = m.copyBatch(ctx, mv, maxBytes) })
+		if err != nil {
 			if err = m.waitToRetry(ctx, mv, err); err != nil {
 				return false, err
 			}
@@ -80,18 +81,6 @@ func (m *migrator) copyEvents(ctx context.Context, mv *move) (arrived bool, err 
 		m.pace(ctx, mv)
 	}
 	return arrived, nil
-}
-
-// copyBatchInTurn is copyBatch, but waits for the throttle if the move yields to senders.
-func (m *migrator) copyBatchInTurn(ctx context.Context, mv *move) (arrived, caughtUp bool, err error) {
-	if mv.departed || mv.copied+maxLagAtDeparture >= mv.throttled {
-		return m.copyBatch(ctx, mv, batchBytes)
-	}
-	err = m.bulk.do(ctx, mv.to, func() (err error) {
-		arrived, caughtUp, err = m.copyBatch(ctx, mv, throttledBatchBytes)
-		return err
-	})
-	return arrived, caughtUp, err
 }
 
 // copyBatch is one round of copyEvents. A departed room needs no slot, because its senders are waiting.
