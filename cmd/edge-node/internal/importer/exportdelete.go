@@ -61,7 +61,7 @@ func (c *converter) deleteMessage(m *stored.Message, hasReplies bool) {
 		c.recall(m, p)
 	}
 	switch first := m.Parts[0]; {
-	case !hasReplies, first.HasFiles:
+	case !hasReplies, first.HasFiles, c.model.Setting(room.SettingHold): // recall reports the hold
 		c.recall(m, first)
 	case !first.HasText(workspace.TombstoneText):
 		edit := client.Message{Kind: client.KindEdit, ActAs: m.User, ID: c.changeID(m.ID + "-edit"), Content: workspace.TombstoneText}
