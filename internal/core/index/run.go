@@ -60,6 +60,9 @@ func (x *Index) Update(ctx context.Context, by time.Time) (next time.Time) {
 			slices.SortFunc(due, byKeyDescending)
 		}
 		for len(due) > 0 && err == nil && x.isTracking(group, b) {
+			if x.cfg.DiskShort() { // a long history, or a busy room, can keep this loop running
+				break
+			}
 			start := time.Now()
 			err = x.exclusively(ctx, func() (err error) {
 				due, err = x.step(group, b, due, (*step).advance)

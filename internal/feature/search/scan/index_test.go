@@ -57,6 +57,20 @@ func TestIndexFollowsChanges(t *testing.T) {
 	g.blocksFor("w9", "[9]")
 }
 
+func TestIndexStopsGrowingWhenTheDiskFills(t *testing.T) {
+	g := newGroup(t, "")
+	g.fill(lobby, "w", 5000)
+	g.diskShort = func() bool { return len(g.indexKeys()) > 0 }
+	if g.update(); g.blocksFor("missing", "[]") == 0 {
+		t.Error("the whole room was indexed, although the first step filled the disk")
+	}
+	g.blocksFor("w4999", "[4999]")
+	g.diskShort = nil
+	if g.update(); g.blocksFor("missing", "[]") > 0 {
+		t.Error("the index is incomplete, although there is space again")
+	}
+}
+
 // A restore, a recovery or a re-creation gives a room another history, with fewer, as many or more events.
 func TestIndexOfAnotherHistoryIsReplaced(t *testing.T) {
 	derived := newGroup(t, "").derived

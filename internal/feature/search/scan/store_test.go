@@ -41,6 +41,8 @@ type group struct {
 	machine *room.Machine
 	now     int64
 	sent    int
+	// diskShort, if set, tells the index when to stop growing.
+	diskShort func() bool
 	// wrap, if set, replaces the readers of searches.
 	wrap func(consensus.Reader) consensus.Reader
 }
@@ -67,7 +69,7 @@ func newGroup(t testing.TB, dir string) *group {
 func (g *group) restart() {
 	g.index = index.New(index.Config{
 		Store: g, Ring: func() *seal.Ring { return g.ring }, Decrypter: func(room.ID) index.Decrypter { return plaintext{} }, Now: time.Now,
-		Log: slog.New(slog.DiscardHandler), Enabled: func() bool { return true }, DiskShort: func() bool { return false },
+		Log: slog.New(slog.DiscardHandler), Enabled: func() bool { return true }, DiskShort: func() bool { return g.diskShort != nil && g.diskShort() },
 	})
 	g.index.SetWords(Words)
 	changed := func(id room.ID, head uint64) { g.index.Observer().Changed(1, id, head) }
