@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"sync/atomic"
 )
 
 // asBackend makes the test binary be an app's backend that listens there.
@@ -24,9 +25,19 @@ func serveBackend(addr, file string) {
 	if err != nil {
 		panic(err)
 	}
+	// Each failure in a row doubles the node's backoff, and eleven outlast a test's patience. A restart
+	// has already caused several, so the first request succeeds.
+	const maxFailuresInARow = 4
+	var failuresLeft atomic.Int32
 	panic(http.ListenAndServe(addr, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		chance := rand.Float64()
+		if failuresLeft.Add(-1) < 0 {
+			chance = 0.5
+		}
+		if chance >= 0.3 {
+			failuresLeft.Store(maxFailuresInARow)
+		}
 		if chance > 0.99 {
 			if self, err := os.FindProcess(os.Getpid()); err == nil {
 				_ = self.Kill()
