@@ -108,7 +108,7 @@ func (s *Service) post(r *http.Request) answer {
 }
 
 // readPayload returns the JSON in a request's body, or in its form field payload. It does not trust the
-// content type, because curl sends JSON as a form unless it is told otherwise.
+// content type, because curl sends JSON as a form by default.
 func readPayload(r *http.Request) ([]byte, error) {
 	body, err := io.ReadAll(r.Body)
 	body = bytes.TrimLeft(body, "\ufeff \t\r\n")
