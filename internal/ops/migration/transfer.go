@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -103,7 +104,7 @@ func (m *migrator) copyBatch(ctx context.Context, mv *move, maxBytes int) (arriv
 	case !departed && mv.copied > 0 && mv.copied+maxLagAtDeparture >= mv.head && mv.copied <= mv.head:
 		return false, true, nil
 	}
-	copied, err := m.sendBatch(ctx, mv, parts)
+	copied, err := m.sendBatch(ctx, m.cfg.Router, mv, parts)
 	switch code := wire.Code(err); {
 	case code == wire.CodeExists && departed: // the acknowledgement of the arrival was lost
 		return true, false, nil
@@ -181,22 +182,29 @@ func (m *migrator) readBatch(mv *move, maxBytes int) (parts []room.Command, depa
 	return parts, departed, nil
 }
 
+// proposer is the part of router.Router that keeps a sender's commands in order.
+type proposer interface {
+	Generation() uint64
+	Propose(group uint32, generation uint64, command []byte, done router.Done)
+}
+
 // sendBatch proposes consecutive parts to the target and returns the last event that the target
 // reports. Of several errors it prefers a permanent one.
-func (m *migrator) sendBatch(ctx context.Context, mv *move, parts []room.Command) (copied uint64, err error) {
+func (m *migrator) sendBatch(ctx context.Context, rt proposer, mv *move, parts []room.Command) (copied uint64, err error) {
 	type result struct {
 		ack *wire.Ack
 		err error
 	}
 	results := make(chan result, len(parts))
 	done := func(ack *wire.Ack, err error) { results <- result{ack, err} }
+	generation := rt.Generation() // the same for all, or the arrival could overtake a failed backlog
 	for _, c := range parts {
 		if c.Kind == room.Arrive && m.cfg.DropArrival != nil && m.cfg.DropArrival() {
 			done(nil, wire.Errorf(wire.CodeUnavailable, "the room transfer was cancelled"))
 			continue
 		}
 		mv.unpaced += len(c.Content)
-		m.cfg.Router.Propose(mv.to, m.cfg.Router.Generation(), c.Append(nil), done)
+		rt.Propose(mv.to, generation, c.Append(nil), done)
 	}
 	copied = mv.copied
 	acknowledged := false
