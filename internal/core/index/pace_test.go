@@ -8,6 +8,23 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
+func TestBusyNodeSpreadsIndexingUnlessItFallsBehind(t *testing.T) {
+	const step = 10 * time.Millisecond
+	for _, c := range []struct {
+		events         uint64
+		roundAge, want time.Duration
+	}{{1, 0, step}, {busyRate, 0, busyPause * step}, {busyRate, defaultDelay, step}} {
+		synctest.Test(t, func(t *testing.T) {
+			x, start := New(Config{}), time.Now()
+			x.burst.add(c.events, start)
+			x.pause(t.Context(), step, start.Add(-c.roundAge))
+			if got := time.Since(start); got != c.want {
+				t.Errorf("%+v: the pause is %v", c, got)
+			}
+		})
+	}
+}
+
 func TestIndexingWaitsForTheEndOfABurst(t *testing.T) {
 	const seconds = 10
 	for rate, want := range map[uint64]time.Duration{
@@ -20,7 +37,7 @@ func TestIndexingWaitsForTheEndOfABurst(t *testing.T) {
 			x.backlogOf(1)
 			paused := make(chan time.Duration, 1)
 			go func() {
-				x.pause(t.Context(), time.Second)
+				x.pause(t.Context(), time.Second, start)
 				paused <- time.Since(start)
 			}()
 			for i := range uint64(seconds * 100) {

@@ -48,6 +48,7 @@ func (x *Index) Run(ctx context.Context) error {
 // Update indexes the rooms that are due by a time, and returns when the next one is, or zero. It takes at
 // most half of a core.
 func (x *Index) Update(ctx context.Context, by time.Time) (next time.Time) {
+	roundStart := time.Now()
 	for _, group := range x.cfg.Store.Groups() {
 		var b *backlog
 		err := x.exclusively(ctx, func() (err error) {
@@ -68,7 +69,7 @@ func (x *Index) Update(ctx context.Context, by time.Time) (next time.Time) {
 				due, err = x.step(group, b, due, (*step).advance)
 				return err
 			})
-			x.pause(ctx, time.Since(start))
+			x.pause(ctx, time.Since(start), roundStart)
 		}
 		if err != nil {
 			x.cfg.Log.Debug("cannot update the index of a replica; retrying", "group", group, "err", err)
