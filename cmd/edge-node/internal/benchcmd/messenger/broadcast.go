@@ -53,7 +53,7 @@ func Broadcast(ctx context.Context, cfg Config) (result BroadcastResult, err err
 		var beside []*message
 		for more := true; more; {
 			beside = append(beside, r.send(r.backends[1], directs[len(beside)%len(directs)], owner, r.now()))
-			more = r.pause(directInterval) && r.now() < m.due+settleTimeout && slices.Contains(m.delays(pathPush, nil), pending)
+			more = r.pause(directInterval) && r.now() < m.due+r.settleTimeout() && slices.Contains(m.delays(pathPush, nil), pending)
 		}
 		result = BroadcastResult{summarize(r.await([]*message{m}, pathPush)), summarize(r.await(beside, pathPush))}
 	})

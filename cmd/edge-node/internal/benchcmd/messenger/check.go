@@ -30,7 +30,7 @@ func (r *run) checkUnread() (checked int) {
 
 // eventually repeats a failing check for settleTimeout, because lists may lag.
 func (r *run) eventually(check func() error) error {
-	for deadline := r.now() + settleTimeout; ; {
+	for deadline := r.now() + r.settleTimeout(); ; {
 		if err := check(); err == nil || r.now() > deadline || !r.pause(checkRetryDelay) {
 			return err
 		}

@@ -16,9 +16,9 @@ const (
 	backendSessions = 3
 	// maxConcurrentRequests stays below a session's limit of requests in progress, per backend session.
 	maxConcurrentRequests = 12 * backendSessions
-	// settleTimeout is how long the cluster may take to work off a backlog.
-	settleTimeout = 2 * time.Minute
-	pollInterval  = 50 * time.Millisecond
+	// The cluster gets settleTime for the backlog of every settleUsers users.
+	settleTime, settleUsers = 2 * time.Minute, 20_000
+	pollInterval            = 50 * time.Millisecond
 )
 
 // run is the state of one benchmark. Any failure cancels ctx, and every later step returns at once.
@@ -153,4 +153,9 @@ func (r *run) forEach(users []*user, do func(i int, u *user, backend *client.Cli
 		})
 	}
 	wg.Wait()
+}
+
+// settleTimeout is how long the cluster may take to work off a backlog.
+func (r *run) settleTimeout() time.Duration {
+	return settleTime * time.Duration(max(1, len(r.users)/settleUsers))
 }

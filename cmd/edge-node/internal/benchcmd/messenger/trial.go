@@ -80,12 +80,12 @@ func (r *run) content() string {
 
 // await waits until the messages have reached all receivers on a path, and returns the delays.
 func (r *run) await(sent []*message, p path) (delays []time.Duration) {
-	deadline := r.now() + settleTimeout
+	deadline := r.now() + r.settleTimeout()
 	for _, m := range sent {
 		n := len(delays)
 		for delays = m.delays(p, delays); slices.Contains(delays[n:], pending); delays = m.delays(p, delays[:n]) {
 			if r.now() > deadline {
-				r.cancel(fmt.Errorf("no %s within %v for seq %d in room %s of %d members", pathNames[p], settleTimeout, m.seq.Load(), m.room.id, len(m.room.members)))
+				r.cancel(fmt.Errorf("no %s within %v for seq %d in room %s of %d members", pathNames[p], r.settleTimeout(), m.seq.Load(), m.room.id, len(m.room.members)))
 			}
 			if !r.pause(pollInterval) {
 				return nil
