@@ -88,7 +88,10 @@ func (s *Service) checkPlain(c *room.Command, id room.ID, what string) error {
 func (s *Service) readHead(ctx context.Context, id room.ID, reader string) (*wire.Page, error) {
 	h := &wire.History{Limit: router.HeadOnly, User: reader}
 	page, err := s.cfg.Router.Read(ctx, id, h, 0)
-	if err == nil && (page.HeadSeq == 0 || page.Encrypted && page.Barred) {
+	if err != nil {
+		return page, err
+	}
+	if mayBeBehind := page.HeadSeq == 0 || page.Encrypted && page.Barred; mayBeBehind {
 		h.Linearizable = true
 		page, err = s.cfg.Router.Read(ctx, id, h, 0)
 	}

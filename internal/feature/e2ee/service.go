@@ -46,7 +46,8 @@ const (
 
 // retries covers an election, a move and a concurrent change of a record.
 var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, If: func(e *wire.Error) bool {
-	return e.Code == wire.CodeConflict || e.Retryable && e.OfflineSite == "" && e.Code != wire.CodeRateLimited
+	brief := e.Retryable && e.OfflineSite == "" && e.Code != wire.CodeRateLimited
+	return brief || e.Code == wire.CodeConflict
 }}
 
 // Config configures a Service.

@@ -1,4 +1,4 @@
-// Who is in a room's group.
+// Tests which devices belong to a room's MLS group.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after } from 'node:test'
