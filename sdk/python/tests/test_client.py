@@ -268,6 +268,20 @@ async def test_upload_resumes_after_a_lost_response(connect, room, tmp_path, mon
     assert b"".join([chunk async for chunk in alice.download(file.id)]) == content
 
 
+async def test_upload_renews_a_refused_url_once(connect, room, monkeypatch):
+    send_part, refusals = files._send_part, [False, False, True, True, True]
+
+    async def spoil_url(connection, path, offset, part):
+        return await send_part(connection, path[:-4] if refusals.pop() else path, offset, part)
+
+    monkeypatch.setattr(files, "_send_part", spoil_url)
+    alice = (await connect("alice")).room(room)
+    with pytest.raises(StarlingError, match=r"^forbidden"):
+        await alice.upload(random.randbytes(20))
+    assert (await alice.upload(random.randbytes(30))).size == 30
+    assert not refusals
+
+
 async def test_search_highlights_are_string_indexes(connect, room):
     alice = await connect("alice")
     await alice.room(room).send("🐦 grüße starling")

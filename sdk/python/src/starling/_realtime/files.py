@@ -34,7 +34,7 @@ async def upload(
     begin = ("upload.begin", room, name, str(size), digest, mime)
     path = (await connection.query(*begin))["url"]
     offset: int | None = None
-    backoff, failures = Backoff(), 0
+    backoff, failures, renewed = Backoff(), 0, False
     while offset is None or offset < size:
         part = b"" if offset is None else await asyncio.to_thread(_read, file, offset)
         if offset is not None and not part:
@@ -42,13 +42,15 @@ async def upload(
         try:
             offset = await _send_part(connection, path, offset, part)
         except StarlingError as error:
-            if not error.retryable and error.code != "conflict":  # after a conflict, the node knows the offset
+            renew = error.code == "forbidden" and not renewed  # the URL may have expired, or its key was rotated
+            if not (error.retryable or renew or error.code == "conflict"):  # after a conflict, ask for the offset
                 raise
-            offset, failures = None, failures + 1
+            offset, failures, renewed = None, failures + 1, renewed or renew
             await connection.pause(backoff.delay(error))
-            if failures % FAILURES_BEFORE_RESTART == 0:
+            if renew or failures % FAILURES_BEFORE_RESTART == 0:
                 path = (await connection.query(*begin))["url"]
         else:
+            renewed = renewed and not part
             if on_progress:
                 on_progress(offset)
     return attachment_of(await connection.query("files.show", room, digest))
