@@ -63,8 +63,8 @@ func (q *search) followsDeletion(ctx context.Context, seq, epoch uint64) (bool, 
 	return true, nil
 }
 
-// followsUnindexed reports whether the quote at seq follows the deletion of an upload's message whose
-// content the index has not seen.
+// followsUnindexed reports whether the quote at seq follows the deletion or expiry of an upload's message
+// whose content the index has not seen.
 func (q *search) followsUnindexed(ctx context.Context, seq uint64, u files.Upload, index *peerop.FileMentions) (bool, error) {
 	for after := max(q.record.After, u.Head); ; {
 		if after >= index.Forgotten {
@@ -85,9 +85,13 @@ func (q *search) followsUnindexed(ctx context.Context, seq uint64, u files.Uploa
 			if after = e.Seq; authorOf(e.User, e.Detail) != u.User || !mayHaveHad {
 				continue
 			}
-			if by, err := q.deletedBy(ctx, e); err != nil {
+			var cut uint64
+			if tagged { // any message expires, so without a tag that says nothing about the file
+				cut = page.CutSeq
+			}
+			if removed, err := q.removedBefore(ctx, e, seq, cut); err != nil {
 				return false, err
-			} else if by > 0 && by < seq {
+			} else if removed {
 				q.lateQuote, q.deleted = seq, append(q.deleted, e) // weigh decides
 				q.found.Gone = q.found.Gone || tagged
 				return true, nil

@@ -15,14 +15,17 @@ import (
 // maxTopicBytes is how much of a topic a list shows.
 const maxTopicBytes = 256
 
-// listAtLeader handles peerop.Channels.
+// listAtLeader handles peerop.Channels, also at the copy of a site's group.
 func (s *Service) listAtLeader(ctx context.Context, _ relay.Peer, a peerop.ChannelsArgs) (found peerop.FoundChannels, _ error) {
 	after, err := checkRequest(a)
 	if err != nil {
 		return found, err
 	}
-	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
-		return found, err
+	isCopy := s.cfg.Cluster.RemoteSite(a.Group) != "" && s.cfg.Replicas.Has(a.Group)
+	if !isCopy {
+		if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
+			return found, err
+		}
 	}
 	err = s.catalogs.use(ctx, appGroup{a.App, a.Group}, func(c *catalog) error {
 		return s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) { found = s.readPage(r, c, a, after) })

@@ -82,7 +82,7 @@ func (s *Service) askGroup(ctx context.Context, group uint32, args peerop.Channe
 		if s.cfg.Router.NeededGroupCutOff(group) {
 			return nil
 		}
-		page, err := query.CallLeader(ctx, s.cfg.Registry, group, peerop.Channels, args)
+		page, err := s.askReplica(ctx, args)
 		if err == nil {
 			found = page
 		}

@@ -2,7 +2,8 @@
 //
 // A public channel is a room that any user may read and join. The leader of each group keeps the names of
 // its channels in memory (catalogs.go). They only select candidates: each result is read from the store
-// after a Raft barrier, so a room that has just become private is never returned.
+// after a Raft barrier, so a room that has just become private is never returned. The exception is a
+// search in the copy of a limited site, which can lag (limitedsites.go).
 //
 // Its cluster tests are in test/mesh/messaging/channels_test.go.
 package channels

@@ -85,6 +85,12 @@ func TestFileInManyRoomsOpensOrIsRefused(t *testing.T) {
 }
 
 func TestQuoteDoesNotReopenExpiredFile(t *testing.T) {
+	t.Run("traced", func(t *testing.T) { quoteExpiredFile(t, true) })
+	t.Run("untraced", func(t *testing.T) { quoteExpiredFile(t, false) })
+}
+
+// Unless traced, neither the store nor the index has seen the messages with the files.
+func quoteExpiredFile(t *testing.T, traced bool) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		bucket := w.UseBucket("fra")
 		w.StartAll()
@@ -95,12 +101,23 @@ func TestQuoteDoesNotReopenExpiredFile(t *testing.T) {
 		simcluster.Say(t, alice, simcluster.Invitation("team", "bob"))
 		simcluster.Say(t, bob, client.Message{Room: "team", Kind: client.KindJoin})
 		simcluster.Say(t, alice, client.Message{Room: "team", Kind: client.KindSet, Content: "1", Detail: &client.Detail{Key: room.SettingMessages}})
-		kept, _ := w.SendLabeled(alice, "team", "quoted in time")
-		gone, _ := w.SendLabeled(alice, "team", "quoted too late")
+		kept, gone := uploadLabeled(w, alice, "team", "quoted in time"), uploadLabeled(w, alice, "team", "quoted too late")
+		bucket.Down.Store(!traced)
+		for _, f := range []client.File{kept, gone} {
+			m := client.Message{Room: "team", Content: f.ID}
+			if traced {
+				m = client.Message{Room: "team", Detail: &client.Detail{Attachments: []client.File{f}}}
+			}
+			simcluster.Say(t, alice, m)
+		}
 		time.Sleep(10 * time.Second)
 		bucket.Down.Store(true) // delays the review
 		simcluster.Say(t, bob, client.Message{Room: "team", Content: kept.ID})
 		time.Sleep(11 * time.Minute)
+		if !traced {
+			restartInTurn(w, "fra-1")
+			time.Sleep(time.Minute)
+		}
 		simcluster.Say(t, bob, client.Message{Room: "team", Content: gone.ID})
 		bucket.Down.Store(false)
 		time.Sleep(10 * time.Second)

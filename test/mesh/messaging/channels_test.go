@@ -122,6 +122,39 @@ func TestChannelsAtASite(t *testing.T) {
 	})
 }
 
+func TestLimitedSiteSeesNoChannelQueryFromElsewhere(t *testing.T) {
+	t.Parallel()
+	simcluster.RunLimitedSite(t, false, func(t *testing.T, w *simcluster.LimitedWorld) {
+		defer w.ExpectNoRefusals()
+		w.AddLimitedSite("shop")
+		sam := w.SignInAt(simcluster.ViaBox+1, "sam")
+		w.AwaitHome("sam", "shop")
+		simcluster.Say(t, w.Pia, newChannel("plant/deck"))
+		time.Sleep(time.Minute)
+		_, err := admin.Channels.Call(t.Context(), sam, admin.ChannelsArgs{}) // links the sites
+		ok(t, err)
+		time.Sleep(5 * time.Second)
+		site := w.Nodes[w.Peers[simcluster.ViaBox].ID].Node.Parts.Replicas.Host()
+		for c, want := range map[*client.Client]string{w.Kai: "plant/deck", sam: "plant/deck", w.Pia: "plant/deck*"} {
+			once := func() uint64 {
+				before := site.KeysRead()
+				expectChannels(t, c, "deck", want)
+				return site.KeysRead() - before
+			}
+			keys := min(once(), once(), once(), once()) // a background loop may run meanwhile
+			if (keys > 0) != (c == w.Pia) {
+				t.Errorf("the site read %d keys for the query of %s", keys, c.User())
+			}
+		}
+		simcluster.Say(t, w.Pia, channelSetting("plant/deck", "needs.read", "member"))
+		time.Sleep(5 * time.Second)
+		expectChannels(t, w.Kai, "deck", "")
+		w.CutSite("plant")
+		time.Sleep(30 * time.Second)
+		expectChannels(t, w.Kai, "deck", "?")
+	})
+}
+
 func TestChannelsCostTheSameAmongTenTimesAsMany(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		w.StartAll()

@@ -1,0 +1,40 @@
+package channels
+
+import (
+	"context"
+	"slices"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/wire"
+)
+
+// askReplica asks a group's leader, or its copy if the leader would reveal the query to another, limited site.
+func (s *Service) askReplica(ctx context.Context, args peerop.ChannelsArgs) (found peerop.FoundChannels, err error) {
+	cl := s.cfg.Cluster
+	site, _ := cl.State().SiteOfGroup(args.Group)
+	untrusted := site.Limited && site.Removed == 0 && site.Name != cl.Region
+	if !untrusted || args.Query == "" {
+		return query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.Channels, args)
+	}
+	copies := slices.DeleteFunc(slices.Clone(cl.Replicas(args.Group).Learners), cl.InSite)
+	if len(copies) == 0 {
+		return s.askWithoutQuery(ctx, args)
+	}
+	i := slices.IndexFunc(copies, func(node string) bool { return node == cl.Node || s.cfg.Router.Reaches(node) })
+	if i < 0 {
+		return found, wire.Errorf(wire.CodeUnavailable, "no copy of group %d is reachable", args.Group)
+	}
+	found, err = query.Call(ctx, s.cfg.Registry, copies[i], peerop.Channels, args)
+	// The site writes the copy's log, so it can invent rooms there.
+	found.Channels = slices.DeleteFunc(found.Channels, func(c admin.Channel) bool { return !site.Names(c.Room) })
+	return found, err
+}
+
+// askWithoutQuery returns an empty page, which is incomplete if the group has any channel for the reader.
+func (s *Service) askWithoutQuery(ctx context.Context, args peerop.ChannelsArgs) (peerop.FoundChannels, error) {
+	first := peerop.ChannelsArgs{App: args.App, Group: args.Group, Region: args.Region, Reader: args.Reader, Limit: 1}
+	found, err := query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.Channels, first)
+	return peerop.FoundChannels{Incomplete: found.Incomplete || len(found.Channels) > 0}, err
+}
