@@ -121,6 +121,7 @@ func TestImportLaterExport(t *testing.T) {
 	for name, test := range map[string]func(importTrial){
 		"unused": importTrial.unusedRooms, "used": importTrial.usedRooms, "channels": importTrial.changedChannels, "downloads": importTrial.downloads,
 		"generated": importTrial.generatedIDs, "successor": importTrial.reusedName, "threads": importTrial.deletedRoots,
+		"mattermost": importTrial.renamedInMattermost,
 	} {
 		t.Run(name, func(t *testing.T) { test(importTrial{t, home}) })
 	}
@@ -210,6 +211,27 @@ func (m importTrial) changedChannels() {
 	m.want("c-old", "ann=owner, ann: first, ann: second")
 	m.want("c-taken", "bob: ours")
 	m.wantPublic(map[string]bool{"c-closed": false, "c-vanished": false, "c-old": true, "c-other-vanished": true})
+}
+
+func (m importTrial) renamedInMattermost() {
+	const export = `{"type":"version","version":1}
+{"type":"channel","channel":{"team":"t","name":"hall","type":"O"}}
+{"type":"channel","channel":{"team":"t","name":%[1]q,"type":%[2]q}}
+{"type":"user","user":{"username":"ann","teams":[{"name":"t","channels":[{"name":"hall"},{"name":%[1]q}]}]}}
+{"type":"post","post":{"team":"t","channel":"hall","user":"ann","message":"first","create_at":1700000000000}}
+{"type":"post","post":{"team":"t","channel":%[1]q,"user":"ann","message":"first","create_at":1700000001000}}`
+	load := func(prefix, name, kind string) {
+		path := filepath.Join(m.TempDir(), "import.jsonl")
+		if err := os.WriteFile(path, fmt.Appendf(nil, export, name, kind), 0o600); err != nil {
+			m.Fatal(err)
+		}
+		m.load(path, "--room-prefix", prefix)
+	}
+	load("m-", "old", "O")
+	load("m-other-", "old", "O")
+	load("m-", "new", "P")
+	m.want("m-t/new", "ann=owner, ann: first")
+	m.wantPublic(map[string]bool{"m-t/old": false, "m-t/new": false, "m-t/hall": true, "m-other-t/old": true})
 }
 
 // wantPublic checks in which rooms bob can read the first message, after he has tried to join.

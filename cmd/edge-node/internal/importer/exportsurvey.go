@@ -59,7 +59,7 @@ func (x *Export) adapt(ctx context.Context, c *client.Client) (err error) {
 	}
 	if x.outdated {
 		x.plan.Warnings = append(x.plan.Warnings, "an earlier import has newer messages than this export, so it only adds missing messages and closes private channels")
-	} else if s.channels > 0 && x.system == "slack" {
+	} else if s.channels > 0 {
 		return s.findVanished(ctx)
 	}
 	return nil
@@ -232,7 +232,8 @@ func (s *survey) omitErased(erased map[string]bool) {
 }
 
 // findVanished plans to close the public rooms whose channels the export lacks. That is the only sign
-// in Slack's standard export that a channel has become private.
+// in Slack's standard export that a channel has become private. Mattermost's export does not link a
+// renamed channel, which may now be private, to its former name.
 func (s *survey) findVanished(ctx context.Context) error {
 	others, err := s.otherRooms(ctx)
 	if err != nil {
