@@ -25,7 +25,7 @@ func addASite(t *testing.T, page *document) {
 	box.interrupt(t)
 	stolen := run("stolen")
 	stolen.end(t)
-	stolen.wait(t, "edge-node secret rotate")
+	stolen.wait(t, "edge-node --data fra-1 secret rotate")
 	recovered := run("recover")
 	recovered.end(t)
 	recovered.wait(t, "group 2: recovered")

@@ -154,10 +154,13 @@ func groupsText(groups []uint32) string {
 	return strings.Join(ids, ", ")
 }
 
-// clusterFlag returns the --data flag of this command, for the commands that it suggests.
+// clusterFlag returns the --data or --context flag of this command, for the commands that it suggests.
 func (a *app) clusterFlag() string {
-	if a.Data == "" {
-		return ""
+	if a.Data != "" {
+		return " --data " + shellArg(a.Data)
 	}
-	return " --data " + shellArg(a.Data)
+	if a.Context != "default" {
+		return " --context " + shellArg(a.Context)
+	}
+	return ""
 }

@@ -75,6 +75,7 @@ func (a *app) removalText(r admin.RemovedSite) string {
 		if e.Action == "" {
 			fmt.Fprintf(&data, "  %s\n", cli.Printable(e.What))
 		} else {
+			e.Action = strings.Replace(e.Action, "edge-node ", cli.ProgramName()+a.clusterFlag()+" ", 1)
 			fmt.Fprintf(&secrets, "  %s\n      %s\n", cli.Printable(e.What), cli.Printable(e.Action))
 		}
 	}
