@@ -117,6 +117,9 @@ func (a *app) showUsage(answer []byte, prices *pricing.Prices, asCSV bool) error
 	if slices.Sort(unpriced); len(unpriced) > 0 {
 		a.Warn(fmt.Sprintf("the totals leave out usage without a price: %s; write \"%s: 0\" for what is free", strings.Join(slices.Compact(unpriced), ", "), unpriced[0]))
 	}
+	if slices.ContainsFunc(costs, chargesPastStorage) {
+		a.Warn("storage is priced at today's size, which may differ from its size in this period")
+	}
 	switch {
 	case a.JSON:
 		return a.PrintJSON(costs)
@@ -130,6 +133,15 @@ func (a *app) showUsage(answer []byte, prices *pricing.Prices, asCSV bool) error
 		})
 	}
 	return a.printCosts(costs)
+}
+
+// chargesPastStorage reports whether a cost has a price for storage, and starts before this month or ends before today.
+func chargesPastStorage(c pricing.Cost) bool {
+	now := time.Now().UTC()
+	past := c.Since < now.Format("2006-01") || c.Until < now.Format(time.DateOnly)
+	return past && slices.ContainsFunc(c.Lines, func(l pricing.Line) bool {
+		return l.Item == "storage" || l.Item == "file_storage" || l.Item == "stored_events"
+	})
 }
 
 // printCosts prints a row for each item that an app has used, and one for its total.

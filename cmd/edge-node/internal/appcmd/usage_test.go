@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/internal/feature/usage/pricing"
 )
 
 func TestCostFormats(t *testing.T) {
@@ -48,6 +49,32 @@ func TestIncompleteUsageWarns(t *testing.T) {
 			a := &app{&cli.App{Stdout: &out, Stderr: &warnings, JSON: format == "json"}}
 			if err := a.showUsage([]byte(usage), nil, format == "csv"); err != nil || strings.Contains(warnings.String(), "incomplete") != want {
 				t.Errorf("%s as %s: the warnings are %q, %v", usage, format, &warnings, err)
+			}
+		}
+	}
+}
+
+func TestPastStorageCostWarns(t *testing.T) {
+	for _, c := range []struct {
+		price, month string
+		want         bool
+	}{
+		{"storage: 1 per GB-month", "2020-01", true},
+		{"file_storage: 1 per GB-month", "2020-01", true},
+		{"stored_events: 1 per million event-months", "2020-01", true},
+		{"egress: 1 per GB", "2020-01", false},
+		{"storage: 1 per GB-month", "2999-01", false},
+	} {
+		prices, err := pricing.Parse("prices.yaml", c.price)
+		if err != nil {
+			t.Fatal(err)
+		}
+		usage := `[{"app":"a","since":"` + c.month + `-01","until":"` + c.month + `-31"}]`
+		for _, format := range []string{"table", "csv", "json"} {
+			var out, warnings strings.Builder
+			a := &app{&cli.App{Stdout: &out, Stderr: &warnings, JSON: format == "json"}}
+			if err := a.showUsage([]byte(usage), prices, format == "csv"); err != nil || strings.Contains(warnings.String(), "today's size") != c.want {
+				t.Errorf("%v as %s: the warnings are %q, %v", c, format, &warnings, err)
 			}
 		}
 	}
