@@ -88,11 +88,14 @@ groups:
   - name: starling-mesh
     rules:
       - alert: StarlingSilent
-        expr: absent(starling_info)
+        # The backup metric finds the clusters of the last day. Sites lack it, so a cut uplink does not page.
+        expr: |
+          (count by (job) (count_over_time(starling_last_backup_timestamp_seconds[1d])) unless on (job) starling_info)
+          or on () absent(starling_info)
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "No metrics from any node"
+          summary: "No metrics from any node{{ with $labels.job }} of {{ . }}{{ end }}"
           description: "Either all nodes are down, or Prometheus cannot reach them."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingSilent.md
       - alert: StarlingLeaderless

@@ -206,6 +206,21 @@ tests:
         eval_time: 25m
         exp_samples: [{labels: 'ALERTS{alertname="StarlingSilent", alertstate="firing", severity="page"}', value: 1}]
 
+  - name: one silent cluster of several pages, but a silent site or node does not
+    interval: 1m
+    input_series:
+      - {series: 'starling_info{job="ill"}', values: '1x10 _x20 1x10'}
+      - {series: 'starling_last_backup_timestamp_seconds{job="ill"}', values: '0x10 _x20 0x10'}
+      - {series: 'starling_info{job="well", instance="a"}', values: '1x40'}
+      - {series: 'starling_info{job="well", instance="b"}', values: '1x10'}
+      - {series: 'starling_last_backup_timestamp_seconds{job="well", instance="b"}', values: '0x10'}
+      - {series: 'starling_info{job="site"}', values: '1x10'}
+    promql_expr_test:
+      - expr: ALERTS{alertname="StarlingSilent"}
+        eval_time: 25m
+        exp_samples: [{labels: 'ALERTS{alertname="StarlingSilent", alertstate="firing", severity="page", job="ill"}', value: 1}]
+      - {expr: 'ALERTS{alertname="StarlingSilent"}', eval_time: 35m, exp_samples: []}
+
   - name: predictions name the one node that stands out
     interval: 1m
     input_series:
