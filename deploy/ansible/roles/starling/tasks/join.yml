@@ -1,8 +1,11 @@
-# The first two hosts are signers. Without a signer, the cluster stops when its certificates expire.
+# The first two hosts of each region are signers. Without a signer, a region stops when its certificates expire.
 - name: Create a join token
   ansible.builtin.command: >-
     edge-node join-token create --data /var/lib/starling --region {{ starling_region | quote }}
-    {{ '--signer' if inventory_hostname in groups.starling[:2] else '' }}
+    {% for host in groups.starling if not hostvars[host].starling_site | default('')
+    and hostvars[host].starling_region | default(starling_region) == starling_region %}
+    {{ '--signer' if host == inventory_hostname and loop.index <= 2 else '' }}
+    {% endfor %}
   delegate_to: "{{ starling_members[0] }}"
   register: starling_token
   changed_when: true
