@@ -159,6 +159,7 @@ func stableNodes(c *cluster.Cluster, region string) (count int) {
 func (c *Controller) rebalance(ctx context.Context, region string) error {
 	pool := c.pools()[region]
 	if !unsettled(pool) || c.balanced[region] == len(pool) {
+		delete(c.partial, region) // an operator or another leader may have settled the placement
 		return nil
 	}
 	targets := c.withSpace(pool)
