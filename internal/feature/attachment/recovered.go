@@ -74,7 +74,7 @@ func (s *Service) lossAfter(ctx context.Context, u files.Upload) (int64, error) 
 	if current.Recovered() && u.Since <= int64(current.Epoch)+maxUploadSkew.Milliseconds() {
 		return int64(current.Epoch), nil
 	}
-	if current.Recovered() || s.bucket == nil {
+	if current.Recovered() || s.bucket == nil || s.cfg.Cluster.AtSite() { // a site may not read the directory's log
 		return 0, nil
 	}
 	created, err := s.clusterCreated(ctx)

@@ -179,3 +179,18 @@ func TestNewClusterKeepsBucketUntilRestore(t *testing.T) {
 		w.AwaitHolders("plan")
 	})
 }
+
+// A site cannot read when the cluster was created, which must not keep it from deleting its own files.
+func TestSiteWithBucketSettingDeletesFiles(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+		w.UseBucket("fra")
+		w.TokenLife = time.Hour
+		pia := w.Dial("pia", w.PeerIndex(w.StartPlant(1)[0]))
+		defer pia.Close()
+		w.SetProfileSetting("recall=0")
+		_, seq := w.SendLabeled(pia, "plant/line", "plan")
+		time.Sleep(15 * time.Minute) // new files are kept anyway
+		simcluster.Say(t, pia, simcluster.Recalling("plant/line", seq))
+		w.AwaitHolders("plan")
+	})
+}
