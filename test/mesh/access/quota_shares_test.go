@@ -8,7 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -135,7 +139,7 @@ func TestGuestsLeaveConnectionsToUsers(t *testing.T) {
 	simcluster.InProduction(t, []string{"fra", "iad"}, func(t *testing.T, w *simcluster.FunctionWorld) {
 		w.SetProfileSetting("guests=yes")
 		w.SetProfileSetting("connections=10")
-		w.User("alice", 1)
+		w.Post(w.User("alice", 1), client.Message{Room: "lobby", Content: "hello"})
 		// RawTo uses the same address again after 80 connections.
 		const sameAddress, newAddress = 79, 0
 		admit := func(guests, skip int) (last *simcluster.Asker) {
@@ -157,8 +161,68 @@ func TestGuestsLeaveConnectionsToUsers(t *testing.T) {
 		admit(3, sameAddress)
 		ok(t, admit(4, newAddress).Conn.CloseWithError(0, ""))
 		admit(1, newAddress)
+		w.MoveDemoRoom("lobby", "fra")
+		w.MoveDemoRoom("lobby", "iad")
+		admit(0, newAddress)
 		w.RawAs("bob")
 		w.SetProfileSetting("guest_connections_percent=100")
 		admit(1, newAddress)
+	})
+}
+
+// expectGuests checks how many more guests a node admits. They stay connected.
+func expectGuests(w *simcluster.World, when string, node, want int) {
+	w.T.Helper()
+	for admitted := range want + 1 {
+		time.Sleep(3 * time.Second)
+		conn, err := w.RawTo(w.T.Context(), node)
+		ok(w.T, err)
+		s, err := conn.OpenStreamSync(w.T.Context())
+		ok(w.T, err)
+		_, err = s.Write(wire.AppendMessage(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Hello{Hello: &wire.Hello{App: "demo"}}}))
+		ok(w.T, err)
+		f, err := wire.NewReader(s, wire.ClientFrame).Frame()
+		ok(w.T, err)
+		welcomed, refused := f.GetWelcome() != nil, f.GetError().GetQuota() == relay.QuotaConnections
+		if welcomed != (admitted < want) || refused == welcomed {
+			w.T.Fatalf("%s, want %d guests, but guest %d gets the error %v", when, want, admitted+1, f.GetError())
+		}
+	}
+}
+
+// limitGuests refuses guests from 3 of 10 connections.
+func limitGuests(w *simcluster.World) {
+	w.AwaitDirectory("feature level 5", func(s *directory.State) bool { return s.Level() >= directory.LevelRelease05 })
+	for _, setting := range []string{"guests=yes", "connections=10", "guest_connections_percent=30"} {
+		w.SetProfileSetting(setting)
+	}
+}
+
+func TestGuestLimitAfterRestore(t *testing.T) {
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	simcluster.InProduction(t, []string{"fra"}, func(t *testing.T, w *simcluster.FunctionWorld) {
+		limitGuests(w.World)
+		saved := w.MustBackUp(archive)
+		w.Replace()
+		time.Sleep(10 * time.Second)
+		w.MustRestore(archive, saved, backup.RestoreOptions{MergeSettings: true})
+		w.SetProfileSetting("guests=yes") // a merge never turns guests on
+		expectGuests(w.World, "after a restore", 0, 3)
+		w.RawAs("bob")
+	})
+}
+
+func TestGuestLimitAtSite(t *testing.T) {
+	simcluster.WithHomesWorld(t, nil, func(t *testing.T, w *simcluster.HomesWorld) {
+		limitGuests(w.World)
+		expectGuests(w.World, "beside one user in the cloud", simcluster.ViaBox, 2)
+		w.CutSite("plant")
+		time.Sleep(time.Minute)
+		expectGuests(w.World, "while the site counts alone", simcluster.ViaBox, 1)
+		w.SignIn(simcluster.ViaBox, edge.Claims{User: "pia"})
+		w.Net.Heal()
+		time.Sleep(time.Minute)
+		expectGuests(w.World, "after the cut", simcluster.ViaCloud, 0)
+		w.SignIn(simcluster.ViaCloud, edge.Claims{User: "lea"})
 	})
 }
