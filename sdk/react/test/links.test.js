@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { findLinks } from '../dist/content/autolink.js'
 import { realTarget } from '../dist/content/links.js'
+import { mayBeAnswer } from '../dist/core/message.js'
 
 test('a link shows its target unless its label is that address', () => {
   for (const [label, href, want] of [
@@ -23,4 +24,11 @@ test('a link shows its target unless its label is that address', () => {
 test('a host may have underscores, or no dot', () => {
   for (const href of ['http://wiki', 'http://wiki:8080/a', 'https://my_app.example.com/a_b', 'http://build_1:80/', 'https://_a.b_.example'])
     assert.deepEqual(findLinks(`see ${href}.`), [{ start: 4, end: 4 + href.length, href }])
+})
+
+test("a bot's answer is recognized in a forward, so that its link gets no preview", () => {
+  assert.equal(mayBeAnswer({ stream: { state: 'done' } }), true)
+  assert.equal(mayBeAnswer({ forward: { user: 'helper' }, subject: 'alice' }), true)
+  assert.equal(mayBeAnswer({ forward: { user: 'bob' } }), false)
+  assert.equal(mayBeAnswer({ subject: 'alice' }), false)
 })

@@ -125,3 +125,6 @@ export function isEditable({ seq, deleted, event }: ChatMessage): boolean {
     event.stream?.state !== 'open'
   )
 }
+
+/** Whether a bot may have written a message. A forwarded answer is not streamed, but keeps the asker as its subject. */
+export const mayBeAnswer = ({ stream, forward, subject }: RoomEvent): boolean => !!(stream || (forward && subject))
