@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,7 +83,10 @@ func (j *judged) failover(n int) time.Duration {
 	if j.rec == nil {
 		j.enter()
 	}
-	room := fmt.Sprint("failover-", n%16)
+	// A regional ID keeps the room from moving towards its sender, away from the leader that is killed.
+	nodes := j.names()
+	region, _, _ := strings.Cut(nodes[n%len(nodes)], "-")
+	room := fmt.Sprintf("~%s/failover-%d", region, n%16)
 	publish := func(c *client.Client) {
 		j.t.Helper()
 		if _, err := c.Publish(j.t.Context(), client.Message{Room: room, Content: "are you there?"}); err != nil {
@@ -114,6 +118,9 @@ func (j *judged) failover(n int) time.Duration {
 	j.back(j.t)
 	j.equalReplicas()
 	j.diedOnly(j.t)
+	if now := j.groupOf(room); now != group {
+		j.t.Fatalf("the room moved from group %d to %d during the trial", group, now)
+	}
 	return took
 }
 
