@@ -8,7 +8,6 @@ import (
 	"maps"
 	mathrand "math/rand/v2"
 	"os"
-	"runtime"
 	"runtime/pprof"
 	"slices"
 	"sync"
@@ -43,6 +42,7 @@ type life struct {
 	did      map[string]int
 	logs     []simcluster.Line
 	wholes   int
+	baseline int // goroutines when the world was first idle
 	timed    []timedMessage
 	uploads  uploadLog
 	epilogue func()       // if set, runs after the clients have left
@@ -287,9 +287,8 @@ func (l *life) whole() {
 	l.checkTimed()
 	time.Sleep(time.Until(healed.Add(simcluster.HeadWithin + time.Second))) // background work is due by then
 	l.Rec.Add(oracle.Whole{From: healed.UnixNano(), Until: time.Now().UnixNano(), Ends: simcluster.HeadWithin, Reaches: simcluster.HeadWithin})
-	if *worldSeed != 0 { // nothing else runs in this process; about ten goroutines per node are transient
-		now := float64(runtime.NumGoroutine())
-		l.Rec.Add(oracle.Measure{Who: "world", What: "goroutines", Value: now, Limit: float64(20 * len(l.Peers)), At: time.Now().UnixNano(), Idle: true})
+	if *worldSeed != 0 { // nothing else runs in this process
+		l.countGoroutines()
 	}
 	l.lastMiles(true)
 	l.talkAll()
