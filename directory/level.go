@@ -19,8 +19,10 @@ const (
 	LevelLifecycle
 	// LevelDerivedLists derives conversation lists from rooms, so that a message updates no inbox.
 	LevelDerivedLists
-	// LevelRelease05 is for all replicated rules that release 0.5.0 adds.
+	// LevelRelease05 has the replicated rules that release 0.5.0 added.
 	LevelRelease05
+	// LevelRelease06 is for all replicated rules that release 0.6.0 adds.
+	LevelRelease06
 
 	// MaxLevel is the highest level that this release supports. It rises with a level's first rule.
 	MaxLevel = LevelRelease05
