@@ -121,7 +121,7 @@ func TestImportLaterExport(t *testing.T) {
 	for name, test := range map[string]func(importTrial){
 		"unused": importTrial.unusedRooms, "used": importTrial.usedRooms, "channels": importTrial.changedChannels, "downloads": importTrial.downloads,
 		"generated": importTrial.generatedIDs, "successor": importTrial.reusedName, "threads": importTrial.deletedRoots,
-		"mattermost": importTrial.renamedInMattermost,
+		"mattermost": importTrial.renamedInMattermost, "missing": importTrial.missingReply,
 	} {
 		t.Run(name, func(t *testing.T) { test(importTrial{t, home}) })
 	}
@@ -145,11 +145,37 @@ func (m importTrial) unusedRooms() {
 	m.want("alone-hall", want)
 	m.load(earlier, "--room-prefix", "both-")
 	for _, export := range []string{later, earlier} { // the earlier one undoes nothing
-		m.load(export, "--room-prefix", "both-")
+		m.load(export, "--room-prefix", "both-", "--delete-missing")
 		m.want("both-hall", want)
 	}
 	if alone, both := m.messages("alone-hall")[2].TS, m.messages("both-hall")[2].TS; alone != both {
 		m.Errorf("the new message has the time %d, want %d", both, alone)
+	}
+}
+
+// The export of a period lacks the replies in older threads.
+func (m importTrial) missingReply() {
+	export := func(posts ...string) string {
+		return m.export(map[string][]string{"channels.json": {slackChannel("hall", "ann", "")}, "hall" + trialDay: posts})
+	}
+	before, after := slackPost(1, "ann", "before", ""), slackPost(3, "ann", "after", "")
+	m.load(export(slackPost(0, "ann", "root", ""), before, slackPost(2, "bob", "the\nanswer", `,"thread_ts":"1700000000.000100"`), after), "--room-prefix", "p-")
+	period := export(before, after)
+	row := fmt.Sprintf("TEXT p-hall %d 2023-11-15T00:13:20Z bob the answer", m.messages("p-hall")[1].Seq+1)
+	for _, flag := range []string{"--delete-missing", "--delete-missing=false"} {
+		if out := m.do("import", period, "--room-prefix", "p-", "--dry-run", flag); !strings.Contains(strings.Join(strings.Fields(out), " "), row) {
+			m.Errorf("the dry run with %s lacks %q:\n%s", flag, row, out)
+		}
+	}
+	if out := m.do("import", period, "--room-prefix", "p-"); !strings.Contains(out, "--delete-missing deletes them (1)") {
+		m.Errorf("the import prints %s", out)
+	}
+	stays := func() bool { return strings.Contains(m.do("export", "p-hall", "--json"), "answer") }
+	if !stays() {
+		m.Error("the reply was deleted without --delete-missing")
+	}
+	if m.load(period, "--room-prefix", "p-", "--delete-missing"); stays() {
+		m.Error("the reply stays despite --delete-missing")
 	}
 }
 
@@ -304,7 +330,7 @@ func (m importTrial) deletedRoots() {
 	lists["hall"+trialDay] = []string{
 		slackPost(0, "USLACKBOT", "This message was deleted.", `,"subtype":"tombstone"`), slackPost(2, "bob", "theirs", `,"thread_ts":"1700000000.000100"`),
 	}
-	m.load(m.export(lists), "--room-prefix", "t-")
+	m.load(m.export(lists), "--room-prefix", "t-", "--delete-missing")
 	if events := m.do("export", "t-hall", "--json"); strings.Contains(events, "pay.txt") {
 		m.Error("the deleted message keeps its file")
 	}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +25,7 @@ import (
 // exportFlags are the flags of import that apply only to Slack and Mattermost exports.
 type exportFlags struct {
 	table, userID, roomPrefix   string
-	private                     bool
+	private, deleteMissing      bool
 	folder, tokenFile, networks string
 }
 
@@ -35,6 +36,7 @@ func (f *exportFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.userID, "user-id", "", "what becomes the ID of an export's user: username (the default without --users), email or id")
 	cmd.Flags().StringVar(&f.roomPrefix, "room-prefix", "", "prefix for the room IDs of an export's channels")
 	cmd.Flags().BoolVar(&f.private, "private", false, "make an export's public channels private too")
+	cmd.Flags().BoolVar(&f.deleteMissing, "delete-missing", false, "delete the messages of earlier imports that the export lacks; list them first with --dry-run")
 	cmd.Flags().StringVar(&f.folder, "download", "", "download a Slack export's files and avatars into this folder, and import them")
 	cmd.Flags().StringVar(&f.tokenFile, "slack-token-file", "", "file with a Slack token that has the scope files:read, if the export's links need one")
 	cmd.Flags().StringVar(&f.networks, "download-networks", "", "private networks that --download may reach, separated by commas, such as 10.1.0.0/16")
@@ -163,7 +165,7 @@ func (a *app) planExport(ctx context.Context, f exportFlags, x *importer.Export,
 		}
 	}
 	defer a.ShowProgress("import", x.Progress)()
-	return x.Plan(ctx, importer.ExportOptions{Options: opts, Users: users, RoomPrefix: f.roomPrefix, Private: f.private, Downloads: downloads})
+	return x.Plan(ctx, importer.ExportOptions{Options: opts, Users: users, RoomPrefix: f.roomPrefix, Private: f.private, Downloads: downloads, DeleteMissing: f.deleteMissing})
 }
 
 func (a *app) printPlan(p *importer.Plan) error {
@@ -182,11 +184,25 @@ func (a *app) printPlan(p *importer.Plan) error {
 		return []any{cli.Printable(r.ID), r.Messages, r.Files, cli.Printable(r.Owner), cli.Printable(readers)}
 	})
 	fmt.Fprintln(a.Stdout)
+	missingErr := a.printMissing(p.Missing)
 	a.printLosses(p)
 	if p.New != p.Events {
 		fmt.Fprintf(a.Stdout, "new since the earlier import: %s\n", cli.Plural(p.New, "event"))
 	}
-	return errors.Join(usersErr, roomsErr, a.printValid(p.Summary))
+	return errors.Join(usersErr, roomsErr, missingErr, a.printValid(p.Summary))
+}
+
+func (a *app) printMissing(missing []importer.MissingMessage) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	fmt.Fprintln(a.Stdout, "imported earlier, but missing from this export:")
+	err := cli.PrintTable(a.App, missing, "ROOM SEQ TIME USER TEXT", func(m importer.MissingMessage) []any {
+		text := strings.Join(strings.Fields(m.Preview), " ")
+		return []any{cli.Printable(m.Room), m.Seq, time.UnixMilli(m.TS).UTC().Format(time.RFC3339), cli.Printable(m.User), cli.Printable(text)}
+	})
+	fmt.Fprintln(a.Stdout)
+	return err
 }
 
 func (a *app) printLosses(p *importer.Plan) {

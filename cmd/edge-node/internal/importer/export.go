@@ -27,6 +27,8 @@ type ExportOptions struct {
 	RoomPrefix string
 	Private    bool             // public channels become private too
 	Downloads  *download.Folder // nil leaves out what the export only links to
+	// DeleteMissing deletes the messages of earlier imports that the export lacks.
+	DeleteMissing bool
 }
 
 // Export is a Slack or Mattermost export. Call Plan, Check and Send in this order.

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,7 @@ func (x *Export) Check(ctx context.Context, c *client.Client) error {
 		p.Access = x.rooms
 		return err
 	}
+	slices.SortFunc(p.Missing, func(a, b MissingMessage) int { return cmp.Or(cmp.Compare(a.Room, b.Room), cmp.Compare(a.Seq, b.Seq)) })
 	return x.probeFiles(ctx)
 }
 

@@ -16,6 +16,15 @@ const (
 	maxDeletionPercent = 10
 )
 
+// MissingMessage is a message of an earlier import that the export lacks, although it covers its time.
+type MissingMessage struct {
+	Room    string `json:"room"`
+	Seq     uint64 `json:"seq"`
+	TS      int64  `json:"ts"` // in the other system, in Unix milliseconds
+	User    string `json:"user"`
+	Preview string `json:"preview"` // the start of its text
+}
+
 // deleteRoots applies the export's tombstones. It runs after the new replies, which a deleted message would refuse.
 func (c *converter) deleteRoots() {
 	for _, m := range c.tombstones {
@@ -23,9 +32,10 @@ func (c *converter) deleteRoots() {
 	}
 }
 
-// deleteMissing deletes the stored messages that were deleted in the other system. An export can be
-// limited to a period, and says nothing about the messages outside it.
-func (c *converter) deleteMissing() {
+// handleMissing lists the stored messages that the export lacks, and deletes them only on request.
+// Absence proves no deletion: the export of a period can omit the replies in older threads. It says
+// nothing about the messages outside that period.
+func (c *converter) handleMissing() {
 	var missing []*stored.Message
 	covered := 0
 	for _, micros := range slices.Sorted(maps.Keys(c.stored.Messages)) {
@@ -49,7 +59,13 @@ func (c *converter) deleteMissing() {
 		return
 	}
 	for _, m := range missing {
-		c.deleteMessage(m, m.Parts[0].LocalReply)
+		first := m.Parts[0]
+		c.missing = append(c.missing, MissingMessage{c.room.ID, first.Seq, m.Time / 1000, m.User, first.Preview})
+		if c.opts.DeleteMissing {
+			c.deleteMessage(m, first.LocalReply)
+		} else {
+			c.leftOut["deletions of messages that the export lacks; --dry-run lists them, and --delete-missing deletes them"]++
+		}
 	}
 }
 

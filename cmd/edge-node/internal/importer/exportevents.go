@@ -42,6 +42,7 @@ type tally struct {
 	corrections                int // the events that change or remove something stored
 	leftOut, changed           map[string]int
 	links                      []workspace.File // the files to download
+	missing                    []MissingMessage
 }
 
 // part is one event of a message.
@@ -81,7 +82,7 @@ func (c *converter) run(ctx context.Context) error {
 	}
 	if c.err == nil && !c.room.vanished {
 		c.deleteRoots()
-		c.deleteMissing()
+		c.handleMissing()
 	}
 	return c.err
 }

@@ -26,6 +26,8 @@ type Plan struct {
 	Users  []User  `json:"users"`
 	Access []*Room `json:"access"`
 	New    int     `json:"new_events"` // what the import will send
+	// Missing has the messages that ExportOptions.DeleteMissing applies to, by room and seq.
+	Missing []MissingMessage `json:"missing,omitempty"`
 	losses
 }
 
@@ -48,6 +50,7 @@ func (l losses) add(leftOut, changed map[string]int) {
 
 func (p *Plan) count(t tally) {
 	p.New += t.events
+	p.Missing = append(p.Missing, t.missing...)
 	p.add(t.leftOut, t.changed)
 }
 

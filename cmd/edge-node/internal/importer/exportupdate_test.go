@@ -16,6 +16,7 @@ import (
 type trialRoom struct {
 	*testing.T
 	events []client.Event
+	opts   ExportOptions
 }
 
 func (r *trialRoom) add(e client.Event) {
@@ -39,7 +40,7 @@ func (r *trialRoom) seqOf(text string) uint64 {
 // load imports the first room of an export, and describes the new events.
 func (r *trialRoom) load(export string) string {
 	r.Helper()
-	x, _, err := planOf(r.T, export, ExportOptions{})
+	x, _, err := planOf(r.T, export, r.opts)
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -105,8 +106,18 @@ func TestUpdateOfMessages(t *testing.T) {
 		{"a text that grows", []string{"1 a"}, []string{long}, "edit aaaa, message a"},
 		{"a text that shrinks", []string{long}, []string{"1 a"}, "edit a, recall matt"},
 	} {
-		t.Run(c.name, func(t *testing.T) { newTrialRoom(t, bulkOf(c.earlier...)).want(bulkOf(c.later...), c.want) })
+		t.Run(c.name, func(t *testing.T) {
+			r := newTrialRoom(t, bulkOf(c.earlier...))
+			r.opts.DeleteMissing = true
+			r.want(bulkOf(c.later...), c.want)
+		})
 	}
+}
+
+func TestMissingMessagesStay(t *testing.T) {
+	r := newTrialRoom(t, bulkOf("1 a", "2 b", "3 c", "4 d"))
+	r.local(client.KindMessage, "bob", "reply", client.Detail{Thread: r.seqOf("b")})
+	r.want(bulkOf("1 a", "4 edited", "5 e"), "edit edit, message e")
 }
 
 func TestLocalChangesWithinAMillisecond(t *testing.T) {
@@ -118,6 +129,7 @@ func TestLocalChangesWithinAMillisecond(t *testing.T) {
 
 func TestDeletionKeepsLocalThreadOpen(t *testing.T) {
 	r := newTrialRoom(t, bulkOf("1 a", "2 b", "3 c"))
+	r.opts.DeleteMissing = true
 	r.local(client.KindMessage, "bob", "reply", client.Detail{Thread: r.seqOf("b")})
 	r.want(bulkOf("1 a", "3 c"), "edit This")
 	r.local(client.KindRecall, "bob", "", client.Detail{Target: r.seqOf("reply")})

@@ -13,6 +13,7 @@ import (
 // Message is an imported message. Its ID is SYSTEM-TIME-N, where N counts the messages of that time.
 type Message struct {
 	ID, User string
+	Time     int64   // in Unix microseconds
 	Parts    []*Part // the first has the reactions and the pin
 	Kept     bool    // the export has it, or may have it
 
@@ -26,6 +27,7 @@ type Part struct {
 	Gone        bool // deleted, erased or expired
 	HasFiles    bool
 	Notes       string // see CutNotes
+	Preview     string // the start of the text, as last imported
 	LocalText   bool
 	LocalReply  bool // its thread has one that is not deleted
 	PinSettled  bool // the pin was changed locally, or removed
@@ -54,6 +56,13 @@ func CutNotes(text string) (words, notes string) {
 		}
 		words = words[:max(i, 0)]
 	}
+}
+
+// maxPreviewBytes limits Part.Preview, because all messages of a room are in memory.
+const maxPreviewBytes = 48
+
+func previewOf(text string) string {
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxPreviewBytes)], ""))
 }
 
 func digestOf(text string) [16]byte {
@@ -126,11 +135,11 @@ func (r *Room) addPart(e *client.Event) {
 	_, notes := CutNotes(e.Content)
 	p := &Part{
 		Suffix: strings.Clone(e.ID[len(id):]), Seq: e.Seq, Thread: e.Detail.Thread, Gone: e.Removed,
-		HasFiles: len(e.Detail.Attachments) > 0, Notes: strings.Clone(notes), text: digestOf(e.Content),
+		HasFiles: len(e.Detail.Attachments) > 0, Notes: strings.Clone(notes), Preview: previewOf(e.Content), text: digestOf(e.Content),
 	}
 	r.parts[e.Seq] = p
 	if p.Suffix == "" {
-		r.Messages[micros] = append(r.Messages[micros], &Message{ID: id, User: strings.Clone(e.User)})
+		r.Messages[micros] = append(r.Messages[micros], &Message{ID: id, Time: micros, User: strings.Clone(e.User)})
 	}
 	for _, m := range r.Messages[micros] {
 		if m.ID == id {
@@ -147,7 +156,7 @@ func (r *Room) amend(e *client.Event, local bool) {
 	case e.Kind == client.KindEdit && local:
 		p.LocalText = true
 	case e.Kind == client.KindEdit:
-		p.text, p.LocalText = digestOf(e.Content), false
+		p.text, p.Preview, p.LocalText = digestOf(e.Content), previewOf(e.Content), false
 	case e.Kind == client.KindPin:
 		p.PinSettled = local || d.Undo
 	case !e.Removed:

@@ -15,7 +15,7 @@ const (
 	NeedsJoin = "needs.join"
 )
 
-// Room is the state of a room, without its texts. Head is 0 if the room does not exist.
+// Room is the state of a room, without its full texts. Head is 0 if the room does not exist.
 type Room struct {
 	Head     uint64
 	Time     int64 // of the last event, in Unix microseconds
