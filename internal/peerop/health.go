@@ -143,3 +143,6 @@ var (
 	// minutes. The leader of the directory sends it, and repeats it while the problem lasts.
 	AvoidLeader = define[AvoidLeaderArgs, struct{}]("leaders.avoid.here")
 )
+
+// MisplacedRooms returns the rooms in a node's replicas that have regional IDs and break their residency rules.
+var MisplacedRooms = define[admin.NoArgs, []RoomLocation]("rooms.misplaced.here")

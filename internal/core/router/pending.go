@@ -160,6 +160,9 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 
 // mayStore reports whether a room's content may be written to this node's disk.
 func (rt *Router) mayStore(id room.ID) bool {
+	if rt.ruleExcludesNode(id) {
+		return false
+	}
 	g, ok := rt.cfg.Cluster.State().Group(rt.LikelyGroup(id))
 	return ok && g.Allows(rt.cfg.Cluster.Region) && rt.cfg.Cluster.OwnDiskLevel() < budget.Full
 }

@@ -87,9 +87,11 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 		}
 		return
 	}
-	if cached, ok := rt.locations.get(id, placement); ok && !cached.Unconfirmed {
-		loc = cached
-	} else if placement > 0 || ok {
+	located := placement == 0
+	if cached, ok := rt.locations.get(id, placement); ok {
+		loc, located = cached, !cached.Unconfirmed
+	}
+	if !located || mayCreateAgainstRule(state, id, loc) {
 		s := &search{queued: []queuedSend{{c, generation, done}}}
 		rt.searches[id] = s
 		rt.mu.Unlock()
@@ -113,7 +115,7 @@ func (rt *Router) SendWait(ctx context.Context, c room.Command) (*wire.Ack, erro
 func (rt *Router) runSearch(id room.ID, s *search) {
 	ctx, cancel := rt.cfg.Peers.WithTimeout(rt.cfg.Tasks.Context(), "", searchTimeout)
 	defer cancel()
-	loc, err := rt.Find(ctx, id)
+	loc, err := rt.findForWrite(ctx, id)
 	if err == nil && loc.Unconfirmed {
 		loc, err = rt.awaitArrival(ctx, id, loc)
 	}

@@ -25,6 +25,9 @@ func (s *Service) beginUpload(ctx context.Context, p relay.Peer, a admin.BeginUp
 	if err := s.checkMaySend(ctx, id, p.Reader()); err != nil {
 		return admin.UploadInfo{}, err
 	}
+	if err := s.cfg.Router.CheckResidency(ctx, id); err != nil { // a file can precede its room's first message
+		return admin.UploadInfo{}, err
+	}
 	if err := s.checkCiphertext(ctx, id, a); err != nil {
 		return admin.UploadInfo{}, err
 	}

@@ -2,9 +2,9 @@ package forward
 
 import (
 	"context"
-	"slices"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -51,8 +51,6 @@ func (p policy) within(outer policy) bool {
 		return true
 	case p.transit && !outer.transit:
 		return false
-	case len(p.Allow) > 0:
-		return !slices.ContainsFunc(p.Allow, func(region string) bool { return p.Allows(region) && !outer.Allows(region) })
 	}
-	return len(outer.Allow) == 0 && !slices.ContainsFunc(outer.Forbid, p.Allows)
+	return cluster.RegionsWithin(p.Class, outer.Class)
 }

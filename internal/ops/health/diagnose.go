@@ -44,6 +44,7 @@ var catalog = []kind{
 	{"certificate_expiring", runbooks + "StarlingCertificateEnds.md", false},
 	{"call_address_missing", guide + "calls-do-not-connect", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
+	{"residency_broken", guide + "rooms-that-break-a-residency-rule", false},
 	{"content_key_missing", guide + "missing-content-keys", false},
 	{"memory_low", runbooks + "StarlingMemoryShort.md", false},
 	{"limit_reached", guide + "limits-that-refuse-clients", false},
@@ -82,7 +83,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
-	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms,
+	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

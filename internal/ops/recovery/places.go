@@ -2,17 +2,20 @@ package recovery
 
 import (
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 )
 
 // A backup records the regions to which the rooms of an app with locality have moved, and a restore
-// imports them there.
+// imports them there. So it does for rooms whose regional IDs could take them back to a forbidden region.
 
 // movedTo returns the region that a backup records for a room of a group, or "".
 func (s *Service) movedTo(info room.Info, group uint32) string {
 	state := s.cfg.Cluster.State()
-	if app, _ := state.App(info.ID.App); !app.Locality || info.State.Stay == 0 {
+	app, _ := state.App(info.ID.App)
+	_, restricted := cluster.RegionalRule(state, info.ID)
+	if keepsRegion := app.Locality || restricted; !keepsRegion || info.State.Stay == 0 {
 		return ""
 	}
 	g, _ := state.Group(group)
@@ -36,7 +39,8 @@ func pinsOf(state *directory.State, app directory.App) map[string]string {
 // whether the import must run. A redirect to that group may come from an earlier part of the room.
 func (s *Service) importTarget(id room.ID, found router.Location, region string) (group uint32, absent bool) {
 	c := s.cfg.Cluster
-	if region == "" || !c.HasLocality(id.App) {
+	_, restricted := cluster.RegionalRule(c.State(), id)
+	if keepsRegion := c.HasLocality(id.App) || restricted; !keepsRegion || region == "" {
 		return found.Group, !found.Exists
 	}
 	app, _ := c.State().App(id.App)
@@ -44,8 +48,15 @@ func (s *Service) importTarget(id room.ID, found router.Location, region string)
 	if found.Exists {
 		return found.Group, found.Unconfirmed && current.Region == region
 	}
+	g, err := c.State().Home(id.App, id.Room, region)
+	if err != nil {
+		return found.Group, true
+	}
+	if cluster.BreaksResidency(c.State(), id, found.Group) {
+		return g, true
+	}
 	for _, to := range c.Destinations(id, current, app.AnyRegion) {
-		if g, err := c.State().Home(id.App, id.Room, region); err == nil && to.Region == region {
+		if to.Region == region {
 			return g, true
 		}
 	}

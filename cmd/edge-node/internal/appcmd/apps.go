@@ -26,8 +26,8 @@ filters and room placement rules.`,
 		Long: `Manage the rules that choose the region for new rooms. Existing rooms do not move.
 
 A pattern is a room ID, or a prefix followed by *. The first matching rule applies. If
-no rule matches, the app's home regions apply. A room named ~REGION/NAME is always
-created in REGION.
+no rule matches, the app's home regions apply. A room named ~REGION/NAME is created in
+REGION, or refused if that would break the --allow or --forbid of its rule.
 
 A rule can also set a placement policy: the failure that its rooms must survive, and the
 regions that may store them. Such rooms are created in groups with exactly that policy.
@@ -66,7 +66,7 @@ change never creates two rooms with the same ID.
 
 --survive, --allow and --forbid select groups with that placement policy. Each region in the rule needs a group with that policy.
 If a region has none, the command fails and shows the "edge-node groups add" command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
-group.
+group. Otherwise a rule with --allow or --forbid refuses to create the room.
 
 Nodes in regions that may not store a room refuse its clients with the error "region". With
 --transit, these nodes serve the room, and its content passes through their memory.`,
