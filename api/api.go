@@ -11,12 +11,12 @@ package api
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +25,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/internal/connlimit"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -56,6 +56,9 @@ type Caller interface {
 	EraseApp(ctx context.Context, app string) error
 }
 
+//go:embed v1/openapi.json
+var openAPI []byte
+
 // service implements the services of package apiv1.
 type service struct{}
 
@@ -66,7 +69,7 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(apiv1.OpenAPI)
+		_, _ = w.Write(openAPI)
 	})
 	for _, path := range paths() {
 		mux.Handle("POST "+path, admitted)
@@ -78,47 +81,6 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 func handlerOptions() []connect.HandlerOption {
 	return []connect.HandlerOption{connect.WithCodec(strictJSON("json")), connect.WithCodec(strictJSON("json; charset=utf-8")), connect.WithReadMaxBytes(RequestBytes), connect.WithInterceptors(connect.UnaryInterceptorFunc(bounded))}
 }
-
-// callHandlers returns the handlers of all calls. They take milliseconds to build and keep no state, so
-// a process shares them.
-var callHandlers = sync.OnceValue(func() http.Handler {
-	var s service
-	options := handlerOptions()
-	calls := http.NewServeMux()
-	calls.Handle(apiv1.NewRoomServiceHandler(s, options...))
-	calls.Handle(apiv1.NewMemberServiceHandler(s, options...))
-	calls.Handle(apiv1.NewMessageServiceHandler(s, options...))
-	calls.Handle(apiv1.NewSearchServiceHandler(s, options...))
-	calls.Handle(apiv1.NewStreamServiceHandler(s, options...))
-	calls.Handle(apiv1.StreamServiceReadStreamProcedure, readStreamHandler(options))
-	calls.Handle(apiv1.NewUserServiceHandler(s, options...))
-	calls.Handle(apiv1.NewFileServiceHandler(s, options...))
-	calls.Handle(apiv1.NewThreadServiceHandler(s, options...))
-	calls.Handle(apiv1.NewBlockServiceHandler(s, options...))
-	calls.Handle(apiv1.NewModerationServiceHandler(s, options...))
-	calls.Handle(apiv1.NewSignInServiceHandler(s, options...))
-	calls.Handle(apiv1.NewSignInStateServiceHandler(s, options...))
-	calls.Handle(apiv1.NewHomeServiceHandler(s, options...))
-	calls.Handle(apiv1.NewProfileServiceHandler(s, options...))
-	calls.Handle(apiv1.NewHookServiceHandler(s, options...))
-	calls.Handle(apiv1.NewSiteServiceHandler(s, options...))
-	calls.Handle(apiv1.NewHealthServiceHandler(s, options...))
-	calls.Handle(apiv1.NewSecretServiceHandler(s, options...))
-	calls.Handle(apiv1.NewDeletionServiceHandler(s, options...))
-	calls.Handle(apiv1.NewBotServiceHandler(s, options...))
-	calls.Handle(apiv1.NewKnowledgeServiceHandler(s, options...))
-	calls.Handle(apiv1.NewFunctionServiceHandler(s, options...))
-	calls.Handle(apiv1.NewPushServiceHandler(s, options...))
-	calls.Handle(apiv1.NewNotificationServiceHandler(s, options...))
-	calls.Handle(apiv1.NewCostServiceHandler(s, options...))
-	calls.Handle(apiv1.NewAppServiceHandler(s, options...))
-	calls.Handle(apiv1.NewTenantServiceHandler(s, options...))
-	calls.Handle(apiv1.NewMeshServiceHandler(s, options...))
-	calls.Handle(apiv1.NewForecastServiceHandler(s, options...))
-	calls.Handle(apiv1.NewNodeServiceHandler(s, options...))
-	calls.Handle(apiv1.NewGroupServiceHandler(s, options...))
-	return calls
-})
 
 // paths are those of all calls.
 func paths() (all []string) {

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 

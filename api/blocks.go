@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 func (service) BlockUser(ctx context.Context, r *apiv1.BlockUserRequest) (*apiv1.BlockUserResponse, error) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/internal/feature/profile/mention"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/internal/feature/usage/pricing"
 	"github.com/starling-im/starling/internal/feature/usage/usagereport"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"connectrpc.com/connect"
 
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 var severities = map[string]apiv1.Severity{

@@ -6,7 +6,7 @@ import (
 	"crypto/rand"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 func joinToken(i admin.TokenInfo) *apiv1.JoinToken {

@@ -5,7 +5,7 @@ import (
 	"crypto/rand"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 // keysOf asks something whose answer is keys of an app.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

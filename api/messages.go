@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"sync"
 
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 func clusterSecret(s admin.SecretInfo) *apiv1.ClusterSecret {

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -104,10 +104,12 @@ func (service) ReadStream(ctx context.Context, request *apiv1.ReadStreamRequest,
 	return nil
 }
 
+const readStreamPath = "/starling.api.v1.StreamService/ReadStream"
+
 // readStreamHandler serves ReadStream: as server-sent events for a plain JSON request, and
 // otherwise as a streaming call of gRPC or Connect.
 func readStreamHandler(options []connect.HandlerOption) http.Handler {
-	_, streaming := apiv1.NewStreamServiceHandler(service{}, options...)
+	streaming := connect.NewServerStreamHandlerSimple(readStreamPath, service{}.ReadStream, options...)
 	refuse := connect.NewErrorWriter(options...)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := &longResponse{ResponseWriter: w, control: http.NewResponseController(w)}

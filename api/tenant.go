@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/starling-im/starling/api/admin"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 func issuerList(infos []admin.IssuerInfo) *apiv1.ListIssuersResponse {

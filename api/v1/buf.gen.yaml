@@ -1,7 +1,7 @@
 version: v2
 plugins:
   - local: protoc-gen-go
-    out: .
+    out: ../../internal/gateway/apiv1
     opt: paths=source_relative
   - local: protoc-gen-connect-go
     out: .
@@ -9,6 +9,9 @@ plugins:
       - paths=source_relative
       - package_suffix
       - simple
+  - local: [go, run, ../internal/gobindings]
+    out: ../..
+    strategy: all
   - local: [go, run, ../internal/openapi]
     out: .
     strategy: all

@@ -49,15 +49,15 @@ var layers = map[int][]string{
 		"internal/feature/knowledge/textindex", "internal/ops/predict/forecast",
 	},
 	layerFormat: {
-		"api/v1", "blob", "identity", "wire",
+		"blob", "identity", "wire",
 		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
 		"internal/feature/webhook/slacktext",
-		"internal/core/dirsync/delta", "internal/core/space/budget", "internal/gateway/adminsocket",
+		"internal/core/dirsync/delta", "internal/core/space/budget", "internal/gateway/adminsocket", "internal/gateway/apiv1",
 		"examples/functions", // the templates of "functions init"
 	},
-	layerAdmin:  {"api/admin"},
+	layerAdmin:  {"api/admin", "api/v1"},
 	layerPeerOp: {"internal/peerop", "internal/feature/usage/usagereport"},
 	layerContract: {
 		"grant",
@@ -216,7 +216,7 @@ var importers = map[string][]string{
 	// frames, snapshots, archives, the JavaScript engine
 	"github.com/klauspost/compress": {"wire", "consensus", "backup", "internal/feature/function/sandbox"},
 	// the schemas; timestamp types; OTLP encoding; the generator reads descriptors
-	"google.golang.org/protobuf": {"wire", "api/v1", "api", "cmd/edge-node", "sdk/wiregen"},
+	"google.golang.org/protobuf": {"wire", "internal/gateway/apiv1", "api", "cmd/edge-node", "sdk/wiregen"},
 
 	"connectrpc.com/connect": {"api/v1", "api"},
 	// users' tokens; providers' tokens; the example mints tokens as an app would

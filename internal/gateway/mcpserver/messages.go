@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -83,7 +83,7 @@ func messageOf(m *apiv1.Message) message {
 }
 
 func readHistory(ctx context.Context, a Agent, in readHistoryInput) (readHistoryOutput, error) {
-	page, err := api.Invoke(ctx, a.Caller, apiv1.MessageServiceHandler.ListMessages, &apiv1.ListMessagesRequest{
+	page, err := api.Invoke(ctx, a.Caller, apiv1.Server.ListMessages, &apiv1.ListMessagesRequest{
 		Room: in.Room, Thread: in.Thread, PageSize: in.Limit, PageToken: in.PageToken, AroundSeq: in.AroundSeq, ActAs: in.ActAs,
 	})
 	out := readHistoryOutput{Messages: []message{}, OlderPageToken: page.GetOlderPageToken(), NewerPageToken: page.GetNewerPageToken()}
@@ -121,7 +121,7 @@ func sendMessage(ctx context.Context, a Agent, in sendMessageInput) (sendMessage
 	if len(in.Mentions) > 0 {
 		r.Mentions = &apiv1.Mentions{Users: in.Mentions}
 	}
-	ack, err := api.Invoke(ctx, a.Caller, apiv1.MessageServiceHandler.SendMessage, r)
+	ack, err := api.Invoke(ctx, a.Caller, apiv1.Server.SendMessage, r)
 	switch {
 	case err == nil:
 		return sendMessageOutput{in.Room, ack.Seq, ack.Time.AsTime().Format(time.RFC3339), r.ClientMsgId, ack.Seq == 1}, nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 type listRoomsInput struct {
@@ -25,7 +25,7 @@ type roomEntry struct {
 }
 
 func listRooms(ctx context.Context, a Agent, in listRoomsInput) (listRoomsOutput, error) {
-	page, err := api.Invoke(ctx, a.Caller, apiv1.RoomServiceHandler.ListRooms, &apiv1.ListRoomsRequest{PageToken: in.PageToken})
+	page, err := api.Invoke(ctx, a.Caller, apiv1.Server.ListRooms, &apiv1.ListRoomsRequest{PageToken: in.PageToken})
 	out := listRoomsOutput{Rooms: []roomEntry{}, NextPageToken: page.GetNextPageToken(), Incomplete: page.GetIncomplete()}
 	for _, r := range page.GetRooms() {
 		out.Rooms = append(out.Rooms, roomEntry{r.Room, r.Seq})
@@ -54,7 +54,7 @@ type conversation struct {
 }
 
 func listConversations(ctx context.Context, a Agent, in listConversationsInput) (listConversationsOutput, error) {
-	page, err := api.Invoke(ctx, a.Caller, apiv1.UserServiceHandler.ListConversations,
+	page, err := api.Invoke(ctx, a.Caller, apiv1.Server.ListConversations,
 		&apiv1.ListConversationsRequest{User: cmp.Or(in.User, a.User), PageToken: in.PageToken})
 	out := listConversationsOutput{Conversations: []conversation{}, NextPageToken: page.GetNextPageToken()}
 	for _, c := range page.GetConversations() {
@@ -81,7 +81,7 @@ type getRoomOutput struct {
 }
 
 func getRoom(ctx context.Context, a Agent, in getRoomInput) (getRoomOutput, error) {
-	r, err := api.Invoke(ctx, a.Caller, apiv1.RoomServiceHandler.GetRoom, &apiv1.GetRoomRequest{Room: in.Room})
+	r, err := api.Invoke(ctx, a.Caller, apiv1.Server.GetRoom, &apiv1.GetRoomRequest{Room: in.Room})
 	if err != nil {
 		return getRoomOutput{}, err
 	}

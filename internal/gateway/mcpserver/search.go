@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/starling-im/starling/api"
-	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/gateway/apiv1"
 )
 
 type searchMessagesInput struct {
@@ -28,7 +28,7 @@ type searchHit struct {
 }
 
 func searchMessages(ctx context.Context, a Agent, in searchMessagesInput) (searchMessagesOutput, error) {
-	page, err := api.Invoke(ctx, a.Caller, apiv1.SearchServiceHandler.SearchMessages, &apiv1.SearchMessagesRequest{
+	page, err := api.Invoke(ctx, a.Caller, apiv1.Server.SearchMessages, &apiv1.SearchMessagesRequest{
 		Query: in.Query, PageSize: in.Limit, PageToken: in.PageToken, ActAs: in.ActAs,
 	})
 	out := searchMessagesOutput{Hits: []searchHit{}, NextPageToken: page.GetNextPageToken(), Incomplete: len(page.GetUnreachable()) > 0 || page.GetRoomsLimited()}

@@ -7,12 +7,11 @@ import (
 	"net/http"
 	"net/http/httputil"
 
-	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
 // meshPath is the path prefix of the dashboard's API calls.
-const meshPath = "/" + apiv1.MeshServiceName + "/"
+const meshPath = "/starling.api.v1.MeshService/"
 
 // dashboardProxy forwards the dashboard's calls to the proxy's node, or to another node while
 // that one is down.
