@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -55,10 +56,9 @@ func (a *app) root() *cobra.Command {
 		SilenceErrors:      true,
 		SilenceUsage:       true,
 		DisableSuggestions: true, // see cli.UnknownCommand
-		Version:            cli.BuildInfo().Version,
 		PersistentPreRunE:  a.prepare,
 	}
-	root.SetVersionTemplate("edge-node {{.Version}}\n")
+	addVersionFlag(root)
 	root.SetFlagErrorFunc(cli.FlagError)
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.Home, "home", "", `folder that stores contexts (default: $STARLING_HOME, or "starling" in the user's configuration folder)`)
@@ -106,6 +106,20 @@ func (a *app) root() *cobra.Command {
 	cli.Must(root.RegisterFlagCompletionFunc("transport", cobra.FixedCompletions(cli.Transports, cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(root.RegisterFlagCompletionFunc("log-level", cobra.FixedCompletions(cli.LogLevels, cobra.ShellCompDirectiveNoFileComp)))
 	return root
+}
+
+// addVersionFlag adds --version. Cobra's own flag needs a template for this format, and executing
+// any template makes the linker keep all exported methods.
+func addVersionFlag(root *cobra.Command) {
+	requested := root.Flags().BoolP("version", "v", false, "version for edge-node")
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) { // Cobra calls it if no subcommand is given
+		if *requested {
+			fmt.Fprintln(cmd.OutOrStdout(), "edge-node", cli.BuildInfo().Version)
+			return
+		}
+		help(cmd, args)
+	})
 }
 
 // prepare checks the global flags and the environment before any command runs.

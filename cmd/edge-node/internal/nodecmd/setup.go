@@ -122,7 +122,8 @@ func (a *app) setup(cmd *cobra.Command, o *setupOptions) error {
 	if a.JSON {
 		return cmp.Or(a.PrintJSON(result), unrestored)
 	}
-	return cmp.Or(setupSteps.Execute(a.Stdout, setupView{result, cli.ProgramName(), o.domain}), unrestored)
+	_, err = fmt.Fprint(a.Stdout, setupSteps(result, o.domain))
+	return cmp.Or(err, unrestored)
 }
 
 // check validates the flags and fills in the defaults that depend on other flags.

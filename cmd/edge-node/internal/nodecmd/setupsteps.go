@@ -1,44 +1,57 @@
 package nodecmd
 
 import (
+	"fmt"
 	"strings"
-	"text/template"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// setupView is the data of setupSteps.
-type setupView struct {
-	setupResult
-	Program, Domain string
-}
-
-// setupSteps is the report that setup prints.
-var setupSteps = template.Must(template.New("").Funcs(template.FuncMap{"arg": shellArg}).Parse(
-	`{{if .Restored}}
-{{end}}Created the node {{.Node}} in {{.Data}}, with the {{if .Restored}}restored{{else}}closed{{end}} app {{.App}}.
-{{if eq .Certificate "acme"}}
-The node requests its web certificate when it starts. TCP port 443 of {{.Domain}}
+// setupSteps returns the report that setup prints.
+func setupSteps(r setupResult, domain string) string {
+	var b strings.Builder
+	command := func(args string) { fmt.Fprintf(&b, "  %s %s --data %s\n", cli.ProgramName(), args, shellArg(r.Data)) }
+	appState := "closed"
+	if r.Restored != nil {
+		appState = "restored"
+		b.WriteString("\n") // after the restore's report
+	}
+	fmt.Fprintf(&b, "Created the node %s in %s, with the %s app %s.\n", r.Node, r.Data, appState, r.App)
+	if r.Certificate == sourceACME {
+		fmt.Fprintf(&b, `
+The node requests its web certificate when it starts. TCP port 443 of %s
 must reach it from the internet.
-{{else if .CA}}` + trustLocalCA + `{{end}}
-Start the node:
-
-  {{.Program}} run --data {{arg .Data}}
-
-In another terminal, print invitations to the chat page for two users:
-{{if not .ChatPage}}
-  {{.Program}} apps set {{.App}} --chat-page --data {{arg .Data}}{{end}}
-  {{.Program}} apps invite {{.App}} alice bob --data {{arg .Data}}
-{{if .ChatPage}}
-The chat is at {{.URL}}. To add newcomers to channels, or to let users
+`, domain)
+	}
+	b.WriteString(trustLocalCA(r.CA, domain))
+	b.WriteString("\nStart the node:\n\n")
+	command("run")
+	b.WriteString("\nIn another terminal, print invitations to the chat page for two users:\n\n")
+	if !r.ChatPage {
+		command("apps set " + r.App + " --chat-page")
+	}
+	command("apps invite " + r.App + " alice bob")
+	if r.ChatPage {
+		fmt.Fprintf(&b, `
+The chat is at %s. To add newcomers to channels, or to let users
 invite colleagues, see --default-rooms and --user-invites of "apps set".
-{{end}}
-Give {{.EnvFile}} to your backend. It holds the URL {{.URL}} and the
-secret key {{.KeyID}}, which signs your users' tokens.
+`, r.URL)
+	}
+	rootKeyUses := "to add a region"
+	if r.CA != "" {
+		rootKeyUses += " or to renew the web certificate"
+	}
+	fmt.Fprintf(&b, `
+Give %s to your backend. It holds the URL %s and the
+secret key %s, which signs your users' tokens.
 
-Move {{.Offline}} to offline storage. It holds the root keys, which you need
-only to add a region{{if .CA}} or to renew the web certificate{{end}}.
+Move %s to offline storage. It holds the root keys, which you need
+only %s.
 
 Next, add nodes and regions: https://github.com/starling-im/starling/blob/main/docs/guide/production.md
-`))
+`, r.EnvFile, r.URL, r.KeyID, r.Offline, rootKeyUses)
+	return b.String()
+}
 
 // shellArg quotes s for a POSIX shell, unless it needs no quotes.
 func shellArg(s string) string {
@@ -48,13 +61,18 @@ func shellArg(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// trustLocalCA is the part of a report that says how to install the local CA.
-const trustLocalCA = `
-Trust the local CA on each device that connects. It can sign only for {{.Domain}}.
+// trustLocalCA returns the part of a report that says how to install the local CA, if there is one.
+func trustLocalCA(caFile, domain string) string {
+	if caFile == "" {
+		return ""
+	}
+	return fmt.Sprintf(`
+Trust the local CA on each device that connects. It can sign only for %[1]s.
 
-  Linux, Chrome  mkdir -p ~/.pki/nssdb && certutil -d sql:$HOME/.pki/nssdb -A -t C,, -n starling-{{.Domain}} -i {{arg .CA}}
-  macOS          sudo security add-trusted-cert -d -k /Library/Keychains/System.keychain {{arg .CA}}
-  Windows        certutil -user -addstore Root {{arg .CA}}
+  Linux, Chrome  mkdir -p ~/.pki/nssdb && certutil -d sql:$HOME/.pki/nssdb -A -t C,, -n starling-%[1]s -i %[2]s
+  macOS          sudo security add-trusted-cert -d -k /Library/Keychains/System.keychain %[2]s
+  Windows        certutil -user -addstore Root %[2]s
   Firefox        Settings > Privacy & Security > View Certificates > Authorities > Import
-  Node           export NODE_EXTRA_CA_CERTS={{arg .CA}}
-`
+  Node           export NODE_EXTRA_CA_CERTS=%[2]s
+`, domain, shellArg(caFile))
+}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"text/template"
 
 	"github.com/spf13/cobra"
 
@@ -113,7 +112,8 @@ func (a *app) joinSite(cmd *cobra.Command, o *siteJoinOptions, cfg starling.Conf
 	if a.JSON {
 		return a.PrintJSON(joined)
 	}
-	return siteSteps.Execute(a.Stdout, siteView{joined, cli.ProgramName(), o.domain})
+	_, err = fmt.Fprint(a.Stdout, siteSteps(joined, o.domain))
+	return err
 }
 
 // chooseAddrs fills in --advertise and --domain, and returns the address for clients.
@@ -148,21 +148,16 @@ func localAddrTo(addr string) string {
 	return conn.LocalAddr().(*net.UDPAddr).IP.String()
 }
 
-// siteView is the data of siteSteps.
-type siteView struct {
-	joinedSite
-	Program, Domain string
-}
-
-// siteSteps is the report that sites join prints.
-var siteSteps = template.Must(template.New("").Funcs(template.FuncMap{"arg": shellArg}).Parse(
-	`Joined site {{.Site}} as {{.Node}}. Clients connect to {{.URL}}.
-{{if .CA}}` + trustLocalCA + `{{end}}
+// siteSteps returns the report that sites join prints.
+func siteSteps(j joinedSite, domain string) string {
+	joined := fmt.Sprintf("Joined site %s as %s. Clients connect to %s.\n", j.Site, j.Node, j.URL)
+	return joined + trustLocalCA(j.CA, domain) + fmt.Sprintf(`
 While the node runs, print invitations to the chat page for two users:
 
-  {{.Program}} apps invite APP alice bob --data {{arg .Data}}
+  %[1]s apps invite APP alice bob --data %[2]s
 
 To start the node later:
 
-  {{.Program}} run --data {{arg .Data}}
-`))
+  %[1]s run --data %[2]s
+`, cli.ProgramName(), shellArg(j.Data))
+}
