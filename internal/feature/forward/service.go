@@ -8,7 +8,6 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -21,11 +20,21 @@ const sourceTimeout = 5 * time.Second
 // Config configures a Service.
 type Config struct {
 	Cluster *cluster.Cluster
-	Router  *router.Router
+	Router  Router
 	Tasks   *tasks.Group
 
 	// Inbox reads a source without the messages that its reader has hidden.
-	Inbox *inbox.Service
+	Inbox Inbox
+}
+
+// Router is the part of router.Router that locates a room.
+type Router interface {
+	Find(ctx context.Context, id room.ID) (router.Location, error)
+}
+
+// Inbox is the part of inbox.Service that reads history.
+type Inbox interface {
+	History(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
 }
 
 // Service resolves forwards. It has no background work.

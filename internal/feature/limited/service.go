@@ -9,11 +9,12 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -33,8 +34,8 @@ type Homes interface {
 type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
-	Replicas *replica.Replicas
-	Router   *router.Router
+	Replicas Replicas
+	Router   Router
 	Tasks    *tasks.Group
 	Log      *slog.Logger
 
@@ -48,6 +49,21 @@ type Config struct {
 	Claiming func(app, user string) bool
 	// Mark names the webhooks and consumers that must receive a command's event.
 	Mark func(*room.Command)
+}
+
+// Router is the part of router.Router that locates and reads rooms, and checks pending sends.
+type Router interface {
+	Find(ctx context.Context, id room.ID) (router.Location, error)
+	LikelyGroup(id room.ID) uint32
+	Read(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
+	Waits(id room.ID) bool
+	CheckPendingWith(check func(c room.Command, accepted time.Time) error)
+}
+
+// Replicas is the part of replica.Replicas that reads local replicas.
+type Replicas interface {
+	Has(group uint32) bool
+	Read(group uint32, read func(consensus.Reader)) error
 }
 
 // Service implements sitegate.Users.

@@ -15,8 +15,6 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -27,12 +25,22 @@ import (
 type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
-	Router   *router.Router
+	Router   Router
 	Tasks    *tasks.Group
 	Log      *slog.Logger
-	Users    *usage.Users
+	Users    Users
 	// Transport must enforce the address rules: users choose the URLs.
 	Transport http.RoundTripper
+}
+
+// Router is the part of router.Router that reads a message with a user's rights.
+type Router interface {
+	ReadMessage(ctx context.Context, id room.ID, reader string, thread, seq, head uint64) (*wire.Event, error)
+}
+
+// Users is the part of usage.Users that names the account that a user's requests count against.
+type Users interface {
+	Account(user string) (name string, guest bool)
 }
 
 // Service serves link previews.

@@ -13,12 +13,13 @@ import (
 	"log/slog"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/revocations"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -26,14 +27,37 @@ import (
 // Config configures a Service.
 type Config struct {
 	Cluster     *cluster.Cluster
-	Revocations *revocations.Mirror
+	Revocations Revocations
 	Registry    *query.Registry
-	Directory   *dirsync.Directory
-	Router      *router.Router
+	Directory   Directory
+	Router      Router
 	Tasks       *tasks.Group
 	Log         *slog.Logger
 	// SignOut ends the device secrets of a user.
 	SignOut func(ctx context.Context, app, user string) error
+}
+
+// Router is the part of router.Router that reads and writes the audit log.
+type Router interface {
+	Read(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
+	SendWait(ctx context.Context, c room.Command) (*wire.Ack, error)
+}
+
+// Directory is the part of dirsync.Directory that changes the directory.
+type Directory interface {
+	Change(ctx context.Context, id, user string, change directory.Change) error
+}
+
+// Revocations is the part of revocations.Mirror that records suspensions.
+type Revocations interface {
+	Ready(app string) error
+	Admit(p relay.Peer) error
+	Suspended(app, user string) bool
+	SuspendedSince(app, user string) int64
+	SignedOutAt(app, user string) int64
+	Reachable(app string) bool
+	Sync(ctx context.Context, app string) error
+	Append(ctx context.Context, app string, entries ...entry.Entry) error
 }
 
 // Service serves the operations on suspensions and the audit log.

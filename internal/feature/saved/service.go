@@ -8,25 +8,39 @@
 package saved
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // Config configures the operations.
 type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
-	Router   *router.Router
+	Router   Router
 	// Usage limits sends. A change to the list counts as one.
-	Usage *usage.Meter
+	Usage Usage
+}
+
+// Router is the part of router.Router that reads messages and stores the list in an inbox.
+type Router interface {
+	LikelyGroup(id room.ID) uint32
+	RoomCutOff(id room.ID) bool
+	Read(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
+	Records(ctx context.Context, app, user, collection, name string, linearizable bool) ([]room.Event, error)
+	SendWait(ctx context.Context, c room.Command) (*wire.Ack, error)
+}
+
+// Usage is the part of usage.Meter that limits sends.
+type Usage interface {
+	AdmitSend(id room.ID, user string) (done func(error), err error)
 }
 
 type service struct{ cfg Config }
