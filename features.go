@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
@@ -232,12 +234,12 @@ func (a *assembly) buildAttachments() (err error) {
 		ErasedAfter: func(ctx context.Context, app, user string, since time.Time) bool {
 			return a.retention.ErasedAfter(ctx, app, user, since)
 		},
-		OpenStream: func(ctx context.Context, node string) (*mesh.Stream, error) {
+		OpenStream: func(ctx context.Context, node string) (consensus.Stream, error) {
 			if err := a.peers.CheckUplink(node); err != nil {
 				return nil, err
 			}
 			a.mesh.Reach(node)
-			return a.mesh.Open(ctx, node, mesh.StreamFiles)
+			return peer.NetworkOf(a.mesh).Open(ctx, node, mesh.StreamFiles)
 		},
 	})
 	if err == nil {

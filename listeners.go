@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/gateway/console"
 	"github.com/starling-im/starling/internal/gateway/httpserver"
 	"github.com/starling-im/starling/internal/gateway/loopback"
@@ -114,8 +115,9 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 		return err
 	}
 	a.followTransportSecrets()
-	a.peers.Attach(a.mesh)
-	a.mesh.Handle(mesh.StreamFiles, a.attachments.HandleStream)
+	network := peer.NetworkOf(a.mesh)
+	a.peers.Attach(network)
+	network.Handle(mesh.StreamFiles, a.attachments.HandleStream)
 	a.runs = append(a.runs, a.mesh.Run)
 	return nil
 }

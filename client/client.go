@@ -15,7 +15,7 @@ import (
 // Client is a connection to a Starling cluster. It keeps a session open with one node, and
 // reconnects to any node after a failure. It is safe for concurrent use. Create one with [Dial].
 type Client struct {
-	cfg     Config
+	cfg     settings
 	connect func(ctx context.Context, addr string) (*conn, error)
 	ctx     context.Context
 	stop    context.CancelCauseFunc
@@ -67,7 +67,7 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 		connect = cfg.connect
 	}
 	c := &Client{
-		cfg: cfg, connect: connect, ready: make(chan struct{}), done: make(chan struct{}),
+		cfg: cfg.settings(), connect: connect, ready: make(chan struct{}), done: make(chan struct{}),
 		changed: make(chan struct{}), follows: make(map[*Follow]struct{}),
 		out: outbox{queues: make(map[string]*roomQueue)},
 	}

@@ -75,7 +75,7 @@ func (m *Mesh) serveUplink(ctx context.Context, l *link) {
 	for id := range f.links {
 		m.unlinkThroughHub(id, false)
 	}
-	f.usage.closed.addPackets(l)
+	l.addPacketsTo(&f.usage.closed)
 	f.hub, f.routes, f.visits = nil, nil, nil
 }
 

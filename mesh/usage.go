@@ -34,7 +34,7 @@ func (u *usage) of(kind byte) *byteCounts {
 
 var usageIndex = map[byte]int{StreamRelay: 0, StreamRaft: 1, StreamSnapshot: 1, StreamHistory: 2, StreamFiles: 3}
 
-func (u *UplinkUsage) addPackets(l *link) {
+func (l *link) addPacketsTo(u *UplinkUsage) {
 	s := l.conn.ConnectionStats()
 	u.Sent += s.BytesSent + udpHeaders*s.PacketsSent
 	u.Received += s.BytesReceived + udpHeaders*s.PacketsReceived
@@ -49,7 +49,7 @@ func (m *Mesh) Uplink() (hub string, traffic []UplinkUsage) {
 	rest := f.usage.closed
 	if f.hub != nil {
 		hub = f.hub.node
-		rest.addPackets(f.hub)
+		f.hub.addPacketsTo(&rest)
 	}
 	if rest.Sent == 0 {
 		return hub, nil

@@ -99,7 +99,18 @@ type Set struct {
 
 type named struct {
 	Consumer
-	runner *consumer.Runner[any]
+	runner runner
+}
+
+// runner is a [consumer.Runner]. The interface keeps the users of a Set from compiling that
+// generic type again.
+type runner interface {
+	Run(ctx context.Context, led func() map[uint32]uint64)
+	Notify(group uint32, id room.ID, seq uint64)
+	Reset(group uint32, id room.ID)
+	EndApp(app string)
+	Wake(key consumer.Key) <-chan struct{}
+	Advance(key consumer.Key, delivered uint64)
 }
 
 // New returns an empty Set.

@@ -9,7 +9,7 @@ import (
 // read. A Tail is not safe for concurrent use, and is invalid once Handle has returned.
 type Tail struct {
 	set    *Set
-	runner *consumer.Runner[any]
+	runner runner
 	key    consumer.Key
 	last   uint64 // the last event that Handle has received
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/tasks"
@@ -48,7 +49,7 @@ type Config struct {
 
 // Peers holds this node's sessions to the other nodes.
 type Peers struct {
-	mesh *mesh.Mesh
+	mesh Network
 	cfg  Config
 
 	mu    sync.Mutex
@@ -80,7 +81,7 @@ func New(cfg Config) *Peers {
 }
 
 // Attach serves the streams that other nodes open on m. Call it once, before Run.
-func (p *Peers) Attach(m *mesh.Mesh) {
+func (p *Peers) Attach(m Network) {
 	p.mesh = m
 	m.Handle(mesh.StreamRaft, p.raftHandler(RaftHost.Serve))
 	m.Handle(mesh.StreamSnapshot, p.raftHandler(RaftHost.ServeSnapshot))
@@ -160,7 +161,7 @@ func (p *Peers) maintainLink(ctx context.Context, node string) {
 	}
 }
 
-func (p *Peers) runLink(ctx context.Context, node string, s *mesh.Stream) {
+func (p *Peers) runLink(ctx context.Context, node string, s consensus.Stream) {
 	link := &Link{Node: node, peers: p, subscriptions: make(map[uint64]*subscription), gone: make(chan struct{})}
 	link.Session = client.NewSession(client.SessionConfig{
 		Commands: p.watched(node, s), MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),

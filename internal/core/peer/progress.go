@@ -9,7 +9,6 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/mesh"
 )
 
 const (
@@ -55,7 +54,7 @@ func (p *Peers) WithTimeout(ctx context.Context, node string, timeout time.Durat
 const minProgressBytes = 1 << 10
 
 // watched returns s, with deadlines that measure progress if it crosses an uplink.
-func (p *Peers) watched(node string, s *mesh.Stream) consensus.Stream {
+func (p *Peers) watched(node string, s consensus.Stream) consensus.Stream {
 	if !p.cfg.Cluster.BeyondUplink(node) {
 		return s
 	}

@@ -15,8 +15,8 @@ type RaftHost interface {
 }
 
 // raftHandler returns a handler that passes a stream to the consensus host.
-func (p *Peers) raftHandler(serve func(RaftHost, string, consensus.Stream) error) mesh.Handler {
-	return func(_ context.Context, node string, s *mesh.Stream) {
+func (p *Peers) raftHandler(serve func(RaftHost, string, consensus.Stream) error) StreamHandler {
+	return func(_ context.Context, node string, s consensus.Stream) {
 		defer s.Close()
 		if err := serve(p.cfg.Host(), node, p.watched(node, s)); err != nil {
 			p.cfg.Log.Debug("raft stream ended", "peer", node, "err", err)

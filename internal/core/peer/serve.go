@@ -5,8 +5,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
@@ -38,8 +38,8 @@ func bulkLimits() relay.Limits {
 }
 
 // sessionHandler returns a handler that serves another node as a relay client.
-func (p *Peers) sessionHandler(limits relay.Limits) mesh.Handler {
-	return func(ctx context.Context, node string, s *mesh.Stream) {
+func (p *Peers) sessionHandler(limits relay.Limits) StreamHandler {
+	return func(ctx context.Context, node string, s consensus.Stream) {
 		defer s.Close()
 		cfg := p.cfg.Session()
 		if p.cfg.Gate.Confined(node) {

@@ -32,6 +32,10 @@ func byName(lists ...[]rule) map[string]rule {
 
 // allow permits the calls whose arguments pass a check. It decodes them exactly as the handler
 // does. trim, if given, removes from a site's answer what the site has no say in.
+//
+// Inlining would compile its closures again for each rule.
+//
+//go:noinline
 func allow[A, R any](op admin.Op[A, R], d direction, check func(scope, A, direction) bool, trim ...func(scope, *R)) rule {
 	r := rule{name: op.Name, directions: d, request: func(s scope, q *wire.Query, d direction) bool {
 		args, err := op.ParseArgs(q)
@@ -78,6 +82,8 @@ func always[A, R any](op admin.Op[A, R], d direction, trim ...func(scope, *R)) r
 }
 
 // argument returns the getter of a field of A. It panics, when the program starts, if there is none.
+//
+//go:noinline
 func argument[A, T any](name string) func(A) T {
 	get := func(a A) T { return reflect.ValueOf(a).FieldByName(name).Interface().(T) }
 	get(*new(A))

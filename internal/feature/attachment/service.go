@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/backoff"
@@ -27,7 +28,6 @@ import (
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/tasks/keyed"
-	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -62,7 +62,7 @@ type Config struct {
 	Keyring *keyring.Ring
 
 	// OpenStream opens a stream to a node (mesh.Mesh.Open with mesh.StreamFiles).
-	OpenStream func(ctx context.Context, node string) (*mesh.Stream, error)
+	OpenStream func(ctx context.Context, node string) (consensus.Stream, error)
 	// Closed returns why the node accepts no new clients, or nil if it does
 	// (edge.Config.Closed). Such a node accepts no uploads either.
 	Closed func() error
@@ -246,7 +246,7 @@ func (s *Service) StoredBytes() map[string]int64 {
 }
 
 // HandleStream serves a stream that another node has opened, until it closes.
-func (s *Service) HandleStream(ctx context.Context, node string, stream *mesh.Stream) {
+func (s *Service) HandleStream(ctx context.Context, node string, stream consensus.Stream) {
 	var conn net.Conn = pacedConn{streamConn{stream}, s.pacer.waiter(ctx)}
 	if site := s.cfg.Site(node); site != "" && site != s.cfg.Cluster.Region {
 		conn = siteConn{conn, site}

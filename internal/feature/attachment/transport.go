@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/consensus"
 )
 
 const (
@@ -106,7 +106,7 @@ func (c *notifyingConn) Close() error {
 }
 
 // streamConn adapts a mesh stream to net.Conn.
-type streamConn struct{ *mesh.Stream }
+type streamConn struct{ consensus.Stream }
 
 func (streamConn) LocalAddr() net.Addr  { return meshAddr{} }
 func (streamConn) RemoteAddr() net.Addr { return meshAddr{} }
