@@ -1,6 +1,7 @@
 package mesh_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +17,10 @@ type tally struct {
 	said []client.Event    // all messages in their current state
 	cut  uint64            // nothing is retained up to this seq
 	held bool              // on hold: nothing may be removed
+
+	events       []client.Event // the export, and the events read since
+	exportedHead uint64
+	exportedAt   time.Duration // since the start of the simulation
 }
 
 // hear applies the next event and reports whether it is valid.
@@ -95,15 +100,42 @@ func (l *life) count(heads map[simcluster.Place]uint64) map[simcluster.Place]*ta
 			}
 			all := l.ExportOf(at, s.c, fmt.Sprint("export-", simcluster.StewardName, ".", l.wholes))
 			for _, e := range all {
-				if !t.hear(e) {
-					l.T.Errorf("seed %d: nothing may go from %s of %s, and something has by seq %d, %v of %s", l.Seed, name, app, e.Seq, e.Kind, e.User)
-				}
+				l.applyEvent(at, t, e)
 			}
 			l.gone(at, all)
 			heads[at] = simcluster.HeadOf(all)
+			t.events, t.exportedHead, t.exportedAt = all, heads[at], time.Since(l.began)
 		}
 	}
 	return tallies
+}
+
+// applyEvent adds an event to a group's tally, and fails the test if it violates a hold.
+func (l *life) applyEvent(at simcluster.Place, t *tally, e client.Event) {
+	if !t.hear(e) {
+		l.T.Errorf("seed %d: nothing may go from %s of %s, and something has by seq %d, %v of %s", l.Seed, at.Room, at.App, e.Seq, e.Kind, e.User)
+	}
+}
+
+// applyExpiries adds the expiries since a group's export to its tally: retention goes on while
+// nobody sends. Other late events are only recorded for the report.
+func (l *life) applyExpiries(at simcluster.Place, t *tally) {
+	if l.isGone(at) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(l.T.Context(), simcluster.OpenWithin)
+	defer cancel()
+	page, err := l.stewards[at.App].c.History(ctx, at.Room, simcluster.HeadOf(t.events), 0, client.Linearizable())
+	if err != nil {
+		l.T.Errorf("seed %d: cannot read the new events in %s of %s: %v", l.Seed, at.Room, at.App, err)
+		return
+	}
+	t.events = append(t.events, page.Events...)
+	for _, e := range page.Events {
+		if e.Kind == client.KindExpire {
+			l.applyEvent(at, t, e)
+		}
+	}
 }
 
 // inboxWithin is the deadline for all inbox updates. Delivery to an unreachable inbox is retried
@@ -115,43 +147,76 @@ func (l *life) inboxes(tallies map[simcluster.Place]*tally) {
 	if len(tallies) == 0 {
 		return
 	}
-	var wrong []string
-	for deadline := time.Now().Add(inboxWithin); time.Now().Before(deadline); time.Sleep(time.Second) {
-		wrong = nil
-		for _, p := range l.people {
-			if p.erased {
-				continue
-			}
-			for view, is := range p.lists() {
-				if want := p.counted(tallies); is != want {
-					wrong = append(wrong, fmt.Sprintf("%s of %s of %s has\n    %s\n  and should have\n    %s", view, p.name, p.key.App, is, want))
-				}
-			}
-		}
-		if wrong == nil {
-			return
-		}
+	if report := l.awaitInboxes(tallies); report != "" {
+		l.T.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.Seed, inboxWithin, report)
 	}
-	l.T.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.Seed, inboxWithin, strings.Join(wrong, "\n  "))
 }
 
+// awaitInboxes returns "" once all lists match the tallies, or a report after inboxWithin.
+func (l *life) awaitInboxes(tallies map[simcluster.Place]*tally) string {
+	var report []string
+	wrongApps := map[string]bool{}
+	for deadline := time.Now().Add(inboxWithin); time.Now().Before(deadline); time.Sleep(time.Second) {
+		for at, t := range tallies {
+			l.applyExpiries(at, t)
+		}
+		report = nil
+		clear(wrongApps)
+		for _, p := range l.people {
+			if wrong := p.wrongLists(tallies); wrong != nil {
+				report, wrongApps[p.key.App] = append(report, wrong...), true
+			}
+		}
+		if report == nil {
+			return ""
+		}
+	}
+	for at, t := range tallies {
+		if wrongApps[at.App] {
+			report = append(report, l.describeTally(at, t))
+		}
+	}
+	return strings.Join(report, "\n  ")
+}
+
+// wrongLists describes the views of the user's list that differ from the tallies.
+func (p *person) wrongLists(tallies map[simcluster.Place]*tally) (wrong []string) {
+	if p.erased {
+		return nil
+	}
+	for name, view := range p.lists() {
+		if want := p.counted(tallies); view.entries != want {
+			wrong = append(wrong, fmt.Sprintf("%s of %s of %s has\n    %s\n  and should have\n    %s\n  its positions are\n    %s",
+				name, p.name, p.key.App, view.entries, want, view.positions))
+		}
+	}
+	slices.Sort(wrong)
+	return wrong
+}
+
+// listText is one view of a user's list. Only its entries are compared.
+type listText struct{ entries, positions string }
+
 // lists returns the group entries in each view of the user's list. Half of the users have a released client.
-func (p *person) lists() map[string]string {
-	read := func(options ...client.HistoryOption) string {
+func (p *person) lists() map[string]listText {
+	describe := func(list []client.Conversation) listText {
+		return listText{simcluster.DescribeList(list, p.l.plan.groups...), p.l.describePositions(list)}
+	}
+	read := func(options ...client.HistoryOption) listText {
 		page, err := p.l.stewards[p.key.App].c.Messages(p.l.T.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, options...)
 		if err != nil {
-			return err.Error()
+			return listText{entries: err.Error()}
 		}
-		return simcluster.DescribeList(simcluster.EntriesOf(page.Events), p.l.plan.groups...)
+		return describe(simcluster.EntriesOf(page.Events))
 	}
-	views := map[string]string{"the subscription": simcluster.DescribeList(p.list.Entries(), p.l.plan.groups...), "the derived page": read(client.Linearizable(), client.Derived())}
+	views := map[string]listText{"the subscription": describe(p.list.Entries()), "the derived page": read(client.Linearizable(), client.Derived())}
 	if p.number%2 == 0 {
 		views["the stored page"] = read(client.Linearizable())
 	}
 	return views
 }
 
-// counted returns the expected result of lists.
+// counted returns the expected entries of lists.
 func (p *person) counted(tallies map[simcluster.Place]*tally) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
