@@ -34,8 +34,8 @@
 // of the room states from each group's leader, and then the missing events.
 //
 // [Archive.Restore] replays each room with [room.State.Next], and removes the messages of users
-// who were erased after the backup. The cluster imports the room as in a room migration, and
-// rejects it unless the members, receipts, IDs and digest match.
+// who were erased after the backup, unless a legal hold has kept them. The cluster imports the room
+// as in a room migration, and rejects it unless the members, receipts, IDs and digest match.
 //
 // # Names
 //

@@ -172,13 +172,14 @@ func (r *restoration) spareImportedRooms(ctx context.Context, a *Archive, m *Man
 	})
 }
 
-// redact removes erased users' content from a room's events. It tracks in members the erased users
-// who may still be in the room.
+// redact removes erased users' content from a room's events, except what a legal hold has kept. It
+// tracks in members the erased users who may still be in the room.
 func (r *restoration) redact(id room.ID, events [][]byte, members room.Erased) ([][]byte, error) {
 	gone := r.users[id.App]
 	if len(gone) == 0 || id.Room == room.ErasedRoom {
 		return events, nil
 	}
+	hold := r.holds[id]
 	events = slices.Clone(events) // shared with the part
 	for i, b := range events {
 		e, err := wire.DecodeEvent(b)
@@ -187,6 +188,9 @@ func (r *restoration) redact(id room.ID, events [][]byte, members room.Erased) (
 		}
 		event := e.Room()
 		gone.Follow(id, &event, members)
+		if hold != nil && hold.keep(id, event, gone) {
+			continue
+		}
 		emptied := gone.Forget(id, &event)
 		if r.trackUnerased(id, &event, emptied); emptied {
 			events[i] = wire.EncodeRoomEvent(&event)

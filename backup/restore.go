@@ -57,8 +57,12 @@ type Restored struct {
 	// Unknown describes later backups that could not be read. Users and keys whose deletion is
 	// recorded only in those backups may have been restored.
 	Unknown []string `json:"unknown,omitempty"`
-	// UnfinishedErasures counts the erasures that the cluster refused to finish in the restored rooms.
+	// UnfinishedErasures counts the erasures that the cluster does not finish in the restored rooms: it has
+	// refused them, or they would delete content that is HeldContent.Unprotected.
 	UnfinishedErasures int `json:"unfinished_erasures,omitzero"`
+	// Held lists the first 1,000 exceptions from erasures, unprotected ones first. HeldCount counts all of them.
+	Held      []HeldContent `json:"held,omitempty"`
+	HeldCount int           `json:"held_count,omitzero"`
 	// SignIns counts the devices and invitations of the restored users, and KeptSignIns those that still work.
 	SignIns     int `json:"sign_ins,omitzero"`
 	KeptSignIns int `json:"kept_sign_ins,omitzero"`
@@ -81,7 +85,7 @@ const (
 	restoreWorkers = 16
 	// importBatchSize limits the rooms in one import request.
 	importBatchSize = 256
-	// maxFailures limits Restored.Failed.
+	// maxFailures limits Restored.Failed and Restored.Held.
 	maxFailures = 1000
 )
 
@@ -97,6 +101,7 @@ type restoration struct {
 	lost        map[room.ID]bool       // rooms in damaged objects; used only by the scanning goroutine
 	users       map[string]room.Erased // by app
 	erasureApps []string               // apps for which the cluster has an erasure log
+	holds       map[room.ID]*legalHold
 	RestoreOptions
 	waiting budget
 
@@ -134,9 +139,13 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 	if err := r.skipErasedRooms(ctx, a, m); err != nil {
 		return &r.done, err
 	}
+	if err := r.loadHolds(ctx, a, m); err != nil {
+		return &r.done, fmt.Errorf("cannot read the legal holds: %w", err)
+	}
 	if err := r.runInOrder(ctx, a, m); err != nil {
 		return &r.done, err
 	}
+	r.reportHolds()
 	if err := r.restoreSignIns(ctx); err != nil || o.DryRun {
 		return &r.done, err
 	}

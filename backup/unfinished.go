@@ -42,10 +42,20 @@ func (r *restoration) recordErasures(ctx context.Context, m *Manifest) error {
 	for at := range r.unerased {
 		unerased[[2]string{at.room.App, at.user}] = true
 	}
+	unprotected := map[[2]string]bool{}
+	for _, x := range r.heldContent() {
+		if x.Unprotected {
+			unprotected[[2]string{x.App, x.User}] = true
+		}
+	}
 	for name, app := range r.apps {
 		for user, until := range app.erased {
 			isUser := !room.OfMesh(user) && room.ID{App: name, Room: room.InboxID(user)}.Validate() == nil // not a deleted room
 			if !isUser || until < min(m.Began.UnixMilli(), r.until) && !unerased[[2]string{name, user}] {
+				continue
+			}
+			if unprotected[[2]string{name, user}] { // the cluster spares only the rooms that have a hold now
+				r.done.UnfinishedErasures++
 				continue
 			}
 			_, err := call(ctx, r.caller, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: name, User: user, Until: until})

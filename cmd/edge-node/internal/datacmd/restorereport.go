@@ -104,6 +104,7 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 	if n := done.UnfinishedErasures; n > 0 {
 		fmt.Fprintf(a.Stdout, "the cluster cannot finish %d erasures; repeat those made since this backup (edge-node users erase)\n", n)
 	}
+	a.printHeld(done)
 	for _, x := range done.Unknown {
 		fmt.Fprintf(a.Stdout, "data of erased users may have been restored: %s\n", x)
 	}
@@ -111,6 +112,20 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 		fmt.Fprintf(a.Stdout, "not restored: %s of app %s: %s\n", cli.Printable(describeRoom(x.Room)), cli.Printable(x.App), x.Why)
 	}
 	fmt.Fprintln(a.Stdout, "not part of any backup: usage counters, room moves, pending sends, and events that webhooks, push, bots or functions had not handled yet")
+}
+
+// printHeld lists the rooms in which a legal hold has kept an erased user's content.
+func (a *app) printHeld(done *backup.Restored) {
+	for _, x := range done.Held {
+		line := fmt.Sprintf("legal hold: the restore does not erase %s from room %s of app %s", x.User, x.Room, x.App)
+		if x.Unprotected {
+			line += "; the room is restored without the hold: set it again if it still applies, then repeat the erasure (edge-node users erase)"
+		}
+		fmt.Fprintln(a.Stdout, cli.Printable(line))
+	}
+	if more := done.HeldCount - len(done.Held); more > 0 {
+		fmt.Fprintf(a.Stdout, "legal hold: %d more are not listed\n", more)
+	}
 }
 
 // describeRoom names a room, or the content of an internal one.

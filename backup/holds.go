@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/starling-im/starling/room"
+)
+
+// An erasure skips a room under legal hold, and is not repeated when the hold ends. The erasure log
+// does not name such rooms. So if a room had a hold at or after the time of an erasure, a restore
+// removes only what the room's own history shows as deleted.
+
+// HeldContent names a room from which a restore does not erase a user, because of a legal hold.
+type HeldContent struct {
+	App  string `json:"app"`
+	Room string `json:"room"`
+	User string `json:"user"`
+	// Unprotected means that the hold had ended, or not yet begun, at the time to which the room is restored.
+	Unprotected bool `json:"unprotected,omitzero"`
+}
+
+// legalHold is what the archive records about a room that has had a hold. Once it is loaded, only the
+// room's worker uses it.
+type legalHold struct {
+	newest   holdChange // in any backup
+	restored holdChange // the last one that is restored
+	expired  uint64     // the last seq that retention has deleted
+	// deleted has the seqs of single deleted messages, and ranges all other deletions, by their Detail.Subject.
+	deleted map[uint64]bool
+	ranges  map[string]map[deletedRange]bool
+	kept    map[string]bool // the erased users whose content is restored
+}
+
+// holdChange is an event that sets or releases a hold.
+type holdChange struct {
+	at  int64 // Unix ms
+	seq uint64
+	set bool
+}
+
+// advance replaces c with next if that is later.
+func (c *holdChange) advance(next holdChange) {
+	if cmp.Or(cmp.Compare(next.at, c.at), cmp.Compare(next.seq, c.seq)) > 0 {
+		*c = next
+	}
+}
+
+// deletedRange is the range of a Recall.
+type deletedRange struct {
+	first, last uint64
+	of          contentKind
+}
+
+// contentKind is what a Recall deletes. The zero value means messages.
+type contentKind struct {
+	reactions bool
+	setting   string
+}
+
+// noteDeletion records an Expire or a Recall.
+func (h *legalHold) noteDeletion(e *room.Event) {
+	d := e.Detail
+	last := min(max(d.Target, d.Upto), e.Seq)
+	switch {
+	case e.Kind == room.Expire:
+		h.expired = max(h.expired, last)
+	case d.Subject == "" && last == d.Target:
+		h.deleted[last] = true
+	default:
+		if h.ranges[d.Subject] == nil {
+			h.ranges[d.Subject] = map[deletedRange]bool{}
+		}
+		h.ranges[d.Subject][deletedRange{d.Target, last, contentKind{d.Undo, d.Key}}] = true
+	}
+}
+
+// wasDeleted reports whether the cluster has deleted a user's content in e, which must have a Detail.
+func (h *legalHold) wasDeleted(e *room.Event, user string) bool {
+	seq, kind := e.Seq, contentKind{}
+	switch e.Kind {
+	case room.Edit:
+		seq = e.Detail.Target
+	case room.React:
+		kind.reactions = true
+	case room.Set:
+		kind.setting = e.Detail.Key
+	case room.Describe: // member metadata ends with the membership, even under a hold
+		return true
+	}
+	if kind == (contentKind{}) && (seq <= h.expired || h.deleted[seq]) {
+		return true
+	}
+	for _, subject := range []string{user, ""} {
+		for r := range h.ranges[subject] {
+			if r.of == kind && r.first <= seq && seq <= r.last {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// keep reports whether e has content that the hold has kept from an erasure, and records whose it is.
+func (h *legalHold) keep(id room.ID, e room.Event, erased room.Erased) bool {
+	if emptied := e; !erased.Forget(id, &emptied) {
+		return false
+	}
+	e.Detail = cmp.Or(e.Detail, &room.Detail{})
+	users := []string{e.User, e.Detail.Subject}
+	if f := e.Detail.Forward; f != nil {
+		users = append(users, f.User)
+	}
+	users = slices.DeleteFunc(users, func(user string) bool { return erased[user] < e.CommitTime() })
+	for _, user := range users {
+		releasedBefore := !h.newest.set && h.newest.at < erased[user]
+		if releasedBefore || h.wasDeleted(&e, user) {
+			return false
+		}
+	}
+	for _, user := range users {
+		h.kept[user] = true
+	}
+	return len(users) > 0
+}
+
+// heldContent returns what the workers have kept, unprotected content first.
+func (r *restoration) heldContent() []HeldContent {
+	byProtection := map[bool][]HeldContent{}
+	byName := func(x, y room.ID) int { return cmp.Or(cmp.Compare(x.App, y.App), cmp.Compare(x.Room, y.Room)) }
+	for _, id := range slices.SortedFunc(maps.Keys(r.holds), byName) {
+		protected := r.holds[id].restored.set
+		for _, user := range slices.Sorted(maps.Keys(r.holds[id].kept)) {
+			byProtection[protected] = append(byProtection[protected], HeldContent{id.App, id.Room, user, !protected})
+		}
+	}
+	return append(byProtection[false], byProtection[true]...)
+}
+
+func (r *restoration) reportHolds() {
+	all := r.heldContent()
+	r.done.Held, r.done.HeldCount = all[:min(len(all), maxFailures)], len(all)
+}
