@@ -92,7 +92,7 @@ type DeleteAppKeyArgs struct {
 	ID  string
 	App string
 	Key string
-	// Leaked also drops the scheduled messages and accepted sends of the key's tokens. It covers the
+	// Leaked also drops the scheduled messages, accepted sends and push devices of the key's tokens. It covers the
 	// deleted keys with the same ID, so it can follow a deletion.
 	Leaked bool `arg:"flag=leaked"`
 }

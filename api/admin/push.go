@@ -188,6 +188,8 @@ type PushDevice struct {
 	ThreadBadge bool `json:"thread_badge,omitzero"`
 	// Topic is the bundle ID that an apns device has named.
 	Topic string `json:"topic,omitempty"`
+	// KeyKnown means that the device records the key that registered it, and ends if that key is marked as leaked.
+	KeyKnown bool `json:"key_known,omitzero"`
 }
 
 // PushDeviceList is the result of PushDevices.

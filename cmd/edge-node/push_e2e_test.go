@@ -127,6 +127,9 @@ func TestPushThroughNtfy(t *testing.T) {
 		{"push test bob --device dead --json", `!"outcome":"retry"`},
 		{"push remove bob dead", "removed device dead"},
 		{"push remove bob dead", `!has no device "dead"`},
+		{"apps keys create demo lost", "lost"},
+		{"apps keys delete demo lost --leaked", "push prune --unknown-key --app demo"},
+		{"push prune --unknown-key --app demo", "removed 0 devices"},
 		{"push disable webpush", "webpush  off"},
 		{"push test bob", "!unifiedpush is not set up"},
 	})

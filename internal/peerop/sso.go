@@ -18,6 +18,8 @@ type Login struct {
 	Bound bool `json:"bound,omitzero"`
 	// Proof, from FinishLogin, authorizes BindLogin. It is empty if that is not needed.
 	Proof []byte `json:"proof,omitempty"`
+	// Signer, from FinishLogin, is the fingerprint of the key that stored the settings.
+	Signer string `json:"signer,omitempty"`
 	// Ended means that the user must sign in again.
 	Ended bool `json:"ended,omitzero"`
 }

@@ -70,7 +70,7 @@ func (s *Service) sendAll(job *delivery) (done int, _ provider.Result) {
 	inbox, d := job.inbox.key.ID, job.device.device
 	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), inbox.App)
 	defer cancel()
-	if ended, err := s.signedOut(inbox, d); ended || err != nil {
+	if ended, err := s.revoked(inbox, d); ended || err != nil {
 		if ended {
 			s.removeGone(ctx, inbox.App, ownerOf(inbox), d)
 		}
@@ -93,7 +93,8 @@ func (s *Service) suspended(inbox room.ID) bool {
 	return s.cfg.Revocations.Suspended(inbox.App, ownerOf(inbox))
 }
 
-// attempt makes one request, unless the origin is overloaded or paused, or the message is outdated.
+// attempt makes one request, unless the origin is overloaded or paused, the message is outdated, or
+// the device's key was marked as leaked during the wait.
 func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (result provider.Result, attempted bool) {
 	select {
 	case job.ticket.requests <- struct{}{}:
@@ -108,7 +109,7 @@ func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (resul
 		badge, _, allRead := s.badge(ctx, job.inbox.key, d, job.head, job.recent)
 		job.badge, job.allRead = &badge, allRead
 	}
-	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) {
+	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) || s.leaked(job.inbox.key.ID.App, d) {
 		return result, false
 	}
 	if n.Clear && !d.AcceptsClear() { // a browser's notification stays until something replaces it

@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -77,7 +78,7 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 	if d.Device, err = provider.NewDevice(a.Registration, s.cfg.Cluster.Now().UTC()); err != nil {
 		return none, wire.Errorf(wire.CodeBadRequest, "cannot register device %q: %v", a.Device, err)
 	}
-	d.SignIn = p.SignIn
+	d.SignIn, d.Signer = p.SignIn, p.Signer
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	settings, err := s.enabledSettings(ctx, p.App)
@@ -197,16 +198,31 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.PushDevicesArg
 		return list, err
 	}
 	devices, err := s.devices(ctx, p.App, user, settings.DeviceKey)
-	for _, d := range usable(devices) {
-		if ended, _ := s.signedOut(inboxOf(p.App, user), d); !ended {
-			list.Devices = append(list.Devices, d.Describe(d.name))
-		}
+	for _, d := range s.active(inboxOf(p.App, user), devices) {
+		list.Devices = append(list.Devices, d.Describe(d.name))
 	}
 	return list, err
 }
 
-// signedOut reports whether the sign-in that registered a device has ended.
-func (s *Service) signedOut(inbox room.ID, d device) (bool, error) {
+// active returns the usable devices that are not known to be revoked.
+func (s *Service) active(inbox room.ID, devices []device) []device {
+	return slices.DeleteFunc(usable(devices), func(d device) bool {
+		ended, _ := s.revoked(inbox, d)
+		return ended
+	})
+}
+
+// leaked reports whether the key that registered a device is marked as leaked. In the console, that is an operator key.
+func (s *Service) leaked(app string, d device) bool {
+	state := s.cfg.Cluster.State()
+	return state.Leaked(app, d.Signer) || state.Leaked(directory.SystemApp, d.Signer)
+}
+
+// revoked reports whether a device was registered with a leaked key, or by a sign-in that has ended.
+func (s *Service) revoked(inbox room.ID, d device) (bool, error) {
+	if s.leaked(inbox.App, d) {
+		return true, nil
+	}
 	if d.SignIn == "" {
 		return false, nil
 	}
@@ -237,7 +253,7 @@ func (s *Service) OtherDevices(group uint32, inbox room.ID) (others []hook.Devic
 	decrypter := s.cfg.Keys.Decrypter(inbox)
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { devices = localDevices(r, decrypter.Decode, inbox, settings.DeviceKey) })
 	for _, d := range slices.DeleteFunc(devices, func(d device) bool { return d.Provider != provider.Other }) {
-		if ended, err := s.signedOut(inbox, d); err != nil {
+		if ended, err := s.revoked(inbox, d); err != nil {
 			return nil, err
 		} else if !ended {
 			others = append(others, hook.Device{ID: d.name, Address: d.Address})

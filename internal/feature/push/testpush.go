@@ -33,7 +33,7 @@ func (s *Service) test(ctx context.Context, p relay.Peer, a admin.TestPushArgs) 
 	if err != nil {
 		return test, err
 	}
-	devices = slices.DeleteFunc(usable(devices), func(d device) bool { return a.Device != "" && d.name != a.Device })
+	devices = slices.DeleteFunc(s.active(inboxOf(p.App, user), devices), func(d device) bool { return a.Device != "" && d.name != a.Device })
 	if a.Device != "" && len(devices) == 0 {
 		return test, wire.Errorf(wire.CodeNotFound, "user %q has no device %.200q", user, a.Device)
 	}

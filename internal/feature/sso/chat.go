@@ -31,9 +31,11 @@ func (s *Service) ServeChat(w http.ResponseWriter, r *http.Request, app, step st
 		if err != nil {
 			return "", err
 		}
+		signer := login.Signer
+		login.Signer = ""
 		proven := login
 		login.Proof = nil
-		invitation := signin.Invitation{App: app, User: login.User, Home: login.Home, Life: handOverTimeout, Provider: new(stored(login))}
+		invitation := signin.Invitation{App: app, User: login.User, Home: login.Home, Life: handOverTimeout, Signer: signer, Provider: new(stored(login))}
 		code, err := s.cfg.SignIns.Invite(ctx, invitation)
 		if err != nil && login.Home != "" {
 			s.cfg.Log.Info("cannot sign a user in with the claimed home; trying without it", "app", app, "err", err)
@@ -74,6 +76,7 @@ func (s *Service) finishChatLogin(ctx context.Context, _ relay.Peer, a peerop.Lo
 	if !login.Bound && s.binds() {
 		login.Proof = s.proofOf(a.App, login)
 	}
+	login.Signer = p.Signer
 	return login, nil
 }
 

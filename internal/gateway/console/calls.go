@@ -70,7 +70,7 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 		c.audit(s, app, method, fields, err)
 		return err
 	}
-	if method != "CreateInvitation" { // other calls expect a key of their own app
+	if method != "CreateInvitation" && method != "RegisterPushDevice" { // other calls expect a key of their own app
 		s.Signer = ""
 	}
 	inner := r.Clone(r.Context())

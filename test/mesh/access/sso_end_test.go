@@ -62,9 +62,13 @@ func TestSSOEndsWithLeakedKey(t *testing.T) {
 		w.ConsoleOperate("apps.keys.put", rand.Text(), system.Name, "next")
 		time.Sleep(2 * time.Second)
 		device, callback := w.login(0, "ana", nil), w.authorize(0, ssoConsole, "ana", realmRoles("staff"))
+		desk := w.SignInDesk(0)
+		token := desk.Asks("200", "token", device.Secret)
+		desk.Calls("200", token, "ListPushDevices", `{"user":"ana"}`)
 		_, err := simcluster.OperateOn(w.World, "fra-1", admin.DeleteAppKey, admin.DeleteAppKeyArgs{ID: rand.Text(), App: system.Name, Key: key.ID, Leaked: true})
 		ok(t, err)
 		time.Sleep(2 * time.Second)
+		desk.Calls("401", token, "ListPushDevices", `{"user":"ana"}`) // the sign-in ends at once, and with it its push devices
 		w.shows(0, 404, callback, "is off")
 		w.ConsoleOperate("sso.delete", system.Name)
 		w.configure("demo", admin.SSOSettings{})

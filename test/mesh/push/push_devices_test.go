@@ -158,7 +158,7 @@ func TestPushKeepsADeviceThatRegisteredAgain(t *testing.T) {
 
 func TestOfflineEventsListOtherDevices(t *testing.T) {
 	events := make(chan string, 16)
-	simcluster.InPushWorld(t, simcluster.OnePushNode, func(w *simcluster.PushWorld) {
+	simcluster.InPushWorld(t, []string{"fra"}, func(w *simcluster.PushWorld) {
 		w.Before = func(n *simcluster.NodeSetup) {
 			n.Env.Transport = simcluster.Tripper(func(r *http.Request) (*http.Response, error) {
 				if r.URL.Host != "example.com" {
@@ -175,6 +175,9 @@ func TestOfflineEventsListOtherDevices(t *testing.T) {
 		w.Alert()
 		w.Device("bob", push.APNs)
 		w.Register("bob", "mate", push.Device{Provider: push.Other, Address: "huawei:1"})
+		lost := w.AddKey("demo", "lost")
+		registerWith(w, lost, "stolen", push.Device{Provider: push.Other, Address: "huawei:2"})
+		deleteKey(w, lost, true)
 		w.Tell("alice", "bob", "hello")
 		time.Sleep(simcluster.PushSettles)
 		if len(events) != 1 {

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
@@ -303,17 +304,31 @@ cluster). Put it in the "kid" header of each token.`,
 token_expired within 2 seconds of a node learning of the change. The SDKs then fetch a
 new token and resume, so make your backend sign with another key first.
 
-Scheduled messages and accepted sends of its tokens are still delivered, unless you
+Scheduled messages, accepted sends and push devices of its tokens stay, unless you
 pass --leaked. That flag covers the deleted keys with this ID, so it can follow a
 deletion. Below feature level 3, it only deletes the key, and the command fails.`,
 		Example: "  edge-node apps keys delete demo search-indexer\n  edge-node apps keys delete demo backend --leaked", Args: cli.RequireArgs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.keys(cmd.Context(), admin.DeleteAppKey.Query(admin.DeleteAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Leaked: leaked}))
+			err := a.keys(cmd.Context(), admin.DeleteAppKey.Query(admin.DeleteAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Leaked: leaked}))
+			if err == nil && leaked {
+				a.warnUnknownDevices(args[0])
+			}
+			return err
 		},
 	}
-	remove.Flags().BoolVar(&leaked, "leaked", false, "also drop the scheduled messages and accepted sends of the key's tokens")
+	remove.Flags().BoolVar(&leaked, "leaked", false, "also drop the scheduled messages, accepted sends and push devices of the key's tokens")
 	cmd.AddCommand(list, a.keysShowCommand(), create, remove)
 	return cmd
+}
+
+// warnUnknownDevices says how to remove the push devices that marking a key as leaked does not end.
+func (a *app) warnUnknownDevices(app string) {
+	advice := "edge-node push prune --unknown-key --app " + app
+	if app == directory.SystemApp {
+		advice = "edge-node push prune --unknown-key --app APP, for each app"
+	}
+	a.Warn("push devices registered with this key get no more notifications, unless their key is unknown, as for those registered by 0.5.0 or earlier. " +
+		"To remove those, run with a valid key: " + advice)
 }
 
 // keys sends a query that returns an app's keys, and prints them.

@@ -29,7 +29,7 @@ setting hook_networks lists the private networks in which a push server may be.`
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.setupCommand(), a.disableCommand(), a.privacyCommand(), a.showCommand(), a.listCommand(), a.registerCommand(), a.removeCommand(), a.testCommand(), a.preferencesCommand())
+	cmd.AddCommand(a.setupCommand(), a.disableCommand(), a.privacyCommand(), a.showCommand(), a.listCommand(), a.registerCommand(), a.removeCommand(), a.pruneCommand(), a.testCommand(), a.preferencesCommand())
 	for _, c := range cmd.Commands() {
 		a.user.AddFlags(shared, c)
 	}
@@ -43,13 +43,14 @@ func call[A, R any](cmd *cobra.Command, a *app, op admin.Op[A, R], args A) (resu
 		return result, err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(cmd.Context(), cli.QueryTimeout)
+	return callOn(cmd.Context(), c, op, args)
+}
+
+// callOn calls an operation on an open connection.
+func callOn[A, R any](ctx context.Context, c admin.Caller, op admin.Op[A, R], args A) (R, error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.QueryTimeout)
 	defer cancel()
-	answer, err := cli.SendQuery(ctx, c, op.Query(args))
-	if err != nil {
-		return result, err
-	}
-	return op.Decode(answer)
+	return op.Call(ctx, c, args)
 }
 
 // oneOf completes the first argument.

@@ -29,6 +29,7 @@ func TestSetupRefusesMistakesBeforeConnecting(t *testing.T) {
 		apns + "--key-file account.json --key-id ABC":   "with account.json: the APNs key is not complete PEM",
 		"setup fcm --service-account key.p8":            "with key.p8: the service account file is not a JSON key file",
 		"setup webpush --subject s --key-file cert.p12": "PKCS #12",
+		"prune":                "give --unknown-key",
 		"privacy all":          `unknown privacy level "all"`,
 		"register alice phone": "give --subscription, or",
 		"register alice phone --subscription account.json": "account.json is not a push subscription",

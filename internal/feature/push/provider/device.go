@@ -54,6 +54,9 @@ type Device struct {
 	Topic       string    `json:"topic,omitempty"`
 	// SignIn is the ID of the sign-in that registered the device, and with which it ends.
 	SignIn string `json:"sign_in,omitempty"`
+	// Signer is the fingerprint of the key that authorized the registration. It is empty for a guest, for
+	// the token of an identity provider, and in records of releases up to 0.5.0.
+	Signer string `json:"signer,omitempty"`
 }
 
 // NewDevice returns the device that a client registers, or what is wrong with it.
@@ -130,6 +133,7 @@ func (d Device) AcceptsClear() bool { return d.Provider != WebPush && d.Provider
 // Describe returns what the API shows of the device with the given name.
 func (d Device) Describe(name string) admin.PushDevice {
 	info := admin.PushDevice{Device: name, Provider: d.Provider, Environment: d.Environment, RegisteredMs: d.Registered.UnixMilli(), ThreadBadge: d.ThreadBadge, Topic: d.Topic}
+	info.KeyKnown = d.Signer != ""
 	_, info.Host, _ = strings.Cut(d.Origin(), "://")
 	if d.Provider == Other {
 		info.Address = d.Address
