@@ -54,9 +54,10 @@ export const fresh = (name) => `${name}-${++names}`
 /**
  * Opens a tab of a user's device until the test ends. The same `indexedDB` makes it the same device. `tab.node.answer`
  * and `tab.node.transmit` stand between the encryption and the node, for tests in which the node misbehaves.
+ * `sdk` selects another build.
  */
-export async function openTab(t, node, user, { indexedDB = new IDBFactory(), client: clientOptions, ...options } = {}) {
-  const encryption = endToEnd({ publicKey, certify: (key) => certifyDevice(privateKey, { app, user, key }), indexedDB, ...options })
+export async function openTab(t, node, user, { indexedDB = new IDBFactory(), client: clientOptions, sdk = { connect, encryptionOf, endToEnd }, ...options } = {}) {
+  const encryption = sdk.endToEnd({ publicKey, certify: (key) => certifyDevice(privateKey, { app, user, key }), indexedDB, ...options })
   const tab = { user, indexedDB, requests: [], published: [], written: [], node: { answer() {}, transmit: (_, send) => send() } }
   const observe = (host) => ({
     ...host,
@@ -82,8 +83,8 @@ export async function openTab(t, node, user, { indexedDB = new IDBFactory(), cli
     t.after(() => client.close())
     return encryption.attach(client, observe(host))
   }
-  await connect({ servers: node.url, getToken: () => node.key.token(user), WebSocket: Recorded, encryption: { attach }, ...clientOptions })
-  return Object.assign(tab, { e2ee: encryptionOf(tab.client), room: (name) => tab.client.room(name) })
+  await sdk.connect({ servers: node.url, getToken: () => node.key.token(user), WebSocket: Recorded, encryption: { attach }, ...clientOptions })
+  return Object.assign(tab, { e2ee: sdk.encryptionOf(tab.client), room: (name) => tab.client.room(name) })
 }
 
 /** Like `openTab`, and waits for the registration. */

@@ -1,13 +1,10 @@
 // The last release fills a browser's IndexedDB. Without a connection, this build must show all that the release shows.
 import 'fake-indexeddb/auto'
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import test from 'node:test'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { app, fresh, join, servers, tokenOf } from '../mesh.js'
+import { released } from '../released.js'
 
-const artifact = fileURLToPath(new URL('../../../../test/compat/artifact.sh', import.meta.url))
-const released = pathToFileURL(`${execFileSync(artifact, ['source'], { encoding: 'utf8' }).trim()}/sdk/typescript/dist/`)
 const current = new URL('../../dist/', import.meta.url)
 const [user, name] = [fresh('user'), fresh('upgrade')]
 
