@@ -4,11 +4,14 @@
 .PHONY: help build test e2e ci-full image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-answers measure-chat measure-chat-cost measure-messenger measure-e2ee measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
 .DEFAULT_GOAL := help
 
+export GOFLAGS := $(shell . .ci/flags && echo "$$GOFLAGS")
+export CGO_ENABLED := $(shell . .ci/flags && echo "$$CGO_ENABLED")
+
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build bin/edge-node
-	CGO_ENABLED=0 go build -trimpath -o bin/edge-node ./cmd/edge-node
+	go build -o bin/edge-node ./cmd/edge-node
 
 test: ## run go test ./...
 	go test ./...

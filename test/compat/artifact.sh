@@ -13,6 +13,7 @@
 #   dart, swift  a folder with that SDK's API (api/) and its conformance adapter (adapter)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. .ci/flags
 . .ci/tools
 . .ci/kotlin
 . .ci/dart
@@ -21,9 +22,8 @@ root=$PWD
 kind=${1:?usage: $0 KIND [COMMIT]}
 last=$(.ci/last-release)
 commit=$(git rev-parse --verify "${2:-$last}^{commit}")
-# With these settings, all commits and the working tree share their compiled dependencies.
-GOFLAGS="$(go env GOFLAGS) -trimpath"
-export GOFLAGS CGO_ENABLED=0 GOTOOLCHAIN=local
+export GOTOOLCHAIN=local
+export GOGC=400 GOMEMLIMIT=2GiB # the compiler trades memory for time
 
 fail() { echo "FAIL: $*" >&2 && exit 1; }
 

@@ -54,10 +54,25 @@ type node struct {
 // newCluster starts fra-1 from b. contentKeys is the text of the nodes' content key file.
 func newCluster(t *testing.T, b build, regions, contentKeys string, initFlags ...string) *cluster {
 	t.Helper()
+	c := emptyCluster(t, b, freeAddr(t))
+	c.initialize(regions, contentKeys, initFlags...)
+	return c
+}
+
+// emptyCluster returns a cluster with an empty folder, whose fra-1 will listen at addr.
+func emptyCluster(t *testing.T, cli build, addr string) *cluster {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "compat") // t.TempDir can be too long for the admin socket's path
 	must(t, err)
-	c := &cluster{t: t, dir: dir, cli: b, nodes: map[string]*node{"fra-1": {addr: freeAddr(t)}}}
+	c := &cluster{t: t, dir: dir, cli: cli, nodes: map[string]*node{"fra-1": {addr: addr}}}
 	t.Cleanup(c.close)
+	return c
+}
+
+// initialize creates fra-1 and starts it from the build of the CLI.
+func (c *cluster) initialize(regions, contentKeys string, initFlags ...string) {
+	t, dir, b := c.t, c.dir, c.cli
+	t.Helper()
 	writeFile(t, filepath.Join(dir, "content-keys"), contentKeys)
 	run(t, dir, b.binary, append([]string{"cluster", "init", "fra-1", "--regions", regions, "--listen", c.nodes["fra-1"].addr}, initFlags...)...)
 	// Release 0.1.0 reads hook_networks from the file only.
@@ -65,7 +80,6 @@ func newCluster(t *testing.T, b build, regions, contentKeys string, initFlags ..
 	writeFile(t, filepath.Join(dir, "fra-1", "node.yaml"), config+"hook_networks: ["+hookNetwork+"]\n")
 	c.start("fra-1", b, "--groups-per-region", "1") // fewer groups are placed sooner
 	c.waitReady("fra-1")
-	return c
 }
 
 // join adds a node whose ID begins with its region, such as iad-1.

@@ -16,18 +16,30 @@ import (
 // TestStoredData has each earlier release write a data folder and a backup, and reads both
 // with the new binary.
 func TestStoredData(t *testing.T) {
-	forReleases(t, directory.LevelInitial, func(t *testing.T, r release) {
-		s := newScenario(t, r.build(t), r.level, "fra")
-		s.backend.down.Store(true)
-		s.fill()
-		stored, unarchived := s.readSettled(), s.play("unarchived")
-		writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
-		s.do("backup create --to backups --key backup.key")
-		s.kill("fra-1")
+	forReleases(t, directory.LevelInitial, checkFreshData)
+}
 
-		t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, slices.Concat(stored, unarchived)) })
-		t.Run("backup", func(t *testing.T) { checkBackup(t, s, stored) })
-	})
+func checkFreshData(t *testing.T, r release) {
+	s := newScenario(t, r.build(t), r.level, "fra")
+	s.checkStored(s.store())
+}
+
+// store leaves a stopped node with a webhook backlog, and a backup. It returns the results of
+// read.txt and unarchived.txt.
+func (s *scenario) store() (stored, folderOnly []result) {
+	s.backend.down.Store(true)
+	s.fill()
+	stored, folderOnly = s.readSettled(), s.play("unarchived")
+	writeFile(s.t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
+	s.do("backup create --to backups --key backup.key")
+	s.kill("fra-1")
+	return stored, folderOnly
+}
+
+// checkStored reads what store has left with the new binary.
+func (s *scenario) checkStored(stored, folderOnly []result) {
+	s.t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, slices.Concat(stored, folderOnly)) })
+	s.t.Run("backup", func(t *testing.T) { checkBackup(t, s, stored) })
 }
 
 // readSettled plays read.txt until two passes agree, so that background work has finished.
@@ -48,6 +60,9 @@ func checkDataFolder(t *testing.T, old *scenario, stored []result) {
 	s := &scenario{cluster: &c, backend: old.backend, vars: old.vars}
 	s.backend.down.Store(false)
 	s.start("fra-1", current(t))
+	if old.lasting {
+		s.retry("clock confirm") // the node may have been off for years
+	}
 	s.waitReady("fra-1")
 	s.requireData(stored)
 
@@ -55,7 +70,7 @@ func checkDataFolder(t *testing.T, old *scenario, stored []result) {
 	if readFile(t, s.dir, "copy.png") != readFile(t, s.dir, "picture.png") {
 		t.Error("the attachment differs from the uploaded file")
 	}
-	events := stored[slices.IndexFunc(stored, func(r result) bool { return r.line == "export team --app demo" })].values
+	events := stored[slices.IndexFunc(stored, func(r result) bool { return r.Line == "export team --app demo" })].Values
 	backlog := 0
 	for _, e := range events {
 		event := e.(map[string]any)
@@ -87,7 +102,7 @@ func (s *scenario) requireOldRepliesRead() {
 			return err
 		}
 		want, _ := decodeAll(`{"thread":6,"replies":2,"unread_replies":1}`)
-		return contains("output", got.values, want)
+		return contains("output", got.Values, want)
 	})
 }
 
@@ -106,15 +121,15 @@ func checkBackup(t *testing.T, old *scenario, stored []result, before ...string)
 // requireData runs each stored line again and requires the output to contain what it did before.
 func (s *scenario) requireData(stored []result) {
 	for _, want := range stored {
-		if len(want.values) == 0 {
-			s.t.Errorf("%s: the earlier release printed nothing to compare", want.line)
+		if len(want.Values) == 0 {
+			s.t.Errorf("%s: the earlier release printed nothing to compare", want.Line)
 		}
-		eventually(s.t, want.line, func() error {
-			got, err := s.step(want.line)
+		eventually(s.t, want.Line, func() error {
+			got, err := s.step(want.Line)
 			if err != nil {
 				return err
 			}
-			return contains("output", got.values, want.values)
+			return contains("output", got.Values, want.Values)
 		})
 	}
 }

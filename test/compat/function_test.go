@@ -19,12 +19,12 @@ func TestFunctionHost(t *testing.T) {
 	old, now := probeFunctions(t, released(t)), probeFunctions(t, current(t))
 	requireKept(t, jsonKeys(old), jsonKeys(now), 2000)
 	for i, want := range old {
-		if strings.HasPrefix(want.line, "functions deploy") {
+		if strings.HasPrefix(want.Line, "functions deploy") {
 			continue // it prints the backend's address and a digest of the code
 		}
-		dropVolatile(want.values)
-		if err := contains("output", now[i].values, want.values); err != nil {
-			t.Errorf("%s: %v", want.line, err)
+		dropVolatile(want.Values)
+		if err := contains("output", now[i].Values, want.Values); err != nil {
+			t.Errorf("%s: %v", want.Line, err)
 		}
 	}
 }

@@ -32,6 +32,9 @@ type levelNode struct {
 
 func TestOfflineNodeHoldsFeatureLevel(t *testing.T) {
 	t.Parallel()
+	if !outdated.mayBuild(t) {
+		return
+	}
 	for name, unblock := range map[string]func(*cluster){
 		"until upgraded": func(c *cluster) { c.start("fra-3", current(c.t)) },
 		"until revoked":  func(c *cluster) { c.retry("node revoke fra-3") },

@@ -1,7 +1,7 @@
 //go:build compat
 
 // Package compat checks that the working tree keeps the promises of earlier releases.
-// Each test builds a released commit and compares against its real code or behavior.
+// Each test compares against the real code, behavior or data of a released commit.
 // Run the tests with .ci/compat; docs/compatibility.md describes them.
 package compat
 
@@ -67,11 +67,20 @@ func parseReleases(list string) (parsed []release) {
 	return parsed
 }
 
-// forReleases runs a parallel subtest for each release that supports a feature level.
+// mayBuild reports whether this run builds r, which takes minutes. If not, it logs what is left out.
+func (r release) mayBuild(t *testing.T) bool {
+	if r.name == baseline.name || os.Getenv("STARLING_ALL_RELEASES") != "" {
+		return true
+	}
+	t.Logf("left out: %s with the binary of %s (needs .ci/run --full)", t.Name(), r.name)
+	return false
+}
+
+// forReleases runs a parallel subtest for each release that supports a feature level and may be built.
 func forReleases(t *testing.T, level directory.Level, test func(*testing.T, release)) {
 	t.Parallel()
 	for _, r := range releases {
-		if r.level >= int(level) {
+		if r.level >= int(level) && r.mayBuild(t) {
 			t.Run(r.name, func(t *testing.T) {
 				t.Parallel()
 				test(t, r)

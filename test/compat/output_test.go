@@ -136,8 +136,8 @@ func jsonKeys(results []result) surface {
 		s[path], s[path+" ("+kind+")"] = "", ""
 	}
 	for _, r := range results {
-		for _, v := range r.values {
-			walk(r.line+": ", v)
+		for _, v := range r.Values {
+			walk(r.Line+": ", v)
 		}
 	}
 	return s

@@ -14,6 +14,7 @@ import (
 	"image"
 	"image/png"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -31,23 +32,31 @@ import (
 // A script has one CLI command per line, to which --json is added. "#" starts a comment.
 // The prefix NAME=key stores that key of the output in $NAME. $HOOK is the backend's URL,
 // and $HOST is its address. A line that starts with [N] runs only from feature level N on.
+// A line with the comment "expires" depends on the date, so archives omit it.
 type scenario struct {
 	*cluster
 	backend *backend
 	vars    map[string]string
 	level   int
+	lasting bool // omit the lines that expire
 }
 
 // A result holds the JSON values that one line of a script printed.
 type result struct {
-	line   string
-	values []any
+	Line   string
+	Values []any
 }
 
 // newScenario starts a one-node cluster from b and writes the scripts' input files.
 func newScenario(t *testing.T, b build, level int, regions string) *scenario {
-	keys := run(t, "", b.binary, "apps", "content-key", "vault", "--in", "0s")
-	s := &scenario{backend: newBackend(t), cluster: newCluster(t, b, regions, keys), level: level}
+	s := &scenario{backend: newBackend(t, "127.0.0.1:0"), cluster: emptyCluster(t, b, freeAddr(t)), level: level}
+	s.setUp(regions)
+	return s
+}
+
+func (s *scenario) setUp(regions string) {
+	t := s.t
+	s.initialize(regions, run(t, "", s.cli.binary, "apps", "content-key", "vault", "--in", "0s"))
 	s.vars = map[string]string{"HOOK": s.backend.url, "HOST": strings.TrimPrefix(s.backend.url, "http://")}
 	var picture bytes.Buffer
 	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 600, 400))))
@@ -65,7 +74,6 @@ func newScenario(t *testing.T, b build, level int, regions string) *scenario {
 	} {
 		writeFile(t, filepath.Join(s.dir, name), text)
 	}
-	return s
 }
 
 // signingKey returns a new key in the format of an APNs key file.
@@ -91,6 +99,9 @@ var capture = regexp.MustCompile(`^([A-Z]+)=(\w+) `)
 // scriptLines returns the commands of testdata/NAME.txt that the scenario's feature level allows.
 func (s *scenario) scriptLines(name string) (lines []string) {
 	for line := range strings.Lines(readFile(s.t, "testdata", name+".txt")) {
+		if s.lasting && strings.HasSuffix(line, "# expires\n") {
+			continue
+		}
 		level := 0
 		if _, err := fmt.Sscanf(line, "[%d]", &level); err == nil {
 			_, line, _ = strings.Cut(line, "]")
@@ -118,12 +129,12 @@ func (s *scenario) play(name string) (results []result) {
 }
 
 func (s *scenario) step(line string) (result, error) {
-	r := result{line: line}
+	r := result{Line: line}
 	out, err := s.try(os.Expand(capture.ReplaceAllString(line, ""), func(name string) string { return s.vars[name] }) + " --json")
 	if err != nil {
 		return r, err
 	}
-	if r.values, err = decodeAll(out); err != nil {
+	if r.Values, err = decodeAll(out); err != nil {
 		return r, fmt.Errorf("output is not JSON: %w: %s", err, out)
 	}
 	if m := capture.FindStringSubmatch(line); m != nil {
@@ -174,9 +185,15 @@ type backend struct {
 	received sync.Map    // keys such as "team 6": a room and a seq
 }
 
-func newBackend(t *testing.T) *backend {
+// newBackend serves at addr, as soon as no other run of the tests does.
+func newBackend(t *testing.T, addr string) *backend {
 	b := &backend{}
-	server := httptest.NewServer(b)
+	server := &httptest.Server{Config: &http.Server{Handler: b}}
+	eventually(t, "the backend's address", func() (err error) {
+		server.Listener, err = net.Listen("tcp", addr)
+		return err
+	})
+	server.Start()
 	t.Cleanup(server.Close)
 	b.url = server.URL
 	return b

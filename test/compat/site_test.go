@@ -32,7 +32,7 @@ func TestSiteOfOlderRelease(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
 		hasSites := r.level >= int(directory.LevelLifecycle)
-		if hasSites && r.level < int(directory.MaxLevel) {
+		if hasSites && r.level < int(directory.MaxLevel) && r.mayBuild(t) {
 			t.Run(r.name, func(t *testing.T) {
 				t.Parallel()
 				checkOutdatedSite(t, r)
