@@ -120,6 +120,75 @@ func TestCISelectsSteps(t *testing.T) {
 	}
 }
 
+// nestedModule adds a module, lets the steps nested and vet choose modules, and names that commit as passed.
+const nestedModule = `
+mkdir bench; echo module bench >bench/go.mod; echo package edge >edge/b.go
+cat >>.ci/full <<'END'
+step_nested() { ! due bench || echo ran bench.; }
+step_vet() { in_modules sh -c 'echo "ran vet-$(head -n 1 go.mod | cut -c 8-)."'; [ "${BROKEN:-}" != vet ]; }
+END
+commit; git rev-parse HEAD >.ci/passed-commit; commit; git tag start
+`
+
+// TestCIWithoutRecords starts each case from the passed commit, with an empty cache.
+func TestCIWithoutRecords(t *testing.T) {
+	t.Parallel()
+	run := scratchRepository(t)
+	if out, err := run(nestedModule); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	const mobile, static, unknown = "; .ci/run --job mobile", "; .ci/run --job static", "only recorded passes count"
+	for _, c := range []struct{ name, script, ran, leftOut, prints string }{
+		{"room rules", "echo >>room/a.go; commit; .ci/run", "test e2e race compat conformance vet-example.org/m", "sdk dart chart bench vet-bench", ">.ci/passed-commit"},
+		{"an earlier commit", "echo >sdk/dart/a; commit; echo >docs/load.md; commit" + mobile, "dart", "swift", "left out: swift (unchanged since"},
+		{"a new file", "echo >sdk/dart/b" + mobile, "dart", "swift", ""},
+		{"a deleted file", "rm sdk/dart/a; commit" + mobile, "dart", "swift", ""},
+		{"a transport", "echo >>edge/a.go" + mobile, "dart swift", "", ""},
+		{"a file moved out of a transport", "mv edge/b.go docs/b; commit" + mobile, "dart swift", "", ""},
+		{"a transport's test", "echo package edge >edge/a_test.go" + mobile, "", "dart swift", ""},
+		{"the tools", "echo >>.ci/tools" + mobile, "dart swift", "", ""},
+		{"a nested module", "echo >bench/a; .ci/run --job nested" + static, "bench vet-bench", "keycloak", ""},
+		{"after a failure", "! BROKEN=dart .ci/run dart >/dev/null" + mobile, "dart", "swift", ""},
+		{"after a failed analysis", "! BROKEN=vet .ci/run vet >/dev/null" + static, "vet-bench", "", ""},
+		{"by name", ".ci/run dart vet", "dart vet-bench", "", ""},
+		{"full", ".ci/run --job static >/dev/null; .ci/run --full --job static", "scripts vet-bench", "format", ""},
+		{"older releases", ".ci/run compat >/dev/null; .ci/run --full --job test", "compat", "", ""},
+		{"a new passed commit", ".ci/run race >/dev/null; git rev-parse HEAD >.ci/passed-commit; .ci/run --job race", "", "race", ""},
+		{"an unknown commit", "printf '%040d' 1 >.ci/passed-commit" + mobile, "dart swift", "", unknown},
+		{"not a hash", "echo HEAD >.ci/passed-commit" + mobile, "dart swift", "", unknown},
+	} {
+		out, err := run("git reset -q --hard start; git clean -qfd; rm -rf bin/cache; " + c.script)
+		if err != nil || !strings.Contains(out, c.prints) {
+			t.Fatalf("%s: got error %v, want output with %q\n%s", c.name, err, c.prints, out)
+		}
+		expectSteps(t, c.name, out, c.ran, c.leftOut)
+	}
+}
+
+// A build with other flags compiles everything again.
+func TestBuildFlagsAgree(t *testing.T) {
+	t.Parallel()
+	run := scratchRepository(t)
+	makefile, err := filepath.Abs("Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, commands, _ := strings.Cut(readText(t, "HACKING.md"), "```sh\n")
+	setup, _, _ := strings.Cut(commands, "go build")
+	const show = "go env CGO_ENABLED GOFLAGS"
+	for name, script := range map[string]string{
+		"HACKING.md":   setup + show,
+		"set up twice": setup + setup + show,
+		"make":         "make -s -f '" + makefile + "' --eval 'show: ; " + show + "' show",
+		"CI":           "echo 'step_test() { " + show + "; }' >>.ci/full; .ci/run test",
+	} {
+		out, err := run("export CGO_ENABLED=1 GOFLAGS=-p=1\n" + script)
+		if want := "0\n-p=1 -trimpath\n"; err != nil || !strings.Contains(out, want) {
+			t.Errorf("%s: got error %v, want output with %q\n%s", name, err, want, out)
+		}
+	}
+}
+
 func TestCIResumesWithItsSeed(t *testing.T) {
 	t.Parallel()
 	run := scratchRepository(t)
