@@ -195,6 +195,8 @@ type PushDevice struct {
 // PushDeviceList is the result of PushDevices.
 type PushDeviceList struct {
 	Devices []PushDevice `json:"devices"` // sorted by name; never null
+	// ReportsKeys means that the node sets PushDevice.KeyKnown. Releases up to 0.5.0 do not.
+	ReportsKeys bool `json:"reports_keys,omitzero"`
 }
 
 // TestPushArgs are the arguments of TestPush.

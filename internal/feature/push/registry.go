@@ -186,7 +186,7 @@ func (s *Service) unregister(ctx context.Context, p relay.Peer, a admin.Unregist
 
 // list handles admin.PushDevices.
 func (s *Service) list(ctx context.Context, p relay.Peer, a admin.PushDevicesArgs) (admin.PushDeviceList, error) {
-	list := admin.PushDeviceList{Devices: []admin.PushDevice{}}
+	list := admin.PushDeviceList{Devices: []admin.PushDevice{}, ReportsKeys: true}
 	user, err := owner(p, a.User)
 	if err != nil {
 		return list, err

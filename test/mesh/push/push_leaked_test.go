@@ -120,6 +120,9 @@ func TestLeakedKeyEndsDerivedPushDevices(t *testing.T) {
 		unknown := w.Register("bob", "unknown", w.Providers.NewDevice(push.APNs))
 		list, err := simcluster.PushCall(w, simcluster.PushBackend, admin.PushDevices, admin.PushDevicesArgs{User: "bob"})
 		ok(t, err)
+		if !list.ReportsKeys {
+			t.Error("the list lacks ReportsKeys")
+		}
 		for _, d := range list.Devices {
 			if d.KeyKnown == (d.Device == "unknown") {
 				t.Errorf("device %s: KeyKnown = %v", d.Device, d.KeyKnown)

@@ -328,7 +328,7 @@ func (a *app) warnUnknownDevices(app string) {
 		advice = "edge-node push prune --unknown-key --app APP, for each app"
 	}
 	a.Warn("push devices registered with this key get no more notifications, unless their key is unknown, as for those registered by 0.5.0 or earlier. " +
-		"To remove those, run with a valid key: " + advice)
+		"To remove those, first upgrade all nodes, then run with a valid key: " + advice)
 }
 
 // keys sends a query that returns an app's keys, and prints them.

@@ -60,6 +60,8 @@ type userDevice struct {
 	Device string `json:"device"`
 }
 
+var errOldNode = errors.New("the node's release does not report the keys of devices: upgrade all nodes, then repeat the command")
+
 // pruner removes an app's devices whose key is unknown.
 type pruner struct {
 	backend admin.Caller
@@ -79,7 +81,9 @@ func (p *pruner) run(ctx context.Context) (failure error) {
 			failure = errors.New("some groups did not respond, so devices may remain: repeat the command")
 		}
 		for _, u := range page.Users {
-			if err := p.pruneUser(ctx, u.User); err != nil {
+			if err := p.pruneUser(ctx, u.User); errors.Is(err, errOldNode) {
+				return err
+			} else if err != nil {
 				failure = fmt.Errorf("devices may remain, so repeat the command: cannot check user %q: %w", u.User, err)
 			}
 		}
@@ -96,6 +100,9 @@ func (p *pruner) pruneUser(ctx context.Context, user string) error {
 		list, err := callOn(ctx, p.backend, admin.PushDevices, admin.PushDevicesArgs{User: user})
 		if err != nil {
 			return err
+		}
+		if !list.ReportsKeys { // in each answer, because the client can reconnect to another node
+			return errOldNode
 		}
 		again = false
 		for _, d := range list.Devices {

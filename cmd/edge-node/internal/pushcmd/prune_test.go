@@ -15,6 +15,7 @@ import (
 type fakeDevices struct {
 	ofBob               []admin.PushDevice
 	incomplete, offline bool
+	oldNode             bool // it answers for bob
 }
 
 func (f *fakeDevices) Query(_ context.Context, what string, args ...string) ([]byte, error) {
@@ -26,16 +27,16 @@ func (f *fakeDevices) Query(_ context.Context, what string, args ...string) ([]b
 	case what == admin.UnregisterPush.Name:
 		f.ofBob = slices.DeleteFunc(f.ofBob, func(d admin.PushDevice) bool { return slices.Contains(args, d.Device) })
 	case slices.Contains(args, "bob"):
-		return json.Marshal(admin.PushDeviceList{Devices: f.ofBob[:min(2, len(f.ofBob))]})
+		return json.Marshal(admin.PushDeviceList{Devices: f.ofBob[:min(2, len(f.ofBob))], ReportsKeys: !f.oldNode})
 	case f.offline:
 		return nil, errors.New("the site is offline")
 	}
-	return []byte("{}"), nil
+	return []byte(`{"reports_keys":true}`), nil
 }
 
 func TestPruneRemovesDevicesWithUnknownKey(t *testing.T) {
 	for _, c := range []struct{ dryRun, incomplete, offline bool }{{}, {dryRun: true}, {incomplete: true}, {offline: true}} {
-		f := &fakeDevices{[]admin.PushDevice{{Device: "old"}, {Device: "new", KeyKnown: true}, {Device: "hidden"}}, c.incomplete, c.offline}
+		f := &fakeDevices{[]admin.PushDevice{{Device: "old"}, {Device: "new", KeyKnown: true}, {Device: "hidden"}}, c.incomplete, c.offline, false}
 		p, want := pruner{backend: f, dryRun: c.dryRun}, "[{bob old} {bob hidden}], 1 left"
 		if c.dryRun {
 			want = "[{bob old}], 3 left"
@@ -44,5 +45,13 @@ func TestPruneRemovesDevicesWithUnknownKey(t *testing.T) {
 		if got := fmt.Sprintf("%v, %d left", p.removed, len(f.ofBob)); got != want || (err != nil) != (c.incomplete || c.offline) {
 			t.Errorf("%+v: got %s, %v; want %s", c, got, err, want)
 		}
+	}
+}
+
+func TestPruneRefusesOldNode(t *testing.T) {
+	f := &fakeDevices{ofBob: []admin.PushDevice{{Device: "phone"}}, oldNode: true}
+	p := pruner{backend: f}
+	if err := p.run(t.Context()); !errors.Is(err, errOldNode) || len(f.ofBob) != 1 {
+		t.Errorf("got %v and the devices %v, want a refusal", err, f.ofBob)
 	}
 }
