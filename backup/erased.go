@@ -31,6 +31,9 @@ func (r *restoration) loadErased(ctx context.Context, a *Archive, m *Manifest) e
 		if b.Name < m.Name {
 			continue
 		}
+		if b.Name > m.Name {
+			r.later = append(r.later, b)
+		}
 		apps, err := a.archivedApps(ctx, b)
 		if err := r.noteUnreadable(b, err); err != nil {
 			return err

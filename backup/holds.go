@@ -21,6 +21,12 @@ type HeldContent struct {
 	Unprotected bool `json:"unprotected,omitzero"`
 }
 
+// LostHold names a room whose legal hold was set after the restored time.
+type LostHold struct {
+	App  string `json:"app"`
+	Room string `json:"room"`
+}
+
 // legalHold is what the archive records about a room that has had a hold. Once it is loaded, only the
 // room's worker uses it.
 type legalHold struct {
@@ -125,11 +131,14 @@ func (h *legalHold) keep(id room.ID, e room.Event, erased room.Erased) bool {
 	return len(users) > 0
 }
 
+func (r *restoration) roomsWithHolds() []room.ID {
+	return slices.SortedFunc(maps.Keys(r.holds), func(x, y room.ID) int { return cmp.Or(cmp.Compare(x.App, y.App), cmp.Compare(x.Room, y.Room)) })
+}
+
 // heldContent returns what the workers have kept, unprotected content first.
 func (r *restoration) heldContent() []HeldContent {
 	byProtection := map[bool][]HeldContent{}
-	byName := func(x, y room.ID) int { return cmp.Or(cmp.Compare(x.App, y.App), cmp.Compare(x.Room, y.Room)) }
-	for _, id := range slices.SortedFunc(maps.Keys(r.holds), byName) {
+	for _, id := range r.roomsWithHolds() {
 		protected := r.holds[id].restored.set
 		for _, user := range slices.Sorted(maps.Keys(r.holds[id].kept)) {
 			byProtection[protected] = append(byProtection[protected], HeldContent{id.App, id.Room, user, !protected})
@@ -141,4 +150,11 @@ func (r *restoration) heldContent() []HeldContent {
 func (r *restoration) reportHolds() {
 	all := r.heldContent()
 	r.done.Held, r.done.HeldCount = all[:min(len(all), maxFailures)], len(all)
+	var lost []LostHold
+	for _, id := range r.roomsWithHolds() {
+		if h := r.holds[id]; h.newest.set && !h.restored.set {
+			lost = append(lost, LostHold{id.App, id.Room})
+		}
+	}
+	r.done.LostHolds, r.done.LostHoldCount = lost[:min(len(lost), maxFailures)], len(lost)
 }

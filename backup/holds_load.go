@@ -9,35 +9,39 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// loadHolds finds the legal holds in apps with erased users, and then the deletions in their rooms.
-// It precedes the import, because a hold follows the events that it keeps.
+// loadHolds finds the legal holds that can have kept content from an erasure, or that follow the restored
+// time, and then reads the history of their rooms. It precedes the import, because a hold follows the
+// events that it keeps.
 func (r *restoration) loadHolds(ctx context.Context, a *Archive, m *Manifest) error {
-	apps := r.appsWithErasedUsers()
-	if len(apps) == 0 {
+	erasing, cutOff := r.appsWithErasedUsers(), !r.Until.IsZero()
+	if len(erasing) == 0 && len(r.later) == 0 && !cutOff {
 		return nil
 	}
-	later, _, err := a.List(ctx) // loadErased has reported any damage
-	if err != nil {
-		return err
-	}
-	later = slices.DeleteFunc(later, func(b *Manifest) bool { return b.Name <= m.Name })
 	r.holds = map[room.ID]*legalHold{}
 	holds := historyScan{
 		r: r, kinds: []wire.Kind{wire.Kind_KIND_SET}, each: r.noteHold,
 		include: func(id room.ID) bool {
 			state := r.archived[id].state
-			return apps[id.App] && state.Head > 0 && state.Access != room.Inbox
+			return r.apps[id.App] != nil && state.Head > 0 && state.Access != room.Inbox
 		},
+		onlyLater: func(id room.ID) bool { return !erasing[id.App] && !cutOff },
 	}
-	if err := holds.run(ctx, a, m, later); err != nil || len(r.holds) == 0 {
+	if err := holds.run(ctx, a, m); err != nil || len(r.holds) == 0 {
 		return err
 	}
-	deletions := historyScan{
-		r: r, kinds: []wire.Kind{wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE},
-		each:    func(id room.ID, e *room.Event) { r.holds[id].noteDeletion(e) },
-		include: func(id room.ID) bool { return r.holds[id] != nil },
+	history := historyScan{
+		r: r, kinds: []wire.Kind{wire.Kind_KIND_SET, wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE},
+		each: func(id room.ID, e *room.Event) {
+			if e.Kind == room.Set {
+				r.noteHold(id, e)
+			} else {
+				r.holds[id].noteDeletion(e)
+			}
+		},
+		include:   func(id room.ID) bool { return r.holds[id] != nil },
+		onlyLater: func(room.ID) bool { return false },
 	}
-	return deletions.run(ctx, a, m, later)
+	return history.run(ctx, a, m)
 }
 
 func (r *restoration) appsWithErasedUsers() map[string]bool {
@@ -72,18 +76,19 @@ func (r *restoration) noteHold(id room.ID, e *room.Event) {
 // historyScan reads some kinds of events from the restored history of rooms, and from its continuation
 // in later backups. It may pass an event more than once. Each has a Detail.
 type historyScan struct {
-	r       *restoration
-	include func(room.ID) bool
-	kinds   []wire.Kind
-	each    func(room.ID, *room.Event)
+	r         *restoration
+	include   func(room.ID) bool
+	onlyLater func(room.ID) bool // the included rooms whose restored history is skipped
+	kinds     []wire.Kind
+	each      func(room.ID, *room.Event)
 
 	diverged map[room.ID]bool // the later backup has another history under this ID
 }
 
-func (s *historyScan) run(ctx context.Context, a *Archive, m *Manifest, later []*Manifest) error {
+func (s *historyScan) run(ctx context.Context, a *Archive, m *Manifest) error {
 	s.diverged = map[room.ID]bool{}
 	read := map[string]bool{} // layers, which backups share
-	for _, b := range append([]*Manifest{m}, later...) {
+	for _, b := range append([]*Manifest{m}, s.r.later...) {
 		for i, l := range b.Layers {
 			if len(l.Index) == 0 || read[l.Index[0].Hash] {
 				continue
@@ -91,7 +96,7 @@ func (s *historyScan) run(ctx context.Context, a *Archive, m *Manifest, later []
 			read[l.Index[0].Hash] = true
 			var err error
 			if b == m {
-				err = s.readLayer(ctx, a, l, func(id room.ID) bool { return s.include(id) && s.r.archived[id].in(i) }, s.visit)
+				err = s.readLayer(ctx, a, l, func(id room.ID) bool { return s.include(id) && !s.onlyLater(id) && s.r.archived[id].in(i) }, s.visit)
 			} else {
 				err = s.r.noteUnreadable(b, s.readLayer(ctx, a, l, s.include, s.visitLater))
 			}

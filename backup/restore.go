@@ -63,6 +63,10 @@ type Restored struct {
 	// Held lists the first 1,000 exceptions from erasures, unprotected ones first. HeldCount counts all of them.
 	Held      []HeldContent `json:"held,omitempty"`
 	HeldCount int           `json:"held_count,omitzero"`
+	// LostHolds lists the first 1,000 rooms that have a legal hold in the archive's newest state, but not at
+	// the restored time. LostHoldCount counts all of them.
+	LostHolds     []LostHold `json:"lost_holds,omitempty"`
+	LostHoldCount int        `json:"lost_hold_count,omitzero"`
 	// SignIns counts the devices and invitations of the restored users, and KeptSignIns those that still work.
 	SignIns     int `json:"sign_ins,omitzero"`
 	KeptSignIns int `json:"kept_sign_ins,omitzero"`
@@ -85,7 +89,7 @@ const (
 	restoreWorkers = 16
 	// importBatchSize limits the rooms in one import request.
 	importBatchSize = 256
-	// maxFailures limits Restored.Failed and Restored.Held.
+	// maxFailures limits Restored.Failed, Restored.Held and Restored.LostHolds.
 	maxFailures = 1000
 )
 
@@ -102,6 +106,7 @@ type restoration struct {
 	users       map[string]room.Erased // by app
 	erasureApps []string               // apps for which the cluster has an erasure log
 	holds       map[room.ID]*legalHold
+	later       []*Manifest // the backups after the restored one
 	RestoreOptions
 	waiting budget
 

@@ -71,6 +71,34 @@ func TestRestoreKeepsWhatAHoldKept(t *testing.T) {
 	}
 }
 
+func TestRestoreNamesLostHolds(t *testing.T) {
+	lost := []backup.LostHold{{App: "demo", Room: "dispute"}}
+	for steps, want := range map[string][]backup.LostHold{
+		"backup hold backup":              lost,
+		"backup hold full":                lost,
+		"until hold backup":               lost,
+		"backup hold chosen":              nil,
+		"backup hold release backup":      nil,
+		"hold backup release hold backup": nil,
+	} {
+		t.Run(steps, func(t *testing.T) {
+			archive := backup.Open(blob.Folder(t.TempDir()), nil)
+			simcluster.AtOneNode(t, func(t *testing.T, w *simcluster.World, alice, bob *client.Client) {
+				time.Sleep(15 * time.Second)
+				simcluster.Say(t, bob, client.Message{Room: "dispute", Content: "evidence"})
+				simcluster.CloseAll(alice, bob)
+				m, options := playHoldSteps(w, archive, steps)
+				w.Replace()
+				time.Sleep(15 * time.Second)
+				done, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, options)
+				if err != nil || !slices.Equal(done.LostHolds, want) || done.LostHoldCount != len(want) {
+					t.Errorf("Restore = %+v, %v; want the lost holds %v", done, err, want)
+				}
+			})
+		})
+	}
+}
+
 // playHoldSteps returns what to restore after the steps.
 func playHoldSteps(w *simcluster.World, archive *backup.Archive, steps string) (chosen *backup.Manifest, options backup.RestoreOptions) {
 	w.ActAs = "*"

@@ -28,6 +28,9 @@ var statusTexts = map[string]string{
 	admin.ItemFailed:  "cannot be restored",
 }
 
+// afterHolds qualifies the advice to repeat an erasure, which would delete what a lost hold has kept.
+const afterHolds = ", but only after you have set all legal holds that still apply"
+
 // reportRestore prints the result of a restore, and returns an error if something was not restored.
 // With --json it prints only warnings.
 func (a *app) reportRestore(m *backup.Manifest, o backup.RestoreOptions, done *backup.Restored) error {
@@ -53,7 +56,7 @@ func (a *app) reportRestore(m *backup.Manifest, o backup.RestoreOptions, done *b
 		}
 	}
 	if len(done.Unknown) > 0 {
-		problems = append(problems, "cannot read all later backups; repeat any user erasures and key deletions made since this backup (edge-node users erase)")
+		problems = append(problems, "cannot read all later backups; repeat any user erasures and key deletions made since this backup (edge-node users erase)"+afterHolds)
 	}
 	if err := a.reportRestoredFiles(m, done.Files); err != nil {
 		problems = append(problems, err.Error())
@@ -101,10 +104,10 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 			fmt.Fprintln(a.Stdout, cli.Printable(line))
 		}
 	}
-	if n := done.UnfinishedErasures; n > 0 {
-		fmt.Fprintf(a.Stdout, "the cluster cannot finish %d erasures; repeat those made since this backup (edge-node users erase)\n", n)
-	}
 	a.printHeld(done)
+	if n := done.UnfinishedErasures; n > 0 {
+		fmt.Fprintf(a.Stdout, "the cluster cannot finish %d erasures; repeat those made since this backup (edge-node users erase)%s\n", n, afterHolds)
+	}
 	for _, x := range done.Unknown {
 		fmt.Fprintf(a.Stdout, "data of erased users may have been restored: %s\n", x)
 	}
@@ -114,8 +117,11 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 	fmt.Fprintln(a.Stdout, "not part of any backup: usage counters, room moves, pending sends, and events that webhooks, push, bots or functions had not handled yet")
 }
 
-// printHeld lists the rooms in which a legal hold has kept an erased user's content.
+// printHeld lists the rooms that lose their legal hold, and those in which one has kept an erased user's content.
 func (a *app) printHeld(done *backup.Restored) {
+	for _, x := range done.LostHolds {
+		fmt.Fprintf(a.Stdout, "legal hold: room %s of app %s got its hold after the restored time: set it again if it still applies\n", cli.Printable(x.Room), cli.Printable(x.App))
+	}
 	for _, x := range done.Held {
 		line := fmt.Sprintf("legal hold: the restore does not erase %s from room %s of app %s", x.User, x.Room, x.App)
 		if x.Unprotected {
@@ -123,7 +129,7 @@ func (a *app) printHeld(done *backup.Restored) {
 		}
 		fmt.Fprintln(a.Stdout, cli.Printable(line))
 	}
-	if more := done.HeldCount - len(done.Held); more > 0 {
+	if more := done.HeldCount - len(done.Held) + done.LostHoldCount - len(done.LostHolds); more > 0 {
 		fmt.Fprintf(a.Stdout, "legal hold: %d more are not listed\n", more)
 	}
 }

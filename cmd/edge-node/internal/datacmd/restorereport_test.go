@@ -1,0 +1,24 @@
+package datacmd
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func TestRestoreReportPutsHoldsBeforeErasures(t *testing.T) {
+	var out strings.Builder
+	a := &app{&cli.App{Stdout: &out}}
+	a.printRestored(&backup.Manifest{}, backup.RestoreOptions{}, &backup.Restored{
+		UnfinishedErasures: 1,
+		LostHolds:          []backup.LostHold{{App: "demo", Room: "audit"}}, LostHoldCount: 3,
+		Held: []backup.HeldContent{{App: "demo", Room: "dispute", User: "bob", Unprotected: true}}, HeldCount: 1,
+	})
+	want := regexp.MustCompile(`room audit.*set it again.*\n.*room dispute.*\n.*2 more.*\n.*repeat those.*only after.*holds`)
+	if !want.MatchString(out.String()) {
+		t.Errorf("the report does not match %s:\n%s", want, &out)
+	}
+}
