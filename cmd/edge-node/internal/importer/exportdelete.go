@@ -32,6 +32,30 @@ func (c *converter) deleteRoots() {
 	}
 }
 
+// deleteRecorded deletes the stored messages that the export lacks and records as deleted, also
+// those before its period.
+func (c *converter) deleteRecorded() {
+	deleted := c.room.channel.Deleted
+	if len(deleted) == 0 || c.keepsState() {
+		return
+	}
+	hasReplies := map[uint64]bool{} // imported ones that stay
+	for micros, messages := range c.stored.Messages {
+		for _, m := range messages {
+			if first := m.Parts[0]; !first.Gone && (m.Kept || first.LocalText || !deleted[micros]) {
+				hasReplies[first.Thread] = true
+			}
+		}
+	}
+	for _, micros := range slices.Sorted(maps.Keys(deleted)) {
+		for _, m := range c.stored.Messages[micros] {
+			if first := m.Parts[0]; !m.Kept && !first.Gone && !first.LocalText {
+				c.deleteMessage(m, first.LocalReply || hasReplies[first.Seq])
+			}
+		}
+	}
+}
+
 // handleMissing lists the stored messages that the export lacks, and deletes them only on request.
 // Absence proves no deletion: the export of a period can omit the replies in older threads. It says
 // nothing about the messages outside that period.
@@ -45,7 +69,7 @@ func (c *converter) handleMissing() {
 		for _, m := range c.stored.Messages[micros] {
 			covered++
 			first := m.Parts[0]
-			deleted := first.Gone || first.LocalReply && first.HasText(workspace.TombstoneText)
+			deleted := first.Gone || c.room.channel.Deleted[micros] || first.LocalReply && first.HasText(workspace.TombstoneText)
 			if !m.Kept && !deleted && !first.LocalText {
 				missing = append(missing, m)
 			}

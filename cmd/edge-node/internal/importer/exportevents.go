@@ -82,6 +82,7 @@ func (c *converter) run(ctx context.Context) error {
 	}
 	if c.err == nil && !c.room.vanished {
 		c.deleteRoots()
+		c.deleteRecorded()
 		c.handleMissing()
 	}
 	return c.err

@@ -151,3 +151,24 @@ func TestTombstoneRemovesFiles(t *testing.T) {
 		t.Errorf("the last event has the text %q", text)
 	}
 }
+
+func TestRecordedDeletions(t *testing.T) {
+	const root, single = `{"user":"U1","ts":"1700000000.1","text":"root"},`, `{"user":"U1","ts":"1700000000.3","text":"oops"},`
+	export := func(posts string) string {
+		return slackArchive(map[string]string{"c/2023-11-14.json": "[" + posts + "]"})
+	}
+	earlier := export(root + single + `{"user":"U1","ts":"1700000000.2","thread_ts":"1700000000.1","text":"yes"}`)
+	for _, c := range []struct{ name, posts, fields, want string }{
+		{"an edit log", "", `"original_ts":"1700000000.3"`, "recall ann"},
+		{"an event", root, `"deleted_ts":"1700000000.3"`, "recall ann"},
+		{"with replies", "", `"original_ts":"1700000000.1"`, "edit This"},
+		{"still exported", single, `"original_ts":"1700000000.3"`, ""},
+		{"never imported", "", `"original_ts":"1700000000.4"`, ""},
+		{"no target", "", `"text":"oops"`, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			later := c.posts + `{"user":"U1","ts":"1700000008.0","text":"new"},{"subtype":"message_deleted","ts":"1700000009.0",` + c.fields + "}"
+			newTrialRoom(t, earlier).want(export(later), strings.TrimSuffix("message new, "+c.want, ", "))
+		})
+	}
+}

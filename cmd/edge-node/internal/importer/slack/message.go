@@ -15,6 +15,8 @@ type message struct {
 	Subtype, User, Username, Text, TS string
 
 	Thread      string                `json:"thread_ts"`
+	Original    string                `json:"original_ts"`
+	Deleted     string                `json:"deleted_ts"`
 	Bot         string                `json:"bot_id"`
 	OldName     string                `json:"old_name"`
 	BotProfile  struct{ Name string } `json:"bot_profile"`
@@ -58,12 +60,22 @@ func micros(ts string) int64 {
 	return n
 }
 
+// target returns the time of the message that a record of a deletion names, or 0. Slack's edit logs
+// have it in original_ts, and its events in deleted_ts.
+func (m *message) target() int64 { return micros(cmp.Or(m.Original, m.Deleted)) }
+
 func (r *reader) addMessage(c *workspace.Channel, in *message) {
 	r.Cover(micros(in.TS))
 	if in.OldName != "" {
 		c.FormerNames = append(c.FormerNames, path.Join(path.Dir(c.Name), in.OldName))
 	}
 	switch s := in.Subtype; {
+	case s == "message_deleted" && in.target() > 0:
+		if c.Deleted == nil {
+			c.Deleted = map[int64]bool{}
+		}
+		c.Deleted[in.target()] = true
+		return
 	case s == "message_changed", s == "message_deleted":
 		r.LeftOut["records of edits and deletions"]++
 		return

@@ -52,6 +52,7 @@ type Channel struct {
 	Undated               bool  // Finish has estimated Created
 	Members, Admins       []string
 	FormerNames           []string
+	Deleted               map[int64]bool // the times of the messages whose deletion the export records
 
 	index []entry
 	roots map[int64]bool
