@@ -144,5 +144,12 @@ var (
 	AvoidLeader = define[AvoidLeaderArgs, struct{}]("leaders.avoid.here")
 )
 
+// ResidencyCheck is the result of a finished check of an app's rooms in one group.
+type ResidencyCheck struct {
+	App       string   `json:"app"`
+	Group     uint32   `json:"group"`
+	Misplaced []string `json:"misplaced,omitempty"`
+}
+
 // MisplacedRooms returns the rooms in a node's replicas that have regional IDs and break their residency rules.
-var MisplacedRooms = define[admin.NoArgs, []RoomLocation]("rooms.misplaced.here")
+var MisplacedRooms = define[admin.NoArgs, []ResidencyCheck]("rooms.misplaced.here")

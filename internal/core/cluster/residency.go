@@ -19,9 +19,12 @@ func RegionsWithin(inner, outer directory.Class) bool {
 	return len(outer.Allow) == 0 && !slices.ContainsFunc(outer.Forbid, inner.Allows)
 }
 
-// RegionalRule returns the policy of the residency rule that matches a room with a regional ID. Only
-// such an ID can place a new room against its rule. ok is false for all other rooms.
+// RegionalRule returns the policy of the residency rule that matches a room with a regional ID, or its
+// companion. Only such an ID can place a new room against its rule. ok is false for all other rooms.
 func RegionalRule(state *directory.State, id room.ID) (rule directory.Class, ok bool) {
+	if parent, companion := room.CompanionOf(id.Room); companion {
+		id.Room = parent
+	}
 	if !strings.HasPrefix(id.Room, RegionalPrefix) || !strings.Contains(id.Room, "/") {
 		return rule, false
 	}

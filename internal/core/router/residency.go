@@ -14,8 +14,10 @@ import (
 // too late: the command's text would be in that group's log.
 
 // mayCreateAgainstRule reports whether a command sent to a location could create a room that breaks its rule.
+// A companion is exempt: its place depends on its room, which package colocate checks.
 func mayCreateAgainstRule(state *directory.State, id room.ID, loc Location) bool {
-	return !loc.Exists && cluster.BreaksResidency(state, id, loc.Group)
+	_, companion := room.CompanionOf(id.Room)
+	return !loc.Exists && !companion && cluster.BreaksResidency(state, id, loc.Group)
 }
 
 // CheckResidency refuses a room that does not exist, and that its residency rule keeps from being created.

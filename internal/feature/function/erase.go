@@ -65,7 +65,7 @@ func (s *Service) EraseUser(ctx context.Context, group uint32, companion room.In
 	}
 	parent, _ := room.CompanionOf(companion.ID.Room)
 	id := room.ID{App: companion.ID.App, Room: parent}
-	cached, _ := s.rooms.acquire(s.cfg.Router, id)
+	cached, _ := s.rooms.acquire(s.placer, id)
 	defer s.rooms.release(cached)
 	if err := cached.journal.Sync(ctx, journal.Lease{}, true); err != nil {
 		return err

@@ -112,7 +112,7 @@ func (s *Service) eachCompanion(ctx context.Context, group uint32, app, first st
 
 // failuresIn returns the failed events of one room that a listing asks for.
 func (s *Service) failuresIn(ctx context.Context, id room.ID, a peerop.FunctionFailuresArgs) (rows []admin.FunctionFailure, err error) {
-	cached, _ := s.rooms.acquire(s.cfg.Router, id)
+	cached, _ := s.rooms.acquire(s.placer, id)
 	defer s.rooms.release(cached)
 	if err := cached.journal.Sync(ctx, journal.Lease{}, false); err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ type lane struct {
 
 // openLane waits for a function's turn and reads its state. The caller must close the lane.
 func (s *Service) openLane(ctx context.Context, r ledRoom, key string, linearizable bool) (*lane, error) {
-	cached, isNew := s.rooms.acquire(s.cfg.Router, r.id)
+	cached, isNew := s.rooms.acquire(s.placer, r.id)
 	if isNew {
 		s.checkPlacementLater(r.id)
 	}

@@ -123,7 +123,7 @@ func (s *Service) compactCompanions(ctx context.Context, group uint32, app strin
 // compact compacts a companion if it is old, or has the state of a deleted function or the error of a
 // deleted event.
 func (s *Service) compact(ctx context.Context, id room.ID, old bool) error {
-	cached, _ := s.rooms.acquire(s.cfg.Router, id)
+	cached, _ := s.rooms.acquire(s.placer, id)
 	defer s.rooms.release(cached)
 	if err := cached.journal.Sync(ctx, journal.Lease{}, false); err != nil {
 		return err

@@ -162,7 +162,7 @@ func (s *Service) handleCompanion(ctx context.Context, b consumers.Batch, parent
 
 // eachOutbox calls do with the lane of each function that has an outbox in a room.
 func (s *Service) eachOutbox(ctx context.Context, id room.ID, do func(*lane) error) (failure error) {
-	cached, _ := s.rooms.acquire(s.cfg.Router, id)
+	cached, _ := s.rooms.acquire(s.placer, id)
 	defer s.rooms.release(cached)
 	if err := cached.journal.Sync(ctx, journal.Lease{}, false); err != nil {
 		return err

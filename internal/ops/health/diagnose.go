@@ -45,6 +45,7 @@ var catalog = []kind{
 	{"call_address_missing", guide + "calls-do-not-connect", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
 	{"residency_broken", guide + "rooms-that-break-a-residency-rule", false},
+	{"residency_unchecked", guide + "rooms-that-break-a-residency-rule", false},
 	{"content_key_missing", guide + "missing-content-keys", false},
 	{"memory_low", runbooks + "StarlingMemoryShort.md", false},
 	{"limit_reached", guide + "limits-that-refuse-clients", false},
@@ -83,7 +84,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
-	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency,
+	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency, uncheckedResidency,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

@@ -25,8 +25,9 @@ type snapshot struct {
 	apps   []app
 	// previews has the apps without locality.
 	previews []admin.LocalityPreview
-	// misplaced is the result of findMisplaced.
+	// misplaced and unchecked are the results of findMisplaced.
 	misplaced map[string]map[string]misplacedRoom
+	unchecked map[string][]uncheckedGroup
 
 	sites []admin.SiteInfo
 	// atSite is set if self belongs to a site. The snapshot then has only that site.
@@ -97,7 +98,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	}
 	if withSites {
 		calls.Go(func() { c.previews = s.cfg.LocalityPreviews(ctx) })
-		calls.Go(func() { c.misplaced = s.findMisplaced(ctx) })
+		calls.Go(func() { c.misplaced, c.unchecked = s.findMisplaced(ctx) })
 		c.sites = s.cfg.Sites(ctx, "")
 	}
 	calls.Wait()

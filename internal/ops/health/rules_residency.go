@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// maxMisplaced limits the rooms that a replica reports for one app.
+	// maxMisplaced limits the rooms, and likewise the companions, that a replica reports for one app.
 	maxMisplaced = 100
 	// roomBatchSize is the number of rooms in one read of a replica.
 	roomBatchSize = 500
@@ -31,27 +31,22 @@ type misplacedRoom struct {
 	rule  directory.Class
 }
 
-// findMisplaced returns the misplaced rooms by app and ID. It asks no other site, because the
-// ordinary nodes have copies of those groups.
-func (s *Service) findMisplaced(ctx context.Context) map[string]map[string]misplacedRoom {
-	c, found := s.cfg.Cluster, map[string]map[string]misplacedRoom{}
-	rows, _ := query.GatherAmong(ctx, s.cfg.Registry, peerop.MisplacedRooms, admin.NoArgs{}, func(m mesh.Member) bool { return !c.BeyondUplink(m.ID) })
-	for _, r := range rows {
-		if found[r.App] == nil {
-			found[r.App] = map[string]misplacedRoom{}
-		}
-		g, _ := c.State().Group(r.Group)
-		found[r.App][r.Room] = misplacedRoom{g, c.State().Class(r.App, r.Room)}
-	}
-	return found
+// uncheckedGroup is a group that may have misplaced rooms, and for which no replica has answered.
+type uncheckedGroup struct {
+	directory.Group
+	onlyAtSite bool // no replica was asked
 }
 
-// localMisplaced handles peerop.MisplacedRooms.
-func (s *Service) localMisplaced(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (rooms []peerop.RoomLocation, _ error) {
-	state := s.cfg.Cluster.State()
+type appGroup struct {
+	app   string
+	group uint32
+}
+
+// residencyChecks returns where rooms can be misplaced. A site checks only its own groups.
+func (s *Service) residencyChecks(state *directory.State) (checks []appGroup) {
 	apps := state.Apps()
 	for _, g := range state.Groups() {
-		if !s.cfg.Replicas.Has(g.ID) {
+		if s.cfg.Cluster.AtSite() && g.Region != s.cfg.Cluster.Region {
 			continue
 		}
 		excludesGroup := func(r directory.Rule) bool {
@@ -60,30 +55,80 @@ func (s *Service) localMisplaced(ctx context.Context, _ relay.Peer, _ admin.NoAr
 		}
 		for _, a := range apps {
 			if slices.ContainsFunc(a.Rules, excludesGroup) {
-				rooms = append(rooms, s.misplacedIn(ctx, state, g.ID, a.Name)...)
+				checks = append(checks, appGroup{a.Name, g.ID})
 			}
 		}
 	}
-	return query.Fit(rooms), nil
+	return checks
 }
 
-func (s *Service) misplacedIn(ctx context.Context, state *directory.State, group uint32, app string) (rooms []peerop.RoomLocation) {
-	for after := cluster.RegionalPrefix; ctx.Err() == nil; {
+// findMisplaced returns the misplaced rooms by app and ID, and the unchecked groups by app. It asks no
+// other site, because the ordinary nodes normally have copies of those groups.
+func (s *Service) findMisplaced(ctx context.Context) (found map[string]map[string]misplacedRoom, unchecked map[string][]uncheckedGroup) {
+	c, state := s.cfg.Cluster, s.cfg.Cluster.State()
+	checks := s.residencyChecks(state)
+	if len(checks) == 0 {
+		return nil, nil
+	}
+	nearby := func(node string) bool { return !c.BeyondUplink(node) }
+	rows, _ := query.GatherAmong(ctx, s.cfg.Registry, peerop.MisplacedRooms, admin.NoArgs{}, func(m mesh.Member) bool { return nearby(m.ID) })
+	answers := map[appGroup][]string{}
+	for _, r := range rows {
+		check := appGroup{r.App, r.Group}
+		answers[check] = append(answers[check], r.Misplaced...)
+	}
+	found, unchecked = map[string]map[string]misplacedRoom{}, map[string][]uncheckedGroup{}
+	for _, check := range checks {
+		g, _ := state.Group(check.group)
+		rooms, answered := answers[check]
+		if !answered {
+			replicas := slices.Concat(g.Replicas().Voters, g.Replicas().Learners)
+			unchecked[check.app] = append(unchecked[check.app], uncheckedGroup{g, !slices.ContainsFunc(replicas, nearby)})
+		}
+		for _, name := range rooms {
+			if found[check.app] == nil {
+				found[check.app] = map[string]misplacedRoom{}
+			}
+			found[check.app][name] = misplacedRoom{g, state.Class(check.app, name)}
+		}
+	}
+	return found, unchecked
+}
+
+// localMisplaced handles peerop.MisplacedRooms. It leaves out the checks that fail.
+func (s *Service) localMisplaced(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (done []peerop.ResidencyCheck, _ error) {
+	state := s.cfg.Cluster.State()
+	for _, check := range s.residencyChecks(state) {
+		if !s.cfg.Replicas.Has(check.group) {
+			continue
+		}
+		rooms, roomsErr := s.misplacedIn(ctx, state, check, cluster.RegionalPrefix)
+		companions, companionsErr := s.misplacedIn(ctx, state, check, room.Companion(cluster.RegionalPrefix))
+		if roomsErr == nil && companionsErr == nil {
+			done = append(done, peerop.ResidencyCheck{App: check.app, Group: check.group, Misplaced: append(rooms, companions...)})
+		}
+	}
+	return query.Fit(done), nil
+}
+
+// misplacedIn returns the misplaced rooms whose IDs have a prefix.
+func (s *Service) misplacedIn(ctx context.Context, state *directory.State, in appGroup, prefix string) (rooms []string, _ error) {
+	for after := prefix; ctx.Err() == nil; {
 		var batch []room.Info
-		err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { batch = room.List(r, app, after, roomBatchSize) })
+		err := s.cfg.Replicas.Read(in.group, func(r consensus.Reader) { batch = room.List(r, in.app, after, roomBatchSize) })
 		if err != nil || len(batch) == 0 {
-			break
+			return rooms, err
 		}
 		for _, info := range batch {
-			if after = info.ID.Room; len(rooms) == maxMisplaced || !strings.HasPrefix(after, cluster.RegionalPrefix) {
-				return rooms
+			if after = info.ID.Room; len(rooms) == maxMisplaced || !strings.HasPrefix(after, prefix) {
+				return rooms, nil
 			}
-			if !info.State.Deleted && cluster.BreaksResidency(state, info.ID, group) {
-				rooms = append(rooms, peerop.RoomLocation{App: app, Room: after, Group: group})
+			if !info.State.Deleted && cluster.BreaksResidency(state, info.ID, in.group) {
+				rooms = append(rooms, after)
 			}
 		}
 	}
-	return rooms
+	return nil, ctx.Err()
 }
 
 // brokenResidency makes one finding for each app that has misplaced rooms.
@@ -91,8 +136,12 @@ func brokenResidency(c *snapshot) (findings []admin.Finding) {
 	for _, app := range slices.Sorted(maps.Keys(c.misplaced)) {
 		var evidence []string
 		for _, name := range slices.Sorted(maps.Keys(c.misplaced[app])) {
-			r := c.misplaced[app][name]
-			evidence = append(evidence, fmt.Sprintf("room %q is in group %d in %s, but its rule has%s", name, r.group.ID, r.group.Region, r.rule.Flags()))
+			parent, companion := room.CompanionOf(name)
+			if _, followsRoom := c.misplaced[app][parent]; followsRoom {
+				continue
+			}
+			r, kind := c.misplaced[app][name], choose(companion, "function state", "room")
+			evidence = append(evidence, fmt.Sprintf("%s %q is in group %d in %s, but its rule has%s", kind, name, r.group.ID, r.group.Region, r.rule.Flags()))
 		}
 		rooms := choose(len(evidence) >= maxMisplaced, "at least ", "") + count(len(evidence), "room")
 		findings = append(findings, admin.Finding{
@@ -100,6 +149,25 @@ func brokenResidency(c *snapshot) (findings []admin.Finding) {
 			Summary: fmt.Sprintf("App %s stores %s without the restrictions of its residency rules.", app, rooms),
 			Cause:   "The rooms have regional IDs, and were created before their rule or by a release up to 0.5.0. They keep working. Move each to a region of its rule with edge-node rooms move, or delete it.",
 		})
+	}
+	return findings
+}
+
+// uncheckedResidency makes one finding for each app that may have more misplaced rooms than were found.
+func uncheckedResidency(c *snapshot) (findings []admin.Finding) {
+	for _, app := range slices.Sorted(maps.Keys(c.unchecked)) {
+		f := admin.Finding{
+			Code: "residency_unchecked", Severity: admin.SeverityInfo, Subject: "app " + app, Command: command("apps rules list", app),
+			Summary: fmt.Sprintf("The residency rules of app %s were not checked in %s.", app, count(len(c.unchecked[app]), "group")),
+			Cause:   "Their nodes are down, slow or run a release up to 0.5.0. Repeat doctor once all are up and upgraded. For a group that only a site stores, run it at that site.",
+		}
+		for _, g := range c.unchecked[app] {
+			f.Evidence = append(f.Evidence, fmt.Sprintf("group %d in %s: %s", g.ID, g.Region, choose(g.onlyAtSite, "only the site stores it", "no replica answered")))
+			if !g.onlyAtSite {
+				f.Severity = admin.SeverityWarning
+			}
+		}
+		findings = append(findings, f)
 	}
 	return findings
 }

@@ -15,7 +15,7 @@ func (s *Service) movedTo(info room.Info, group uint32) string {
 	state := s.cfg.Cluster.State()
 	app, _ := state.App(info.ID.App)
 	_, restricted := cluster.RegionalRule(state, info.ID)
-	if keepsRegion := app.Locality || restricted; !keepsRegion || info.State.Stay == 0 {
+	if keepsRegion := restricted || app.Locality && info.State.Stay > 0; !keepsRegion {
 		return ""
 	}
 	g, _ := state.Group(group)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/relay"
@@ -69,6 +71,51 @@ func TestFetchStateFollowsItsRoom(t *testing.T) {
 		time.Sleep(time.Minute)
 		if state, parent := groupsOf(w, room.Companion("lobby")), groupsOf(w, "lobby"); !slices.Equal(state, parent) {
 			t.Errorf("the state is in the groups %v, and its room in %v", state, parent)
+		}
+	})
+}
+
+// The state of a room that has left a forbidden region neither starts there nor returns with a restore.
+func TestFunctionStateOfRegionalRoomObeysResidency(t *testing.T) {
+	t.Parallel()
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	synctest.Test(t, func(t *testing.T) {
+		const secret = "c3RhdGUgb2YgcGF5cm9sbA"
+		w := simcluster.NewFunctionWorld(t, "fra", "iad")
+		defer w.Close()
+		restrict := func() {
+			w.Add("fra", "allow=fra", "survive=none")
+			ok(t, w.Put("~iad/*", "fra", "allow=fra", "survive=none"))
+			time.Sleep(10 * time.Second)
+		}
+		wantConfined := func(when string) {
+			if found := w.Holds("iad-1", secret); len(found) > 0 {
+				t.Errorf("%s, iad has the state in %v", when, found)
+			}
+			if state, parent := groupsOf(w, room.Companion("~iad/moved")), groupsOf(w, "~iad/moved"); !slices.Equal(state, parent) {
+				t.Errorf("%s, the state is in the groups %v, and its room in %v", when, state, parent)
+			}
+		}
+		w.SendThrough("iad-1", "~iad/moved", "before the rule")
+		w.SendThrough("iad-1", "~iad/kept", "before the rule")
+		restrict()
+		w.MoveDemoRoom("~iad/moved", "fra")
+		w.Deploy("f", `export async function onMessage(m, ctx) { await ctx.send(m.content) }`)
+		alice := w.User("alice", 0)
+		for _, m := range []client.Message{{Room: "~iad/moved", Content: secret}, {Room: "~iad/kept", Content: "works"}} {
+			w.Post(alice, m)
+			time.Sleep(10 * time.Second)
+			w.ExpectFunctionMessages(alice, m.Room, m.Content)
+		}
+		alice.Close()
+		wantConfined("after the first write")
+		for range 2 {
+			m := w.MustBackUp(archive)
+			w.Replace()
+			time.Sleep(15 * time.Second)
+			restrict()
+			w.MustRestore(archive, m, backup.RestoreOptions{MergeSettings: true})
+			wantConfined("after a restore")
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -94,6 +95,9 @@ func wantMisplaced(w *simcluster.World, want ...string) {
 	w.T.Helper()
 	var named []string
 	for _, f := range w.Diagnose("fra-1").Findings {
+		if f.Code == "residency_unchecked" {
+			named = append(named, "unchecked: "+f.Severity)
+		}
 		for _, line := range f.Evidence {
 			if f.Code == "residency_broken" {
 				named = append(named, strings.Split(line, `"`)[1])
@@ -155,4 +159,34 @@ func TestResidencyAtOfflineSite(t *testing.T) {
 		wantResidencyRefusal(t, "a first send", err)
 		wantMisplaced(w, "~plant/old")
 	})
+}
+
+func TestDoctorNamesMisplacedFunctionState(t *testing.T) {
+	inTwoRegions(t, func(t *testing.T, w *simcluster.World) {
+		w.SendThrough("iad-1", "~iad/pay", "before the rule")
+		ok(t, journal.New(w.First().Parts.Router, room.ID{App: "demo", Room: "~iad/pay"}, "").Create(t.Context()))
+		restrict(w, "allow=fra")
+		for _, name := range []string{"~iad/pay", room.Companion("~iad/pay")} { // without a function, the state does not follow
+			wantMisplaced(w, name)
+			w.MoveDemoRoom(name, "fra")
+			time.Sleep(3 * time.Second) // until all replicas have the move
+		}
+		wantMisplaced(w)
+	})
+}
+
+func TestDoctorReportsUncheckedResidency(t *testing.T) {
+	for pattern, want := range map[string][]string{"*": {"unchecked: warning"}, "eu/*": nil} {
+		t.Run(pattern, func(t *testing.T) {
+			inTwoRegions(t, func(t *testing.T, w *simcluster.World) {
+				w.Add("iad", "allow=iad")
+				w.Add("fra", "allow=fra")
+				ok(t, w.Put(pattern, "fra", "allow=fra"))
+				time.Sleep(3 * time.Second) // until all nodes have the rule
+				wantMisplaced(w)
+				w.Stop("iad-1")
+				wantMisplaced(w, want...)
+			})
+		})
+	}
 }
