@@ -100,6 +100,8 @@ func TestFunctionStateOfRegionalRoomObeysResidency(t *testing.T) {
 		w.SendThrough("iad-1", "~iad/kept", "before the rule")
 		restrict()
 		w.MoveDemoRoom("~iad/moved", "fra")
+		_, err := w.First().Operate(t.Context(), admin.Reconcile.Name, "p1", "pause") // or maintenance may move the state first
+		ok(t, err)
 		w.Deploy("f", `export async function onMessage(m, ctx) { await ctx.send(m.content) }`)
 		alice := w.User("alice", 0)
 		for _, m := range []client.Message{{Room: "~iad/moved", Content: secret}, {Room: "~iad/kept", Content: "works"}} {
