@@ -34,7 +34,7 @@ Bots, functions and scheduled messages wait until the restore is complete. If it
 interrupted, run it again, or give it up with "edge-node backup abandon-restore".
 
 Deleted keys, and the messages and files of erased users, are not restored if the cluster
-or a later backup records their deletion.
+or a later backup records their deletion. What a legal hold has kept is restored.
 
 A restore signs the restored users' devices out, because no backup can know of later
 sign-outs. --keep-sign-ins keeps the devices that no backup knows to be signed out.

@@ -119,5 +119,5 @@ func (c *converter) recall(m *stored.Message, p *stored.Part) {
 		return
 	}
 	c.require(c.stored.Time, client.Message{Kind: client.KindRecall, ActAs: m.User, ID: c.changeID(m.ID + p.Suffix + "-delete")}, client.Detail{Target: p.Seq})
-	c.changed["messages are deleted, because the export no longer has them"]++
+	c.changed["messages are deleted, by a deletion in the export or by --delete-missing"]++
 }
