@@ -42,7 +42,9 @@ func (c *converter) deleteRecorded() {
 	hasReplies := map[uint64]bool{} // imported ones that stay
 	for micros, messages := range c.stored.Messages {
 		for _, m := range messages {
-			if first := m.Parts[0]; !first.Gone && (m.Kept || first.LocalText || !deleted[micros]) {
+			first := m.Parts[0]
+			stays := m.Kept || first.LocalText || !deleted[micros]
+			if stays && !first.Gone {
 				hasReplies[first.Thread] = true
 			}
 		}
@@ -69,7 +71,8 @@ func (c *converter) handleMissing() {
 		for _, m := range c.stored.Messages[micros] {
 			covered++
 			first := m.Parts[0]
-			deleted := first.Gone || c.room.channel.Deleted[micros] || first.LocalReply && first.HasText(workspace.TombstoneText)
+			isTombstone := first.LocalReply && first.HasText(workspace.TombstoneText)
+			deleted := first.Gone || isTombstone || c.room.channel.Deleted[micros]
 			if !m.Kept && !deleted && !first.LocalText {
 				missing = append(missing, m)
 			}
