@@ -147,6 +147,7 @@ func TestCIWithoutRecords(t *testing.T) {
 		{"a file moved out of a transport", "mv edge/b.go docs/b; commit" + mobile, "dart swift", "", ""},
 		{"a transport's test", "echo package edge >edge/a_test.go" + mobile, "", "dart swift", ""},
 		{"the tools", "echo >>.ci/tools" + mobile, "dart swift", "", ""},
+		{"the build flags", "echo >>.ci/flags" + mobile + static, "dart swift vet-bench", "", ""},
 		{"a nested module", "echo >bench/a; .ci/run --job nested" + static, "bench vet-bench", "keycloak", ""},
 		{"after a failure", "! BROKEN=dart .ci/run dart >/dev/null" + mobile, "dart", "swift", ""},
 		{"after a failed analysis", "! BROKEN=vet .ci/run vet >/dev/null" + static, "vet-bench", "", ""},
