@@ -65,6 +65,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/health"
 	"github.com/starling-im/starling/internal/ops/locality"
 	"github.com/starling-im/starling/internal/ops/migration"
+	"github.com/starling-im/starling/internal/ops/nearest"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/recovery"
@@ -163,6 +164,7 @@ type assembly struct {
 	moves    *migration.Service
 	locality *locality.Service
 	drain    *drain.Drainer
+	nearest  *nearest.Service
 	catchUp  *catchup.Tracker
 	status   *status.Reporter
 	http     *httpserver.Server

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/e2ee"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/retention"
+	"github.com/starling-im/starling/internal/ops/nearest"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/relay"
@@ -127,4 +128,14 @@ func (b *backend) Copy(ctx context.Context, p relay.Peer, c *wire.Copy) (*wire.P
 
 func (b *backend) Adopt(ctx context.Context, parts *wire.Parts) (*wire.Parts, error) {
 	return b.recovery.Adopt(ctx, parts)
+}
+
+// clientBackend lets the queries of a client find its session.
+type clientBackend struct {
+	relay.Backend
+	session *nearest.Session
+}
+
+func (b clientBackend) Query(ctx context.Context, p relay.Peer, q *wire.Query) ([]byte, error) {
+	return b.Backend.Query(b.session.Context(ctx), p, q)
 }

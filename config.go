@@ -28,10 +28,12 @@ type Config struct {
 	Region  string `koanf:"region" help:"region of this node"`
 	Zone    string `koanf:"zone" help:"failure domain within the region, such as an availability zone or a rack; a group's voters are spread across zones"`
 	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
+	// PublicAddress is written only if set, because older releases refuse the key.
+	PublicAddress string `koanf:"public_address,omitempty" help:"host:port at which clients reach this node, such as fra-1.chat.example.com:443; only nodes of one region may share it; default: its address in peers, or none behind a proxy"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; the node redirects clients to these addresses, not to other nodes"`
 	// CallAddress is written only if set, because older releases refuse the key.
-	CallAddress string `koanf:"call_address,omitempty" help:"host:port at which the audio and video of calls reach this node, over UDP and TCP; default: its address in peers"`
+	CallAddress string `koanf:"call_address,omitempty" help:"host:port at which the audio and video of calls reach this node, over UDP and TCP; default: public_address, unless clients come through a proxy, or else its address in peers"`
 	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
 	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are trusted, such as 10.0.0.0/24"`
 	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
@@ -332,11 +334,29 @@ func (c Config) tokenLife() time.Duration {
 	return wire.TokenLife
 }
 
-func (c Config) callAddress() string { return cmp.Or(c.CallAddress, c.addr()) }
+func (c Config) callAddress() string {
+	if c.hasProxy() { // public_address may then be that of a load balancer
+		return cmp.Or(c.CallAddress, c.addr())
+	}
+	return cmp.Or(c.CallAddress, c.PublicAddress, c.addr())
+}
+
+// clientAddr returns the address in links to this node.
+func (c Config) clientAddr() string {
+	if len(c.AdvertiseClients) > 0 {
+		return c.AdvertiseClients[0]
+	}
+	return cmp.Or(c.PublicAddress, c.addr())
+}
+
+func (c Config) hasProxy() bool { return len(c.AdvertiseClients)+len(c.TrustedProxies) > 0 }
+
+// onlyThroughProxy reports whether clients have no address of this node or its region besides a proxy's.
+func (c Config) onlyThroughProxy() bool { return c.PublicAddress == "" && c.hasProxy() }
 
 // lacksCallAddress reports whether clients come through a proxy, and calls have no way around it.
 func (c Config) lacksCallAddress() bool {
-	return c.CallAddress == "" && len(c.AdvertiseClients)+len(c.TrustedProxies) > 0
+	return c.CallAddress == "" && c.hasProxy()
 }
 
 // hookProxy returns the proxy for hooks, or nil.

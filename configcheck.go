@@ -34,6 +34,7 @@ func (c Config) Check() error {
 		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q: must contain only letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
 		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q: must be host:port", c.Listen)},
 		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has an invalid entry: each must be host:port"},
+		{c.PublicAddress != "" && !isClientAddr(c.PublicAddress), "public_address", fmt.Sprintf("is %q: must be host:port, such as fra-1.chat.example.com:443", c.PublicAddress)},
 		{c.CallAddress != "" && badAddr(c.CallAddress), "call_address", fmt.Sprintf("is %q: must be host:port", c.CallAddress)},
 		{c.ListenHTTP != "" && badAddr(c.ListenHTTP), "listen_http", fmt.Sprintf("is %q: must be host:port", c.ListenHTTP)},
 		{c.ListenHTTP != "" && len(c.TrustedProxies) == 0, "listen_http", "requires trusted_proxies: set the address of the proxy, such as 127.0.0.1"},
@@ -233,4 +234,13 @@ func (c Config) initialSettings(a App) directory.Settings {
 		s.TeamDomain, s.UserSearch, s.RecallS = a.TeamDomain, directory.SearchByUsers, cluster.NoTimeLimit
 	}
 	return s
+}
+
+// isClientAddr reports whether clients can use addr as the host and port of a URL.
+func isClientAddr(addr string) bool {
+	u, err := url.Parse("https://" + addr)
+	if err != nil || u.Host != addr || badAddr(addr) {
+		return false
+	}
+	return u.Hostname() != "" && u.Port() != "0" && !net.ParseIP(u.Hostname()).IsUnspecified()
 }

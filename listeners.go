@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/gateway/mcpserver"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/ops/nearest"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/realip"
@@ -68,14 +69,15 @@ func (a *assembly) buildListeners() error {
 	a.http = add(a, httpserver.New(httpserver.Config{
 		Cluster: a.cluster, Registry: a.registry, Tasks: &a.tasks, Mesh: a.mesh, Door: a.door, Log: a.log,
 		Listener: a.env.HTTP, AdminListener: a.env.Admin, ClusterName: cfg.Cluster, MetricsNetworks: networks(cfg.MetricsNetworks),
-		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertisesClients: len(cfg.AdvertiseClients) > 0,
+		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertiseClients: cfg.AdvertiseClients,
 		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
 		API:     api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
 		MCP:     mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Authenticate: a.door.Authenticate, Caller: a.callers.Caller}),
 		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse, Avatars: a.profiles, Functions: a.functions.Handler(),
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
-		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs, Waiting: a.catchUp.Waiting, SignIn: a.signIns,
+		CertificateHashes: shortLived.Hashes, ClientAddr: cfg.clientAddr(), Nearest: a.nearest, Alternates: a.drain.Alternates,
+		Waiting: a.catchUp.Waiting, SignIn: a.signIns,
 		ServeLogin: a.sso.ServeChat, ServeTURN: a.calls.Relay().ServeConn, Incoming: a.incoming,
 	}))
 	return nil
@@ -136,6 +138,7 @@ func (a *assembly) buildStatus() {
 		Pending: a.router.Pending, Draining: a.drain.Draining, Closed: a.drain.Closed, DrainProgress: a.drain.Progress,
 		CertificateExpiry: a.pki.CertificateExpiry, RedactedConfig: func() any { return a.cfg.withoutSecrets() },
 		RegionSends: a.locality.Sends, Warnings: a.webhooks.Warnings, AdvertiseClients: a.cfg.AdvertiseClients,
+		PublicAddress: a.cfg.PublicAddress, Direct: !a.cfg.onlyThroughProxy(),
 		Checks: []status.Check{
 			{Name: "directory", Run: func() error { return a.cluster.State().Check() }},
 			{Name: "mesh", Run: a.mesh.Check},
@@ -158,11 +161,15 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 		c.Frames.Allow(wire.BulkFrame)
 		limits.AsksPerSecond = -1
 	}
-	session := a.newSession(c, limits)
+	session := a.nearest.NewSession(c, func(s *nearest.Session) nearest.Transport {
+		return a.sessionWith(clientBackend{a.backend(), s}, c, limits)
+	})
 	return a.inbox.LimitDevices(c, func(ctx context.Context) error {
-		defer a.locality.Connected(c)()
+		if !session.Searches() { // a search counts when it has ended
+			defer a.locality.Connected(c)()
+		}
 		a.channels.JoinDefaults(ctx, c.Identity)
-		if c.Failover != nil && !c.Operator {
+		if c.Failover != nil && !c.Operator && !session.Searches() {
 			defer a.drain.FailBack(session, c.Failover)()
 		}
 		return a.drain.Serve(ctx, session, !c.Operator)
@@ -170,13 +177,17 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 }
 
 func (a *assembly) newSession(c edge.Client, limits relay.Limits) *relay.Session {
+	return a.sessionWith(a.backend(), c, limits)
+}
+
+func (a *assembly) sessionWith(backend relay.Backend, c edge.Client, limits relay.Limits) *relay.Session {
 	var events func(context.Context) (relay.Stream, error)
 	if c.Events != nil {
 		events = func(ctx context.Context) (relay.Stream, error) { return c.Events(ctx) }
 	}
 	return relay.NewSession(relay.SessionConfig{
 		Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Until: c.Until, Refresh: c.Refresh, Events: events, Datagram: c.Datagram,
-		Hub: a.hub, Backend: a.backend(), Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
+		Hub: a.hub, Backend: backend, Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
 		Streams: a.streams, Reserved: a.cluster.Reserved, CheckLive: a.e2ee.CheckLive, Defers: a.inbox.Defers, WatchList: a.inbox.WatchList, Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
 		CutOff: a.router.RoomCutOff,
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/health"
 	"github.com/starling-im/starling/internal/ops/locality"
 	"github.com/starling-im/starling/internal/ops/migration"
+	"github.com/starling-im/starling/internal/ops/nearest"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/ops/predict"
@@ -203,10 +205,14 @@ func (a *assembly) buildOps() {
 	}))
 	a.drain = add(a, drain.New(drain.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
-		DataDir: cfg.Data, Addr: cfg.addr(), AdvertiseClients: cfg.AdvertiseClients, Outbound: cfg.Reachability == ReachOutbound,
+		DataDir: cfg.Data, AdvertiseClients: cfg.AdvertiseClients, Outbound: cfg.Reachability == ReachOutbound,
 		Mesh: a.getMesh, LowMemory: a.env.Short, Successor: reconciler.Successor, Wanted: reconciler.Wanted, HandOffFiles: a.attachments.HandOff,
 		Clients:      func() int { return a.door.Sessions() },
 		PendingSends: func() int { return a.router.Pending().Stats().Sends + len(a.local.Keys(localstore.ProfileChanges)) },
+	}))
+	a.nearest = add(a, nearest.New(nearest.Config{
+		Cluster: a.cluster, Registry: a.registry, Addr: cfg.addr(), PublicAddress: cfg.PublicAddress, Proxied: cfg.onlyThroughProxy(),
+		Outbound: cfg.Reachability == ReachOutbound, Closed: a.drain.Closed, Settled: a.locality.Connected, Lookup: net.DefaultResolver.LookupNetIP,
 	}))
 	a.buildCatchUp(reconciler)
 	a.buildRotation()

@@ -25,6 +25,7 @@ type Client struct {
 	done    chan struct{} // closed when the client has ended
 	out     outbox
 	stored  storedOutbox
+	known   *knownNodes
 	typing  typing
 	// presence is resent on each new link.
 	presence presence
@@ -71,7 +72,7 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 		changed: make(chan struct{}), follows: make(map[*Follow]struct{}),
 		out: outbox{queues: make(map[string]*roomQueue)},
 	}
-	c.out.onStall = c.onStall
+	c.out.onStall, c.known = c.onStall, loadKnownNodes(c.cfg)
 	c.ctx, c.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	c.active, c.deactivate = context.WithCancelCause(c.ctx)
 	go c.run()
@@ -116,7 +117,7 @@ func (c *Client) run() {
 			c.up(l)
 			err = <-l.ended
 			c.down(l, err)
-			c.countDisconnect(l.gotGoaway())
+			c.countDisconnect(l.gotGoaway() || errors.Is(err, errNearer))
 			if time.Since(since) > reconnectMax {
 				tries, atOnce = 0, true
 			}
@@ -212,6 +213,9 @@ func (c *Client) openAny(tries int) (*link, error) {
 			return nil, &permanentError{err}
 		}
 		tried++
+		if final(err) && c.cfg.Nearest && !c.known.isGiven(addr) { // the address may now belong to another cluster
+			err = errors.New(err.Error())
+		}
 		err = fmt.Errorf("client: %s: %w", addr, err)
 		failed = errors.Join(failed, err)
 		answered = answered || responded(err)
@@ -280,6 +284,9 @@ func (c *Client) up(l *link) {
 	c.out.up(l.session, cap(c.slots))
 	l.sendPresence()
 	c.attach(l)
+	if c.cfg.Nearest {
+		c.spawn(l.searchLoop)
+	}
 }
 
 // attach subscribes over l for every Follow that does not use it yet.
@@ -315,7 +322,7 @@ func (c *Client) down(l *link, err error) {
 	case wire.CodeTokenExpired, wire.CodeConflict: // conflict: another connection has resumed the session
 		c.resume = ""
 	}
-	if !nodeAlive(err) && c.active.Err() == nil {
+	if !nodeAlive(err) && !errors.Is(err, errNearer) && c.active.Err() == nil {
 		c.avoid, c.avoidUntil = l.addr, time.Now().Add(avoidFor)
 	}
 	c.mu.Unlock()

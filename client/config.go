@@ -18,6 +18,9 @@ type Config struct {
 	// Addrs are nodes as host:port, the preferred one first. Each time that
 	// the client connects it tries them in this order.
 	Addrs []string
+	// Nearest makes the client learn the cluster's other addresses, and move to its nearest healthy node
+	// in the background. With Storage, a later client starts there. Behind a proxy it stays on Addrs.
+	Nearest bool
 	// Token returns an access token for the user. The client calls it for the first connection,
 	// shortly before the current token expires, and when it cannot resume its session after a
 	// reconnect. Calls may overlap. After the first connection, an error or a result that is not a JWT

@@ -212,6 +212,15 @@ func (c *Client) queryFile(ctx context.Context, to *fileURL, what string, args .
 	return nil
 }
 
+func (c *Client) httpTransport(node string) *http.Transport {
+	return &http.Transport{TLSClientConfig: c.cfg.tls(node, "http/1.1"), DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		if c.cfg.DialTCP != nil {
+			return c.cfg.DialTCP(ctx, addr)
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}}
+}
+
 // retryHTTP calls try with the base URL of the current node until it succeeds or fails permanently.
 func (c *Client) retryHTTP(ctx context.Context, try func(h *http.Client, node string) error) error {
 	for tries := 0; ; tries++ {
@@ -219,12 +228,7 @@ func (c *Client) retryHTTP(ctx context.Context, try func(h *http.Client, node st
 		if err != nil {
 			return err
 		}
-		transport := &http.Transport{TLSClientConfig: c.cfg.tls(l.addr, "http/1.1"), DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-			if c.cfg.DialTCP != nil {
-				return c.cfg.DialTCP(ctx, addr)
-			}
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
-		}}
+		transport := c.httpTransport(l.addr)
 		err = try(&http.Client{Transport: transport}, "https://"+l.addr)
 		transport.CloseIdleConnections()
 		var permanent *permanentError

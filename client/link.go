@@ -25,6 +25,7 @@ type link struct {
 	path        func() pathStats // see conn.path
 	tcp         *tcpConn         // see conn.tcp
 	failingOver atomic.Bool
+	searchAgain chan time.Duration // receives the delay of a search that the node asks for
 
 	mu         sync.Mutex
 	subs       map[uint64]*subscription // by the id of their Follow
@@ -40,9 +41,10 @@ type link struct {
 // hundreds, and a node rejects that many at once.
 const maxConcurrentFollows = 8
 
-// errMoved ends a link after a Goaway, and errSilent after an unanswered probe.
+// errMoved ends a link after a Goaway, errSilent after an unanswered probe, and errNearer after a search.
 var (
 	errMoved  = errors.New("client: the node is shutting down")
+	errNearer = errors.New("client: another node suits the client better")
 	errSilent = errors.New("client: the node is not responding")
 )
 
@@ -60,6 +62,7 @@ func (c *Client) open(addr string, timeout time.Duration, hello *wire.Hello) (*l
 		}
 	}
 	l := &link{c: c, addr: addr, path: conn.path, tcp: conn.tcp, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
+	l.searchAgain = make(chan time.Duration, 1)
 	l.ctx, l.end = context.WithCancelCause(c.active)
 	l.session = NewSession(SessionConfig{
 		Commands: conn.commands, Events: conn.events, MaxFrame: l.c.cfg.MaxFrame, MaxUnsent: max(maxUnsent, 16*l.c.cfg.MaxFrame),
@@ -88,7 +91,7 @@ func (c *Client) open(addr string, timeout time.Duration, hello *wire.Hello) (*l
 func (l *link) hello(hello *wire.Hello) error {
 	ctx, cancel := context.WithTimeout(l.ctx, helloTimeout)
 	defer cancel()
-	hello.Device, hello.Agent = l.c.cfg.Device, l.c.cfg.Agent
+	hello.Device, hello.Agent, hello.Nearest = l.c.cfg.Device, l.c.cfg.Agent, l.c.cfg.Nearest
 	answer := l.session.Start(&wire.Frame{Body: &wire.Frame_Hello{Hello: hello}})
 	if hello.Token == "" {
 		l.c.attach(l)
@@ -128,6 +131,13 @@ func (l *link) goaway(g *wire.Goaway) {
 	wait := time.Duration(g.AfterMinMs) * time.Millisecond
 	if g.AfterMaxMs > g.AfterMinMs {
 		wait += rand.N(time.Duration(g.AfterMaxMs-g.AfterMinMs) * time.Millisecond)
+	}
+	if g.Search {
+		select {
+		case l.searchAgain <- wait:
+		default:
+		}
+		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

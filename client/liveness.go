@@ -180,7 +180,7 @@ func (l *link) failOver(ctx context.Context, before pathStats) {
 		return
 	}
 	defer l.failingOver.Store(false)
-	for _, addr := range slices.DeleteFunc(slices.Clone(l.c.cfg.Addrs), func(a string) bool { return a == l.addr }) {
+	for _, addr := range slices.DeleteFunc(l.c.known.order(), func(a string) bool { return a == l.addr }) {
 		if !silent() {
 			return
 		}
@@ -191,7 +191,7 @@ func (l *link) failOver(ctx context.Context, before pathStats) {
 		}
 		l.session.Call(pingFrame(), nil) // QUIC's own retransmissions have backed off by now
 		pause(ctx, silenceOf(before)/2)
-		if !silent() || !l.handOver(&standby{addr, next}) {
+		if !silent() || !l.handOver(&standby{addr, next}, errSilent) {
 			next.close()
 		}
 		return
@@ -199,14 +199,14 @@ func (l *link) failOver(ctx context.Context, before pathStats) {
 }
 
 // handOver ends the link in favor of s. It returns false if the link has ended already.
-func (l *link) handOver(s *standby) bool {
+func (l *link) handOver(s *standby, reason error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil {
 		return false
 	}
 	l.standby = s
-	l.end(errSilent)
+	l.end(reason)
 	return true
 }
 
@@ -218,7 +218,7 @@ func (c *Client) takeOver(old *link) *link {
 	if s == nil {
 		return nil
 	}
-	c.cfg.Log.Info("cannot open a session", "err", errSilent, "next", s.addr)
+	c.cfg.Log.Info("cannot open a session", "err", context.Cause(old.ctx), "next", s.addr)
 	c.standby = s.conn
 	l, err := c.authenticate(s.addr, dialTimeout)
 	if c.standby != nil { // there was no token

@@ -79,8 +79,11 @@ func (c *Client) resumeToken() string {
 func (c *Client) addrs() (addrs []string, unresponsive string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	addrs = slices.Concat(c.preferred, c.cfg.Addrs)
+	addrs = slices.Concat(c.preferred, c.known.order())
 	c.preferred = nil
+	if c.cfg.Nearest && slices.Equal(c.cfg.Addrs, []string{c.avoid}) { // a firewall may allow no other
+		return addrs, ""
+	}
 	if c.avoid == "" || !slices.Contains(addrs, c.avoid) || time.Now().After(c.avoidUntil) {
 		return addrs, ""
 	}

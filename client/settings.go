@@ -17,7 +17,7 @@ type settings struct {
 	InFlight, MaxFrame     int
 	Heartbeat              time.Duration
 	DialTCP                func(ctx context.Context, addr string) (net.Conn, error)
-	FailFast               bool
+	FailFast, Nearest      bool
 	Log                    *slog.Logger
 	Storage                Storage
 	OnRestored             func(room string, ack Ack, err error)
@@ -28,6 +28,6 @@ func (c Config) settings() settings {
 	return settings{
 		Addrs: c.Addrs, Token: c.Token, GuestOf: c.GuestOf, Device: c.Device, Agent: c.Agent,
 		InFlight: c.InFlight, MaxFrame: c.MaxFrame, Heartbeat: c.Heartbeat, DialTCP: c.DialTCP, FailFast: c.FailFast,
-		Log: c.Log, Storage: c.Storage, OnRestored: c.OnRestored, tls: c.tls,
+		Nearest: c.Nearest, Log: c.Log, Storage: c.Storage, OnRestored: c.OnRestored, tls: c.tls,
 	}
 }

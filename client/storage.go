@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/atomicfile"
 )
 
-// Storage keeps the outbox across restarts: see Config.Storage. Keys consist of ASCII letters, digits
+// Storage keeps the outbox, and the addresses of Config.Nearest, across restarts. Keys consist of ASCII letters, digits
 // and dashes. Values contain the messages' text unencrypted. Calls may overlap.
 //
 // Several users can share a Storage, but each with only one client at a time.

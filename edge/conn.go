@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,8 @@ import (
 type clientConn struct {
 	transport transport
 	remote    net.Addr
+	// migrated returns the current remote address. It is nil if that cannot change.
+	migrated func() net.Addr
 	// commands returns the stream that carries the client's requests.
 	commands func(context.Context) (Commands, error)
 	// events becomes Client.Events.
@@ -34,6 +37,21 @@ type clientConn struct {
 	signedIn *atomic.Bool
 }
 
+// remoteIP returns Client.Remote.
+func (l clientConn) remoteIP() func() netip.Addr {
+	first, migrated := l.remote, l.migrated // so that the closure does not retain l
+	return func() netip.Addr {
+		remote := first
+		if migrated != nil {
+			remote = migrated()
+		}
+		if ip, ok := remote.(interface{ AddrPort() netip.AddrPort }); ok {
+			return ip.AddrPort().Addr()
+		}
+		return netip.Addr{}
+	}
+}
+
 // newQUICConn returns the clientConn for a QUIC connection.
 func newQUICConn(conn *quic.Conn) clientConn {
 	var datagram func([]byte) error
@@ -42,7 +60,7 @@ func newQUICConn(conn *quic.Conn) clientConn {
 	}
 	return clientConn{
 		transport: overQUIC, datagram: datagram,
-		remote: conn.RemoteAddr(),
+		remote: conn.RemoteAddr(), migrated: conn.RemoteAddr,
 		commands: func(ctx context.Context) (Commands, error) {
 			s, err := conn.AcceptStream(ctx)
 			return &sendq.StallDuplex{Duplex: s}, err

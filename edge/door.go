@@ -45,6 +45,10 @@ type Client struct {
 	Refresh func(token string) (id Identity, until time.Time, resume string, err error)
 	// Failover is nil unless the session has come from another region.
 	Failover *Failover
+	// Nearest is Hello.nearest.
+	Nearest bool
+	// Remote returns the client's current IP address, which can change during a QUIC connection.
+	Remote func() netip.Addr
 }
 
 // A Stream carries frames to a client.
@@ -192,6 +196,7 @@ func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err e
 	serve := d.cfg.Serve(Client{
 		Identity: c.Identity, Device: c.device, Session: c.session, Resumed: hello.GetHello().Resume != "", Until: d.until(c), Frames: frames, Commands: commands,
 		Events: l.events, Datagram: l.datagram, Refresh: d.refresher(p.watch), Failover: c.failover,
+		Nearest: hello.GetHello().Nearest, Remote: l.remoteIP(),
 	})
 	gone := l.gone // so that the closure does not retain l
 	return func() error {

@@ -123,7 +123,7 @@ func (d *Door) WebTransport(ctx context.Context) http.Handler {
 // clientConn returns the clientConn for a WebTransport session.
 func (w *h3Conn) clientConn(s *webtransport.Session, origin string) clientConn {
 	return clientConn{
-		transport: overWebTransport, remote: w.conn.RemoteAddr(), origin: origin, slot: w.slot, datagram: s.SendDatagram,
+		transport: overWebTransport, remote: w.conn.RemoteAddr(), migrated: w.conn.RemoteAddr, origin: origin, slot: w.slot, datagram: s.SendDatagram,
 		commands: func(ctx context.Context) (Commands, error) {
 			stream, err := s.AcceptStream(ctx)
 			return &sendq.StallDuplex{Duplex: stream}, err

@@ -1213,7 +1213,9 @@ type Hello struct {
 	// The resume_token of an earlier session. Replaces token.
 	Resume string `protobuf:"bytes,4,opt,name=resume,proto3" json:"resume,omitempty"`
 	// Without token and resume: the app to join as a guest, if it allows guests.
-	App           string `protobuf:"bytes,5,opt,name=app,proto3" json:"app,omitempty"`
+	App string `protobuf:"bytes,5,opt,name=app,proto3" json:"app,omitempty"`
+	// The client searches for its nearest node with the query nodes.nearest, and understands Goaway.search.
+	Nearest       bool `protobuf:"varint,6,opt,name=nearest,proto3" json:"nearest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1281,6 +1283,13 @@ func (x *Hello) GetApp() string {
 		return x.App
 	}
 	return ""
+}
+
+func (x *Hello) GetNearest() bool {
+	if x != nil {
+		return x.Nearest
+	}
+	return false
 }
 
 // Welcome is the response to Hello.
@@ -4986,10 +4995,12 @@ func (*Pong) Descriptor() ([]byte, []int) {
 
 // Goaway tells a client to reconnect to another node within a time window.
 type Goaway struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Alternates    []string               `protobuf:"bytes,1,rep,name=alternates,proto3" json:"alternates,omitempty"`
-	AfterMinMs    uint32                 `protobuf:"varint,2,opt,name=after_min_ms,json=afterMinMs,proto3" json:"after_min_ms,omitempty"`
-	AfterMaxMs    uint32                 `protobuf:"varint,3,opt,name=after_max_ms,json=afterMaxMs,proto3" json:"after_max_ms,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Alternates []string               `protobuf:"bytes,1,rep,name=alternates,proto3" json:"alternates,omitempty"`
+	AfterMinMs uint32                 `protobuf:"varint,2,opt,name=after_min_ms,json=afterMinMs,proto3" json:"after_min_ms,omitempty"`
+	AfterMaxMs uint32                 `protobuf:"varint,3,opt,name=after_max_ms,json=afterMaxMs,proto3" json:"after_max_ms,omitempty"`
+	// Stay connected, and search for the nearest node again within the window. Sent only after Hello.nearest.
+	Search        bool `protobuf:"varint,4,opt,name=search,proto3" json:"search,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5043,6 +5054,13 @@ func (x *Goaway) GetAfterMaxMs() uint32 {
 		return x.AfterMaxMs
 	}
 	return 0
+}
+
+func (x *Goaway) GetSearch() bool {
+	if x != nil {
+		return x.Search
+	}
+	return false
 }
 
 // Refresh replaces a session's token with a new token for the same user.
@@ -6883,13 +6901,14 @@ const file_im_proto_rawDesc = "" +
 	"\rlast_deletion\x18( \x01(\x04R\flastDeletion\x12\x1f\n" +
 	"\vlast_reused\x18) \x01(\x04R\n" +
 	"lastReusedB\x06\n" +
-	"\x04body\"u\n" +
+	"\x04body\"\x8f\x01\n" +
 	"\x05Hello\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x14\n" +
 	"\x05agent\x18\x03 \x01(\tR\x05agent\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\tR\x06resume\x12\x10\n" +
-	"\x03app\x18\x05 \x01(\tR\x03app\"\x8e\x02\n" +
+	"\x03app\x18\x05 \x01(\tR\x03app\x12\x18\n" +
+	"\anearest\x18\x06 \x01(\bR\anearest\"\x8e\x02\n" +
 	"\aWelcome\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x16\n" +
@@ -7230,7 +7249,7 @@ const file_im_proto_rawDesc = "" +
 	"\x05parts\x18\x02 \x03(\v2\x11.starling.v1.PartR\x05parts\" \n" +
 	"\x04Ping\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"\x06\n" +
-	"\x04Pong\"l\n" +
+	"\x04Pong\"\x84\x01\n" +
 	"\x06Goaway\x12\x1e\n" +
 	"\n" +
 	"alternates\x18\x01 \x03(\tR\n" +
@@ -7238,7 +7257,8 @@ const file_im_proto_rawDesc = "" +
 	"\fafter_min_ms\x18\x02 \x01(\rR\n" +
 	"afterMinMs\x12 \n" +
 	"\fafter_max_ms\x18\x03 \x01(\rR\n" +
-	"afterMaxMs\"\x1f\n" +
+	"afterMaxMs\x12\x16\n" +
+	"\x06search\x18\x04 \x01(\bR\x06search\"\x1f\n" +
 	"\aRefresh\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\".\n" +
 	"\tRefreshed\x12!\n" +

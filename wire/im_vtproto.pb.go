@@ -816,6 +816,16 @@ func (m *Hello) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Nearest {
+		i--
+		if m.Nearest {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
 	if len(m.App) > 0 {
 		i -= len(m.App)
 		copy(dAtA[i:], m.App)
@@ -4192,6 +4202,16 @@ func (m *Goaway) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Search {
+		i--
+		if m.Search {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x20
+	}
 	if m.AfterMaxMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AfterMaxMs))
 		i--
@@ -6207,6 +6227,9 @@ func (m *Hello) SizeVT() (n int) {
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.Nearest {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7569,6 +7592,9 @@ func (m *Goaway) SizeVT() (n int) {
 	}
 	if m.AfterMaxMs != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.AfterMaxMs))
+	}
+	if m.Search {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -9945,6 +9971,26 @@ func (m *Hello) UnmarshalVT(dAtA []byte) error {
 			}
 			m.App = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Nearest", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Nearest = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -19152,6 +19198,26 @@ func (m *Goaway) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Search", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Search = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -34,6 +34,10 @@ type NodeHere struct {
 	Closed bool `json:"closed,omitzero"`
 	// AdvertiseClients are the load balancers through which clients reach it, if any.
 	AdvertiseClients []string `json:"advertise_clients,omitempty"`
+	// PublicAddress is its setting public_address.
+	PublicAddress string `json:"public_address,omitempty"`
+	// Direct is set if clients that search for their nearest node can choose it.
+	Direct bool `json:"direct,omitzero"`
 	// Doubts are its replicas that may have lost acknowledged data, because the
 	// disk is damaged or an older copy. They do not vote until they catch up.
 	Doubts []DoubtInfo `json:"doubts"`

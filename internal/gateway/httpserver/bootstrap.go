@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/internal/connlimit"
+	"github.com/starling-im/starling/internal/ops/nearest"
 )
 
 const bootstrapPath = "/v1/bootstrap"
@@ -16,6 +17,8 @@ type Bootstrap struct {
 	User string `json:"user"`
 	// Nodes are host:port addresses, best first: the responding node, then those near it.
 	Nodes []string `json:"nodes"`
+	// Regions has a node of each region that the client may move to. There are none behind a proxy.
+	Regions []nearest.Region `json:"regions,omitempty"`
 	// Transports are the ways to connect to each node, in the order to try them.
 	Transports []Transport `json:"transports"`
 	// CertificateHashes are the SHA-256 hashes, in base64, of the certificates that nodes
@@ -70,7 +73,8 @@ func (s *Server) bootstrap(r *http.Request) (*Bootstrap, error) {
 	}
 	limits := s.cfg.Door.Limits()
 	b := &Bootstrap{
-		App: id.App, User: id.User, Nodes: s.clientAddrs(r), Transports: browserTransports, Features: []string{},
+		App: id.App, User: id.User, Nodes: s.clientAddrs(r, id.App), Regions: s.cfg.Nearest.Regions(id.App, clientIP(r)),
+		Transports: browserTransports, Features: []string{},
 		Limits: BootstrapLimits{limits.FrameBytes, limits.ContentBytes, limits.Follows, limits.InFlight},
 	}
 	if s.cfg.WebCertificate("") == nil {
@@ -86,6 +90,23 @@ func (s *Server) bootstrap(r *http.Request) (*Bootstrap, error) {
 		b.Features = append(b.Features, "sealed")
 	}
 	return b, nil
+}
+
+// serveProbe answers a client that measures its round-trip time. It checks the region, because a name
+// may lead to several.
+func (s *Server) serveProbe(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Access-Control-Allow-Origin", "*")
+	h.Set("Timing-Allow-Origin", "*")
+	h.Set("Cache-Control", "no-store")
+	switch {
+	case r.URL.Query().Get("region") != s.cfg.Cluster.Region:
+		w.WriteHeader(http.StatusConflict)
+	case !s.cfg.Nearest.Healthy():
+		w.WriteHeader(http.StatusServiceUnavailable)
+	default:
+		w.WriteHeader(http.StatusNoContent)
+	}
 }
 
 // bearerToken returns the request's bearer token, or "" if it has none.

@@ -42,6 +42,20 @@ func (s *Server) chatPage() http.Handler {
 	})
 }
 
+// isChatOrigin reports whether origin is the domain of an app's chat page, whose sessions may be at any node.
+func (s *Server) isChatOrigin(origin string) bool {
+	u, err := url.Parse(origin)
+	if err != nil || u.Scheme != "https" || u.Hostname() == "" {
+		return false
+	}
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		if app.ChatPage && strings.EqualFold(app.TeamDomain, u.Hostname()) {
+			return true
+		}
+	}
+	return false
+}
+
 // serveBareAddress redirects to the chat page of the only app that has the request's host as its domain,
 // or else of the only app that has a chat page.
 func (s *Server) serveBareAddress(w http.ResponseWriter, r *http.Request) {

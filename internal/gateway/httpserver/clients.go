@@ -7,11 +7,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/ops/nearest"
 )
 
 var (
@@ -123,11 +124,22 @@ func refuse(w http.ResponseWriter, reason error) {
 
 // clientAddrs returns where the client of r should connect. The client of a proxy may be
 // unable to reach nodes, so it gets the address that it used, unless others are configured.
-func (s *Server) clientAddrs(r *http.Request) []string {
-	if r.Context().Value(forwardedKey{}) == nil || s.cfg.AdvertisesClients {
-		return s.cfg.ClientAddrs()
+func (s *Server) clientAddrs(r *http.Request, app string) []string {
+	if len(s.cfg.AdvertiseClients) > 0 {
+		return s.cfg.AdvertiseClients
 	}
-	host, _, _ := strings.Cut(cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host), ",")
-	u := url.URL{Host: strings.TrimSpace(host)}
-	return []string{net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))}
+	if r.Context().Value(forwardedKey{}) != nil {
+		host, _, _ := strings.Cut(cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host), ",")
+		return []string{nearest.Canonical(strings.TrimSpace(host))}
+	}
+	own := s.cfg.Nearest.Addrs(app, clientIP(r), []string{s.cfg.Cluster.Node})
+	if len(own) == 0 { // it is private
+		own = []string{nearest.Canonical(r.Host)}
+	}
+	return slices.Compact(append(own, s.cfg.Nearest.Addrs(app, clientIP(r), s.cfg.Alternates())...))
+}
+
+func clientIP(r *http.Request) netip.Addr {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return remote.Addr()
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/internal/connlimit"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/realip"
 )
 
@@ -17,9 +18,13 @@ import (
 func behindProxy(limits connlimit.Config) *Server {
 	return &Server{limiter: connlimit.New(limits), cfg: Config{
 		TrustedProxies: realip.Proxies{netip.MustParsePrefix("127.0.0.1/32")}, Log: slog.New(slog.DiscardHandler),
-		ClientAddrs: func() []string { return []string{"configured:7400"} },
+		Cluster: new(cluster.Cluster), Nearest: oneAddress{}, Alternates: func() []string { return nil },
 	}}
 }
+
+type oneAddress struct{ Nearest }
+
+func (oneAddress) Addrs(string, netip.Addr, []string) []string { return []string{"node:7400"} }
 
 func forward(h http.Handler, peer, forwardedFor, url string) int {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, url, nil)
@@ -72,12 +77,14 @@ func TestBootstrapAddressBehindAProxy(t *testing.T) {
 		{"127.0.0.1", "chat.test", false, "chat.test:443"},
 		{"127.0.0.1", "[2001:db8::1]:8443", false, "[2001:db8::1]:8443"},
 		{"127.0.0.1", "chat.test", true, "configured:7400"},
-		{"203.0.113.9", "chat.test", false, "configured:7400"},
+		{"203.0.113.9", "chat.test", false, "node:7400"},
 	} {
 		s := behindProxy(connlimit.Config{})
-		s.cfg.AdvertisesClients = c.advertises
+		if c.advertises {
+			s.cfg.AdvertiseClients = []string{"configured:7400"}
+		}
 		var got []string
-		forward(s.resolveClient(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = s.clientAddrs(r) })), c.peer, "203.0.113.1", "http://"+c.host+bootstrapPath)
+		forward(s.resolveClient(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = s.clientAddrs(r, "demo") })), c.peer, "203.0.113.1", "http://"+c.host+bootstrapPath)
 		if !slices.Equal(got, []string{c.want}) {
 			t.Errorf("%+v: %v", c, got)
 		}

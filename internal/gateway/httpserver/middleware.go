@@ -30,6 +30,15 @@ func allowOrigins(known func(origin string) bool, next http.Handler) http.Handle
 	})
 }
 
+// allowAnyOrigin lets all pages read responses. It suits routes that use no cookie and no other ambient
+// authority, where a page learns only what its own request has proved.
+func allowAnyOrigin(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		next.ServeHTTP(w, r)
+	})
+}
+
 // refuseOtherOrigins refuses the requests of pages whose origin no app lists, as MCP's Streamable
 // HTTP transport requires.
 func refuseOtherOrigins(known func(origin string) bool, next http.Handler) http.Handler {

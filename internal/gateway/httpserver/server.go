@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/signin"
+	"github.com/starling-im/starling/internal/ops/nearest"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/tasks"
@@ -67,8 +68,8 @@ type Config struct {
 	TrustedProxies realip.Proxies
 	// MaxConnections and ConnectionsPerAddress are connlimit.Config's Max and PerAddress.
 	MaxConnections, ConnectionsPerAddress int
-	// AdvertisesClients is true if ClientAddrs returns configured addresses of load balancers.
-	AdvertisesClients bool
+	// AdvertiseClients, if any, are load balancers. Clients get their addresses instead of those of nodes.
+	AdvertiseClients []string
 	// ClusterName is the configured name of the cluster.
 	ClusterName string
 	// MetricsNetworks may read /metrics, besides this machine. If empty, private networks may.
@@ -119,8 +120,18 @@ type Config struct {
 	// CertificateHashes is identity.ShortLived.Hashes.
 	CertificateHashes func() ([][]byte, error)
 
-	// ClientAddrs is drain.Drainer.ClientAddrs: where a new client should connect, best first.
-	ClientAddrs func() []string
+	// ClientAddr is the address in links to this node.
+	ClientAddr string
+	// Alternates is drain.Drainer.Alternates.
+	Alternates func() []string
+	Nearest    Nearest
+}
+
+// Nearest is what the server needs of nearest.Service.
+type Nearest interface {
+	Addrs(app string, client netip.Addr, nodes []string) []string
+	Regions(app string, client netip.Addr) []nearest.Region
+	Healthy() bool
 }
 
 // Server serves a node's HTTP routes.
@@ -150,17 +161,19 @@ func (s *Server) Open() error {
 	mux.Handle("GET "+webSocketPath, door.WebSocket(ctx))
 	mux.Handle("CONNECT "+webTransportPath, door.WebTransport(ctx))
 	knownOrigin := func(origin string) bool { return s.cfg.Cluster.State().HasPages(origin) }
-	events := allowOrigins(knownOrigin, door.ServerSentEvents(ctx))
+	pageOrigin := func(origin string) bool { return knownOrigin(origin) || s.isChatOrigin(origin) }
+	events := allowOrigins(pageOrigin, door.ServerSentEvents(ctx))
 	mux.Handle("GET "+eventsPath, events)
 	mux.Handle("POST "+eventsPath, events)
-	mux.Handle("GET "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(s.serveBootstrap)))
-	mux.Handle("OPTIONS "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(servePreflight)))
+	mux.Handle("GET "+bootstrapPath, allowOrigins(pageOrigin, http.HandlerFunc(s.serveBootstrap)))
+	mux.Handle("OPTIONS "+bootstrapPath, allowOrigins(pageOrigin, http.HandlerFunc(servePreflight)))
+	mux.HandleFunc("GET "+nearest.ProbePath, s.serveProbe)
 	mux.Handle(mcpPath, refuseOtherOrigins(knownOrigin, s.cfg.MCP))
 	mux.Handle(consolePath, s.cfg.Console)
 	mux.Handle(files.Path, s.cfg.Files)
 	mux.Handle("GET "+profile.AvatarPath, s.cfg.Avatars)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
-	mux.Handle(signin.Pattern, s.cfg.SignIn)
+	mux.Handle(signin.Pattern, allowAnyOrigin(s.cfg.SignIn))
 	mux.Handle(incoming.Pattern, s.cfg.Incoming)
 	mux.HandleFunc("GET /{$}", s.serveBareAddress)
 	mux.Handle(inbound.Pattern, s.cfg.Functions)

@@ -10,7 +10,6 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/mesh"
-	"github.com/starling-im/starling/wire"
 )
 
 // Clients stay on their node when other nodes join its region or come back. So each node
@@ -77,7 +76,7 @@ func (d *Drainer) balanceOnce(ctx context.Context) int {
 	if limit == 0 {
 		return 0
 	}
-	goaway := &wire.Goaway{Alternates: d.advertised([]string{neighbor.Addr}), AfterMaxMs: uint32(balanceInterval.Milliseconds())}
+	goaway := Redirect{Nodes: []string{neighbor.ID}, Balancers: d.cfg.AdvertiseClients, Window: balanceInterval, Optional: true}
 	redirected := d.sessions.redirectSome(goaway, limit)
 	d.balanced.Add(uint64(redirected))
 	d.log.Info("redirecting clients to a node that has fewer clients", "node", neighbor.ID, "clients", redirected)

@@ -59,8 +59,6 @@ type Config struct {
 
 	// DataDir is the node's data folder.
 	DataDir string
-	// Addr is the address at which others reach this node.
-	Addr string
 	// AdvertiseClients, if not empty, are load balancers. Clients get their addresses
 	// instead of those of nodes.
 	AdvertiseClients []string
@@ -296,6 +294,6 @@ func (d *Drainer) reconnectWindow() time.Duration {
 }
 
 // goaway tells one client where to reconnect, and by when.
-func (d *Drainer) goaway() *wire.Goaway {
-	return &wire.Goaway{Alternates: d.advertised(d.alternates()), AfterMaxMs: uint32(d.reconnectWindow().Milliseconds())}
+func (d *Drainer) goaway() Redirect {
+	return Redirect{Nodes: d.Alternates(), Balancers: d.cfg.AdvertiseClients, Window: d.reconnectWindow()}
 }

@@ -95,7 +95,7 @@ func TestClosedGivesTheReason(t *testing.T) {
 // fakeSession counts its redirects and runs until its context ends.
 type fakeSession struct{ redirects int }
 
-func (s *fakeSession) Goaway(*wire.Goaway) { s.redirects++ }
+func (s *fakeSession) Redirect(Redirect) { s.redirects++ }
 
 func (s *fakeSession) Run(ctx context.Context) error {
 	<-ctx.Done()
@@ -115,13 +115,13 @@ func TestWhichSessionsAreRedirected(t *testing.T) {
 			return s
 		}
 		operator, a, b := serve(false), serve(true), serve(true)
-		if n := d.sessions.redirectSome(&wire.Goaway{}, 1); n != 1 || a.redirects+b.redirects != 1 {
+		if n := d.sessions.redirectSome(Redirect{}, 1); n != 1 || a.redirects+b.redirects != 1 {
 			t.Errorf("limit 1: reported %d, redirected %d", n, a.redirects+b.redirects)
 		}
-		if n := d.sessions.redirectSome(&wire.Goaway{}, 10); n != 2 || operator.redirects != 0 {
+		if n := d.sessions.redirectSome(Redirect{}, 10); n != 2 || operator.redirects != 0 {
 			t.Errorf("limit 10: reported %d, operator redirected %d times", n, operator.redirects)
 		}
-		d.sessions.redirectAll(func() *wire.Goaway { return &wire.Goaway{} })
+		d.sessions.redirectAll(func() Redirect { return Redirect{} })
 		if late := serve(true); operator.redirects != 1 || late.redirects != 1 {
 			t.Errorf("drain: operator redirected %d times, late arrival %d; want 1 each", operator.redirects, late.redirects)
 		}

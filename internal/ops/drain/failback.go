@@ -12,7 +12,6 @@ import (
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/mesh"
-	"github.com/starling-im/starling/wire"
 )
 
 // failbackDelay is how long ago a failure must be before its clients are sent back. It is also how
@@ -47,13 +46,10 @@ func (d *Drainer) failBack(ctx context.Context) {
 			if status == nil || status.Closed {
 				continue
 			}
-			goaway := &wire.Goaway{Alternates: status.AdvertiseClients, AfterMaxMs: uint32(balanceInterval.Milliseconds())}
-			if len(goaway.Alternates) == 0 {
-				goaway.Alternates = []string{to.addr}
-			}
+			goaway := Redirect{Nodes: []string{to.node}, Balancers: status.AdvertiseClients, Window: balanceInterval}
 			for _, s := range sessions {
 				d.failover.remove(s)
-				s.Goaway(goaway)
+				s.Redirect(goaway)
 			}
 			d.log.Info("redirecting clients to the region that they failed over from", "node", to.node, "clients", len(sessions))
 		}

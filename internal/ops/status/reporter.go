@@ -54,6 +54,9 @@ type Config struct {
 	Closed func() error
 	// AdvertiseClients are the load balancers in front of the node.
 	AdvertiseClients []string
+	// PublicAddress and Direct are as in admin.NodeHere.
+	PublicAddress string
+	Direct        bool
 	// DrainProgress is drain.Drainer.Progress.
 	DrainProgress func() admin.DrainInfo
 	// CertificateExpiry is pki.Manager.CertificateExpiry.
@@ -135,6 +138,7 @@ func (r *Reporter) nodeStatus() admin.NodeHere {
 	status := admin.NodeHere{
 		Zone: r.cfg.Zone, CertificateUntil: r.cfg.CertificateExpiry().UnixMilli(), AdvertiseClients: r.cfg.AdvertiseClients,
 		Out: r.cfg.DrainProgress(), Closed: r.cfg.Closed() != nil, Doubts: []admin.DoubtInfo{},
+		PublicAddress: r.cfg.PublicAddress, Direct: r.cfg.Direct,
 	}
 	for _, s := range r.cfg.Replicas.Host().Status() {
 		if s.Doubt != "" {

@@ -101,13 +101,14 @@ final class Frame extends WireMessage {
 }
 
 final class Hello extends WireMessage {
-  Hello({this.token = '', this.device = '', this.agent = '', this.resume = '', this.app = ''});
+  Hello({this.token = '', this.device = '', this.agent = '', this.resume = '', this.app = '', this.nearest = false});
 
   String token;
   String device;
   String agent;
   String resume;
   String app;
+  bool nearest;
 
   @override
   void readField(Reader r, int number) {
@@ -117,6 +118,7 @@ final class Hello extends WireMessage {
       case 3: agent = r.string();
       case 4: resume = r.string();
       case 5: app = r.string();
+      case 6: nearest = r.boolean();
       default: r.skip();
     }
   }
@@ -128,6 +130,7 @@ final class Hello extends WireMessage {
     if (agent.isNotEmpty) w.string(3, agent);
     if (resume.isNotEmpty) w.string(4, resume);
     if (app.isNotEmpty) w.string(5, app);
+    if (nearest) w.boolean(6, nearest);
   }
 }
 
@@ -1394,11 +1397,12 @@ final class Pong extends WireMessage {
 }
 
 final class Goaway extends WireMessage {
-  Goaway({this.alternates = const [], this.afterMinMs = 0, this.afterMaxMs = 0});
+  Goaway({this.alternates = const [], this.afterMinMs = 0, this.afterMaxMs = 0, this.search = false});
 
   List<String> alternates;
   int afterMinMs;
   int afterMaxMs;
+  bool search;
 
   @override
   void readField(Reader r, int number) {
@@ -1406,6 +1410,7 @@ final class Goaway extends WireMessage {
       case 1: alternates = append(alternates, r.string());
       case 2: afterMinMs = r.uint32();
       case 3: afterMaxMs = r.uint32();
+      case 4: search = r.boolean();
       default: r.skip();
     }
   }
@@ -1415,6 +1420,7 @@ final class Goaway extends WireMessage {
     for (final v in alternates) { w.string(1, v); }
     if (afterMinMs != 0) w.uint32(2, afterMinMs);
     if (afterMaxMs != 0) w.uint32(3, afterMaxMs);
+    if (search) w.boolean(4, search);
   }
 }
 

@@ -153,6 +153,7 @@ extension Wire {
         var agent: String = ""
         var resume: String = ""
         var app: String = ""
+        var nearest: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&token)
@@ -160,6 +161,7 @@ extension Wire {
             case 3: try r.string(&agent)
             case 4: try r.string(&resume)
             case 5: try r.string(&app)
+            case 6: try r.bool(&nearest)
             default: try r.skip()
             }
         }
@@ -169,6 +171,7 @@ extension Wire {
             w.string(3, agent)
             w.string(4, resume)
             w.string(5, app)
+            w.bool(6, nearest)
         }
     }
 
@@ -1267,11 +1270,13 @@ extension Wire {
         var alternates: [String] = []
         var afterMinMs: Int = 0
         var afterMaxMs: Int = 0
+        var search: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.stringList(&alternates)
             case 2: try r.uint32(&afterMinMs)
             case 3: try r.uint32(&afterMaxMs)
+            case 4: try r.bool(&search)
             default: try r.skip()
             }
         }
@@ -1279,6 +1284,7 @@ extension Wire {
             w.stringList(1, alternates)
             w.uint32(2, afterMinMs)
             w.uint32(3, afterMaxMs)
+            w.bool(4, search)
         }
     }
 

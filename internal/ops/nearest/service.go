@@ -1,0 +1,135 @@
+package nearest
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+)
+
+const (
+	// checkInterval is how often the node looks for clients whose address has changed.
+	checkInterval = 10 * time.Second
+	// stableAfter is how long a node must be up before connected clients are told to consider it.
+	stableAfter = time.Minute
+	// minWindow and windowPerSession spread the searches that follow a change of the cluster.
+	minWindow, windowPerSession = time.Second, 2 * time.Millisecond
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	// Addr is the address at which other nodes reach this node. PublicAddress, if set, replaces it for clients.
+	Addr, PublicAddress string
+	// Proxied is true if clients reach this node only through a proxy. They then stay on the proxy's address.
+	Proxied bool
+	// Outbound is true if other nodes cannot dial this one.
+	Outbound bool
+	// Closed is drain.Drainer.Closed.
+	Closed func() error
+	// Settled notes that a session shows where its user is, until end is called.
+	Settled func(edge.Client) (end func())
+	// Lookup resolves a host name.
+	Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+// Service knows the nodes' addresses for clients, and the sessions that search for their nearest node.
+type Service struct {
+	cfg     Config
+	cluster *cluster.Cluster
+
+	mu       sync.Mutex
+	listings map[string]listing // by node
+	sessions map[*Session]struct{}
+}
+
+// New returns a Service and registers its operation.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, cluster: cfg.Cluster, listings: map[string]listing{}, sessions: map[*Session]struct{}{}}
+	query.Handle(cfg.Registry, admin.NearestNode, advise)
+	return s
+}
+
+// Run follows the cluster until ctx ends, and asks clients to search again when that may help them.
+func (s *Service) Run(ctx context.Context) error {
+	var fetches sync.WaitGroup
+	defer fetches.Wait()
+	tick := time.NewTicker(checkInterval)
+	defer tick.Stop()
+	var choices []string
+	wasStranded := false
+	for {
+		view := s.cluster.View()
+		for _, m := range s.dueListings(view.Members) {
+			fetches.Go(func() { s.fetchListing(ctx, m) })
+		}
+		stable, stranded := s.stableChoices(), s.stranded()
+		gained := slices.ContainsFunc(stable, func(choice string) bool { return !slices.Contains(choices, choice) })
+		if gained || stranded != wasStranded {
+			askToSearch(s.searchingSessions())
+		}
+		choices, wasStranded = stable, stranded
+		select {
+		case <-view.Next():
+		case <-tick.C:
+			askToSearch(slices.DeleteFunc(s.searchingSessions(), (*Session).onSameNetwork))
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// stableChoices returns the other regions, and the addresses in this one, that have served for a while.
+func (s *Service) stableChoices() (choices []string) {
+	for _, o := range s.directNodes(false) {
+		switch {
+		case s.cluster.AliveFor(o.node) < stableAfter:
+		case o.region == s.cluster.Region:
+			choices = append(choices, o.address)
+		default:
+			choices = append(choices, o.region)
+		}
+	}
+	return choices
+}
+
+func (s *Service) searchingSessions() []*Session {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.sessions))
+}
+
+func askToSearch(sessions []*Session) {
+	window := max(minWindow, time.Duration(len(sessions))*windowPerSession)
+	for _, session := range sessions {
+		session.askToSearch(window)
+	}
+}
+
+// stranded reports whether this node reaches the quorum of no group, so that its clients can send nothing.
+// A site accepts sends even then.
+func (s *Service) stranded() bool {
+	return !s.cluster.AtSite() && !slices.ContainsFunc(s.cluster.OrdinaryGroups(), s.reachesQuorum)
+}
+
+func (s *Service) reachesQuorum(g directory.Group) bool {
+	voters, reached := s.cluster.Replicas(g.ID).Voters, 0
+	for _, node := range voters {
+		if s.cluster.Reachable(node) {
+			reached++
+		}
+	}
+	return reached > len(voters)/2
+}
+
+// Healthy reports whether clients should move to this node.
+func (s *Service) Healthy() bool { return s.cfg.Closed() == nil && !s.stranded() }
