@@ -14,8 +14,20 @@ import (
 	"time"
 )
 
-// newCertificate returns the TLS settings of the proxies, and writes their CA to a file.
-func newCertificate(caFile string) (*tls.Config, error) {
+// certificates are the TLS settings of the proxies.
+type certificates struct{ trusted, untrusted *tls.Config }
+
+// newCertificates writes the CA of the trusted certificate to a file.
+func newCertificates(caFile string) (c certificates, err error) {
+	if c.untrusted, err = newCertificate("Unknown CA", os.DevNull); err != nil {
+		return c, err
+	}
+	c.untrusted.SessionTicketsDisabled = true // a resumed TLS session would not show the certificate
+	c.trusted, err = newCertificate("Starling conformance CA", caFile)
+	return c, err
+}
+
+func newCertificate(caName, caFile string) (*tls.Config, error) {
 	caKey, caErr := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err := cmp.Or(caErr, err); err != nil {
@@ -23,7 +35,7 @@ func newCertificate(caFile string) (*tls.Config, error) {
 	}
 	from, to := time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour)
 	ca := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "Starling conformance CA"}, NotBefore: from, NotAfter: to,
+		Subject: pkix.Name{CommonName: caName}, NotBefore: from, NotAfter: to,
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	caDER, err := x509.CreateCertificate(rand.Reader, ca, ca, &caKey.PublicKey, caKey)

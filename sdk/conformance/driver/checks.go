@@ -37,6 +37,11 @@ var driverActions = map[string]action{
 	"silence":      withUser(silence),
 	"rejectResume": withUser(rejectResume),
 
+	"delay":       withUser(setDelays),
+	"route":       withUser(setFault),
+	"askToSearch": withUser(askToSearch),
+	"located":     withUser(awaitLocation),
+
 	"drop":    withUser(addRule),
 	"repeat":  withUser(addRule),
 	"applied": withUser(awaitRule),
@@ -59,16 +64,17 @@ func (p *player) connect(ctx context.Context, s step) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	request := object{"as": s.As + p.suffix, "do": "connect", "servers": u.proxy.addrs, "ca": p.ca, "tokenUrl": u.backend.URL + "/token", "device": "phone"}
-	if s.Nodes != nil {
-		var servers []string
-		for _, n := range s.Nodes {
-			if n < 1 || n > len(u.proxy.addrs) {
-				return nil, fmt.Errorf("invalid node %d: must be from 1 to %d", n, len(u.proxy.addrs))
-			}
-			servers = append(servers, u.proxy.addrs[n-1])
-		}
-		request["servers"] = servers
+	routes, err := u.proxy.routesTo(s.Nodes)
+	if err != nil {
+		return nil, err
+	}
+	var servers []string
+	for _, r := range routes {
+		servers = append(servers, r.addr)
+	}
+	request := object{"as": s.As + p.suffix, "do": "connect", "servers": servers, "ca": p.ca, "tokenUrl": u.backend.URL + "/token", "device": "phone"}
+	if s.Nearest {
+		request["nearest"] = true
 	}
 	if s.Do == "open" {
 		request["do"], request["app"], request["maxRooms"], request["maxMessages"] = "open", p.cluster.app, cmp.Or(s.MaxRooms, 100), cmp.Or(s.MaxMessages, 200)

@@ -25,7 +25,12 @@ const (
 	stopTimeout    = 10 * time.Second
 )
 
-// A cluster is three node processes in one region.
+// A layout distributes a cluster's nodes.
+type layout struct{ regions, nodesPerRegion string }
+
+var oneRegion, threeRegions = layout{"fra", "3"}, layout{"fra,ams,lhr", "1"}
+
+// A cluster is three node processes.
 type cluster struct {
 	binary, home, data, contextFile string
 
@@ -50,13 +55,13 @@ type groupStatus struct {
 	Replicas []struct{ Voter bool }
 }
 
-func startCluster(ctx context.Context, binary, work string) (*cluster, error) {
+func startCluster(ctx context.Context, binary, work string, l layout) (*cluster, error) {
 	binary, err := filepath.Abs(binary)
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{binary: binary, home: filepath.Join(work, "home"), data: filepath.Join(work, "data")}
-	dev := c.command(context.WithoutCancel(ctx), "dev", "--processes", "--restart-after", "0", "--regions", "fra", "--nodes", "3",
+	dev := c.command(context.WithoutCancel(ctx), "dev", "--processes", "--restart-after", "0", "--regions", l.regions, "--nodes", l.nodesPerRegion,
 		"--port", "0", "--data", c.data, "--json")
 	dev.Stderr = os.Stderr
 	out, err := dev.StdoutPipe()

@@ -61,7 +61,7 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	c, err := startCluster(ctx, os.Getenv("STARLING_BIN"), work)
+	c, err := startCluster(ctx, os.Getenv("STARLING_BIN"), work, oneRegion)
 	if err != nil {
 		return err
 	}

@@ -252,7 +252,7 @@ func (p *player) user(name string) (*user, error) {
 	if u := p.users[name]; u != nil {
 		return u, nil
 	}
-	proxy, err := newProxy(p.cluster, p.tls, func(format string, args ...any) { p.logf(name+": "+format, args...) })
+	proxy, err := newProxy(p.cluster, p.certs, func(format string, args ...any) { p.logf(name+": "+format, args...) })
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/gobwas/ws"
 
@@ -31,7 +32,7 @@ const (
 type proxy struct {
 	cluster *cluster
 	logf    func(format string, args ...any)
-	addrs   []string // one for each node
+	routes  map[*node]*route
 	servers []*http.Server
 
 	rejectResume atomic.Bool // resume tokens are made invalid
@@ -44,6 +45,7 @@ type proxy struct {
 	refusedAttempts int
 	rules           map[string]*rule // by frame type
 	frames          []recordedFrame
+	searches        searchLog
 }
 
 // A session is one WebSocket connection through the proxy.
@@ -55,6 +57,8 @@ type session struct {
 
 	welcomed bool
 	closedBy string // "client", "node" or "driver"; "" while it is open
+	reportID uint64 // of the last query nodes.nearest
+	settled  bool   // the last advice has ended a search
 }
 
 // A rule applies to the frames of one type, after it has let some pass.
@@ -70,11 +74,12 @@ type recordedFrame struct {
 	fields object
 }
 
-func newProxy(c *cluster, config *tls.Config, logf func(string, ...any)) (*proxy, error) {
-	p := &proxy{cluster: c, logf: logf, refused: map[*node]bool{}, rules: map[string]*rule{}}
+func newProxy(c *cluster, certs certificates, logf func(string, ...any)) (*proxy, error) {
+	p := &proxy{cluster: c, logf: logf, routes: map[*node]*route{}, refused: map[*node]bool{}, rules: map[string]*rule{}}
 	quiet := log.New(io.Discard, "", 0)
 	for _, n := range c.nodes {
-		listener, err := tls.Listen("tcp", "127.0.0.1:0", config)
+		via := new(route)
+		listener, err := p.listen(via, certs)
 		if err != nil {
 			p.close()
 			return nil, err
@@ -86,8 +91,8 @@ func newProxy(c *cluster, config *tls.Config, logf func(string, ...any)) (*proxy
 		routes.Handle("/sse", http.NotFoundHandler())
 		routes.Handle("/v1/bootstrap", http.NotFoundHandler())
 		routes.Handle("/", files)
-		server := &http.Server{Handler: routes, ErrorLog: quiet}
-		p.addrs, p.servers = append(p.addrs, listener.Addr().String()), append(p.servers, server)
+		server := &http.Server{Handler: p.overRoute(via, routes), ErrorLog: quiet}
+		via.addr, p.routes[n], p.servers = listener.Addr().String(), via, append(p.servers, server)
 		go func() { _ = server.Serve(listener) }()
 	}
 	return p, nil
@@ -172,6 +177,9 @@ func (p *proxy) pump(s *session, from, to *socket, side string) {
 			p.logf("the %s's side of the connection to %s ended: %v", side, s.node.ID, err)
 			return
 		}
+		if delay := p.travel(s, f); delay > 0 {
+			<-time.After(delay)
+		}
 		for range p.inspect(s, f) {
 			_ = to.write(f)
 		}
@@ -194,9 +202,7 @@ func (p *proxy) inspect(s *session, f *wire.Frame) (copies int) {
 	if g := f.GetGoaway(); g != nil {
 		g.AfterMinMs, g.AfterMaxMs = 0, goawayWindowMs
 		for i, addr := range g.Alternates {
-			if at := slices.IndexFunc(p.cluster.nodes, func(n *node) bool { return n.Addr == addr }); at >= 0 {
-				g.Alternates[i] = p.addrs[at]
-			}
+			g.Alternates[i] = p.proxyAddr(addr)
 		}
 	}
 	if s.silent.Load() {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -23,7 +22,7 @@ const firstContact = `{"as": "alice", "in": "room", "do": "send", "content": "he
 type suite struct {
 	options
 	work, ca string
-	tls      *tls.Config
+	certs    certificates
 	shared   *adapter
 
 	started, failed atomic.Int32
@@ -32,7 +31,7 @@ type suite struct {
 func runSuite(ctx context.Context, o options, c *cluster, work string, transcripts []*transcript) (err error) {
 	start := time.Now()
 	s := &suite{options: o, work: work, ca: filepath.Join(work, "ca.pem")}
-	if s.tls, err = newCertificate(s.ca); err != nil {
+	if s.certs, err = newCertificates(s.ca); err != nil {
 		return err
 	}
 	if s.shared, err = startAdapter(s.command, s.ca); err != nil {
@@ -61,13 +60,26 @@ func runSuite(ctx context.Context, o options, c *cluster, work string, transcrip
 }
 
 // playAll plays the harmless transcripts concurrently, and then those that stop a node one by one.
-// A transcript that destroys its cluster has its own, and runs beside the others.
+// A transcript that destroys its cluster has its own, and runs beside the others. Those about the
+// nearest node share another.
 func (s *suite) playAll(ctx context.Context, c *cluster, transcripts []*transcript) error {
 	var separate, running sync.WaitGroup
 	defer separate.Wait()
 	defer running.Wait()
 	slots := make(chan struct{}, parallelTranscripts)
+	var regional []*transcript
 	for _, t := range transcripts {
+		if t.searches() {
+			regional = append(regional, t)
+		}
+	}
+	for _, t := range transcripts {
+		if t.searches() {
+			if t == regional[0] {
+				separate.Go(func() { s.playInRegions(ctx, regional, slots) })
+			}
+			continue
+		}
 		switch t.damage() {
 		case losesQuorum:
 			separate.Go(func() { s.report(t, func() error { return s.playAlone(ctx, t) }) })
@@ -87,12 +99,37 @@ func (s *suite) playAll(ctx context.Context, c *cluster, transcripts []*transcri
 	return nil
 }
 
-func (s *suite) playAlone(ctx context.Context, t *transcript) error {
+func (s *suite) startCluster(ctx context.Context, l layout) (*cluster, error) {
 	work, err := os.MkdirTemp(s.work, "cluster-")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c, err := startCluster(ctx, os.Getenv("STARLING_BIN"), work)
+	return startCluster(ctx, os.Getenv("STARLING_BIN"), work, l)
+}
+
+func (s *suite) playInRegions(ctx context.Context, transcripts []*transcript, slots chan struct{}) {
+	c, err := s.startCluster(ctx, threeRegions)
+	if err == nil {
+		defer c.stop()
+		err = c.awaitOffers(ctx)
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, t := range transcripts {
+		if err != nil {
+			s.report(t, func() error { return fmt.Errorf("%s: %w", t.name, err) })
+			continue
+		}
+		slots <- struct{}{}
+		running.Go(func() {
+			s.report(t, func() error { return s.newPlayer(c, t).run(ctx) })
+			<-slots
+		})
+	}
+}
+
+func (s *suite) playAlone(ctx context.Context, t *transcript) error {
+	c, err := s.startCluster(ctx, oneRegion)
 	if err != nil {
 		return fmt.Errorf("%s: %w", t.name, err)
 	}

@@ -26,6 +26,9 @@ type transcript struct {
 func withUpgrades(transcripts []*transcript) (all []*transcript) {
 	for _, t := range transcripts {
 		all = append(all, t)
+		if t.searches() { // the adapters of release 0.5.0 lack the option
+			continue
+		}
 		if t.uses("crash") || t.uses("rotateKey") {
 			all = append(all, &transcript{name: t.name + "+upgrade", steps: t.steps, upgrade: true})
 		}
@@ -53,6 +56,9 @@ type step struct {
 	Refuse  string
 	Text    string
 	Folder  string
+	Nearest bool
+	Fault   fault
+	Ms      []int
 
 	MaxRooms, MaxMessages int
 
@@ -72,6 +78,11 @@ const (
 
 func (t *transcript) uses(action string) bool {
 	return slices.ContainsFunc(t.steps, func(s step) bool { return s.Do == action })
+}
+
+// searches reports whether a client in the transcript looks for its nearest node.
+func (t *transcript) searches() bool {
+	return slices.ContainsFunc(t.steps, func(s step) bool { return s.Nearest })
 }
 
 func (t *transcript) damage() damage {

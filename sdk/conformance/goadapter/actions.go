@@ -90,7 +90,7 @@ func (r *request) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cfg := client.Config{Addrs: r.Servers, Token: r.token, Device: r.Device, RootCAs: x509.NewCertPool(), Transport: client.WebSocket}
+	cfg := client.Config{Addrs: r.Servers, Nearest: r.Nearest, Token: r.token, Device: r.Device, RootCAs: x509.NewCertPool(), Transport: client.WebSocket}
 	cfg.Heartbeat = 10 * time.Second // with the default, a busy test machine looks like a dead node
 	cfg.RootCAs.AppendCertsFromPEM(ca)
 	if r.Storage != "" {

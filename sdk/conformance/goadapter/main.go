@@ -24,6 +24,7 @@ type request struct {
 
 	Servers                       []string
 	CA, TokenURL, Device, Storage string
+	Nearest                       bool
 
 	Kind, Access, Role, Content, Subject, Key string
 	Target, ReplyTo, Thread, Seq, Before      uint64
