@@ -72,6 +72,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/rotation"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/ops/timesync"
+	"github.com/starling-im/starling/internal/ops/webcert"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testkit/testhook"
 	"github.com/starling-im/starling/mesh"
@@ -157,6 +158,7 @@ type assembly struct {
 	local       *localstore.Store
 
 	pki      *pki.Manager
+	webCerts *webcert.Service
 	timeSync *timesync.Service
 	rotation *rotation.Service
 	predict  *predict.Service
@@ -186,12 +188,13 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	a.buildCore()
 	a.buildTimeSync()
 	a.buildSandbox()
+	a.buildWebCertificates()
 	a.buildPKI() // its directory watcher admits nodes, and must run first
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
 	a.buildOps()
-	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.keyring.Load, a.pki.Load, a.timeSync.Load, a.buildListeners} {
+	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.keyring.Load, a.pki.Load, a.webCerts.Load, a.timeSync.Load, a.buildListeners} {
 		if err := load(); err != nil {
 			return nil, err
 		}

@@ -28,8 +28,9 @@ type Config struct {
 	Region  string `koanf:"region" help:"region of this node"`
 	Zone    string `koanf:"zone" help:"failure domain within the region, such as an availability zone or a rack; a group's voters are spread across zones"`
 	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
-	// PublicAddress is written only if set, because older releases refuse the key.
+	// PublicAddress and SharedAddress are written only if set, because older releases refuse the keys.
 	PublicAddress string `koanf:"public_address,omitempty" help:"host:port at which clients reach this node, such as fra-1.chat.example.com:443; only nodes of one region may share it; default: its address in peers, or none behind a proxy"`
+	SharedAddress string `koanf:"shared_address,omitempty" help:"host:port under which users know the whole cluster, such as chat.example.com:443; set it on one node, and all nodes outside sites inherit it, with that node's web.cert or ACME settings"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; the node redirects clients to these addresses, not to other nodes"`
 	// CallAddress is written only if set, because older releases refuse the key.
@@ -139,7 +140,7 @@ type Web struct {
 
 // ACME names the hosts for which a node obtains web certificates by itself (RFC 8555).
 type ACME struct {
-	Names     []string `koanf:"names" help:"domain names for the ACME certificate; each must resolve only to this node, and its port 443 must reach the node's TCP port"`
+	Names     []string `koanf:"names" help:"domain names for ACME certificates, besides the host of public_address; TCP port 443 of each must reach only nodes that have or inherit the name"`
 	Email     string   `koanf:"email" help:"contact address for the ACME account"`
 	Authority string   `koanf:"authority" help:"directory URL of the ACME CA"`
 }

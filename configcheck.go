@@ -34,7 +34,6 @@ func (c Config) Check() error {
 		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q: must contain only letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
 		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q: must be host:port", c.Listen)},
 		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has an invalid entry: each must be host:port"},
-		{c.PublicAddress != "" && !isClientAddr(c.PublicAddress), "public_address", fmt.Sprintf("is %q: must be host:port, such as fra-1.chat.example.com:443", c.PublicAddress)},
 		{c.CallAddress != "" && badAddr(c.CallAddress), "call_address", fmt.Sprintf("is %q: must be host:port", c.CallAddress)},
 		{c.ListenHTTP != "" && badAddr(c.ListenHTTP), "listen_http", fmt.Sprintf("is %q: must be host:port", c.ListenHTTP)},
 		{c.ListenHTTP != "" && len(c.TrustedProxies) == 0, "listen_http", "requires trusted_proxies: set the address of the proxy, such as 127.0.0.1"},
@@ -82,14 +81,10 @@ func (c Config) Check() error {
 	if _, err := realip.Parse(c.TrustedProxies); err != nil {
 		return &ConfigError{Field: "trusted_proxies", Problem: err.Error()}
 	}
-	if err := c.checkPeers(); err != nil {
-		return err
-	}
-	if err := c.checkCosts(); err != nil {
-		return err
-	}
-	if err := c.checkApps(); err != nil {
-		return err
+	for _, check := range []func() error{c.checkClientAddrs, c.checkPeers, c.checkCosts, c.checkApps} {
+		if err := check(); err != nil {
+			return err
+		}
 	}
 	return c.checkDirectory()
 }
@@ -234,6 +229,16 @@ func (c Config) initialSettings(a App) directory.Settings {
 		s.TeamDomain, s.UserSearch, s.RecallS = a.TeamDomain, directory.SearchByUsers, cluster.NoTimeLimit
 	}
 	return s
+}
+
+func (c Config) checkClientAddrs() error {
+	switch {
+	case c.PublicAddress != "" && !isClientAddr(c.PublicAddress):
+		return &ConfigError{Field: "public_address", Problem: fmt.Sprintf("is %q: must be host:port, such as fra-1.chat.example.com:443", c.PublicAddress)}
+	case c.SharedAddress != "" && !isClientAddr(c.SharedAddress):
+		return &ConfigError{Field: "shared_address", Problem: fmt.Sprintf("is %q: must be host:port, such as chat.example.com:443", c.SharedAddress)}
+	}
+	return nil
 }
 
 // isClientAddr reports whether clients can use addr as the host and port of a URL.

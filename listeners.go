@@ -75,8 +75,8 @@ func (a *assembly) buildListeners() error {
 		MCP:     mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Authenticate: a.door.Authenticate, Caller: a.callers.Caller}),
 		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse, Avatars: a.profiles, Functions: a.functions.Handler(),
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
-		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
-		CertificateHashes: shortLived.Hashes, ClientAddr: cfg.clientAddr(), Nearest: a.nearest, Alternates: a.drain.Alternates,
+		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.webCerts.Certificate, ACMEChallenge: a.webCerts.Challenge,
+		CertificateHashes: shortLived.Hashes, ClientAddr: a.webCerts.ClientAddr, Nearest: a.nearest, Alternates: a.drain.Alternates,
 		Waiting: a.catchUp.Waiting, SignIn: a.signIns,
 		ServeLogin: a.sso.ServeChat, ServeTURN: a.calls.Relay().ServeConn, Incoming: a.incoming,
 	}))
@@ -107,7 +107,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 	}
 	a.mesh, err = mesh.New(mesh.Config{
 		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn, Divert: a.calls.Relay().ServePacket,
-		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
+		Credentials: a.pki.Credentials(), Web: a.webCerts.Certificate, Hashed: shortLived.Certificate, Secret: a.keyring.Transport()[0], GossipKeys: a.pki.GossipKeys(),
 		Peers: a.pki.KnownMembers(), Seeds: a.pki.Seeds(), Enroll: a.pki.Enroll, AwaitSite: a.cluster.AwaitRelease, LastRun: pki.LastRun(cfg.Data),
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
 		UplinkRegions: cfg.UplinkRegions, UplinkBulkRate: cfg.UplinkBulkKbps * 125,

@@ -28,6 +28,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/site"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/ops/timesync"
+	"github.com/starling-im/starling/internal/ops/webcert"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
@@ -132,7 +133,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 // Reload reads the node's certificates, signer keys and content keys again, without closing any
 // connection. Those that are invalid keep their previous versions, and the error names them.
 func (n *Node) Reload(ctx context.Context) error {
-	return errors.Join(n.parts.pki.Reload(), n.parts.keys.Load(ctx))
+	return errors.Join(n.parts.webCerts.Reload(), n.parts.pki.Reload(), n.parts.keys.Load(ctx))
 }
 
 func (a *assembly) buildSpace() {
@@ -173,6 +174,16 @@ func (a *assembly) systemClock() (time.Time, string) {
 	return now, string(doubt)
 }
 
+func (a *assembly) buildWebCertificates() {
+	cfg := a.cfg
+	a.webCerts = add(a, webcert.New(webcert.Config{
+		Cluster: a.cluster, Store: a.store, Keyring: a.keyring, Log: a.log, DataDir: cfg.Data, Listen: cfg.Listen, Addr: cfg.addr(),
+		PublicAddress: cfg.PublicAddress, SharedAddress: cfg.SharedAddress, ClientAddr: cfg.clientAddr(),
+		Direct:   !cfg.onlyThroughProxy() && cfg.Reachability == ReachFull,
+		CertFile: cfg.Web.Cert, KeyFile: cfg.Web.Key, ACMENames: cfg.ACME.Names, ACMEAuthority: cfg.ACME.Authority, ACMEEmail: cfg.ACME.Email,
+	}))
+}
+
 func (a *assembly) buildPKI() {
 	cfg := a.cfg
 	var static []mesh.Member
@@ -181,10 +192,9 @@ func (a *assembly) buildPKI() {
 	}
 	a.pki = add(a, pki.New(pki.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Directory: a.directory, Log: a.log,
-		ClusterName: cfg.Cluster, DataDir: cfg.Data, Listen: cfg.Listen, Addr: cfg.addr(), Seeds: cfg.Seeds, StaticMembers: static, Secret: a.secret,
+		ClusterName: cfg.Cluster, DataDir: cfg.Data, Addr: cfg.addr(), Seeds: cfg.Seeds, StaticMembers: static, Secret: a.secret,
 		CAFile: cfg.TLS.CA, CertFile: cfg.TLS.Cert, KeyFile: cfg.TLS.Key, CertLife: cfg.CertLife, ReplaceAfter: cfg.ReplaceAfter, AutoGroups: cfg.GroupsPerRegion == 0,
-		WebCertFile: cfg.Web.Cert, WebKeyFile: cfg.Web.Key, ACMENames: cfg.ACME.Names, ACMEAuthority: cfg.ACME.Authority, ACMEEmail: cfg.ACME.Email,
-		Mesh: a.getMesh, Ready: a.ready, Stop: a.stop,
+		Web: a.webCerts.Expiring, Mesh: a.getMesh, Ready: a.ready, Stop: a.stop,
 		NodeKeys: func(ctx context.Context, region string) ([]byte, []byte, error) {
 			return a.rotation.Enroll(ctx, region)
 		},
@@ -280,7 +290,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 	add(a, health.New(health.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
 		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
-		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
+		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs, Web: a.webCerts.Health,
 		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(), DiskReservePercent: a.cfg.DiskReservePercent,

@@ -34,6 +34,8 @@ func TestSetupRefusesBadInput(t *testing.T) {
 		"--domain localhost": "--app is required",
 		"--app a --domain https://chat.example.com":                                                    "without scheme",
 		"--app a --domain localhost:7400":                                                              "without scheme",
+		"--app a --domain localhost --public-address localhost":                                        "invalid --public-address",
+		"--app a --domain localhost --public-address a.test:443":                                       "would not cover",
 		"--app starling --domain localhost":                                                            "reserved",
 		"--app a --domain localhost --acme":                                                            "public domain name",
 		"--app a --domain localhost --cert a.pem":                                                      "given together",
@@ -55,8 +57,9 @@ func TestSetupRefusesBadInput(t *testing.T) {
 
 func TestSetupWritesConfiguration(t *testing.T) {
 	for args, want := range map[string][]string{
-		"":                          {`"web.cert":{"value":"`, `/web.crt"`, `"listen":{"value":":7400"`},
-		"--advertise 10.0.0.1:7400": {`"advertise_clients":{"value":["localhost:7400"]`},
+		"":                                {`"web.cert":{"value":"`, `/web.crt"`, `"listen":{"value":":7400"`},
+		"--advertise 10.0.0.1:7400":       {`"advertise_clients":{"value":["localhost:7400"]`},
+		"--public-address localhost:8443": {`"listen":{"value":":8443"`, `"public_address":{"value":"localhost:8443"`, `"shared_address":{"value":"localhost:8443"`},
 		"--acme --acme-directory https://localhost:14000/dir": {`"acme.names":{"value":["localhost"]`, `"listen":{"value":":443"`},
 		certificateFiles(t, "localhost", time.Now()):          {`/cert.pem"`},
 	} {

@@ -16,6 +16,7 @@ type HealthReport struct {
 	Links        []LinkHealth        `json:"links,omitempty"`
 	Replicas     []ReplicaHealth     `json:"replicas,omitempty"`
 	Certificates []CertificateHealth `json:"certificates,omitempty"`
+	Web          WebHealth           `json:"web,omitzero"`
 	// Uplink is the traffic of a site's node.
 	Uplink []admin.SiteTraffic `json:"uplink,omitempty"`
 	// UnconfirmedTime is the time that the node uses while it doubts Clock.
@@ -103,6 +104,14 @@ type CertificateHealth struct {
 	Kind      string    `json:"kind"`
 	NotBefore time.Time `json:"not_before"`
 	NotAfter  time.Time `json:"not_after"`
+}
+
+// WebHealth describes what keeps browsers from a node.
+type WebHealth struct {
+	// Uncovered lists the node's names for which it has no valid certificate.
+	Uncovered []string `json:"uncovered,omitempty"`
+	// OnlySharedName is the cluster's shared name, if clients have no other for the node.
+	OnlySharedName string `json:"only_shared_name,omitempty"`
 }
 
 // Failure is work of an app that keeps failing on a node.

@@ -26,8 +26,7 @@ func followTutorial(t *testing.T, page *document) {
 // runInProduction follows production.md from one node to two regions.
 func runInProduction(t *testing.T, page *document) {
 	dir, ports, run := installed(t, page, 6)
-	// The page uses the default port, which another test may hold.
-	setup := startIn(t, dir, page.command(t, "setup", 0)+ports.Replace(" --listen :7400"))
+	setup := run("setup")
 	setup.end(t)
 	setup.wait(t, "Trust the local CA")
 	run("offline").end(t)
@@ -66,6 +65,7 @@ func runInProduction(t *testing.T, page *document) {
 		nodes = append(nodes, n)
 	}
 	retryUntil(t, regexp.MustCompile(`(?m)^2 .*iad-1@\d+ iad-2@\d+ iad-3@\d+`), func() *terminal { return run("groups") })
+	retryUntil(t, regexp.MustCompile(`iad-1`), func() *terminal { return run("verify") })
 	run("renew").end(t)
 	startIn(t, dir, "openssl verify -CAfile fra-1/web-ca.crt -purpose sslserver -verify_hostname localhost fra-1/web.crt").end(t)
 	for _, n := range nodes {

@@ -196,8 +196,8 @@ var importers = map[string][]string{
 	"github.com/coreos/go-oidc/v3":           {"internal/feature/sso"},
 	"golang.org/x/oauth2":                    {"internal/feature/sso"},
 	"github.com/prometheus/client_model":     {"internal/metric"},
-	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
-	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
+	"github.com/caddyserver/certmagic":       {"internal/ops/webcert"},
+	"go.uber.org/zap":                        {"internal/ops/webcert"}, // certmagic logs through it
 	"github.com/pires/go-proxyproto":         {"internal/realip"},
 	"golang.org/x/tools":                     {"internal/testkit/mutants"},
 	"github.com/MicahParks/jwkset":           {"keyset"},
@@ -230,7 +230,7 @@ var importers = map[string][]string{
 	// concurrency helpers
 	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
-	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview"},
+	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
 	// each has its own rate limits
 	"golang.org/x/time": {"relay", "edge", "internal/*/*"},
 	// the latter serves /metrics

@@ -15,8 +15,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// LoginSettings names the only value that the system app may have: the single sign-on of the console.
-const LoginSettings = "sso/settings"
+// The only values that the system app may have. They reach no site and no backup.
+const (
+	LoginSettings   = "sso/settings" // there, the single sign-on of the console
+	WebCertificates = "web/certificates"
+)
 
 const (
 	// anyRevision makes a write unconditional.
@@ -50,7 +53,9 @@ func (s *Store) PutIf(ctx context.Context, app, name string, value []byte, revis
 			info = old
 			return nil, nil
 		}
-		if revision != anyRevision && revision != old.Revision {
+		// No restore brings back a lost room of the system app, so a node continues from its copy.
+		lost := app == directory.SystemApp && ix.seq == 0
+		if revision != anyRevision && revision != old.Revision && !lost {
 			return nil, wire.Errorf(wire.CodeConflict, "the stored value %q of app %q has revision %d, not %d", name, app, old.Revision, revision)
 		}
 		e := entry{Info: info, Upload: rand.Text()[:uploadIDLength]}
@@ -116,7 +121,8 @@ func (s *Store) write(ctx context.Context, app, name string, change func(*index)
 }
 
 func (s *Store) checkWrite(app, name string) error {
-	if _, ok := s.cfg.Cluster.State().App(app); !ok || app == directory.SystemApp && name != LoginSettings { // backups skip the system app
+	allowed := app != directory.SystemApp || name == LoginSettings || name == WebCertificates // backups skip the system app
+	if _, ok := s.cfg.Cluster.State().App(app); !ok || !allowed {
 		return cluster.NoApp(app)
 	}
 	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {

@@ -42,7 +42,7 @@ func (s *Server) serveLocal(w http.ResponseWriter, _ *http.Request) {
 	local := adminsocket.Local{
 		Cluster: s.cfg.ClusterName, Node: c.Node, ServerName: identity.ServerName(s.cfg.ClusterName),
 		CA:   string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.cfg.RootCertificate().Raw})),
-		Apps: state.Apps(), ClientAddr: s.cfg.ClientAddr,
+		Apps: state.Apps(), ClientAddr: s.cfg.ClientAddr(),
 	}
 	if s.cfg.Listener != nil {
 		local.Listen = s.cfg.Listener.Addr().String()

@@ -113,15 +113,15 @@ type Config struct {
 	ServeRegion http.HandlerFunc
 	// RootCertificate is pki.Manager.Root.
 	RootCertificate func() *x509.Certificate
-	// WebCertificate is pki.Manager.WebCertificate.
+	// WebCertificate is webcert.Service.Certificate.
 	WebCertificate func(serverName string) *tls.Certificate
-	// ACMEChallenge is pki.Manager.ACMEChallenge.
+	// ACMEChallenge is webcert.Service.Challenge.
 	ACMEChallenge func(*tls.ClientHelloInfo) *tls.Config
 	// CertificateHashes is identity.ShortLived.Hashes.
 	CertificateHashes func() ([][]byte, error)
 
-	// ClientAddr is the address in links to this node.
-	ClientAddr string
+	// ClientAddr is webcert.Service.ClientAddr.
+	ClientAddr func() string
 	// Alternates is drain.Drainer.Alternates.
 	Alternates func() []string
 	Nearest    Nearest

@@ -42,6 +42,8 @@ var catalog = []kind{
 	{"clock_skew", runbooks + "StarlingClockOff.md", false},
 	{"clock_unconfirmed", runbooks + "StarlingClockOff.md", false},
 	{"certificate_expiring", runbooks + "StarlingCertificateEnds.md", false},
+	{"web_certificate_missing", guide + "browsers-cannot-use-a-node", false},
+	{"public_address_missing", guide + "browsers-cannot-use-a-node", false},
 	{"call_address_missing", guide + "calls-do-not-connect", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
 	{"residency_broken", guide + "rooms-that-break-a-residency-rule", false},
@@ -80,7 +82,7 @@ var catalog = []kind{
 var rules = []func(*snapshot) []admin.Finding{
 	downNodes, leaderlessGroups, recoveringReplicas, laggingReplicas, buildingIndexes, weakGroups, zoneRisks, pendingSends,
 	diskSpace, diskSpeed, lowMemory, skewedClocks, expiringCertificates, shiftedLeadership,
-	unconfirmedClocks,
+	unconfirmedClocks, missingWebCertificates, missingPublicAddresses,
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,

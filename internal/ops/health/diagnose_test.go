@@ -186,6 +186,8 @@ var diagnoses = []struct {
 	{"an unconfirmed time", "critical clock_unconfirmed: node a", func(c *snapshot) { c.node("a").report.UnconfirmedTime = c.now.Add(-8 * day) }},
 	{"no key anywhere", "critical content_key_missing: app shop", func(c *snapshot) { c.apps[0].sealed = true }},
 	{"the key of a stolen site", "critical key_stolen: app shop", func(c *snapshot) { c.apps[0].stolenKeys = []string{"shop-1"} }},
+	{"no web certificate", "warning web_certificate_missing: node b", func(c *snapshot) { c.nodes[1].report.Web.Uncovered = []string{"chat.test"} }},
+	{"only the shared name", "info public_address_missing: node a", func(c *snapshot) { c.nodes[0].report.Web.OnlySharedName = "chat.test" }},
 	{"calls behind a proxy", "warning call_address_missing: node a", func(c *snapshot) {
 		c.apps[0].relaysCalls, c.nodes[0].report.NoCallAddress = true, true
 	}},

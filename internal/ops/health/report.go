@@ -53,7 +53,7 @@ func (s *Service) diskReserve(size uint64) uint64 {
 func (s *Service) report() peerop.HealthReport {
 	now := s.cfg.Cluster.Clock.Status()
 	r := peerop.HealthReport{
-		Clock: now.System, Disk: s.history.disk(), Links: s.links(), Certificates: s.cfg.Certificates(), Signs: s.cfg.Signs(),
+		Clock: now.System, Disk: s.history.disk(), Links: s.links(), Certificates: s.cfg.Certificates(), Signs: s.cfg.Signs(), Web: s.cfg.Web(),
 		ContentKeys: map[string][]string{}, Settings: s.cfg.Settings, Proxied: s.cfg.Proxied, NoCallAddress: s.cfg.NoCallAddress,
 		LowMemory: s.cfg.LowMemory != nil && s.cfg.LowMemory(), Anomalies: s.anomalies(),
 		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(), Unindexed: s.cfg.Unindexed(),

@@ -80,7 +80,7 @@ var certificateKinds = map[string]struct{ name, cause string }{
 	"node":      {"node certificate", "No signer has renewed it, and other nodes refuse an expired one. Start a signer of the node's region, or replace the files of tls.cert."},
 	"authority": {"certificate authority", "Authorities are not renewed automatically, and the certificates that they signed end with them. Issue a new one."},
 	"web":       {"web certificate", "The files of web.cert were not renewed, and browsers refuse an expired certificate. Replace them; no restart is needed."},
-	"acme":      {"ACME certificate", "Its renewal fails. Check that acme.names resolve to the node, and that port 443 reaches it."},
+	"acme":      {"ACME certificate", "Its renewal fails. Check that the node's names lead to port 443 of running nodes."},
 }
 
 // expiringCertificates makes one finding for each kind of certificate.

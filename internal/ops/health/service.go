@@ -44,6 +44,8 @@ type Config struct {
 	// Certificates is pki.Manager.Certificates, and Signs is pki.Manager.Signs.
 	Certificates func() []peerop.CertificateHealth
 	Signs        func() []string
+	// Web is webcert.Service.Health.
+	Web func() peerop.WebHealth
 	// Plan is placement.Reconciler.LastPlan, Avoid is its Avoid and Avoided its Avoided.
 	Plan    func(group uint32) admin.GroupPlan
 	Avoid   func(node string, delay, lease time.Duration)

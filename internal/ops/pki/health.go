@@ -22,12 +22,8 @@ func (m *Manager) Certificates() []peerop.CertificateHealth {
 		}
 	}
 	all := []peerop.CertificateHealth{describe("node", credentials.Cert.Leaf), describe("authority", authority)}
-	switch web := m.WebCertificate(""); {
-	case web == nil:
-	case m.acme != nil:
-		all = append(all, describe("acme", web.Leaf))
-	default:
-		all = append(all, describe("web", web.Leaf))
+	if web, ok := m.cfg.Web(); ok {
+		all = append(all, web)
 	}
 	return all
 }

@@ -2,7 +2,6 @@ package pki
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 )
 
@@ -34,8 +34,8 @@ type Config struct {
 	ClusterName string
 	// DataDir is the node's data folder.
 	DataDir string
-	// Listen is the address that the node listens on, and Addr the one at which others reach it.
-	Listen, Addr string
+	// Addr is the address at which other nodes reach this one.
+	Addr string
 	// Seeds are configured addresses of other nodes.
 	Seeds []string
 	// StaticMembers are the configured peers: ID, Region and Addr. They may include this node.
@@ -52,13 +52,8 @@ type Config struct {
 	// AutoGroups reports that groups_per_region is 0, which joining nodes also inherit.
 	AutoGroups bool
 
-	// WebCertFile and WebKeyFile hold the certificate for browsers, if there is one.
-	WebCertFile, WebKeyFile string
-	// ACMENames, if not empty, are the names for which the node obtains web certificates
-	// from the ACME directory at the URL ACMEAuthority, with the contact ACMEEmail.
-	ACMENames                []string
-	ACMEAuthority, ACMEEmail string
-
+	// Web is webcert.Service.Expiring.
+	Web func() (peerop.CertificateHealth, bool)
 	// Mesh returns the node's mesh, which is built from this Manager's credentials.
 	Mesh func() *mesh.Mesh
 	// Ready is closed once the node's store is open. Enrollment requests wait for it.
@@ -77,8 +72,6 @@ type Manager struct {
 	installing  sync.Mutex // serializes renewal and Reload
 	addresses   atomic.Pointer[addressBook]
 	authorities authorities
-	web         webFiles
-	acme        *acmeClient // nil unless ACME is configured
 }
 
 // New returns a Manager, registers its operations and subscribes it to directory changes.
@@ -86,7 +79,6 @@ type Manager struct {
 func New(cfg Config) *Manager {
 	m := &Manager{cfg: cfg, cluster: cfg.Cluster, log: cfg.Log}
 	m.authorities.dir = filepath.Join(cfg.DataDir, SignerFolder)
-	m.web.certFile, m.web.keyFile = cfg.WebCertFile, cfg.WebKeyFile
 	m.addresses.Store(&addressBook{})
 	m.register()
 	cfg.Directory.Watch(dirsync.Watcher{After: func(a dirsync.Applied) { m.updateMesh(a.Old, a.New) }})
@@ -104,12 +96,6 @@ func (m *Manager) Load() error {
 	}
 	m.credentials.Store(&credentials)
 	m.loadAddresses()
-	if _, err := m.web.load(); err != nil {
-		return err
-	}
-	if len(m.cfg.ACMENames) > 0 {
-		m.acme = newACMEClient(m.cfg)
-	}
 	return nil
 }
 
@@ -120,18 +106,13 @@ func (m *Manager) Open() error {
 	return nil
 }
 
-// Run keeps the node certificate and the web certificate current until ctx ends.
+// Run keeps the node certificate current until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
 	m.recordRun()
 	var workers sync.WaitGroup
 	workers.Go(func() { m.renewPeriodically(ctx) })
 	workers.Go(func() { m.rememberAddresses(ctx) })
 	workers.Go(func() { m.registerAddress(ctx) })
-	if m.acme != nil {
-		m.acme.run(ctx, m.log)
-	} else {
-		m.web.watch(ctx, m.log)
-	}
 	<-ctx.Done()
 	workers.Wait()
 	return nil
@@ -155,14 +136,6 @@ func (m *Manager) Root() *x509.Certificate { return m.Credentials().Root }
 // CertificateExpiry returns when the node's current certificate expires.
 func (m *Manager) CertificateExpiry() time.Time { return m.Credentials().Cert.Leaf.NotAfter }
 
-// WebCertificate returns the browser-trusted certificate for a server name, or nil if there is none.
-func (m *Manager) WebCertificate(serverName string) *tls.Certificate {
-	if m.acme != nil {
-		return m.acme.certificate(serverName)
-	}
-	return m.web.current.Load()
-}
-
 var (
 	metricCertificateLeft     = metric.New("certificate_left_seconds", "Time until a certificate expires; negative after it has expired.", "setting")
 	metricCertificateLifetime = metric.New("certificate_lifetime_seconds", "Length of a certificate's validity period.", "setting")
@@ -174,9 +147,9 @@ func (m *Manager) Collect(out metric.Sink) {
 	out.Gauge(metricCertificateLeft, m.CertificateExpiry().Sub(m.cluster.Clock.Latest()).Seconds(), "tls.cert")
 	leaf := m.Credentials().Cert.Leaf
 	out.Gauge(metricCertificateLifetime, leaf.NotAfter.Sub(leaf.NotBefore).Seconds(), "tls.cert")
-	if web := m.WebCertificate(""); web != nil {
-		out.Gauge(metricCertificateLeft, time.Until(web.Leaf.NotAfter).Seconds(), "web.cert")
-		out.Gauge(metricCertificateLifetime, web.Leaf.NotAfter.Sub(web.Leaf.NotBefore).Seconds(), "web.cert")
+	if web, ok := m.cfg.Web(); ok {
+		out.Gauge(metricCertificateLeft, time.Until(web.NotAfter).Seconds(), "web.cert")
+		out.Gauge(metricCertificateLifetime, web.NotAfter.Sub(web.NotBefore).Seconds(), "web.cert")
 	}
 	held := m.authorities.all()
 	for region := range held {

@@ -10,14 +10,13 @@ import (
 	"github.com/starling-im/starling/internal/configerr"
 )
 
-// Reload reads the web certificate, the node certificate and the signers' keys again. Each of them
+// Reload reads the node certificate and the signers' keys again. Each of them
 // stays as it is if its files are invalid.
 func (m *Manager) Reload() error {
-	_, webErr := m.web.load()
 	if err := errors.Join(m.reloadCredentials(), m.authorities.load()); err != nil {
-		return errors.Join(webErr, &configerr.Error{Field: "tls", Problem: err.Error()})
+		return &configerr.Error{Field: "tls", Problem: err.Error()}
 	}
-	return webErr
+	return nil
 }
 
 func (m *Manager) reloadCredentials() error {

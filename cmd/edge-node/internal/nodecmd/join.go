@@ -46,7 +46,7 @@ func (o *joinOptions) flags(f *pflag.FlagSet) {
 	f.StringVar(&o.join, "join", "", "host:port of a cluster node to join through ($STARLING_JOIN; default: the address in the token)")
 	f.StringVar(&o.token, "token", "", `join token from "edge-node join-token create" ($STARLING_TOKEN)`)
 	f.StringVar(&o.tokenFile, "token-file", "", "file that contains the join token")
-	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: --listen)")
+	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: --public-address, or else --listen)")
 }
 
 // initFirstNode initializes an empty data folder as the first node of a new cluster.
@@ -66,6 +66,10 @@ func (o *joinOptions) initFirstNode(l *loaded) error {
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
 		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, noApp: o.noApp, certLife: life,
+	}
+	c.customize = func(node *starling.Config) error {
+		node.PublicAddress = persistentPublicAddress(cfg)
+		return nil
 	}
 	if l.from["groups_per_region"] != fromDefault {
 		c.groups = cfg.GroupsPerRegion
@@ -222,6 +226,7 @@ func newNode(dir, cluster, node, region string, cfg starling.Config) starling.Co
 	is := nodeConfig(dir, cluster, node, region, cfg.Listen)
 	is.Zone, is.Reachability, is.Proxy = persistentZone(cfg), cfg.Reachability, cfg.Proxy
 	is.Limits, is.LogLevel, is.WAN = cfg.Limits, cfg.LogLevel, cfg.WAN
+	is.PublicAddress = persistentPublicAddress(cfg)
 	return is
 }
 

@@ -32,7 +32,8 @@ precedence; see docs/reference/config.md. Without --config, the node uses node.y
 its data folder.
 
 If the data folder is empty, pass a join token to join a cluster, or --init to create a
-cluster. Later starts ignore these options.
+cluster. Later starts ignore these options. With --public-address, a new node listens on
+that port of all interfaces, unless you set --listen.
 
 The node uses one port number. UDP carries client, node and gossip traffic. TCP serves
 /healthz and /metrics over HTTPS, and carries node links if UDP is blocked.
@@ -42,6 +43,7 @@ and watchdog notifications. SIGHUP reloads its certificates and keys, but no set
 		Example: `  edge-node run --config node.yaml
   edge-node run --data ./fra-1
   edge-node run --data ./iad-1 --listen 10.0.0.2:7400 --token-file token
+  edge-node run --token-file token --public-address sin-1.chat.example.com:443
   STARLING_DATA=/var/lib/starling edge-node run --config /etc/starling/node.yaml`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -109,6 +111,9 @@ func (a *app) resolveConfig(cmd *cobra.Command, path string, join joinOptions) (
 	}
 	if configFileIn(l.Config.Data) == "" {
 		if err := join.initOnlyOnce(l.Config.Data); err != nil {
+			return nil, err
+		}
+		if err := join.usePublicAddress(l); err != nil {
 			return nil, err
 		}
 		join.advertise = canonicalAddr(join.advertise)

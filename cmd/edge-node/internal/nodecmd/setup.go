@@ -33,6 +33,7 @@ const (
 type setupOptions struct {
 	domain, app, region string
 	listen, advertise   string
+	publicAddress       string
 	chat                bool
 	certificate         certificateOptions
 	contentKeys         string
@@ -68,6 +69,10 @@ The web certificate comes from one of three sources:
                  reach this node from the internet. You accept the CA's terms of service.
   --cert, --key  Your own PEM files. The node reloads them when they change.
 
+For a cluster that will grow, give this node a name of its own with --public-address. The
+domain is then the shared name of all nodes, and those that join get their web
+certificates from the cluster.
+
 With --restore, setup also restores all apps of a backup into the new node. --app and
 --region then default to those in the backup. The old keys stay valid beside the new one.
 
@@ -80,6 +85,7 @@ func (a *app) setupCommand() *cobra.Command {
 		Use: "setup", Short: "Create a production node with a web certificate and an app", GroupID: cli.GroupNodes,
 		Long: setupLong,
 		Example: `  edge-node setup --domain chat.example.com --app myapp --acme
+  edge-node setup --domain chat.example.com --public-address fra-1.chat.example.com:443 --app myapp --acme
   edge-node setup --domain localhost --app myapp --chat --data ./node
   edge-node setup --domain chat.example.com --app myapp --cert fullchain.pem --key privkey.pem
   edge-node setup --domain chat.example.com --acme --restore s3://bucket/starling --restore-key backup.key`,
@@ -88,11 +94,12 @@ func (a *app) setupCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.domain, "domain", "", "host name or IP address at which browsers reach this node (required)")
+	f.StringVar(&o.publicAddress, "public-address", "", "host:port at which clients reach this node alone; makes --domain the shared name of all nodes")
 	f.StringVar(&o.app, "app", "", "name of the app to create (required)")
 	f.BoolVar(&o.chat, "chat", false, "serve the chat page for the app, with a team's defaults: calls, Web Push, user search, and deleting messages at any time")
 	f.StringVar(&o.region, "region", "main", "region of this node, such as fra")
-	f.StringVar(&o.listen, "listen", "", `host:port to listen on, for TCP and UDP (default ":7400", or ":443" with --acme)`)
-	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: the domain and the port of --listen)")
+	f.StringVar(&o.listen, "listen", "", `host:port to listen on, for TCP and UDP (default: the port of --public-address, or else ":7400", or ":443" with --acme)`)
+	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: --public-address, or else the domain and the port of --listen)")
 	f.StringVar(&o.contentKeys, "content-keys", "", "file with the keys that encrypt message content at rest")
 	o.certificate.flags(cmd)
 	o.restore.AddFlags(cmd)
@@ -110,8 +117,10 @@ func (a *app) setup(cmd *cobra.Command, o *setupOptions) error {
 	if err != nil {
 		return fmt.Errorf("cannot set up the node: %w", err)
 	}
-	if _, err := net.DefaultResolver.LookupHost(cmd.Context(), o.domain); err != nil {
-		a.Warn(fmt.Sprintf("%s does not resolve: point it to this machine in DNS or in the hosts file", o.domain))
+	for _, host := range o.hosts() {
+		if _, err := net.DefaultResolver.LookupHost(cmd.Context(), host); err != nil {
+			a.Warn(fmt.Sprintf("%s does not resolve: point it to this machine in DNS or in the hosts file", host))
+		}
 	}
 	var unrestored error
 	if o.restore.Requested() {
@@ -122,7 +131,7 @@ func (a *app) setup(cmd *cobra.Command, o *setupOptions) error {
 	if a.JSON {
 		return cmp.Or(a.PrintJSON(result), unrestored)
 	}
-	_, err = fmt.Fprint(a.Stdout, setupSteps(result, o.domain))
+	_, err = fmt.Fprint(a.Stdout, setupSteps(result, o.domain, o.hosts()))
 	return cmp.Or(err, unrestored)
 }
 
@@ -144,6 +153,9 @@ func (o *setupOptions) check() error {
 	}
 	if err := identity.CheckName("region", o.region); err != nil {
 		return cli.Usagef("--region: %v", err)
+	}
+	if err := o.usePublicAddress(); err != nil {
+		return err
 	}
 	if o.certificate.acme {
 		o.listen = cmp.Or(o.listen, ":"+cli.HTTPSPort)
@@ -181,7 +193,7 @@ func isHost(s string) bool {
 
 // create writes the data folder, or leaves nothing behind.
 func (o *setupOptions) create(data string) (setupResult, error) {
-	_, port, _ := net.SplitHostPort(o.listen)
+	_, port, _ := net.SplitHostPort(cmp.Or(o.publicAddress, o.listen))
 	public := net.JoinHostPort(o.domain, port)
 	result := setupResult{
 		Data: data, Offline: filepath.Join(data, OfflineFolder), URL: cli.HTTPSURL(public), App: o.app, KeyID: o.app + "-1",
@@ -205,7 +217,9 @@ func (o *setupOptions) create(data string) (setupResult, error) {
 		}
 		cfg.Apps = append(cfg.Apps, app)
 		cfg.ContentKeys = o.contentKeys
-		if cluster.addr != public {
+		if o.publicAddress != "" {
+			cfg.PublicAddress, cfg.SharedAddress = o.publicAddress, public
+		} else if cluster.addr != public {
 			cfg.AdvertiseClients, cfg.CallAddress = []string{public}, public
 		}
 		env := fmt.Appendf(nil, "CHAT_URL=%s\nCHAT_APP=%s\nCHAT_KEY_ID=%s\nCHAT_KEY_SECRET=%s\n", result.URL, o.app, result.KeyID, secret)

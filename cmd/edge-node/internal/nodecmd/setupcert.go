@@ -81,7 +81,7 @@ func (o *certificateOptions) check(domain string) error {
 		return fmt.Errorf("cannot load the certificate %s with the key %s: %w", o.cert, o.key, err)
 	}
 	if err := pair.Leaf.VerifyHostname(domain); err != nil {
-		return fmt.Errorf("cannot use the certificate %s for --domain: %w", o.cert, err)
+		return fmt.Errorf("cannot use the certificate %s for %s: %w", o.cert, domain, err)
 	}
 	if time.Now().After(pair.Leaf.NotAfter) {
 		return fmt.Errorf("the certificate %s expired on %s: renew it first", o.cert, pair.Leaf.NotAfter.Format(time.DateOnly))

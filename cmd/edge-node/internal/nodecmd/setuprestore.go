@@ -76,6 +76,7 @@ func (a *app) restoreInto(ctx context.Context, data string, o *setupOptions) (*b
 	}
 	cfg := l.Config
 	cfg.Data, cfg.Listen, cfg.ListenHTTP, cfg.ACME = data, bound.Addr(), "", starling.DefaultConfig().ACME
+	cfg.SharedAddress = ""
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error, 1)

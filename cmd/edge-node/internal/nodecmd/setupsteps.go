@@ -8,7 +8,7 @@ import (
 )
 
 // setupSteps returns the report that setup prints.
-func setupSteps(r setupResult, domain string) string {
+func setupSteps(r setupResult, domain string, hosts []string) string {
 	var b strings.Builder
 	command := func(args string) { fmt.Fprintf(&b, "  %s %s --data %s\n", cli.ProgramName(), args, shellArg(r.Data)) }
 	appState := "closed"
@@ -21,7 +21,7 @@ func setupSteps(r setupResult, domain string) string {
 		fmt.Fprintf(&b, `
 The node requests its web certificate when it starts. TCP port 443 of %s
 must reach it from the internet.
-`, domain)
+`, strings.Join(hosts, " and "))
 	}
 	b.WriteString(trustLocalCA(r.CA, domain))
 	b.WriteString("\nStart the node:\n\n")

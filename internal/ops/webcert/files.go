@@ -1,4 +1,4 @@
-package pki
+package webcert
 
 import (
 	"bytes"
@@ -27,6 +27,7 @@ const (
 type webFiles struct {
 	certFile, keyFile string
 	current           atomic.Pointer[tls.Certificate] // nil if none is configured
+	onChange          func()
 }
 
 // load reads the certificate and its key, and reports whether the certificate has changed.
@@ -42,6 +43,7 @@ func (w *webFiles) load() (changed bool, err error) {
 		return false, nil
 	}
 	w.current.Store(&next)
+	w.onChange()
 	return true, nil
 }
 

@@ -1,4 +1,4 @@
-package pki
+package webcert
 
 import (
 	"context"
@@ -47,7 +47,7 @@ func writeWebFiles(t *testing.T, files *webFiles, life time.Duration, matching b
 func TestWebCertificateIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		w := &webFiles{certFile: filepath.Join(dir, "web.crt"), keyFile: filepath.Join(dir, "web.key")}
+		w := &webFiles{certFile: filepath.Join(dir, "web.crt"), keyFile: filepath.Join(dir, "web.key"), onChange: func() {}}
 		var configErr *configerr.Error
 		if _, err := w.load(); !errors.As(err, &configErr) || configErr.Field != "web" {
 			t.Errorf("without files: %v", err)
