@@ -5,7 +5,7 @@ from openai import AsyncOpenAI
 from starling import AppKey, Client, run_bot
 
 key, openai, model = AppKey.from_env(), AsyncOpenAI(), os.environ["MODEL"]
-client = Client(os.environ["CHAT_URL"], lambda: key.token("helper"), ca=os.environ.get("CHAT_CA"))
+client = Client(os.environ["CHAT_URL"], lambda: key.token("helper"), ca=os.environ.get("CHAT_CA"), nearest=True)
 
 
 async def answer(trigger):

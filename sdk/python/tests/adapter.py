@@ -104,6 +104,7 @@ async def connect(request: Request) -> None:
         ca=request["ca"],
         device=request["device"],
         connect_timeout=None,
+        nearest=request.get("nearest", False),
         storage=starling.SQLiteStorage(Path(folder, "outbox.db")) if folder else None,
     ).connect()
 

@@ -2,6 +2,7 @@
 
 import os
 import ssl
+import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TypeAlias
@@ -30,6 +31,13 @@ class Endpoints:
         self.server_name = server_name or None
         self.http_extensions: dict[str, object] = {"sni_hostname": server_name} if server_name else {}
 
+    def http_transport(self, url: str) -> httpx2.AsyncHTTPTransport:
+        """Returns a transport that uses the environment's proxy for a URL. It follows no redirects."""
+        parts = urlsplit(url)
+        proxy = None if urllib.request.proxy_bypass(parts.netloc) else urllib.request.getproxies().get(parts.scheme)
+        with socks_support():
+            return httpx2.AsyncHTTPTransport(verify=self.tls, proxy=proxy)
+
 
 def origin_of(server: str) -> str:
     """Returns `https://host:port` for an address or URL. Only an `http` or `ws` URL turns TLS off."""
@@ -43,6 +51,12 @@ def origin_of(server: str) -> str:
     if not valid or url.path not in ("", "/") or url.query or url.fragment:
         raise ValueError(f"invalid server {server!r}: must be host:port or a URL without a path")
     return f"{_SCHEMES[url.scheme]}://{url.netloc}"
+
+
+def address_of(origin: str) -> str:
+    """Returns an origin's `host:port`, in lower case and with the port that a URL leaves out."""
+    url = urlsplit(origin.lower())
+    return url.netloc if url.port else f"{url.netloc}:{443 if url.scheme == 'https' else 80}"
 
 
 def is_untrusted(error: BaseException | None) -> bool:

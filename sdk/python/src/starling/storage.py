@@ -8,7 +8,10 @@ from typing import Any, Protocol
 
 
 class Storage(Protocol):
-    """Stores unsent messages. `owner` identifies an app and a user. A client makes one call at a time."""
+    """Stores unsent messages. `owner` identifies an app and a user. A client makes one call at a time.
+
+    With the option `nearest`, it also holds two values with node addresses, whose `owner` starts with `nodes-`.
+    """
 
     async def load(self, owner: str) -> list[bytes]:
         """Returns the owner's messages in the order in which they were first stored."""

@@ -17,11 +17,13 @@ from .conversations import has_next, read_page, watch
 from .convert import conversation_of
 from .dialer import Dialer
 from .drafts import direct_room, inbox_room
+from .known_nodes import KnownNodes
 from .live_list import entries_of
 from .outbox import Outbox, Outgoing
 from .presence import PresenceTracker
 from .room import Room
 from .search import search_page_of
+from .serial_storage import SerialStorage
 from .threads import Threads
 from .users import Profiles, Push
 
@@ -42,6 +44,8 @@ class Client:
         guest_of: The app to join as a guest, instead of `token`.
         connect_timeout: The seconds for which `connect` keeps trying, or None for no limit.
         on_state: Called with each new `state`.
+        nearest: Learns the cluster's other addresses, and moves to the nearest healthy node in the background. With
+            `storage`, a later client starts there.
     """
 
     def __init__(
@@ -56,10 +60,16 @@ class Client:
         guest_of: str = "",
         connect_timeout: float | None = 30.0,
         on_state: Callable[[ClientState], None] | None = None,
+        nearest: bool = False,
     ) -> None:
         if (token is None) == (not guest_of):
             raise ValueError("pass either token or guest_of")
-        self._connection = Connection(Dialer(Endpoints(servers, ca, server_name), token, guest_of, device), on_state)
+        endpoints = Endpoints(servers, ca, server_name)
+        if nearest and not endpoints.tls.check_hostname:
+            raise ValueError("nearest needs verified TLS: pass an SSLContext with check_hostname as ca")
+        storage = SerialStorage(storage) if storage else None
+        known = KnownNodes(endpoints.origins, storage) if nearest else None
+        self._connection = Connection(Dialer(endpoints, token, guest_of, device, known), on_state)
         self._outbox = Outbox(self._connection, storage)
         self._presence = PresenceTracker(self._connection)
         self._connect_timeout = connect_timeout

@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import random
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -15,7 +14,8 @@ from .._endpoints import origin_of
 from .._gen.wire import im_pb as wire
 from ..errors import StarlingError, caused_by, unavailable
 from .dialer import FINAL_CODES, Dialer
-from .session import Session
+from .nearest import NearestSearch
+from .session import Session, delay_of
 from .tasks import cancel, first, log
 
 R = TypeVar("R")
@@ -103,6 +103,8 @@ class Connection:
         await cancel(task)
         if self._task is None:  # not resumed meanwhile
             await self.dialer.wait_for_sockets()
+        if self.dialer.known:
+            await self.dialer.known.flush()
 
     def _drop_session(self, reason: StarlingError) -> None:
         session, self.session = self.session, None
@@ -128,6 +130,8 @@ class Connection:
     async def _run(self) -> None:
         backoff = Backoff(longest=MAX_RECONNECT_DELAY)
         try:
+            if self.dialer.known:
+                await self.dialer.known.load()
             while True:
                 error = await self._connect_and_serve(backoff)
                 if error.code in FINAL_CODES or (error.code == "unavailable" and not error.retryable):
@@ -145,7 +149,7 @@ class Connection:
     async def _connect_and_serve(self, backoff: Backoff) -> StarlingError:
         """Returns the error that ended the attempt or the session."""
         try:
-            session = await self.dialer.open(self.dialer.endpoints.origins)
+            session = await self.dialer.open(self.dialer.origins())
         except StarlingError as error:
             return error
         started = time.monotonic()
@@ -157,7 +161,11 @@ class Connection:
                     callback(session)
                 self._set_state("connected")
                 await first(
-                    _wait_for_end(session), _ping(session), self._refresh(session), self._move(session, successors)
+                    _wait_for_end(session),
+                    _ping(session),
+                    self._refresh(session),
+                    self._move(session, successors),
+                    self._approach(session, successors),
                 )
             except BaseException:
                 for abandoned in (session, *successors):
@@ -165,7 +173,9 @@ class Connection:
                 raise
             if not successors:
                 break
-            session = successors[0]
+            session = successors.pop()
+            for surplus in successors:  # a Goaway and a search have both opened one
+                surplus.close(unavailable("the client has another session"))
         if time.monotonic() - started > MAX_RECONNECT_DELAY:
             backoff.reset()
         return session.error or session.lost()
@@ -186,22 +196,29 @@ class Connection:
     async def _move(self, session: Session, successors: list[Session]) -> None:
         """After a `Goaway`, connects to another node, and only then leaves this one."""
         goaway = await anext(session.goaways)
-        scheme = session.origin.partition(":")[0]
-        configured = self.dialer.endpoints.origins
+        scheme = "https" if self.dialer.known else session.origin.partition(":")[0]
+        usual = self.dialer.origins()
         alternates = []
         for address in goaway.alternates:
             with suppress(ValueError):
                 alternates.append(origin_of(f"{scheme}://{address}"))
-        others = [origin for origin in dict.fromkeys(alternates + configured) if origin != session.origin]
-        await asyncio.sleep(random.uniform(goaway.after_min_ms, max(goaway.after_min_ms, goaway.after_max_ms)) / 1000)
+        others = [origin for origin in dict.fromkeys(alternates + usual) if origin != session.origin]
+        await asyncio.sleep(delay_of(goaway))
         backoff = Backoff(longest=MAX_RECONNECT_DELAY)
         while not successors:
             try:
-                successors.append(await self.dialer.open(others or configured))
+                successors.append(await self.dialer.open(others or usual))
             except StarlingError as error:
                 log.warning("cannot leave a draining node: %s", error)
                 await asyncio.sleep(backoff.delay(error))
         session.close(StarlingError("shutting_down", "the node is shutting down", retryable=True))
+
+    async def _approach(self, session: Session, successors: list[Session]) -> None:
+        """With the option `nearest`, leaves this node once a better one has accepted the client."""
+        if self.dialer.known and (nearer := await NearestSearch(session, self.dialer, self.dialer.known).run()):
+            successors.append(nearer)
+            session.close(unavailable("the client has moved to a nearer node"))
+        await session.ended.wait()
 
 
 async def _wait_for_end(session: Session) -> None:

@@ -5,6 +5,7 @@ import logging
 import re
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 from websockets.asyncio.client import ClientConnection, connect
@@ -16,6 +17,7 @@ from .._gen.wire import im_pb as wire
 from ..errors import StarlingError, caused_by, unavailable
 from ..tokens import AsyncTokenSource, resolve_token
 from .frames import MAX_RESPONSE_BYTES
+from .known_nodes import KnownNodes
 from .session import Session
 from .tasks import cancel
 
@@ -39,8 +41,17 @@ _socket_log.setLevel(logging.INFO)
 
 
 class Dialer:
-    def __init__(self, endpoints: Endpoints, token: AsyncTokenSource | None, guest_of: str, device: str) -> None:
+    def __init__(
+        self,
+        endpoints: Endpoints,
+        token: AsyncTokenSource | None,
+        guest_of: str,
+        device: str,
+        known: KnownNodes | None = None,
+    ) -> None:
         self.endpoints = endpoints
+        self.known = known
+        """None without the option `nearest`."""
         self.on_presence: Callable[[wire.Signals], None] = lambda _: None
         self._token = token
         self._guest_of = guest_of
@@ -52,6 +63,13 @@ class Dialer:
     @property
     def _has_connected(self) -> bool:
         return self._identity is not None
+
+    def origins(self) -> list[str]:
+        """Returns the nodes to try, best first."""
+        return self.known.order() if self.known else self.endpoints.origins
+
+    def _is_learned(self, origin: str) -> bool:
+        return self.known is not None and self.known.is_learned(origin)
 
     def forget_session(self) -> None:
         """Makes the next session start with a new token."""
@@ -65,14 +83,24 @@ class Dialer:
     async def open(self, origins: Sequence[str]) -> Session:
         """Returns a session with the first node that connects and accepts the client."""
         remaining = list(origins)
+        second_try: wire.Hello | None = None
         while True:
             started = time.monotonic()
-            hello = await self._hello()
+            hello, second_try = second_try or await self._hello(self._resume_token), None
             origin, socket = await self._race(remaining)
             try:
                 return await self._greet(Session(socket, origin, self.on_presence), hello)
             except StarlingError as error:
-                if hello.resume and error.code in ("unauthenticated", "token_expired"):
+                if self._is_learned(origin):  # it may now belong to another cluster, so its refusal proves nothing
+                    second_try = await self._second_try(hello, error)
+                    if second_try is None:
+                        remaining.remove(origin)
+                    if remaining:
+                        continue
+                    if error.code in FINAL_CODES or not error.retryable:
+                        raise unavailable(f"{origin} refused the client", error) from error
+                    raise
+                if _refuses_resume(hello, error):
                     self.forget_session()
                     continue
                 if error.code == "token_expired":
@@ -90,10 +118,17 @@ class Dialer:
             response = await session.ask(wire.Refresh(token=token), wire.Refreshed)
             self._resume_token = response.resume_token
 
-    async def _hello(self) -> wire.Hello:
-        hello = wire.Hello(device=self._device, agent=AGENT)
-        if self._resume_token:
-            hello.resume = self._resume_token
+    async def _second_try(self, refused: wire.Hello, error: StarlingError) -> wire.Hello | None:
+        """Returns a `Hello` with a new token, if that may help. The resume token remains for other nodes."""
+        if _refuses_resume(refused, error):
+            with suppress(StarlingError):
+                return await self._hello("")
+        return None
+
+    async def _hello(self, resume_token: str) -> wire.Hello:
+        hello = wire.Hello(device=self._device, agent=AGENT, nearest=self.known is not None)
+        if resume_token:
+            hello.resume = resume_token
         elif self._token is not None:
             hello.token = await self._new_token(self._token)
         else:
@@ -159,12 +194,15 @@ class Dialer:
             for task in dials:
                 task.add_done_callback(_discard_socket)
             await cancel(*dials)
-        raise self._failure(failures)
+        raise self._failure(origins, failures)
 
-    def _failure(self, failures: list[Exception]) -> StarlingError:
+    def _failure(self, origins: Sequence[str], failures: list[Exception]) -> StarlingError:
         message = "; ".join(failure.args[1] for failure in failures)
         # An untrusted certificate is a configuration error at first. Later, the operator may be replacing it.
-        misconfigured = not self._has_connected and all(is_untrusted(failure) for failure in failures)
+        tried_configured = not all(map(self._is_learned, origins))
+        misconfigured = (
+            tried_configured and not self._has_connected and all(is_untrusted(failure) for failure in failures)
+        )
         error = StarlingError(
             "unavailable", f"{message}; {UNTRUSTED_HINT}" if misconfigured else message, retryable=not misconfigured
         )
@@ -191,6 +229,10 @@ class Dialer:
                 )
         except (OSError, EOFError, WebSocketException) as error:
             raise unavailable(f"cannot connect to {origin}", error) from error
+
+
+def _refuses_resume(hello: wire.Hello, error: StarlingError) -> bool:
+    return bool(hello.resume) and error.code in ("unauthenticated", "token_expired")
 
 
 def _discard_socket(dial: asyncio.Task[ClientConnection]) -> None:

@@ -5,16 +5,13 @@ import hashlib
 import io
 import json
 import os
-import urllib.request
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from typing import BinaryIO
-from urllib.parse import urlsplit
 
 import httpx2
 
 from .._backoff import Backoff
-from .._endpoints import socks_support
 from ..errors import StarlingError, unavailable
 from ..models import Attachment
 from .connection import Connection
@@ -94,14 +91,10 @@ async def _request(
 ) -> AsyncIterator[httpx2.Response]:
     """Uses a bare transport, because the library's client logs URLs, and these are signed."""
     origin, endpoints = (await connection.ready()).origin, connection.dialer.endpoints
-    url = urlsplit(origin)
-    proxy = None if urllib.request.proxy_bypass(url.netloc) else urllib.request.getproxies().get(url.scheme)
     extensions = {**endpoints.http_extensions, "timeout": httpx2.Timeout(HTTP_TIMEOUT).as_dict()}
     request = httpx2.Request(method, origin + path, headers=headers, content=content, extensions=extensions)
-    with socks_support():
-        transport = httpx2.AsyncHTTPTransport(verify=endpoints.tls, proxy=proxy)
     try:
-        async with transport:
+        async with endpoints.http_transport(origin) as transport:
             response = await transport.handle_async_request(request)
             try:
                 if not response.is_success:

@@ -1,6 +1,7 @@
 """One WebSocket connection to a node. It matches responses to requests, and never reconnects."""
 
 import asyncio
+import random
 import re
 import time
 from collections import deque
@@ -45,6 +46,7 @@ class Session:
         self.ended = asyncio.Event()
         self.expiring = asyncio.Event()
         self.goaways: Feed[wire.Goaway] = Feed(1)
+        self.search_requests: Feed[wire.Goaway] = Feed(1)
         self.last_received = self.last_sent = time.monotonic()
         self.unread = bytearray()
         """The start of an incomplete frame."""
@@ -173,6 +175,8 @@ class Session:
             case wire.Error():
                 if handler := self._handlers.pop(frame_id, None):
                     handler(error_of(body))
+            case wire.Goaway(search=True):
+                self.search_requests.put(body)
             case wire.Goaway():
                 self.goaways.put(body)
             case wire.Expiring():
@@ -183,6 +187,11 @@ class Session:
                 key = body.follow if isinstance(body, wire.Events | wire.Signals | wire.ListUpdate) else frame_id
                 if handler := self._handlers.get(key):
                     handler(body)
+
+
+def delay_of(goaway: wire.Goaway) -> float:
+    """Returns a random time in a `Goaway`'s window, in seconds."""
+    return random.uniform(goaway.after_min_ms, max(goaway.after_min_ms, goaway.after_max_ms)) / 1000
 
 
 def unexpected(request: object, response: object) -> StarlingError:
