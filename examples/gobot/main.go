@@ -22,7 +22,8 @@ func main() {
 	token := flag.String("token", "", "the token of the bot's user")
 	flag.Parse()
 	cfg := client.Config{
-		Addrs: []string{*addr},
+		Addrs:   []string{*addr},
+		Nearest: true,
 		// A long-running bot fetches a new token from its backend here.
 		Token: func(context.Context) (string, error) { return *token, nil },
 	}

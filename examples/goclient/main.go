@@ -23,7 +23,8 @@ func main() {
 		log.Fatal("usage: goclient [flags] ROOM TEXT")
 	}
 	cfg := client.Config{
-		Addrs: []string{*addr},
+		Addrs:   []string{*addr},
+		Nearest: true,
 		// A long-running program fetches a new token from its backend here.
 		Token: func(context.Context) (string, error) { return *token, nil },
 	}
