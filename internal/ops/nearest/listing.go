@@ -65,7 +65,7 @@ func (s *Service) isUp(m mesh.Member) bool {
 func (s *Service) fetchListing(ctx context.Context, m mesh.Member) {
 	status := &admin.NodeHere{PublicAddress: s.cfg.PublicAddress, Direct: !s.cfg.Proxied}
 	if m.ID != s.cluster.Node {
-		status = query.NodeStatus(ctx, s.cfg.Registry, m.ID)
+		status = s.statusOf(ctx, m.ID)
 	}
 	var fetched listing
 	complete := false
