@@ -51,14 +51,21 @@ final class FakePlatform implements Transport, Storage, ClientClock {
   final values = <String, Map<String, Uint8List>>{};
   bool online = true, diskFull = false, liveLists = false;
 
+  /// The hosts of all attempts to connect.
+  final dialed = <String>[];
+
+  /// How many further Hellos are refused.
+  int refusals = 0;
+
   /// Replaces the response to History.
   WireMessage? history;
   @override
   int nowMs = 1000;
 
-  Future<StarlingClient> open() async {
+  Future<StarlingClient> open({String server = 'node.invalid', bool nearest = false}) async {
     final options = ClientOptions(
-      servers: ['node.invalid'],
+      servers: [server],
+      nearest: nearest,
       token: () => 'a.b.c',
       transport: this,
       storage: this,
@@ -82,6 +89,7 @@ final class FakePlatform implements Transport, Storage, ClientClock {
   }
 
   WireMessage? _answer(WireMessage? request) => switch (request) {
+    pb.Hello() when refusals-- > 0 => pb.Error(code: 'unauthenticated'),
     pb.Hello() => pb.Welcome(app: 'app', user: 'bob', limits: pb.Limits(inFlight: 8)),
     pb.Ping() => pb.Pong(),
     pb.Follow() => pb.Followed(recovered: true, epoch: 1, headSeq: events.length, list: liveLists),
@@ -91,8 +99,11 @@ final class FakePlatform implements Transport, Storage, ClientClock {
   };
 
   @override
-  Future<NodeSocket> dial(Uri url, Future<void> abort) async =>
-      online ? (sockets..add(FakeSocket(_answer))).last : throw Exception('no network');
+  Future<NodeSocket> dial(Uri url, Future<void> abort) async {
+    dialed.add(url.host);
+    return online ? (sockets..add(FakeSocket(_answer))).last : throw Exception('no network');
+  }
+
   @override
   Future<HttpReply> request(_, _, _, _, _) async => (status: 502, headers: <String, String>{}, body: '');
   @override

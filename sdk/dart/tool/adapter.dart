@@ -135,6 +135,7 @@ extension on Request {
     transport: IoTransport.trustCertificates(File(text('ca')).readAsStringSync()),
     storage: has('storage') ? FileStorage(Directory(text('storage'))) : null,
     device: text('device'),
+    nearest: flag('nearest'),
     token: fetchToken,
   );
 

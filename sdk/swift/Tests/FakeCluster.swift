@@ -119,7 +119,7 @@ struct FakeNode: Socket {
     }
 }
 
-/// The host "silent" never completes a handshake.
+/// The host "silent" never completes a handshake, and "foreign" refuses every client.
 struct FakeCluster: Transport {
     let time = FakeTime()
     let storage = MemoryStorage()
@@ -136,7 +136,7 @@ struct FakeCluster: Transport {
     func connect(to url: URL, subprotocol: String) async throws -> any Socket {
         if url.host == "silent" { try await Promise<Void>().wait() }
         let node = FakeNode()
-        nodes.update { $0.append(node) }
+        if url.host == "foreign" { node.end("unauthenticated: unknown app") } else { nodes.update { $0.append(node) } }
         return node
     }
 

@@ -24,6 +24,7 @@ final class IoTransport implements Transport {
     return IoTransport(() => HttpClient(context: context));
   }
 
+  static final _clientsByAbort = Expando<HttpClient>();
   final HttpClient Function() _newClient;
 
   @override
@@ -44,7 +45,8 @@ final class IoTransport implements Transport {
     List<int> body,
     Future<void> abort,
   ) async {
-    final request = await _clientUntil(abort).openUrl(method, url);
+    final client = _clientsByAbort[abort] ??= _clientUntil(abort);
+    final request = await client.openUrl(method, url);
     headers.forEach(request.headers.set);
     request
       ..followRedirects = false

@@ -17,6 +17,7 @@ final class ClientOptions {
     this.requestTimeout = const Duration(minutes: 1),
     this.transport = const IoTransport(),
     this.clock = const ClientClock(),
+    this.nearest = false,
   }) : servers = List.unmodifiable(servers) {
     if (servers.isEmpty) throw badRequest('servers is empty: list at least one address');
     for (final (index, server) in servers.indexed) {
@@ -54,6 +55,10 @@ final class ClientOptions {
   final Duration requestTimeout;
   final Transport transport;
   final ClientClock clock;
+
+  /// Learns the cluster's other addresses, and moves to the nearest healthy node in the background. With [storage], a
+  /// later client starts there. Without TLS or behind a proxy, the client stays on [servers].
+  final bool nearest;
 }
 
 /// Parses `host:port` or a URL. Returns null if it is invalid, or has more than a scheme, host and port.

@@ -3,6 +3,7 @@ import 'dart:typed_data';
 
 /// Stores unsent messages or a cache across restarts. A client makes one call at a time. `owner` identifies the app and
 /// user. Keys consist of ASCII letters, digits and hyphens. Values contain message text, but no tokens.
+/// The addresses of `ClientOptions.nearest` have an owner of their own.
 abstract interface class Storage {
   /// Returns all keys and values of an owner.
   Future<Map<String, Uint8List>> load(String owner);
@@ -34,7 +35,8 @@ abstract interface class Transport {
   /// Opens a WebSocket with the subprotocol `im.1.pb`.
   Future<NodeSocket> dial(Uri url, Future<void> abort);
 
-  /// Makes a request of an upload.
+  /// Makes a request of an upload or a probe, and follows no redirect. Consecutive calls with the same [abort] should
+  /// share a connection, because probes measure its round trip.
   Future<HttpReply> request(String method, Uri url, Map<String, String> headers, List<int> body, Future<void> abort);
 
   /// Whether an error of [dial] means that the node's certificate is not trusted.

@@ -114,6 +114,7 @@ private suspend fun Request.connect() {
         httpClient = OkHttpClient.Builder().trustCertificates(File(text("ca")).readText()).build(),
         storage = if (has("storage")) FileStorage(File(text("storage"))) else null,
         device = text("device"),
+        nearest = flag("nearest"),
         token = { URI(text("tokenUrl")).toURL().readText() },
     )
     clients[text("as")] = if (text("do") == "open") openWithCache(options) else StarlingClient.connect(options)

@@ -16,6 +16,9 @@ public struct ClientOptions: Sendable {
     public var agent = "starling-swift"
     /// The time between pings, which detect a dead connection: from a second to an hour.
     public var heartbeat = Duration.seconds(10)
+    /// Learns the cluster's other addresses, and moves to the nearest healthy node in the background. With ``storage``,
+    /// a later client starts there. Without TLS or behind a proxy, the client stays on ``servers``.
+    public var nearest = false
     public var transport: any Transport = URLSessionTransport.shared
     public var time: any TimeSource = SystemTime()
 

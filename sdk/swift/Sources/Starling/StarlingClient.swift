@@ -68,7 +68,7 @@ public final class StarlingClient: Sendable {
     public func suspend() { Loop.post { self.connection.suspend() } }
 
     /// Reconnects after ``suspend()``. Also call it when the network changes: a client that is waiting to retry
-    /// connects at once, and a connected client checks its connection.
+    /// connects at once, and a connected client checks its connection and, with ``ClientOptions/nearest``, searches again.
     public func resume() { Loop.post { self.connection.resume() } }
 
     /// Waits until the ``Storage`` has all unfinished sends. Throws an error with the code `storage` if a write failed.

@@ -3,7 +3,8 @@ import Foundation
 /// Stores unsent messages and the ``MessageCache``. The SDK makes one call at a time for each user.
 ///
 /// `owner` names a set of values, such as one user's outbox. Keys consist of ASCII letters, digits and hyphens. Values
-/// contain message text, but no tokens.
+/// contain message text, but no tokens. The addresses of ``ClientOptions/nearest`` have an owner of their own, whose
+/// calls can overlap with a user's.
 public protocol Storage: Sendable {
     /// Returns all keys and values of an owner.
     func load(owner: String) async throws -> [String: Data]

@@ -62,6 +62,7 @@ final class StarlingClient {
   }
 
   /// Reconnects after [suspend]. Also call it when the network changes, to retry or check the connection at once.
+  /// With [ClientOptions.nearest], the client then searches again.
   void resume() => _connection.resume();
 
   /// Waits until the storage has all unfinished sends. Throws the error `storage` if a write failed.
@@ -70,7 +71,7 @@ final class StarlingClient {
   /// Closes the client for good, and waits for its last writes. The user's next client sends the unsent messages.
   Future<void> close() {
     _connection.close(StarlingError('closed', 'the client was closed'));
-    return _core.storageQueue.run(() {});
+    return _connection.storageQueue.run(() {});
   }
 
   Future<StarlingClient> _start() async {
@@ -80,7 +81,7 @@ final class StarlingClient {
         await _connection.bounded(_connection.awaitSession);
       }
       if (_connection.options.storage case final storage?) {
-        await _core.outbox.restore(Store(storage, _core.storageQueue, [app, user]));
+        await _core.outbox.restore(Store(storage, _connection.storageQueue, [app, user]));
       }
       if (_connection.session == null) resume();
       return this;

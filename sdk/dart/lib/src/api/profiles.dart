@@ -52,12 +52,18 @@ final class Profiles {
   Future<Profile> get(String user, {bool fresh = false}) async => (await getAll([user], fresh: fresh))[user]!;
 
   /// Returns profiles by user ID, with one request per 200 users.
-  Future<Map<String, Profile>> getAll(Iterable<String> users, {bool fresh = false}) => _load(users, fresh, null);
+  Future<Map<String, Profile>> getAll(Iterable<String> users, {bool fresh = false}) async =>
+      _profiles(await _load(users, fresh, null));
 
   /// Emits profiles by user ID, and again after each change. They count toward the limit of [Presence.watch].
   Stream<Map<String, Profile>> observe(Iterable<String> users) => _connection.scope.latest((scope, emit) async {
-    var profiles = await _load(users, false, scope);
+    final loaded = await _load(users, false, scope);
+    var profiles = _profiles(loaded);
     emit(profiles);
+    _connection.onSession(scope, (_) {
+      final moved = _profiles(loaded);
+      if (moved.values.any((p) => p.avatar != profiles[p.user]?.avatar)) emit(profiles = moved);
+    });
     final versions = {for (final profile in profiles.values) profile.user: profile.version};
     final states = StreamIterator(_presence.watch(users));
     scope.onCancel(states.cancel);
@@ -67,7 +73,9 @@ final class Profiles {
           if (versions[s.user] != s.profileVersion) s.user: s.profileVersion,
       };
       versions.addAll(changed);
-      if (changed.isNotEmpty) emit(profiles = {...profiles, ...await _load(changed.keys, true, scope)});
+      if (changed.isEmpty) continue;
+      loaded.addAll(await _load(changed.keys, true, scope));
+      emit(profiles = _profiles(loaded));
     }
   });
 
@@ -91,10 +99,11 @@ final class Profiles {
     '$limit',
   ], (j) => UserPage(j.objects('users', _profile), j.text('cursor'), j.flag('incomplete')));
 
+  /// Leaves the links of uploaded avatars relative.
   Future<Map<String, Profile>> _load(Iterable<String> users, bool fresh, Scope? scope) async {
     final found = <String, Profile>{}, remaining = users.toSet();
     List<Profile> parse(Json j) => [
-      ...j.objects('profiles', _profile),
+      ...j.objects('profiles', _parse),
       for (final user in j.list<String>('unknown')) Profile(user, known: false),
     ];
     while (remaining.isNotEmpty) {
@@ -112,10 +121,24 @@ final class Profiles {
     return found;
   }
 
-  Profile _profile(Json j) => Profile(
+  Map<String, Profile> _profiles(Map<String, Profile> loaded) => {for (final p in loaded.values) p.user: _resolve(p)};
+
+  Profile _profile(Json j) => _resolve(_parse(j));
+
+  Profile _resolve(Profile p) => Profile(
+    p.user,
+    name: p.name,
+    avatar: _connection.resolve(p.avatar),
+    fields: p.fields,
+    version: p.version,
+    known: p.known,
+    restricted: p.restricted,
+  );
+
+  Profile _parse(Json j) => Profile(
     j.text('user'),
     name: j.text('name'),
-    avatar: _connection.resolve(j.text('avatar')),
+    avatar: j.text('avatar'),
     fields: Map.from(Json(j.fields['fields']).fields),
     version: j.number('version'),
     restricted: j.flag('restricted'),

@@ -80,7 +80,7 @@ final class MessageCache {
   static Future<MessageCache> open(StarlingClient client, Storage storage, CacheOptions options) async {
     final core = coreOf(client);
     if (core.cacheStore != null) throw badRequest('the client already has a cache');
-    final store = core.cacheStore = Store(storage, core.storageQueue, [
+    final store = core.cacheStore = Store(storage, core.connection.storageQueue, [
       'cache',
       options.cluster,
       client.app,
@@ -131,6 +131,9 @@ final class MessageCache {
   /// Waits until the storage has the cache's present state. Throws the error `storage` if a write failed.
   Future<void> flush() => _store.flush();
 
-  /// For signing out: closes the client, and deletes the cache and the user's unsent messages.
-  Future<void> clear() => Future.wait([_client.close(), _store.clear(), ?coreOf(_client).outbox.store?.clear()]);
+  /// For signing out: closes the client, and deletes the cache, the user's unsent messages and the learned addresses.
+  Future<void> clear() {
+    final core = coreOf(_client);
+    return Future.wait([_client.close(), _store.clear(), ?core.outbox.store?.clear(), core.connection.known.clear()]);
+  }
 }

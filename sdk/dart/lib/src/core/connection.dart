@@ -9,6 +9,8 @@ import '../tasks.dart';
 import '../wire/codec.dart';
 import '../wire/im.g.dart';
 import 'connector.dart';
+import 'known_nodes.dart';
+import 'nearest_search.dart';
 import 'session.dart';
 
 const _pongTimeoutMs = 5000;
@@ -18,10 +20,9 @@ const _stableAfterMs = 10000;
 
 /// Keeps a session open with one of several nodes.
 final class Connection {
-  Connection(this.options, this.app, this.user)
-    : scope = Scope(options.clock),
-      _origins = options.servers.map(parseOrigin).nonNulls.toSet(),
-      _connector = Connector(options, failFast: user.isEmpty);
+  Connection(this.options, this.app, this.user) : scope = Scope(options.clock) {
+    _connector = Connector(options, known, failFast: user.isEmpty);
+  }
 
   final ClientOptions options;
 
@@ -31,14 +32,15 @@ final class Connection {
   /// Empty until they are known. A session for another user closes the client.
   String app, user;
   late final state = Cell<ClientState>(scope, const Connecting());
-  final Set<Uri> _origins;
-  final Connector _connector;
+  final storageQueue = Serial();
+  late final KnownNodes known = KnownNodes(options, storageQueue);
+  late final Connector _connector;
   final _wake = Notifier();
   Set<Uri> _alternates = {};
   Scope? _job;
   Session? _current;
 
-  /// The session that replaces the current one after a Goaway.
+  /// The session that replaces the current one after a Goaway or a search.
   Session? _successor;
   int _failures = 0;
 
@@ -58,6 +60,7 @@ final class Connection {
 
   /// Starts connecting. If already started, it skips the backoff or checks the connection.
   void resume() {
+    session?.requestSearch();
     if (_job != null || !scope.isActive) return _wake.notify();
     _failures = 0;
     state.value = const Connecting();
@@ -116,7 +119,7 @@ final class Connection {
   }
 
   /// Resolves a link that is relative to the latest session's node.
-  String resolve(String link) => link.startsWith('/') ? '${_current?.origin ?? _origins.first}$link' : link;
+  String resolve(String link) => link.startsWith('/') ? '${_current?.origin ?? known.given.first}$link' : link;
 
   void _stop(StarlingError reason, ClientState next) {
     if (!scope.isActive) return;
@@ -128,10 +131,11 @@ final class Connection {
   }
 
   Future<void> _run(Scope job) async {
+    if (options.nearest) await job.wait(known.loaded);
     while (true) {
       StarlingError error;
       try {
-        error = await _serve(job, _successor ?? await _connector.connect(job, {..._origins, ..._alternates}));
+        error = await _serve(job, _successor ?? await _connector.connect(job, {...known.order(), ..._alternates}));
       } on StarlingError catch (e) {
         if (e.code == 'unavailable' && !e.retryable) rethrow;
         error = e;
@@ -161,7 +165,7 @@ final class Connection {
     _current = session;
     state.value = Connected(welcome.node, welcome.region);
     return job.run((scope) {
-      for (final task in [_keepAlive, _refreshTokens, _migrate]) {
+      for (final task in [_keepAlive, _refreshTokens, _migrate, if (_connector.searchesAt(session.origin)) _search]) {
         scope.launch((scope) => task(scope, session));
       }
       scope.after(_stableAfterMs, () => _failures = 0);
@@ -194,13 +198,25 @@ final class Connection {
   /// Handles a Goaway: connects to another node within the given time, and only then leaves this one.
   Future<void> _migrate(Scope scope, Session session) async {
     final goaway = await scope.wait(session.goaway.future);
-    _alternates = goaway.alternates.take(maxAlternates).map(parseOrigin).nonNulls.toSet();
-    final others = {..._alternates, ..._origins}..remove(session.origin);
-    await scope.pause(ms: goaway.afterMinMs + jitter(goaway.afterMaxMs - goaway.afterMinMs));
-    final next = await _retry(scope, () => _connector.connect(scope, others.isEmpty ? _origins : others));
-    if (!scope.isActive) return next.close(unavailable('the client has moved on'));
+    final parse = options.nearest ? parseLearned : parseOrigin;
+    _alternates = goaway.alternates.take(maxAlternates).map(parse).nonNulls.toSet();
+    final others = {..._alternates, ...known.order()}..remove(session.origin);
+    await scope.pause(ms: randomDelayMs(goaway));
+    final targets = others.isEmpty ? known.given : others;
+    await _retry(scope, () => _move(scope, session, targets, 'the node is shutting down'));
+  }
+
+  Future<void> _search(Scope scope, Session session) {
+    Future<void> moveTo(Uri target) => _move(scope, session, {target}, 'another node suits the client better');
+    return NearestSearch(scope, session, known, options.transport, moveTo).run();
+  }
+
+  /// Ends a session once one of the targets has accepted its successor.
+  Future<void> _move(Scope scope, Session session, Set<Uri> targets, String reason) async {
+    final next = await _connector.connect(scope, targets);
+    if (!scope.isActive || _successor != null) return next.close(unavailable('the client has moved on'));
     _successor = next;
-    session.close(unavailable('the node is shutting down'));
+    session.close(unavailable(reason));
   }
 
   Future<T> _retry<T>(Scope scope, Future<T> Function() work) async {

@@ -4,6 +4,7 @@ import '../errors.dart';
 import '../options.dart';
 import '../tasks.dart';
 import '../wire/im.g.dart';
+import 'known_nodes.dart';
 import 'session.dart';
 
 /// The next node is tried in parallel if the previous one has not connected after this time.
@@ -13,13 +14,17 @@ final _jwt = RegExp(r'^[\w=-]+\.[\w=-]+\.[\w=-]+$');
 
 /// Opens authenticated sessions, with the last resume token or a new token.
 final class Connector {
-  Connector(this._options, {required this.failFast});
+  Connector(this._options, this._known, {required this.failFast});
 
   final ClientOptions _options;
+  final KnownNodes _known;
   String resumeToken = '';
 
   /// Until the first session, treat a failing token provider and untrusted certificates as configuration errors.
   bool failFast;
+
+  /// Whether a session with this node searches for the nearest one.
+  bool searchesAt(Uri origin) => _options.nearest && origin.scheme == 'https';
 
   /// Returns a session with the first node that accepts the client.
   Future<Session> connect(Scope scope, Set<Uri> origins) async {
@@ -31,6 +36,7 @@ final class Connector {
           ..app = _options.guestOf ?? ''
           ..token = await _token(scope);
       final session = await _dialAny(scope, remaining);
+      hello.nearest = searchesAt(session.origin);
       try {
         session.welcome = await scope.timeout(
           _helloTimeoutMs,
@@ -43,10 +49,13 @@ final class Connector {
       } on StarlingError catch (e) {
         session.close(e);
       }
-      final error = await scope.wait(session.ended.future);
+      var error = await scope.wait(session.ended.future);
       if (hello.resume.isNotEmpty && error.category == ErrorCategory.unauthenticated) {
         resumeToken = '';
         continue;
+      }
+      if (_known.isLearned(session.origin) && (!error.retryable || error.code == 'token_expired')) {
+        error = unavailable('${session.origin} refused the session: $error', error);
       }
       if (error.code == 'token_expired') {
         throw StarlingError('unauthenticated', 'the token provider returned an expired token', error);
@@ -115,6 +124,7 @@ final class Connector {
     if (!failures.values.every(_options.transport.isUntrusted)) return unavailable(message, cause);
     final hint = '$message; for a private CA, use IoTransport.trustCertificates';
     // After the first session, the operator may be in the middle of replacing a certificate.
-    return failFast ? StarlingError('unavailable', hint, cause) : unavailable(hint, cause);
+    final isFinal = failFast && !failures.keys.every(_known.isLearned);
+    return isFinal ? StarlingError('unavailable', hint, cause) : unavailable(hint, cause);
   }
 }

@@ -13,7 +13,6 @@ final class Core {
 
   final Connection connection;
   final Outbox outbox;
-  final storageQueue = Serial();
   Store? cacheStore;
 
   /// The rooms that got a typing signal within the interval.

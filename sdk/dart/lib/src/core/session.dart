@@ -12,6 +12,8 @@ import '../wire/im.g.dart';
 
 typedef _Handler = ({void Function(WireMessage) onBody, void Function(StarlingError) onError});
 
+int randomDelayMs(Goaway goaway) => goaway.afterMinMs + jitter(goaway.afterMaxMs - goaway.afterMinMs);
+
 /// Matches requests with responses on one connection. It does not reconnect.
 final class Session {
   Session(this.origin, this._socket) {
@@ -30,6 +32,9 @@ final class Session {
 
   /// Completes when the node asks for a new token. Whoever answers replaces it.
   Completer<void> expiring = Completer();
+
+  /// Completes with the milliseconds until a search for the nearest node. Whoever searches replaces it.
+  Completer<int> searchRequest = Completer();
   late final Welcome welcome;
   void Function(List<UserState>)? onPresence;
   int messagesReceived = 0, _lastId = 0, _unansweredBytes = 0;
@@ -37,6 +42,10 @@ final class Session {
   bool get isOpen => !ended.isCompleted;
   bool get isMidFrame => _decoder.isMidFrame;
   bool get isCongested => _unansweredBytes > maxUnansweredBytes;
+
+  void requestSearch([int delayMs = 0]) {
+    if (!searchRequest.isCompleted) searchRequest.complete(delayMs);
+  }
 
   /// Sends a frame that has no response.
   void send(WireMessage body) {
@@ -111,6 +120,8 @@ final class Session {
     switch (body) {
       case Error():
         (frame.id == 0 ? close : _handlers.remove(frame.id)?.onError)?.call(StarlingError.fromWire(body));
+      case Goaway(search: true):
+        requestSearch(randomDelayMs(body));
       case Goaway():
         if (!goaway.isCompleted) goaway.complete(body);
       case Expiring():

@@ -71,6 +71,7 @@ final class CacheCoordinator: ConnectionListener {
             try await connection.options.storage?.deleteAll(owner: writes.identity.owner())
             try await failed.store.clear()
             try await context.store.clear()
+            try await connection.known.clear()
         }
     }
 

@@ -100,6 +100,6 @@ public struct MessageCache: Sendable {
         try await coordinator.context.store.flush()
     }
 
-    /// For signing out: closes the client, and deletes the cache and the user's unsent messages.
+    /// For signing out: closes the client, and deletes the cache, the user's unsent messages and the learned addresses.
     public func clear() async throws { try await coordinator.clear() }
 }

@@ -38,8 +38,8 @@ final class Connection {
     let state = Observed(ConnectionState.connecting(lastError: nil))
     /// A session for another user closes the client, so that nothing is sent in the wrong name.
     let identity: Observed<Identity?>
+    let known: KnownNodes
 
-    private let origins: [Origin]
     private let connector: Connector
     private let wakeup = Wakeup()
     private var listeners: [any ConnectionListener] = []
@@ -47,18 +47,18 @@ final class Connection {
     private var backoff = Backoff()
     private var job: Job?
     private var current: Session?
-    /// The session that replaces the current one after a Goaway.
+    /// The session that replaces the current one after a Goaway or a search.
     private var successor: Session?
 
     var session: Session? { current?.isOpen == true ? current : nil }
     nonisolated var user: String { identity.value?.user ?? "" }
 
     init(options: ClientOptions, identity: Identity?) throws {
-        origins = try options.validatedOrigins()
+        known = try KnownNodes(options)
         self.options = options
         self.identity = Observed(identity)
         time = options.time
-        connector = Connector(options: options, failFast: identity == nil)
+        connector = Connector(options: options, known: known, failFast: identity == nil)
     }
 
     /// Adds a listener, and notifies it of the current state.
@@ -73,10 +73,12 @@ final class Connection {
     /// Starts connecting. If already started, it skips the backoff or checks the connection.
     func resume() {
         guard state.value.closedWith == nil else { return }
+        session?.requestSearch(afterMs: 0)
         guard job == nil else { return wakeup.signal() }
         backoff = Backoff()
         state.set(.connecting(lastError: nil))
         job = Job {
+            try await known.load()
             while !Task.isCancelled { try await connectAndServe() }
         }
     }
@@ -151,7 +153,7 @@ final class Connection {
     private func connectAndServe() async throws {
         let reason: StarlingError
         do {
-            let next = if let successor { successor } else { try await connect(origins + alternates) }
+            let next = if let successor { successor } else { try await connect(known.order + alternates) }
             reason = try await serve(next)
         } catch {
             reason = .network(error)
@@ -187,6 +189,7 @@ final class Connection {
             Job { try await keepAlive(session) },
             Job { try await refreshTokens(session) },
             Job { try await migrate(session) },
+            Job { if connector.searches(at: session.origin) { try await NearestSearch(self, session).run() } },
             time.after(ms: stableAfterMs) { self.backoff = Backoff() },
         ]
         defer { for job in jobs { job.cancel() } }
@@ -216,14 +219,17 @@ final class Connection {
     /// Handles a Goaway: connects to another node within the given time, and only then leaves this one.
     private func migrate(_ session: Session) async throws {
         let goaway = try await session.goaway.wait()
-        alternates = goaway.alternates.prefix(Limits.maxAlternates).compactMap(Origin.init)
-        let others = (alternates + origins).filter { $0 != session.origin }
-        try await time.delay(ms: .random(in: goaway.afterMinMs...max(goaway.afterMinMs, goaway.afterMaxMs)))
-        try await retrying {
-            let next = try await connect(others.nilIfEmpty ?? origins)
-            if current === session { successor = next } else { next.close(.unavailable("the client has disconnected")) }
-        }
-        session.close(.unavailable("the node is shutting down"), graceful: true)
+        alternates = goaway.alternates.prefix(Limits.maxAlternates).compactMap { options.nearest ? known.parse($0) : Origin($0) }
+        let others = (alternates + known.order).filter { $0 != session.origin }
+        try await time.delay(ms: goaway.randomDelayMs())
+        try await retrying { try await move(session, to: others.nilIfEmpty ?? known.given, because: "the node is shutting down") }
+    }
+
+    /// Ends a session once one of the targets has accepted its successor.
+    func move(_ session: Session, to targets: [Origin], because reason: String) async throws {
+        let next = try await connect(targets)
+        if current === session, successor == nil { successor = next } else { next.close(.unavailable("the client has moved on")) }
+        session.close(.unavailable(reason), graceful: true)
     }
 
     /// Repeats work until it succeeds or the session's end cancels it.

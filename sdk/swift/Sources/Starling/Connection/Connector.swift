@@ -11,22 +11,32 @@ private let tokenTimeoutMs = 30_000
 final class Connector {
     var resumeToken = ""
     private let options: ClientOptions
+    private let known: KnownNodes
     /// Until the first session, a failing token provider and untrusted certificates count as configuration errors.
     private var failFast: Bool
 
-    init(options: ClientOptions, failFast: Bool) {
+    init(options: ClientOptions, known: KnownNodes, failFast: Bool) {
         self.options = options
+        self.known = known
         self.failFast = failFast
     }
+
+    /// Whether a session with this node searches for the nearest one.
+    func searches(at origin: Origin) -> Bool { options.nearest && origin.isSecure }
 
     /// Returns a session with the first node that accepts the client.
     func connect(_ origins: [Origin]) async throws -> Session {
         var remaining = origins
         while true {
-            let hello = try await hello()
+            var hello = try await hello()
             let session = try await dialAny(remaining)
-            guard let error = try await authenticate(session, hello) else { return session }
-            if !hello.resume.isEmpty, error.category == .unauthenticated {
+            hello.nearest = searches(at: session.origin)
+            guard let refusal = try await authenticate(session, hello) else { return session }
+            var error = refusal
+            if known.isLearned(session.origin), !refusal.retryable || refusal.code == "token_expired" {
+                error = .unavailable("\(session.origin) refused the session: \(refusal)", cause: refusal)
+            }
+            if !hello.resume.isEmpty, refusal.category == .unauthenticated {
                 resumeToken = ""
             } else if error.code == "token_expired" {
                 throw StarlingError("unauthenticated", "the token provider returned an expired token", cause: error)
@@ -112,7 +122,8 @@ final class Connector {
         guard race.failures.allSatisfy({ isUntrusted($0.error.cause) }) else { throw StarlingError.unavailable(reason, cause: cause) }
         let hint = "\(reason); for a private CA, see URLSessionTransport"
         // After the first session, the operator may be in the middle of replacing a certificate.
-        throw StarlingError(Wire.Error(code: "unavailable", message: hint, retryable: !failFast), cause: cause)
+        let retryable = !failFast || origins.allSatisfy { known.isLearned($0) }
+        throw StarlingError(Wire.Error(code: "unavailable", message: hint, retryable: retryable), cause: cause)
     }
 }
 

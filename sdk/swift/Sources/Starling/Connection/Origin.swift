@@ -24,4 +24,11 @@ struct Origin: Hashable, CustomStringConvertible {
     }
 
     var description: String { http.absoluteString }
+    var isSecure: Bool { http.scheme == "https" }
+
+    /// The `host:port` of an origin with TLS.
+    var address: String {
+        let authority = description.dropFirst("https://".count).dropLast().lowercased()
+        return http.port == nil ? "\(authority):443" : authority
+    }
 }

@@ -4,6 +4,10 @@ import Foundation
 private let maxWriteBytes = 16_000
 private let closeTimeoutMs = 1000
 
+extension Wire.Goaway {
+    func randomDelayMs() -> Int { .random(in: afterMinMs...max(afterMinMs, afterMaxMs)) }
+}
+
 /// Matches requests with responses on one connection. It does not reconnect.
 @Loop
 final class Session {
@@ -22,6 +26,8 @@ final class Session {
 
     private let socket: any Socket
     private let time: any TimeSource
+    private let searchRequested = Wakeup()
+    private var searchDelayMs = 0
     private var handlers: [Int: Handler] = [:]
     private var splitter = FrameSplitter()
     private var lastId = 0
@@ -36,6 +42,18 @@ final class Session {
         self.socket = socket
         self.time = time
         Task { await read() }
+    }
+
+    /// Asks for a search for the nearest node.
+    func requestSearch(afterMs: Int) {
+        searchDelayMs = afterMs
+        searchRequested.signal()
+    }
+
+    /// Waits for `requestSearch`, and returns its delay.
+    func nextSearchRequest() async throws -> Int {
+        try await searchRequested.wait()
+        return searchDelayMs
     }
 
     /// Sends a frame that has no response.
@@ -135,6 +153,7 @@ final class Session {
         case let signals as Wire.Signals: handlers[signals.follow]?(.success(body))
         case let error as Wire.Error where id == 0: close(StarlingError(error))
         case let error as Wire.Error: handlers.removeValue(forKey: id)?(.failure(StarlingError(error)))
+        case let notice as Wire.Goaway where notice.search: requestSearch(afterMs: notice.randomDelayMs())
         case let notice as Wire.Goaway: goaway.resolve(notice)
         case is Wire.Expiring: expiring.signal()
         default:

@@ -8,7 +8,7 @@ import Foundation
 public protocol Transport: Sendable {
     /// Opens a WebSocket, and returns when the handshake is complete.
     func connect(to url: URL, subprotocol: String) async throws -> any Socket
-    /// Makes an HTTP request of an upload.
+    /// Makes an HTTP request of an upload or a probe. Probes measure round trips, so they should reuse a connection.
     func send(_ request: URLRequest) async throws -> (Data, HTTPURLResponse)
 }
 
@@ -94,6 +94,14 @@ private final class SessionDelegate: NSObject, URLSessionWebSocketDelegate, Send
 
     func urlSession(_ session: URLSession, task: URLSessionTask, didCompleteWithError error: (any Error)?) {
         handshakes.withLock { $0[task.taskIdentifier] }?.reject(error ?? URLError(.networkConnectionLost))
+    }
+
+    /// A probe must measure the node that it names.
+    func urlSession(
+        _ session: URLSession, task: URLSessionTask, willPerformHTTPRedirection response: HTTPURLResponse, newRequest request: URLRequest,
+        completionHandler: @escaping @Sendable (URLRequest?) -> Void
+    ) {
+        completionHandler(task.originalRequest?.url?.path == "/v1/probe" ? nil : request)
     }
 
     func urlSession(

@@ -20,6 +20,8 @@ enum Limits {
     static let maxObservedConversations = 200
     static let maxProfilesPerRequest = 200
     static let maxAlternates = 8
+    static let maxSearchSteps = 16
+    static let maxProbeURLs = 8
     static let maxUserIdBytes = 128
     static let maxEphemeralBytes = 512
     static let maxAvatarBytes = 45 << 10

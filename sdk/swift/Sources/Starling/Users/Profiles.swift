@@ -23,6 +23,17 @@ public struct UserPage: Sendable {
     public let incomplete: Bool
 }
 
+extension Profile {
+    fileprivate var relativeAvatar: String? { avatar?.scheme == nil ? avatar?.relativeString : nil }
+
+    /// Returns the profile with an uploaded avatar's URL at a node.
+    fileprivate func at(_ node: URL) -> Profile {
+        var profile = self
+        if let relativeAvatar { profile.avatar = URL(string: relativeAvatar, relativeTo: node)?.absoluteURL }
+        return profile
+    }
+}
+
 /// Reads and changes profiles. It has no cache.
 public struct Profiles: Sendable {
     let client: StarlingClient
@@ -34,13 +45,20 @@ public struct Profiles: Sendable {
 
     /// Returns the profiles of several users by ID, with one request per 200 users.
     public func getAll(_ users: [String], fresh: Bool = false) async throws -> [String: Profile] {
+        var profiles: [String: Profile] = [:]
+        for (user, profile) in try await load(users, fresh: fresh) { profiles[user] = try await resolve(profile) }
+        return profiles
+    }
+
+    /// Leaves the links of uploaded avatars relative.
+    private func load(_ users: [String], fresh: Bool) async throws -> [String: Profile] {
         var found: [String: Profile] = [:]
         var remaining = users.distinct { $0 }
         while !remaining.isEmpty {
             let batch = remaining.prefix(Limits.maxProfilesPerRequest)
             let list = JSON.array(batch.map(JSON.string)).text
             let response = try await client.connection.query("users.profiles", fresh ? [list, "fresh"] : [list])
-            for json in response["profiles"].arrayValue { found[json["user"].stringValue] = try await profile(json) }
+            for json in response["profiles"].arrayValue { found[json["user"].stringValue] = parse(json) }
             for user in response["unknown"].strings { found[user] = Profile(user: user, known: false) }
             let missing = batch.filter { found[$0] == nil }
             let postponed = missing.count < batch.count ? response["more"].strings : []
@@ -55,13 +73,21 @@ public struct Profiles: Sendable {
     /// Yields the profiles of these users by ID, and again after each change. They count toward the limit of ``Presence/watch(_:)``.
     public func observe(_ users: [String]) -> Updates<[String: Profile]> {
         updates { emit in
-            var profiles = try await getAll(users)
-            emit(profiles)
+            var profiles = try await load(users, fresh: false)
+            var node = try await client.connection.resolve("/")
+            emit(profiles.mapValues { $0.at(node) })
+            let moves = Job {
+                for await _ in client.state {
+                    node = client.connection.session?.origin.http ?? node
+                    emit(profiles.mapValues { $0.at(node) })
+                }
+            }
+            defer { moves.cancel() }
             var versions = profiles.mapValues { $0.version }
             for try await states in client.presence.watch(users) {
                 let changed = states.values.filter { versions.updateValue($0.profileVersion, forKey: $0.user) != $0.profileVersion }
-                profiles.merge(try await getAll(changed.map { $0.user }, fresh: true)) { $1 }
-                emit(profiles)
+                profiles.merge(try await load(changed.map { $0.user }, fresh: true)) { $1 }
+                emit(profiles.mapValues { $0.at(node) })
             }
         }
     }
@@ -94,9 +120,14 @@ public struct Profiles: Sendable {
         return UserPage(users: users, cursor: page["cursor"].stringValue.nilIfEmpty, incomplete: page["incomplete"].boolValue)
     }
 
-    private func profile(_ json: JSON) async throws -> Profile {
-        let link = json["avatar"].stringValue
-        let avatar = link.hasPrefix("/") ? try await client.connection.resolve(link) : link.nilIfEmpty.flatMap { URL(string: $0) }
+    private func profile(_ json: JSON) async throws -> Profile { try await resolve(parse(json)) }
+
+    private func resolve(_ profile: Profile) async throws -> Profile {
+        profile.relativeAvatar == nil ? profile : profile.at(try await client.connection.resolve("/"))
+    }
+
+    private func parse(_ json: JSON) -> Profile {
+        let avatar = json["avatar"].stringValue.nilIfEmpty.flatMap { URL(string: $0) }
         return Profile(
             user: json["user"].stringValue, name: json["name"].stringValue, avatar: avatar,
             fields: json["fields"].objectValue.mapValues { $0.stringValue }, version: json["version"].intValue,

@@ -39,12 +39,13 @@ actor Adapter {
     private func connect(_ r: Request) async throws -> JSON {
         let tokenURL = try required(URL(string: r.text("tokenUrl")), "tokenUrl")
         let storage = FileStorage(directory: URL(fileURLWithPath: r.text("storage")))
-        let options = ClientOptions(servers: r.texts("servers"), storage: r.has("storage") ? storage : nil, device: r.text("device")) {
+        var options = ClientOptions(servers: r.texts("servers"), storage: r.has("storage") ? storage : nil, device: r.text("device")) {
             let request = URLRequest(url: tokenURL, cachePolicy: .reloadIgnoringLocalCacheData)
             let (body, response) = try await URLSessionTransport.shared.send(request)
             guard response.statusCode == 200 else { throw AdapterError(reason: "status \(response.statusCode)") }
             return String(decoding: body, as: UTF8.self)
         }
+        options.nearest = r.flag("nearest")
         if r.text("do") == "connect" {
             clients[r.user] = try await StarlingClient.connect(options)
         } else {

@@ -17,6 +17,8 @@ import kotlin.time.Duration.Companion.seconds
  * @property agent The name and version of your program.
  * @property guestOf The app to join as a guest, instead of [token].
  * @property heartbeat The time between pings, which detect a dead connection.
+ * @property nearest Learns the cluster's other addresses, and moves to the nearest healthy node in the background. With
+ *   [storage], a later client starts there. Without TLS or behind a proxy, the client stays on [servers].
  * @property token Returns a new token for the user, usually from your backend. The client calls it on `Dispatchers.IO`
  *   to connect, and again before the token expires. It retries if the result is not a JWT.
  */
@@ -28,8 +30,21 @@ public class ClientOptions(
     public val agent: String = "starling-kotlin",
     public val guestOf: String? = null,
     public val heartbeat: Duration = 10.seconds,
+    public val nearest: Boolean,
     public val token: (suspend () -> String)? = null,
 ) {
+    /** The settings of a client with [nearest] off. */
+    public constructor(
+        servers: List<String>,
+        httpClient: OkHttpClient? = null,
+        storage: Storage? = null,
+        device: String = "",
+        agent: String = "starling-kotlin",
+        guestOf: String? = null,
+        heartbeat: Duration = 10.seconds,
+        token: (suspend () -> String)? = null,
+    ) : this(servers, httpClient, storage, device, agent, guestOf, heartbeat, false, token)
+
     internal val origins: List<HttpUrl> = servers.map { server ->
         // Credentials and queries can contain secrets.
         val name = if ('@' in server || '?' in server) "at index ${servers.indexOf(server)}" else "\"$server\""

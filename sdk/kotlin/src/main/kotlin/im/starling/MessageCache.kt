@@ -106,7 +106,7 @@ public class MessageCache private constructor(
     /** Waits until the storage has the cache's present state. Throws an error with the code `storage` if a write failed. */
     public suspend fun flush(): Unit = loop.call { store.flush() }
 
-    /** For signing out: closes the client, and deletes the cache and the user's unsent messages. */
+    /** For signing out: closes the client, and deletes the cache, the user's unsent messages and the learned addresses. */
     public suspend fun clear() {
         client.close()
         loop.call {
@@ -115,6 +115,7 @@ public class MessageCache private constructor(
             } finally {
                 client.sends.clear()
             }
+            client.connection.known.clear()
         }
     }
 

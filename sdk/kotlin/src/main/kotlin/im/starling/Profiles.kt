@@ -7,9 +7,11 @@ import im.starling.internal.limitError
 import im.starling.internal.query
 import im.starling.internal.unavailable
 import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.combine
 import kotlinx.coroutines.flow.distinctUntilChanged
 import kotlinx.coroutines.flow.flow
 import kotlinx.serialization.Serializable
+import okhttp3.HttpUrl
 import okio.ByteString.Companion.toByteString
 
 /** A user's public profile. Users write these values, so display them as text. */
@@ -46,14 +48,17 @@ public class Profiles internal constructor(private val client: StarlingClient) {
     public suspend fun get(user: String, fresh: Boolean = false): Profile = getAll(listOf(user), fresh).getValue(user)
 
     /** Returns the profiles of several users by ID, with one request per 200 users. */
-    public suspend fun getAll(users: Collection<String>, fresh: Boolean = false): Map<String, Profile> {
+    public suspend fun getAll(users: Collection<String>, fresh: Boolean = false): Map<String, Profile> = load(users, fresh).mapValues { resolve(it.value) }
+
+    /** Leaves the links of uploaded avatars relative. */
+    private suspend fun load(users: Collection<String>, fresh: Boolean): Map<String, Profile> {
         val found = HashMap<String, Profile>()
         var remaining = users.distinct()
         while (remaining.isNotEmpty()) {
             val batch = remaining.take(MAX_PROFILES_PER_REQUEST)
             val args = listOfNotNull(json.encodeToString(batch), "fresh".takeIf { fresh })
             val response = connection.query<ProfilesResponse>("users.profiles", *args.toTypedArray())
-            for (profile in response.profiles) found[profile.user] = resolve(profile)
+            for (profile in response.profiles) found[profile.user] = profile
             for (user in response.unknown) found[user] = Profile(user, known = false)
             val missing = batch.filter { it !in found }
             val failed = if (missing.size == batch.size) missing else missing - response.more.toSet()
@@ -65,15 +70,15 @@ public class Profiles internal constructor(private val client: StarlingClient) {
 
     /** Emits the profiles of these users by ID, and again after each change. They count toward the limit of [Presence.watch]. */
     public fun observe(users: Collection<String>): Flow<Map<String, Profile>> = flow {
-        var profiles = getAll(users)
+        var profiles = load(users, fresh = false)
         emit(profiles)
         val loaded = profiles.mapValuesTo(HashMap()) { it.value.version }
         client.presence.watch(users).collect { states ->
             val changed = states.values.filter { loaded.put(it.user, it.profileVersion) != it.profileVersion }
-            profiles = profiles + getAll(changed.map { it.user }, fresh = true)
+            profiles = profiles + load(changed.map { it.user }, fresh = true)
             emit(profiles)
         }
-    }.distinctUntilChanged()
+    }.combine(connection.origins) { profiles, origin -> profiles.mapValues { it.value.at(origin) } }.distinctUntilChanged()
 
     /**
      * Changes the user's profile. Null leaves a value as it is, and an empty string removes it. [avatar] is an https
@@ -97,6 +102,7 @@ public class Profiles internal constructor(private val client: StarlingClient) {
         return page.copy(users = page.users.map { resolve(it) })
     }
 
-    private suspend fun resolve(profile: Profile): Profile =
-        if (profile.avatar.startsWith("/")) profile.copy(avatar = connection.resolve(profile.avatar).toString()) else profile
+    private suspend fun resolve(profile: Profile): Profile = if (profile.avatar.startsWith("/")) profile.at(connection.resolve("/")) else profile
+
+    private fun Profile.at(origin: HttpUrl): Profile = if (avatar.startsWith("/")) copy(avatar = origin.resolve(avatar)?.toString().orEmpty()) else this
 }

@@ -4,6 +4,7 @@ import im.starling.internal.Connection
 import im.starling.internal.Connector
 import im.starling.internal.Dialer
 import im.starling.internal.EventLoop
+import im.starling.internal.KnownNodes
 import im.starling.internal.Outbox
 import im.starling.internal.SerialStorage
 import im.starling.internal.SignalSender
@@ -26,10 +27,11 @@ import java.io.Closeable
 public class StarlingClient internal constructor(private val options: ClientOptions, loop: EventLoop, dialer: Dialer?) : Closeable {
     /** Loading the system's certificates reads the disk, so the first use must not be on the caller's thread. */
     internal val http: OkHttpClient by lazy { (options.httpClient ?: defaultHttp).withOwnDispatcher() }
-    private val connector = Connector(options, loop, dialer ?: Dialer { WebSocketDialer(http).dial(it) })
-    internal val connection = Connection(options, loop, connector)
+    private val connector = Connector(options, loop, dialer ?: WebSocketDialer { http })
     private val storageLock = Mutex()
-    internal val sends = Outbox(connection, options.storage?.let(::serialize))
+    private val storage = options.storage?.let { SerialStorage(it, storageLock, loop) }
+    internal val connection = Connection(options, loop, connector, KnownNodes(options, storage, loop))
+    internal val sends = Outbox(connection, storage)
     internal val signals = SignalSender(connection)
 
     /** The user's app. */
@@ -64,7 +66,7 @@ public class StarlingClient internal constructor(private val options: ClientOpti
 
     /**
      * Reconnects after [suspend]. Also call it when the network changes: a client that is waiting to retry connects at
-     * once, and a connected client checks its connection.
+     * once, and a connected client checks its connection and, with [ClientOptions.nearest], searches again.
      */
     public fun resume(): Unit = connection.loop.post(connection::resume)
 

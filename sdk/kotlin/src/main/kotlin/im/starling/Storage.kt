@@ -8,7 +8,7 @@ import java.io.IOException
 /**
  * Stores unsent messages or a [MessageCache] across restarts. A client makes one call at a time, on `Dispatchers.IO`, so
  * the methods may block. `owner` identifies the app and user. Keys consist of ASCII letters, digits and hyphens.
- * Values contain message text, but no tokens.
+ * Values contain message text, but no tokens. The addresses of [ClientOptions.nearest] have an owner of their own.
  */
 public interface Storage {
     /** Returns all keys and values of an owner. */

@@ -78,9 +78,14 @@ internal class FakeCluster(val test: TestScope) : Dialer {
         return FakeSocket(origin.host, this).also { sockets.send(it) }
     }
 
-    suspend fun start(storage: Storage? = null, user: String? = null, token: suspend () -> String = { "a.token.${++tokens}" }): StarlingClient {
+    override suspend fun measure(probe: HttpUrl): Double = if (probe.host in unreachable) awaitCancellation() else 0.0
+
+    suspend fun start(storage: Storage? = null, user: String? = null, token: suspend () -> String = { "a.token.${++tokens}" }): StarlingClient =
+        start(ClientOptions(listOf("a:1", "b:1"), storage = storage, token = token), user)
+
+    suspend fun start(options: ClientOptions, user: String? = null): StarlingClient {
         val dispatcher = StandardTestDispatcher(test.testScheduler)
-        val client = StarlingClient(ClientOptions(listOf("a:1", "b:1"), storage = storage, token = token), EventLoop(dispatcher, dispatcher), this)
+        val client = StarlingClient(options, EventLoop(dispatcher, dispatcher), this)
         clients += client
         return client.start(user?.let { "shop" to it })
     }

@@ -9,16 +9,17 @@ import kotlinx.coroutines.cancelChildren
 import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.MutableStateFlow
 import kotlinx.coroutines.flow.combine
 import kotlinx.coroutines.flow.filterNotNull
 import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.flow.takeWhile
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.withTimeoutOrNull
 import okhttp3.HttpUrl
 import starling.v1.Frame
 import starling.v1.Ping
-import kotlin.random.Random
 
 private const val PONG_TIMEOUT_MS = 5000L
 
@@ -26,7 +27,7 @@ private const val PONG_TIMEOUT_MS = 5000L
 private const val STABLE_AFTER_MS = 10_000L
 
 /** Keeps a session open with one of several nodes. */
-internal class Connection(private val options: ClientOptions, val loop: EventLoop, private val connector: Connector) {
+internal class Connection(private val options: ClientOptions, val loop: EventLoop, private val connector: Connector, val known: KnownNodes) {
     /** A part of the client that works across sessions. */
     interface Listener {
         fun onSession(session: Session)
@@ -47,17 +48,21 @@ internal class Connection(private val options: ClientOptions, val loop: EventLoo
     private var alternates = emptyList<HttpUrl>()
     private var failures = 0
 
-    /** The session that replaces the current one after a Goaway. */
+    /** The session that replaces the current one after a Goaway or a search. */
     private var successor: Session? = null
 
     val session: Session? get() = current.value?.takeIf { it.isOpen }
     val closedWith: StarlingError? get() = (state.value as? ConnectionState.Closed)?.error
+
+    /** The address of the current node and of each later one, until the client closes. Collect it on any thread. */
+    val origins: Flow<HttpUrl> = combine(current, state) { open, _ -> open?.origin }.takeWhile { closedWith == null }.filterNotNull()
 
     /** Starts connecting. If already started, it skips the backoff or checks the connection. */
     fun resume() {
         if (closedWith != null) return
         if (job != null) {
             wake.trySend(Unit)
+            session?.searchRequests?.trySend(0)
             return
         }
         failures = 0
@@ -119,8 +124,9 @@ internal class Connection(private val options: ClientOptions, val loop: EventLoo
     }
 
     private suspend fun connectAndServe() {
+        known.load()
         val error = try {
-            serve(successor ?: connector.connect((options.origins + alternates).distinct()))
+            serve(successor ?: connector.connect((known.order() + alternates).distinct()))
         } catch (e: StarlingError) {
             if (e.code == "unavailable" && !e.retryable) throw e
             e
@@ -142,6 +148,7 @@ internal class Connection(private val options: ClientOptions, val loop: EventLoo
             launch { keepAlive(session) }
             launch { refreshTokens(session) }
             launch { migrate(session) }
+            if (connector.searchesAt(session.origin)) launch { search(session) }
             launch {
                 delay(STABLE_AFTER_MS)
                 failures = 0
@@ -185,11 +192,21 @@ internal class Connection(private val options: ClientOptions, val loop: EventLoo
     /** Handles a Goaway: connects to another node within the given time, and only then leaves this one. */
     private suspend fun migrate(session: Session) {
         val goaway = session.goaway.await()
-        alternates = goaway.alternates.take(MAX_ALTERNATES).mapNotNull(::parseOrigin)
-        val others = (alternates + options.origins).distinct() - session.origin
-        delay(goaway.after_min_ms + Random.nextLong(maxOf(0, goaway.after_max_ms - goaway.after_min_ms) + 1L))
-        retrying { successor = connector.connect(others.ifEmpty { options.origins }) }
-        session.close(unavailable("the node is shutting down"), graceful = true)
+        alternates = goaway.alternates.take(MAX_ALTERNATES).mapNotNull { if (options.nearest) parseLearned(it) else parseOrigin(it) }
+        val others = (alternates + known.order()).distinct() - session.origin
+        delay(goaway.randomDelayMs())
+        retrying { move(session, others.ifEmpty { options.origins }, "the node is shutting down") }
+    }
+
+    private suspend fun search(session: Session) {
+        NearestSearch(session, known, connector.dialer) { move(session, listOf(it), "another node suits the client better") }.run()
+    }
+
+    /** Ends a session once one of the targets has accepted its successor. */
+    private suspend fun move(session: Session, targets: List<HttpUrl>, reason: String) {
+        val next = connector.connect(targets)
+        if (successor == null) successor = next else next.close(unavailable("the client has moved on"))
+        session.close(unavailable(reason), graceful = true)
     }
 
     /** Repeats a block until it succeeds or the session's end cancels it. */

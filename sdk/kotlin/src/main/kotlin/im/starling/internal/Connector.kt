@@ -35,7 +35,7 @@ private fun isUntrusted(error: Throwable): Boolean = generateSequence(error) { i
     .any { it is CertificateException || it is SSLPeerUnverifiedException }
 
 /** Opens authenticated sessions, with the last resume token or a new token. */
-internal class Connector(private val options: ClientOptions, private val loop: EventLoop, private val dialer: Dialer) {
+internal class Connector(private val options: ClientOptions, private val loop: EventLoop, val dialer: Dialer) {
     private var resumeToken = ""
 
     /** Until the first session, treat a failing token provider and untrusted certificates as configuration errors. */
@@ -45,15 +45,19 @@ internal class Connector(private val options: ClientOptions, private val loop: E
         resumeToken = ""
     }
 
+    /** Whether a session with this node searches for the nearest one. */
+    fun searchesAt(origin: HttpUrl): Boolean = options.nearest && origin.isHttps
+
     /** Returns a session with the first node that accepts the client. An error that is not retryable or [isFatal] ends the client. */
     suspend fun connect(origins: List<HttpUrl>): Session {
         var remaining = origins
         while (true) {
             val hello = hello()
             val session = dialAny(remaining)
-            val error = authenticate(session, hello) ?: return session
+            val refusal = authenticate(session, hello.copy(nearest = searchesAt(session.origin))) ?: return session
+            val error = if (isLearned(session.origin)) asTemporary(session.origin, refusal) else refusal
             when {
-                hello.resume.isNotEmpty() && error is StarlingError.Unauthenticated -> forgetResumeToken()
+                hello.resume.isNotEmpty() && refusal is StarlingError.Unauthenticated -> forgetResumeToken()
                 error.code == "token_expired" -> throw errorOf("unauthenticated", "the token provider returned an expired token", error)
                 error.isFatal || remaining.size == 1 -> throw error
                 else -> remaining = remaining - session.origin
@@ -66,6 +70,12 @@ internal class Connector(private val options: ClientOptions, private val loop: E
         val token = token().orEmpty()
         resumeToken = session.request(Frame(refresh = Refresh(token))) { it.refreshed }.resume_token
     }
+
+    /** A learned address may have passed to another cluster, so its failures never end the client. */
+    private fun isLearned(origin: HttpUrl): Boolean = options.nearest && origin !in options.origins
+
+    private fun asTemporary(origin: HttpUrl, refusal: StarlingError): StarlingError =
+        if (refusal.retryable && refusal.code != "token_expired") refusal else unavailable("$origin refused the session: ${refusal.message}", refusal)
 
     private suspend fun hello(): Hello {
         val hello = Hello(device = options.device, agent = options.agent)
@@ -145,6 +155,6 @@ internal class Connector(private val options: ClientOptions, private val loop: E
         if (!failures.values.all(::isUntrusted)) return unavailable(message, cause)
         val hint = "$message; for a private CA, use OkHttpClient.Builder.trustCertificates"
         // After the first session, the operator may be in the middle of replacing a certificate.
-        return if (failFast) errorOf("unavailable", hint, cause) else unavailable(hint, cause)
+        return if (failFast && !failures.keys.all(::isLearned)) errorOf("unavailable", hint, cause) else unavailable(hint, cause)
     }
 }

@@ -14,6 +14,9 @@ import starling.v1.Goaway
 import starling.v1.Unfollow
 import starling.v1.UserState
 import starling.v1.Welcome
+import kotlin.random.Random
+
+internal fun Goaway.randomDelayMs(): Long = after_min_ms + Random.nextLong(maxOf(0, after_max_ms - after_min_ms) + 1L)
 
 /** Matches requests with responses on one connection. It does not reconnect. */
 internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val socket: Socket) {
@@ -31,6 +34,9 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
     val ended = CompletableDeferred<StarlingError>()
     val goaway = CompletableDeferred<Goaway>()
     val expiring = Channel<Unit>(Channel.CONFLATED)
+
+    /** Asks for a search for the nearest node, after this many milliseconds. */
+    val searchRequests = Channel<Long>(Channel.CONFLATED)
     var messagesReceived = 0L
         private set
     val isOpen: Boolean get() = !ended.isCompleted
@@ -106,6 +112,7 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
         when {
             frame.error != null && frame.id == 0L -> close(frame.error.toError())
             frame.error != null -> handlers.remove(frame.id)?.onError?.invoke(frame.error.toError())
+            frame.goaway != null && frame.goaway.search -> searchRequests.trySend(frame.goaway.randomDelayMs())
             frame.goaway != null -> goaway.complete(frame.goaway)
             frame.expiring != null -> expiring.trySend(Unit)
             subscription == 0L -> onPresence(frame.signals?.states.orEmpty())

@@ -7,12 +7,9 @@ import im.starling.StarlingError
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.ensureActive
-import kotlinx.coroutines.suspendCancellableCoroutine
 import kotlinx.coroutines.withContext
 import kotlinx.serialization.SerialName
 import kotlinx.serialization.Serializable
-import okhttp3.Call
-import okhttp3.Callback
 import okhttp3.MediaType.Companion.toMediaType
 import okhttp3.Request
 import okhttp3.RequestBody.Companion.toRequestBody
@@ -21,7 +18,6 @@ import okio.Buffer
 import okio.HashingSource
 import okio.buffer
 import okio.source
-import java.io.IOException
 import java.io.InputStream
 import starling.v1.Error as WireError
 
@@ -122,17 +118,7 @@ internal class Uploader(
         } else {
             request.header("Upload-Offset", "$offset").patch(part.toRequestBody("application/offset+octet-stream".toMediaType()))
         }
-        return suspendCancellableCoroutine { continuation ->
-            val call = client.http.newCall(request.build())
-            continuation.invokeOnCancellation { call.cancel() }
-            call.enqueue(
-                object : Callback {
-                    override fun onFailure(call: Call, e: IOException) = continuation.resumeWith(Result.failure(unavailable("upload failed: $e", e)))
-
-                    override fun onResponse(call: Call, response: Response) = continuation.resumeWith(runCatching { response.use(::offsetOf) })
-                },
-            )
-        }
+        return client.http.fetch("upload", request.build(), ::offsetOf)
     }
 
     private fun offsetOf(response: Response): Long {

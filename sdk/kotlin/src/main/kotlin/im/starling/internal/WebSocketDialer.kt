@@ -29,9 +29,12 @@ internal interface Socket {
     fun close(graceful: Boolean)
 }
 
-internal fun interface Dialer {
+internal interface Dialer {
     /** Opens a connection, or throws a StarlingError. */
     suspend fun dial(origin: HttpUrl): Socket
+
+    /** Returns the shortest round trip to a probe URL in milliseconds, or throws a StarlingError. */
+    suspend fun measure(probe: HttpUrl): Double
 }
 
 /** OkHttp's own threads would keep the JVM alive for a minute after the client has closed. */
@@ -40,11 +43,13 @@ private val daemonThreads = Executors.newCachedThreadPool { task -> Thread(task,
 /** Derives a client with its own dispatcher, because each WebSocket occupies one of a dispatcher's 64 slots. */
 internal fun OkHttpClient.withOwnDispatcher(): OkHttpClient = newBuilder().dispatcher(Dispatcher(daemonThreads)).build()
 
-internal class WebSocketDialer(private val http: OkHttpClient) : Dialer {
+internal class WebSocketDialer(private val http: () -> OkHttpClient) : Dialer {
+    override suspend fun measure(probe: HttpUrl): Double = http().measure(probe)
+
     override suspend fun dial(origin: HttpUrl): Socket {
         val url = origin.newBuilder().encodedPath("/ws").query("split=true").build()
         val socket = OkHttpSocket()
-        socket.webSocket = http.newWebSocket(Request.Builder().url(url).header("Sec-WebSocket-Protocol", SUBPROTOCOL).build(), socket)
+        socket.webSocket = http().newWebSocket(Request.Builder().url(url).header("Sec-WebSocket-Protocol", SUBPROTOCOL).build(), socket)
         try {
             socket.opened.await()
         } catch (e: Exception) {
