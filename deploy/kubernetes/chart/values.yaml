@@ -112,6 +112,11 @@ web:
   issuer: "" # a ClusterIssuer
   names: [] # public DNS names; clients reconnect to the first name when their pod stops
 
+# The name and port at which clients reach this region, such as fra.chat.example.org:443. With it,
+# clients move here from the shared name if this region is their nearest. For one name per node, put
+# $(POD_NAME), or in pop mode $(HOST_NAME), before the first dot. web.issuer's certificate covers it.
+publicAddress: ""
+
 storage:
   size: 10Gi # to change it later, see the README
   class: "" # default: the default StorageClass

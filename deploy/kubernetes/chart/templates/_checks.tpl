@@ -71,6 +71,7 @@ nor its default while the condition holds.
   (list $backup.claim "with backup.claim" (dict "backup.endpoint" ""))
   (list (not $backup.restore) "without backup.restore" (dict "backup.restoreArgs" ""))
   (list (not (or $backup.to (include "starling.addsTmp" .))) "if extraVolumeMounts has /tmp" (dict "tmpSize" "1Gi"))
+  (list $v.publicAddress "with publicAddress" (dict "settings.STARLING_PUBLIC_ADDRESS" ""))
   (list $v.trustedProxies "with trustedProxies" (dict "settings.STARLING_TRUSTED_PROXIES" ""))
   (list (include "starling.routed" .) "with ingress or httpRoute" (dict "settings.STARLING_LISTEN_HTTP" ""))
 )) }}
@@ -103,6 +104,38 @@ nor its default while the condition holds.
 {{- toJson $errors }}
 {{- end }}
 
+{{/*
+Returns the errors in publicAddress, as JSON. Nodes that share it must know that they are behind a load
+balancer, or they would use it for calls.
+*/}}
+{{- define "starling.checkPublicAddress" -}}
+{{- $v := .Values }}
+{{- $address := $v.publicAddress }}
+{{- $port := splitList ":" $address | last }}
+{{- $pattern := `^([a-z0-9-]|\$\((POD|HOST)_NAME\))+(\.[a-z0-9-]+)*\.[a-z][a-z0-9-]*:[1-9][0-9]{0,4}$` }}
+{{- $pop := eq $v.mode "pop" }}
+{{- $perPod := contains "$(POD_NAME)" $address }}
+{{- $perHost := contains "$(HOST_NAME)" $address }}
+{{- $podsHavePort := false }}
+{{- range $pods := list ($v.peering).pods ($v.calls).pods }}
+{{- $ports := list }}
+{{- range $pods }}{{ $ports = append $ports (splitList ":" .address | last) }}{{ end }}
+{{- if eq (uniq $ports | join ",") $port }}{{ $podsHavePort = true }}{{ end }}
+{{- end }}
+{{- $balanced := or $v.web.names $v.trustedProxies ($v.settings).STARLING_ADVERTISE_CLIENTS }}
+{{- $errors := list }}
+{{- range $message, $wrong := dict
+  "must be a lowercase DNS name and a port, such as fra.chat.example.org:443, with any variable before the first dot" (or (not (regexMatch $pattern $address)) (gt (int $port) 65535))
+  "must contain $(HOST_NAME), and not $(POD_NAME), in pop mode" (and $pop (or $perPod (not $perHost)))
+  "can contain $(HOST_NAME) only in pop mode" (and $perHost (not $pop))
+  "needs peering.pods or calls.pods whose addresses all have its port" (and $perPod (not $pop) (not $podsHavePort))
+  "needs the shared name in web.names" (not (or $pop $balanced))
+}}
+{{- if $wrong }}{{ $errors = append $errors (printf "publicAddress %q %s" $address $message) }}{{ end }}
+{{- end }}
+{{- toJson $errors }}
+{{- end }}
+
 {{/* Fails if values have no effect, or cannot work together. */}}
 {{- define "starling.check" -}}
 {{- $v := .Values }}
@@ -112,6 +145,9 @@ nor its default while the condition holds.
 {{- end }}
 {{- range list "peering" "calls" }}
 {{- $errors = concat $errors (include "starling.checkPodServices" (list $ .) | fromJsonArray) }}
+{{- end }}
+{{- if $v.publicAddress }}
+{{- $errors = concat $errors (include "starling.checkPublicAddress" . | fromJsonArray) }}
 {{- end }}
 {{- $addresses := ($v.peering).pods }}
 {{- $backup := $v.backup | default dict }}

@@ -58,6 +58,24 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 
+{{/*
+The names in the web certificate, as JSON. One name per node becomes a wildcard. Let's Encrypt refuses an
+order that also lists a name which the wildcard covers.
+*/}}
+{{- define "starling.certificateNames" -}}
+{{- $names := .Values.web.names }}
+{{- with .Values.publicAddress }}
+{{- $firstLabel := "^[^.]+" }}
+{{- $public := splitList ":" . | first }}
+{{- if contains "$(" $public }}{{ $public = regexReplaceAll $firstLabel $public "*" }}{{ end }}
+{{- range $name := $names }}
+{{- if eq $public (regexReplaceAll $firstLabel (lower $name) "*") }}{{ $names = without $names $name }}{{ end }}
+{{- end }}
+{{- $names = append $names $public | uniq }}
+{{- end }}
+{{- toJson $names }}
+{{- end }}
+
 {{/* Not empty if the values name an address for calls. */}}
 {{- define "starling.setsCallAddress" -}}
 {{- if or (.Values.calls).pods (hasKey .Values.settings "STARLING_CALL_ADDRESS") }}true{{ end }}
@@ -153,6 +171,9 @@ resources:
 {{- if not (hasKey $.Values.settings "STARLING_ADVERTISE_CLIENTS") }}
 - {name: STARLING_ADVERTISE_CLIENTS, value: {{ quote . }}}
 {{- end }}
+{{- end }}
+{{- with .Values.publicAddress }}
+- {name: STARLING_PUBLIC_ADDRESS, value: {{ quote . }}}
 {{- end }}
 {{- /* Peering addresses that admit only some networks may not serve calls, so "doctor" should warn. */}}
 {{- if and (.Values.peering).loadBalancerSourceRanges (not (include "starling.setsCallAddress" .)) }}

@@ -6,6 +6,6 @@ metadata:
   labels: {{- include "starling.labels" . | nindent 4 }}
 spec:
   secretName: {{ .Values.web.secret }}
-  dnsNames: {{- toYaml .Values.web.names | nindent 4 }}
+  dnsNames: {{- include "starling.certificateNames" . | fromJsonArray | toYaml | nindent 4 }}
   issuerRef: {name: {{ .Values.web.issuer }}, kind: ClusterIssuer}
 {{- end }}
