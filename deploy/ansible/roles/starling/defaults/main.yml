@@ -6,9 +6,20 @@ starling_package: edge-node.deb
 # Listen address. On the first host, set an address that the other hosts can reach.
 starling_listen: 0.0.0.0:7400
 
+# The name that users open, such as chat.example.com. If it is set, each host also gets a name of its
+# own, except sites and hosts with {reachability: outbound}.
+starling_domain: ""
+
+# The host's own name, and the port at which clients reach it. fra-1 becomes fra-1.chat.example.com.
+starling_public_name: "{{ inventory_hostname | starling_subdomain(starling_domain) }}"
+starling_public_port: "{{ starling_given_variables.STARLING_LISTEN.split(':') | last }}"
+
+# Get certificates for these names from Let's Encrypt, whose terms you accept. The public port must be 443.
+starling_acme: false
+
 # Additional keys from docs/reference/config.md, such as {reachability: outbound, trusted_proxies: [10.0.0.8]}.
 # {max_feature_level: 1} holds the feature level, so that an upgrade can be rolled back.
-# If clients cannot reach a host at its cluster address, calls need {call_address: "PUBLIC_HOST:7400"}.
+# Without starling_domain, calls need {call_address: "PUBLIC_HOST:7400"} if clients cannot reach the cluster address.
 starling_settings: {}
 
 # Drain a node even if rooms become unavailable. Required for clusters of one or two nodes.

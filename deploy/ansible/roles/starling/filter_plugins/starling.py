@@ -1,4 +1,4 @@
-"""Filters that convert settings to and from systemd's environment files."""
+"""Filters that derive settings, and convert them to and from systemd's environment files."""
 
 from __future__ import annotations
 
@@ -50,10 +50,18 @@ def unmanaged_variables(text: str) -> dict[str, str]:
     return {name: unquote(value.strip()) for name, value in re.findall(r"(?m)^(\w+)=(.*)$", text)}
 
 
+def subdomain(host: str, domain: str) -> str:
+    """Returns a host's name in a domain. All its labels count, so that a.fra and a.iad stay distinct."""
+    if host.lower().endswith("." + domain):
+        return host.lower()
+    return re.sub(r"[^a-z0-9]", "-", host.lower()) + "." + domain
+
+
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., object]]:
         return {
             "starling_variables": variables,
             "starling_env_file": env_file,
+            "starling_subdomain": subdomain,
             "starling_unmanaged_variables": unmanaged_variables,
         }

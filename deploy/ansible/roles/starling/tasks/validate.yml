@@ -11,6 +11,9 @@
       - starling_backup_flags is not string
     quiet: true
 
+- name: Check the names
+  ansible.builtin.import_tasks: names.yml
+
 - name: Inspect the host
   ansible.builtin.import_tasks: inspect.yml
 
