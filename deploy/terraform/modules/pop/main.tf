@@ -25,6 +25,17 @@ variable "package" {
   }
 }
 
+variable "public_address" {
+  description = "This machine's own DNS name and port, such as sin-1.chat.example.com:443. Clients and other nodes connect there, and the node listens on that port."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.public_address == null || try(tonumber(regex("^[a-z0-9-]+(?:\\.[a-z0-9-]+)*:([1-9][0-9]*)$", var.public_address)[0]) <= 65535, false)
+    error_message = "The public_address must be a lowercase DNS name and a port, such as sin-1.chat.example.com:443."
+  }
+}
+
 variable "settings" {
   description = "Additional environment variables for the node: STARLING_JOIN, or any that `edge-node config show` lists."
   type        = map(string)
@@ -37,7 +48,11 @@ variable "settings" {
 }
 
 locals {
-  settings = merge({ STARLING_LISTEN = "0.0.0.0:7400" }, var.settings, { STARLING_TOKEN = var.token })
+  public = var.public_address == null ? {} : {
+    STARLING_PUBLIC_ADDRESS = var.public_address
+    STARLING_LISTEN         = replace(var.public_address, "/^.*:/", "0.0.0.0:")
+  }
+  settings = merge({ STARLING_LISTEN = "0.0.0.0:7400" }, local.public, var.settings, { STARLING_TOKEN = var.token })
 
   # Cloud-init is written in Python, so that is there; curl may not be.
   install = <<-END

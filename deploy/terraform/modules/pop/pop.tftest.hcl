@@ -40,3 +40,40 @@ run "a_setting_of_two_lines" {
   }
   expect_failures = [var.settings]
 }
+
+run "a_machine_with_its_own_name" {
+  variables {
+    public_address = "sin-1.chat.example.com:443"
+  }
+  assert {
+    condition     = yamldecode(output.user_data).write_files[0].content == "STARLING_LISTEN=0.0.0.0:443\nSTARLING_PUBLIC_ADDRESS=sin-1.chat.example.com:443\nSTARLING_TOKEN=${var.token}\n"
+    error_message = "The node does not listen at its public address: ${nonsensitive(output.user_data)}"
+  }
+}
+
+run "a_forwarded_public_port" {
+  variables {
+    public_address = "sin-1.chat.example.com:443"
+    settings       = { STARLING_LISTEN = "10.0.0.2:7400" }
+  }
+  assert {
+    condition     = startswith(yamldecode(output.user_data).write_files[0].content, "STARLING_LISTEN=10.0.0.2:7400\nSTARLING_PUBLIC_ADDRESS=sin-1.chat.example.com:443\n")
+    error_message = "The settings do not override the listen address: ${nonsensitive(output.user_data)}"
+  }
+}
+
+run "a_public_address_without_a_port" {
+  command = plan
+  variables {
+    public_address = "sin-1.chat.example.com"
+  }
+  expect_failures = [var.public_address]
+}
+
+run "a_public_address_whose_port_is_too_high" {
+  command = plan
+  variables {
+    public_address = "sin-1.chat.example.com:74000"
+  }
+  expect_failures = [var.public_address]
+}
