@@ -78,6 +78,7 @@ type World struct {
 	siteSubnets sync.Map
 	UplinkRTT   time.Duration
 
+	places   sync.Map // from a subnet to its city, if it is not that of a node in Peers
 	newAddrs sync.Map // see CurrentAddr
 	ports    int      // see UnusedAddr
 
@@ -178,6 +179,9 @@ func (w *World) Host(id string) string {
 func (w *World) Region(addr netip.Addr) string {
 	if site, ok := w.siteSubnets.Load(SubnetOf(addr)); ok {
 		return site.(string)
+	}
+	if city, ok := w.places.Load(SubnetOf(addr)); ok {
+		return city.(string)
 	}
 	w.Lists.Lock()
 	defer w.Lists.Unlock()
