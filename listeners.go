@@ -164,7 +164,7 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 	session := a.nearest.NewSession(c, func(s *nearest.Session) nearest.Transport {
 		return a.sessionWith(clientBackend{a.backend(), s}, c, limits)
 	})
-	return a.inbox.LimitDevices(c, func(ctx context.Context) error {
+	return a.inbox.LimitDevices(c, session.Pin, func(ctx context.Context) error {
 		if !session.Searches() { // a search counts when it has ended
 			defer a.locality.Connected(c)()
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync"
 	"time"
 
@@ -222,7 +221,7 @@ func (a *assembly) buildOps() {
 	}))
 	a.nearest = add(a, nearest.New(nearest.Config{
 		Cluster: a.cluster, Registry: a.registry, Addr: cfg.addr(), PublicAddress: cfg.PublicAddress, Proxied: cfg.onlyThroughProxy(),
-		Outbound: cfg.Reachability == ReachOutbound, Closed: a.drain.Closed, Settled: a.locality.Connected, Lookup: net.DefaultResolver.LookupNetIP,
+		Outbound: cfg.Reachability == ReachOutbound, Closed: a.drain.Closed, Settled: a.locality.Connected, Lookup: nearest.ResolverFor(a.env.Conn),
 	}))
 	a.buildCatchUp(reconciler)
 	a.buildRotation()

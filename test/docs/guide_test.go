@@ -20,6 +20,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/blocking.md":        blockUsers,
 	"docs/guide/channels.md":        func(*testing.T, *document) {}, // no commands
 	"docs/guide/calls.md":           func(*testing.T, *document) {}, // no commands
+	"docs/guide/nearest.md":         func(*testing.T, *document) {}, // no commands
 	"docs/guide/homes.md":           func(*testing.T, *document) {}, // no commands
 	"docs/guide/locality.md":        tryLocality,
 	"docs/guide/bots.md":            configureBots,

@@ -49,6 +49,7 @@ var outboundUses = map[string]string{
 	"internal/feature/bot/llm/call.go:call.do http.DefaultClient":               "a node always passes its client",
 	"internal/feature/bot/toolset/http.go:transportOf http.DefaultTransport":    "a node always passes its client",
 	"internal/feature/sso/discovery.go:Service.clientFor http.DefaultTransport": "Env.Transport replaces it",
+	"internal/ops/nearest/listing.go:ResolverFor net.DefaultResolver":           "unused on an egress.NoDNS",
 	"internal/wanem/wanem.go:Wrap net.ResolveUDPAddr":                           "a simulated node refuses Config.WAN",
 	"mesh/forwardsocket.go:forwarder.open net.ListenUDP":                        "only beside a real socket",
 	"mesh/resolve.go: net.Resolver":                                             "unused on an egress.NoDNS",

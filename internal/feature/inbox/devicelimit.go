@@ -34,17 +34,22 @@ type deviceClaim struct {
 	slot    string
 	session string
 	resumed bool // the session only keeps a slot that it has, and takes none from others
+	unpin   func()
 }
 
 // LimitDevices wraps the function that runs a client's session, so that the session
-// ends when another device takes its slot.
-func (s *Service) LimitDevices(c edge.Client, run func(context.Context) error) func(context.Context) error {
+// ends when another device takes its slot. A new session is pinned until its claim is committed,
+// because it could not take the slot after resuming on another node.
+func (s *Service) LimitDevices(c edge.Client, pin func() (unpin func()), run func(context.Context) error) func(context.Context) error {
 	app, _ := s.cfg.Cluster.State().App(c.App)
 	slot := deviceSlot(app.Devices, c)
 	if slot == "" {
 		return run
 	}
-	claim := &deviceClaim{cfg: &s.cfg, inbox: inboxOf(c.App, c.User), user: c.User, slot: slot, session: c.Session, resumed: c.Resumed}
+	claim := &deviceClaim{cfg: &s.cfg, inbox: inboxOf(c.App, c.User), user: c.User, slot: slot, session: c.Session, resumed: c.Resumed, unpin: func() {}}
+	if !c.Resumed {
+		claim.unpin = pin()
+	}
 	return func(ctx context.Context) error {
 		var wg sync.WaitGroup
 		defer wg.Wait()
@@ -76,6 +81,7 @@ func (d *deviceClaim) hold(ctx context.Context) error {
 		seq, err := d.claim(ctx)
 		if err == nil {
 			d.resumed = true
+			d.unpin()
 			err = d.watch(ctx, seq)
 		}
 		if errors.Is(err, errReplaced) || wire.Code(err) == wire.CodeConflict {

@@ -12,11 +12,13 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/testkit/egress"
 	"github.com/starling-im/starling/mesh"
 )
 
-// listingLife is how long a listing is used while the link to its node stays up.
-const listingLife = 10 * time.Minute
+// listingLife is how long a listing is used while the link to its node stays up. After a failure, it is
+// fetched again after listingRetryDelay.
+const listingLife, listingRetryDelay = 10 * time.Minute, 30 * time.Second
 
 // A listing says how clients reach a node.
 type listing struct {
@@ -83,7 +85,7 @@ func (s *Service) fetchListing(ctx context.Context, m mesh.Member) {
 		fetched.public = old.public
 	}
 	if fetched.due = old.due; !complete {
-		fetched.due = time.Now().Add(checkInterval)
+		fetched.due = time.Now().Add(listingRetryDelay)
 	}
 	s.listings[m.ID] = fetched
 }
@@ -117,6 +119,17 @@ func (s *Service) isPublic(ctx context.Context, address string, declared bool) (
 	return slices.ContainsFunc(ips, isPublicIP), err == nil
 }
 
+// A Resolver resolves a host name.
+type Resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
+
+// ResolverFor returns the resolver of a node with the socket conn. A simulated network has no DNS.
+func ResolverFor(conn net.PacketConn) Resolver {
+	if _, simulated := conn.(egress.NoDNS); simulated {
+		return func(context.Context, string, string) ([]netip.Addr, error) { return nil, nil }
+	}
+	return net.DefaultResolver.LookupNetIP
+}
+
 // sharedSpace is used by carrier-grade NAT and overlay networks (RFC 6598).
 var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
 
@@ -125,7 +138,13 @@ func isPublicIP(ip netip.Addr) bool {
 	return ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedSpace.Contains(ip)
 }
 
-func (l listing) visibleFrom(client netip.Addr) bool { return l.public || !isPublicIP(client) }
+// isInside reports whether a client may learn private addresses. None may at a node with a public_address
+// on the internet, because source NAT in front of it can make any client look private.
+func (s *Service) isInside(client netip.Addr) bool {
+	literal, err := netip.ParseAddrPort(s.cfg.PublicAddress)
+	facesInternet := s.cfg.PublicAddress != "" && (err != nil || isPublicIP(literal.Addr()))
+	return !facesInternet && client.IsValid() && !isPublicIP(client)
+}
 
 // listingsPending reports whether a node is up whose listing this node still awaits.
 func (s *Service) listingsPending() bool {

@@ -47,7 +47,8 @@ func (s *Service) directNodes(evenIfDown bool) (offers []offer) {
 // offers returns the nodes for a client of an app, and whether one of them serves rooms that this node must not.
 func (s *Service) offers(app string, client netip.Addr, evenIfDown bool) (offers []offer, restricted bool) {
 	a, _ := s.cluster.State().App(app)
-	offers = slices.DeleteFunc(s.directNodes(evenIfDown), func(o offer) bool { return !o.visibleFrom(client) })
+	inside := s.isInside(client)
+	offers = slices.DeleteFunc(s.directNodes(evenIfDown), func(o offer) bool { return !o.public && !inside })
 	return applyResidency(offers, a.Rules, s.cluster.Region)
 }
 
@@ -70,9 +71,11 @@ func applyResidency(offers []offer, rules []directory.Rule, own string) (_ []off
 	breaksAny := func(rules []directory.Rule, region string) bool {
 		return slices.ContainsFunc(rules, func(r directory.Rule) bool { return !permits(r, region) })
 	}
-	required := rules
-	if !slices.ContainsFunc(offers, func(o offer) bool { return !breaksAny(rules, o.region) }) {
-		required = slices.DeleteFunc(slices.Clone(rules), func(r directory.Rule) bool { return !permits(r, own) })
+	required := slices.DeleteFunc(slices.Clone(rules), func(r directory.Rule) bool { // such as those for a site's own rooms
+		return !permits(r, own) && !slices.ContainsFunc(offers, func(o offer) bool { return permits(r, o.region) })
+	})
+	if !slices.ContainsFunc(offers, func(o offer) bool { return !breaksAny(required, o.region) }) {
+		required = slices.DeleteFunc(required, func(r directory.Rule) bool { return !permits(r, own) })
 	}
 	for i, o := range offers {
 		offers[i].lastResort = breaksAny(required, o.region)
@@ -82,7 +85,7 @@ func applyResidency(offers []offer, rules []directory.Rule, own string) (_ []off
 
 // Addrs returns the addresses of those nodes that a client of an app may learn, in the same order.
 func (s *Service) Addrs(app string, client netip.Addr, nodes []string) (addrs []string) {
-	view := s.cluster.View()
+	view, inside := s.cluster.View(), s.isInside(client)
 	a, _ := s.cluster.State().App(app)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +94,7 @@ func (s *Service) Addrs(app string, client netip.Addr, nodes []string) (addrs []
 		if !ok || m.Region != s.cluster.Region && !servesAnyRoom(a.Rules, m.Region) {
 			continue
 		}
-		if l := cmp.Or(s.listings[node].ifFetched(), meshListing(m)); l.visibleFrom(client) && !slices.Contains(addrs, l.address) {
+		if l := cmp.Or(s.listings[node].ifFetched(), meshListing(m)); (l.public || inside) && !slices.Contains(addrs, l.address) {
 			addrs = append(addrs, l.address)
 		}
 	}

@@ -25,8 +25,8 @@ const (
 	probesAtOnce, maxProbes = 3, 16
 	// maxFallbacks limits the addresses that a client remembers.
 	maxFallbacks = 8
-	// searchInterval is how often a settled client asks again.
-	searchInterval = time.Hour
+	// searchInterval is how often a settled client asks again, and pinnedInterval one that waits to move.
+	searchInterval, pinnedInterval = time.Hour, 3 * time.Second
 )
 
 // A search is one step of a client's search for its nearest node. It does no I/O.
@@ -36,7 +36,8 @@ type search struct {
 	offers          []offer
 	distances       geo.Distances
 	// unfit is set if any offer is better than this node, however distant.
-	unfit bool
+	unfit  bool
+	pinned bool // see Session.Pin
 	// shedTo is a node of this region that should take the client, or "".
 	shedTo string
 	report admin.NearestReport
@@ -79,6 +80,7 @@ func (s *search) record() {
 		delete(s.state.Failed, t.Address)
 	default:
 		s.state.fail(t.Address, s.now, maxRetryDelay)
+		delete(s.state.RTT, t.Region) // a region that takes only probes does not displace the client
 	}
 	s.state.Target = target{}
 	for _, o := range s.offers {
@@ -109,9 +111,6 @@ func (s *search) justReached(o offer) bool {
 }
 
 func (s *search) nextStep() (_ admin.NearestAdvice, settled bool) {
-	if len(s.state.Moves) >= maxMoves && !s.unfit {
-		return askAgain(returnInterval), false
-	}
 	sibling, hasSibling := s.sibling()
 	if s.unfit && hasSibling {
 		return s.approach(sibling), false
@@ -131,7 +130,7 @@ func (s *search) nextStep() (_ admin.NearestAdvice, settled bool) {
 	}
 	// Only now, so that the next node measures this region again if congestion has driven the client away.
 	s.state.RTT[s.region] = s.rtt
-	settled = !s.unfit && !s.displaced()
+	settled = !s.unfit && !s.displaced() && !slices.ContainsFunc(s.offers, s.awaitsSecondTry)
 	if hasSibling {
 		return s.approach(sibling), settled
 	}
@@ -152,7 +151,12 @@ func (s *search) toBeat() float64 {
 
 // approach moves the client to a node, once it has just reached that node over verified TLS.
 func (s *search) approach(o offer) admin.NearestAdvice {
-	if !s.justReached(o) {
+	switch {
+	case s.pinned && !s.unfit:
+		return askAgain(pinnedInterval)
+	case len(s.state.Moves) >= maxMoves && !s.unfit:
+		return askAgain(returnInterval)
+	case !s.justReached(o):
 		return admin.NearestAdvice{Probe: []string{o.probeURL()}}
 	}
 	s.state.Target, s.state.Moves = target{o.address, o.region}, append(s.state.Moves, s.now.UnixMilli())
@@ -251,6 +255,11 @@ func (s *search) sibling() (_ offer, found bool) {
 		}
 	}
 	return offer{}, false
+}
+
+// awaitsSecondTry reports whether a region may be nearer, because its node has failed only once.
+func (s *search) awaitsSecondTry(o offer) bool {
+	return s.avoids(o) && s.state.Failed[o.address].Count == 1 && !s.measured(o.region)
 }
 
 // displaced reports whether the client has measured a nearer region, which it cannot use now.

@@ -3,7 +3,6 @@ package nearest
 import (
 	"context"
 	"maps"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -38,8 +37,7 @@ type Config struct {
 	Closed func() error
 	// Settled notes that a session shows where its user is, until end is called.
 	Settled func(edge.Client) (end func())
-	// Lookup resolves a host name.
-	Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	Lookup  Resolver
 }
 
 // Service knows the nodes' addresses for clients, and the sessions that search for their nearest node.
@@ -74,7 +72,7 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		stable, stranded := s.stableChoices(), s.stranded()
 		gained := slices.ContainsFunc(stable, func(choice string) bool { return !slices.Contains(choices, choice) })
-		if gained || stranded != wasStranded {
+		if gained || stranded && !wasStranded {
 			askToSearch(s.searchingSessions())
 		}
 		choices, wasStranded = stable, stranded

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -28,9 +29,11 @@ type Session struct {
 	service   *Service
 	client    edge.Client
 	transport Transport
+	pinned    atomic.Bool
 
 	mu       sync.Mutex
 	network  uint32 // at the last search
+	state    string // of the last advice
 	shedTo   string // see search.shedTo
 	unsettle func() // the result of Config.Settled, while the client is settled
 	ended    bool
@@ -82,27 +85,53 @@ func (s *Session) setSettledLocked(settled bool) {
 	}
 }
 
+// Pin keeps the client from moving to a nearer node until unpin is called.
+func (s *Session) Pin() (unpin func()) {
+	s.pinned.Store(true)
+	return func() { s.pinned.Store(false) }
+}
+
 // Redirect implements drain.Session.
 func (s *Session) Redirect(r drain.Redirect) {
-	if s.Searches() && r.Optional {
+	addrs := s.service.Addrs(s.client.App, s.client.Remote(), r.Nodes)
+	switch {
+	case !s.Searches():
+		if len(r.Balancers) > 0 {
+			addrs = r.Balancers
+		}
+	case !r.Optional:
+		addrs = s.alternates(slices.Concat(r.Balancers, addrs))
+	case !slices.Contains(addrs, s.service.ownAddress()): // otherwise their load balancer chooses
 		s.mu.Lock()
 		s.shedTo = r.Nodes[0]
 		s.mu.Unlock()
 		s.askToSearch(r.Window)
 		return
 	}
-	addrs := r.Balancers
-	if s.Searches() {
-		search := s.newSearch(admin.NearestReport{})
-		search.offers = slices.DeleteFunc(search.offers, func(o offer) bool { return o.node == s.service.cluster.Node })
-		search.address = "" // its siblings may share it
-		search.rankOffers()
-		addrs = search.fallbacks()
-	} else if len(addrs) == 0 {
-		addrs = s.service.Addrs(s.client.App, s.client.Remote(), r.Nodes)
-	}
 	s.transport.Goaway(&wire.Goaway{Alternates: addrs, AfterMaxMs: uint32(r.Window.Milliseconds())})
 }
+
+// maxAlternates limits the addresses that a searching client tries after a drain, before those that it knows.
+const maxAlternates = 2
+
+// alternates returns where a searching client goes when this node drains. others may be of older releases.
+func (s *Session) alternates(others []string) []string {
+	s.mu.Lock()
+	state := s.state
+	s.mu.Unlock()
+	search := s.newSearch(admin.NearestReport{State: state})
+	search.offers = slices.DeleteFunc(search.offers, func(o offer) bool { return o.node == s.service.cluster.Node })
+	search.address = "" // its siblings may share it
+	search.rankOffers()
+	addrs := search.fallbacks()
+	if len(addrs) == 0 {
+		addrs = others
+	}
+	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return search.state.retryIn(addr, search.now) > 0 })
+	return addrs[:min(len(addrs), maxAlternates)]
+}
+
+func (s *Service) ownAddress() string { return Canonical(cmp.Or(s.cfg.PublicAddress, s.cfg.Addr)) }
 
 func (s *Session) askToSearch(window time.Duration) {
 	s.transport.Goaway(&wire.Goaway{Search: true, AfterMaxMs: uint32(window.Milliseconds())})
@@ -137,7 +166,7 @@ func advise(ctx context.Context, _ relay.Peer, args admin.NearestArgs) (admin.Ne
 	defer s.mu.Unlock()
 	search.shedTo, s.network = s.shedTo, search.state.Network
 	advice, settled := search.advise()
-	if len(advice.Probe) == 0 {
+	if s.state = advice.State; len(advice.Probe) == 0 {
 		s.shedTo = ""
 	}
 	if incomplete {
@@ -153,7 +182,7 @@ func (s *Session) newSearch(report admin.NearestReport) *search {
 	now := cfg.Cluster.Now()
 	report.Address = Canonical(report.Address)
 	return &search{
-		now: now, region: cfg.Cluster.Region, address: Canonical(cmp.Or(cfg.PublicAddress, cfg.Addr)),
+		now: now, region: cfg.Cluster.Region, address: s.service.ownAddress(), pinned: s.pinned.Load(),
 		offers: offers, distances: cfg.Cluster.Distances(), unfit: stranded || restricted,
 		report: report, state: parseState(report.State, networkOf(remote), now),
 	}
