@@ -84,6 +84,15 @@ func (d document) remove(name string) {
 	maps.DeleteFunc(d.Files, func(file, _ string) bool { return within(file, name) })
 }
 
+// addMissing copies those files in a folder of another document that d lacks.
+func (d document) addMissing(from document, folder string) {
+	for file, content := range from.Files {
+		if within(file, folder) && d.Files[file] == "" {
+			d.Files[file] = content
+		}
+	}
+}
+
 func within(file, folder string) bool { return strings.HasPrefix(file+"/", folder+"/") }
 
 // prune deletes the names that no node renews any more.

@@ -78,11 +78,9 @@ func (r *renewer) importEarlier(d *document) error {
 		return errUnchanged
 	}
 	d.followSecret(r.secret())
-	for file, content := range r.earlier.Files {
-		if within(file, r.folder) || within(file, accountsFolder) && d.Files[file] == "" {
-			d.Files[file] = content
-		}
-	}
+	d.remove(r.folder)
+	d.addMissing(r.earlier, r.folder)
+	d.addMissing(r.earlier, accountsFolder)
 	d.Orders[r.folder] = order{}
 	return nil
 }
@@ -127,6 +125,9 @@ func (r *renewer) claim(d *document) error {
 	}
 	if _, known := d.Orders[r.folder]; !known && len(d.Orders) >= maxOrders {
 		return fmt.Errorf("the cluster already uses ACME for %d names, which is the limit", maxOrders)
+	}
+	if d.Secret == "" { // the first order may precede the import of another name
+		d.addMissing(r.earlier, accountsFolder)
 	}
 	d.followSecret(r.secret())
 	return r.acquire(d, r.folder)

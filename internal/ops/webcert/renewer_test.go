@@ -156,6 +156,16 @@ func TestEarlierCertificateLastsUntilRotation(t *testing.T) {
 	})
 }
 
+func TestNewNameUsesEarlierAccount(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.start(document{Files: map[string]string{accountFile: "account"}}, "a")
+		if f.repo.get().Files[accountFile] == "" {
+			f.t.Error("the order began without the node's account")
+		}
+		f.expectOrders("at the start", time.Minute, 1)
+	})
+}
+
 func TestHandshakesShareReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reads atomic.Int64
