@@ -144,7 +144,17 @@ func (c *smallCluster) checkWaitingCommand() {
 // resumes waits until a write succeeds.
 func (c *smallCluster) resumes(what string, write func() error) {
 	start := time.Now()
-	waitWithin(c.t, 4*time.Minute, what, func() bool { passes(c.t.Context(), time.Second); return write() == nil })
+	var last error
+	defer func() {
+		if last != nil { // waitWithin has ended the test
+			c.t.Logf("the last error, with %v MiB free: %v", c.free(), last)
+		}
+	}()
+	waitWithin(c.t, 4*time.Minute, what, func() bool {
+		passes(c.t.Context(), time.Second)
+		last = write()
+		return last == nil
+	})
 	c.t.Logf("%s after %v, with %v MiB free", what, time.Since(start).Round(time.Second), c.free())
 	c.verify()
 }
