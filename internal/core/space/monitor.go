@@ -28,10 +28,11 @@ const (
 	measureInterval = time.Second
 	measuresPerUnit = 32
 	// upkeepInterval is the pause between attempts to grow the ballast and to reclaim space. After a
-	// compaction it is longer by reclaimPauseFactor times its duration, up to maxReclaimPause.
+	// compaction it is longer by reclaimPauseFactor times its duration, up to maxReclaimPause. Data
+	// that an operator deletes during the pause keeps its space, and the node goes on refusing.
 	upkeepInterval     = 10 * time.Second
 	reclaimPauseFactor = 4
-	maxReclaimPause    = 5 * time.Minute
+	maxReclaimPause    = time.Minute
 )
 
 // Store is the part of consensus.Host that a Monitor uses.
