@@ -335,31 +335,6 @@ func (c Config) tokenLife() time.Duration {
 	return wire.TokenLife
 }
 
-func (c Config) callAddress() string {
-	if c.hasProxy() { // public_address may then be that of a load balancer
-		return cmp.Or(c.CallAddress, c.addr())
-	}
-	return cmp.Or(c.CallAddress, c.PublicAddress, c.addr())
-}
-
-// clientAddr returns the address in links to this node.
-func (c Config) clientAddr() string {
-	if len(c.AdvertiseClients) > 0 {
-		return c.AdvertiseClients[0]
-	}
-	return cmp.Or(c.PublicAddress, c.addr())
-}
-
-func (c Config) hasProxy() bool { return len(c.AdvertiseClients)+len(c.TrustedProxies) > 0 }
-
-// onlyThroughProxy reports whether clients have no address of this node or its region besides a proxy's.
-func (c Config) onlyThroughProxy() bool { return c.PublicAddress == "" && c.hasProxy() }
-
-// lacksCallAddress reports whether clients come through a proxy, and calls have no way around it.
-func (c Config) lacksCallAddress() bool {
-	return c.CallAddress == "" && c.hasProxy()
-}
-
 // hookProxy returns the proxy for hooks, or nil.
 func (c Config) hookProxy() *url.URL {
 	if c.HookProxy == "" {

@@ -22,8 +22,10 @@ func splitPublicAddress(addr string) (host, port string, err error) {
 }
 
 // usePublicAddress derives a new node's --advertise and --listen from its public address, if it has one.
+// Behind a proxy it does not, because that address may lead to several nodes.
 func (o *joinOptions) usePublicAddress(l *loaded) error {
-	if l.Config.PublicAddress == "" {
+	behindProxy := len(l.Config.AdvertiseClients)+len(l.Config.TrustedProxies) > 0
+	if l.Config.PublicAddress == "" || behindProxy {
 		return nil
 	}
 	host, port, err := splitPublicAddress(l.Config.PublicAddress)
