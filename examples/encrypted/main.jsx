@@ -18,7 +18,7 @@ const encryption = endToEnd({
 })
 
 createRoot(document.getElementById('root')).render(
-  <StarlingProvider servers={import.meta.env.CHAT_URL} user={user} getToken={getToken} encryption={encryption}>
+  <StarlingProvider servers={import.meta.env.CHAT_URL} nearest user={user} getToken={getToken} encryption={encryption}>
     <Chat headingLevel={1} />
   </StarlingProvider>,
 )

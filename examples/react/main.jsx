@@ -7,7 +7,7 @@ const user = new URLSearchParams(location.search).get('user') ?? 'alice'
 const getToken = () => fetchToken(`/token/${encodeURIComponent(user)}`)
 
 createRoot(document.getElementById('root')).render(
-  <StarlingProvider servers={import.meta.env.CHAT_URL} user={user} getToken={getToken}>
+  <StarlingProvider servers={import.meta.env.CHAT_URL} nearest user={user} getToken={getToken}>
     <Chat defaultRoom={directRoom(user, 'helper')} headingLevel={1} />
   </StarlingProvider>,
 )

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -34,6 +35,25 @@ func startupScripts(out string) ([]string, error) {
 		}
 	}
 	return names, nil
+}
+
+// preloadChunks names the startup chunks in the page, which saves a round trip.
+func preloadChunks(out string) error {
+	names, err := startupScripts(out)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(out, "index.html")
+	page, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	const end = "</html>"
+	var links []byte
+	for _, name := range names[1:] {
+		links = fmt.Appendf(links, "  <link rel=\"modulepreload\" href=%q />\n", name)
+	}
+	return os.WriteFile(file, bytes.Replace(page, []byte(end), append(links, end...), 1), 0o644)
 }
 
 // removeChat deletes the chat's files from the folder out, because the names of chunks change with their content.

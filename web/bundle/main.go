@@ -54,6 +54,7 @@ func main() {
 		bundle(dist+"/console", page{"src/console", "console", "index.html", nil}),
 		copyFile("src/chat/app-icon.png", dist+"/app-icon.png"),
 		copyFile("src/chat/app-manifest.json", dist+"/app-manifest.json"),
+		preloadChunks(dist),
 		serviceWorker(dist),
 	)
 	if err != nil {

@@ -26,7 +26,7 @@ async function post(path, body) {
 async function enter(user, name) {
   const joined = await post('/join', { user, room: name })
   // The SDK calls getToken again before each token expires.
-  const client = await connect({ servers: joined.server, getToken: async () => (await post('/token', { user })).token })
+  const client = await connect({ servers: joined.server, nearest: true, getToken: async () => (await post('/token', { user })).token })
   const room = client.room(joined.room)
 
   room.on('event', (event) => {

@@ -805,7 +805,8 @@ export declare class IndexedDBStore implements Store {
 }
 /**
  * A key-value store for unsent messages, such as React Native's `AsyncStorage`. Each method may return a promise. The
- * outbox uses one key per message, and only keys that start with `starling.outbox.`.
+ * outbox uses one key per message, and only keys that start with `starling.outbox.`. The option `nearest` uses one
+ * that starts with `starling.nodes.`.
  */
 interface Storage$1 {
 	getAllKeys(): readonly string[] | Promise<readonly string[]>;
@@ -861,6 +862,11 @@ export declare function webSocket(Socket: WebSocketClass | undefined): Transport
 export interface Options {
 	/** Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS, for local development. */
 	servers: string | readonly string[];
+	/**
+	 * Learns the cluster's other addresses, and moves to the nearest healthy node in the background. A later client starts
+	 * there: the addresses are kept in `storage`, or else in localStorage. Behind a proxy or without TLS, it stays on `servers`.
+	 */
+	nearest?: boolean;
 	/**
 	 * Returns a new token for the user: see {@link fetchToken}. The client calls it to connect, and again before the token
 	 * expires. It retries if the result is not a JWT. If it throws a {@link StarlingError} with the code `unauthenticated`,

@@ -3514,13 +3514,14 @@ var file_im = /* @__PURE__ */ fileDesc(/* @__PURE__ */ btoa(`
 delta$ (\v2.starling.v1.DeltaH\02
 \rcancel_stream% (\v2.starling.v1.CancelStreamH\0.
 \vlist_update& (\v2.starling.v1.ListUpdateH\0B
-body"R
+body"c
 Hello\r
 token (	
 device (	\r
 agent (	
 resume (	\v
-app (	"\xBC
+app (	
+\x07nearest (\b"\xBC
 \x07Welcome
 \x07session (	\f
 node (	
@@ -3801,12 +3802,13 @@ rooms_only (\b
 json (\f"
 Ping
 \x07padding (\f"
-Pong"H
+Pong"X
 Goaway
 
 alternates (	
 \fafter_min_ms (\r
-\fafter_max_ms (\r"
+\fafter_max_ms (\r
+search (\b"
 \x07Refresh\r
 token (	"!
 	Refreshed
@@ -4459,11 +4461,16 @@ function networkType() {
 }
 var nodeHeadStart = 1e3;
 var dialWithin = 6e3;
-function dialAny(origins2, transports, memory, push, signal) {
-  return race(origins2, (_, i) => i === 1 ? nodeHeadStart : i * dialWithin / 2, async (origin, stop) => {
-    return { session: await until([stop], dialWithin, (signal2) => dial(origin, transports, memory, push, signal2)), origin };
-  }, signal, (failures) => {
+var longStagger = (index) => index === 1 ? nodeHeadStart : index * dialWithin / 2;
+var shortStagger = (index) => 125 * index * (index + 1);
+function dialAny({ origins: origins2, stagger, shortcut }, transports, memory, push, signal) {
+  return race(shortcut ? [...origins2, shortcut] : origins2, (way, i) => way === shortcut ? 0 : stagger(i), (way, stop) => until([stop], dialWithin, async (signal2) => {
+    const origin = typeof way === "string" ? way : await way;
+    throwIfAborted(signal2);
+    return { session: await dial(origin, transports, memory, push, signal2), origin };
+  }), signal, (all) => {
     if (signal.aborted) return reasonOf(signal);
+    const failures = all.slice(0, origins2.length);
     return failures.every((e) => e instanceof DialError) ? clusterFailure(failures) : failures.at(-1);
   });
 }
@@ -4548,14 +4555,16 @@ function reportLater(e) {
 // src/entrance.ts
 var helloWithin = 5e3;
 var Entrance = class {
-  constructor(options, transports, memory) {
+  constructor(options, transports, memory, nearest) {
     this.options = options;
     this.transports = transports;
     this.memory = memory;
+    this.nearest = nearest;
   }
   options;
   transports;
   memory;
+  nearest;
   #resume = "";
   /** Whether there has ever been a token. */
   #known = false;
@@ -4577,6 +4586,8 @@ var Entrance = class {
   }
   /** Returns a link to the first node that connects and lets the client in. */
   async enter(origins2, push, closing) {
+    const { nearest } = this;
+    const isLearned = (origin) => nearest && !nearest.given.includes(origin);
     let last2;
     let expired = false;
     for (let left = origins2; left.length > 0; ) {
@@ -4584,9 +4595,12 @@ var Entrance = class {
       const resume = this.#resume;
       const who = resume ? { resume } : this.options.getToken ? { token: await this.#token() } : { app: this.options.guestOf };
       throwIfAborted(closing);
-      const { session, origin } = await dialAny(left, this.transports, this.memory, push, closing);
+      const candidates = { origins: left, stagger: nearest ? shortStagger : longStagger, shortcut: last2 ? void 0 : nearest?.shortcut };
+      const { session, origin } = await dialAny(candidates, this.transports, this.memory, push, closing).catch((e) => {
+        throw left.every(isLearned) ? lost(asError(e).message, e) : e;
+      });
       try {
-        return { session, origin, welcome: await this.#hello(session, who, closing) };
+        return { session, origin, welcome: await this.#hello(session, origin, who, closing) };
       } catch (e) {
         const why = session.isOver ? await session.ended : asError(e);
         session.close(why);
@@ -4595,15 +4609,18 @@ var Entrance = class {
         const refused = why.code === "unauthenticated" || why.code === "token_expired";
         if (refused && resume) this.#resume = "";
         else if (why.code === "token_expired" && !expired) expired = true;
-        else if (why.code === "token_expired") throw new StarlingError("unauthenticated", "getToken returned a token that has expired", { cause: why });
+        else if (isLearned(origin)) {
+          if (final(why)) last2 = lost(why.message, why);
+          left = left.filter((other) => other !== origin);
+        } else if (why.code === "token_expired") throw new StarlingError("unauthenticated", "getToken returned a token that has expired", { cause: why });
         else if (final(why)) break;
         else left = left.filter((other) => other !== origin);
       }
     }
     throw asError(last2);
   }
-  async #hello(session, who, closing) {
-    const value = { ...who, device: this.options.device, agent: this.options.agent ?? "starling-js" };
+  async #hello(session, origin, who, closing) {
+    const value = { ...who, device: this.options.device, agent: this.options.agent ?? "starling-js", nearest: this.nearest && origin.startsWith("https:") };
     const answer = await until([closing], helloWithin, (signal) => session.ask({ case: "hello", value }, "welcome", signal));
     const identity = JSON.stringify([answer.value.app, answer.value.user]);
     this.#identity ??= identity;
@@ -5180,7 +5197,7 @@ async function upload(client, room, content, { name, progress, signal }) {
   for (let [at, bytes, tries] = [-1, part[0], 0]; at < content.size; ) {
     const began = Date.now();
     try {
-      at = await tus(await client.at(to.url, signal), at, at < 0 ? void 0 : content.slice(at, at + bytes, partType), signal);
+      at = await atCurrentNode(client, signal, async (stop) => tus(await client.at(to.url, stop), at, at < 0 ? void 0 : content.slice(at, at + bytes, partType), stop));
       if (Date.now() - began < quick) bytes = Math.min(bytes * 2, part[1]);
       tries = 0;
       progress?.(at);
@@ -5195,6 +5212,19 @@ async function upload(client, room, content, { name, progress, signal }) {
   }
   const { url, thumbnail, until_ms, ...file } = await client.query("files.show", [room, id], signal);
   return file;
+}
+async function atCurrentNode(client, signal, transfer) {
+  for (; ; ) {
+    const [{ id }, moved] = [client.node, abortController()];
+    const off = client.on("node", (node) => node.id !== id && moved.abort());
+    try {
+      return await until([signal, moved.signal], Infinity, transfer);
+    } catch (e) {
+      if (!moved.signal.aborted) throw e;
+    } finally {
+      off();
+    }
+  }
 }
 async function sha256(content, signal) {
   const hash = new _SHA256();
@@ -5215,6 +5245,26 @@ async function tus(url, at, next, signal) {
     retryAfterMs: why.retry_after_ms,
     limit: why.limit
   });
+}
+
+// src/knownnodes.ts
+var nodesLife = 30 * 24 * 3600 * 1e3;
+var earlyFallbacks = 2;
+var originOf = (address) => `https://${address}`.replace(/:443$/, "");
+var nodesKey = (given) => `starling.nodes.${given}`;
+function parseNodes(text) {
+  try {
+    const known = JSON.parse(text);
+    const current = known.version === 1 && Date.now() - known.saved_ms < nodesLife;
+    return current && Array.isArray(known.nodes) ? known : void 0;
+  } catch {
+    return void 0;
+  }
+}
+function dialOrder(given, known) {
+  if (!known) return given;
+  const [last2, nodes] = [originOf(known.last), known.nodes.map(originOf)];
+  return [.../* @__PURE__ */ new Set([last2, ...nodes.slice(0, given.includes(last2) ? 0 : earlyFallbacks), ...given, ...nodes])];
 }
 
 // src/keeper.ts
@@ -5239,23 +5289,33 @@ var Keeper = class extends Emitter {
   /** Connected to already, to go on with when the link ends. */
   #next;
   #moving;
+  /** The origin of the last link, if its connection was lost. */
+  #failed;
   /** Runs until there is no hope, or it is closed. `known`: the configuration is known to work. */
   async run(known = false) {
-    const wake = () => this.link && this.ping().catch(() => {
-    });
+    const { nearest } = this.entrance;
+    const network = nearest && globalThis.navigator?.connection;
+    const wake = () => {
+      nearest?.wake();
+      if (this.link) this.ping().catch(() => {
+      });
+    };
     globalThis.addEventListener?.("online", wake);
+    network?.addEventListener?.("change", wake);
+    if (nearest) await nearest.stored;
     let why;
     for (let tries = 0; !this.#closing.signal.aborted; tries++) {
       const active = this.#active.signal;
       try {
         throwIfAborted(active);
-        const link = this.#next ?? await this.#enter(this.origins);
+        const link = this.#next ?? await this.#enter(this.#order());
         known = true;
         const since = Date.now();
         this.#next = void 0;
         if (active.aborted) link.session.close(asError(reasonOf(active)));
         const end = await (active.aborted ? link.session.ended : this.#serve(link));
         if (active.aborted || final(end)) throw end;
+        if (end.code === "unavailable") this.#failed = link.origin;
         if (Date.now() - since > reconnect[1]) tries = 0;
         if (!this.#next) await this.#pause(tries, end);
       } catch (e) {
@@ -5273,6 +5333,7 @@ var Keeper = class extends Emitter {
       }
     }
     globalThis.removeEventListener?.("online", wake);
+    network?.removeEventListener?.("change", wake);
     this.#closing.abort(why);
     this.emit("end", asError(reasonOf(this.#closing.signal)));
   }
@@ -5299,6 +5360,9 @@ var Keeper = class extends Emitter {
     this.#next?.session.close(why);
     this.#next = void 0;
   }
+  #order() {
+    return this.entrance.nearest?.order(this.#failed) ?? this.origins;
+  }
   #enter(origins2) {
     return this.entrance.enter(origins2, (body, session) => {
       if (body.case === "goaway") void this.#move(session, body.value);
@@ -5318,6 +5382,8 @@ var Keeper = class extends Emitter {
   }
   async #serve(link) {
     this.link = link;
+    this.#failed = void 0;
+    void this.entrance.nearest?.run(link, (origin) => this.#handOver(link.session, [origin]));
     this.emit("up", link);
     const beats = setInterval(() => this.#beat(link.session), this.heartbeat);
     const why = await link.session.ended;
@@ -5328,23 +5394,29 @@ var Keeper = class extends Emitter {
     return why;
   }
   /** Follows a node's wish: connects elsewhere within the time that it gave, and only then leaves. */
-  async #move(session, { alternates, afterMinMs, afterMaxMs }) {
+  async #move(session, { alternates, afterMinMs, afterMaxMs, search }) {
+    const wait = () => pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#active.signal).catch(() => {
+    });
+    if (search) return wait().then(() => this.entrance.nearest?.wake());
     if (this.#moving === session) return;
     this.#moving = session;
     const from = this.link?.origin;
-    const others = [...alternates.map((node) => `https://${node}`), ...this.origins].filter((origin) => origin !== from);
-    await pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#active.signal).catch(() => {
-    });
+    const others = [.../* @__PURE__ */ new Set([...alternates.map(originOf), ...this.#order()])].filter((origin) => origin !== from);
+    await wait();
     for (let tries = 0; !session.isOver; tries++) {
       try {
-        const next = await this.#enter(others.length > 0 ? others : this.origins);
-        if (session.isOver) return next.session.close(new StarlingError("closed", "the connection is no longer needed"));
-        this.#next = next;
-        session.close(new StarlingError("shutting_down", "the node is shutting down", { retryable: true }));
+        await this.#handOver(session, others.length > 0 ? others : this.origins);
       } catch (e) {
         await this.#pause(tries, asError(e));
       }
     }
+  }
+  /** Ends a session once another node has let the client in. */
+  async #handOver(session, origins2) {
+    const next = await this.#enter(origins2);
+    if (session.isOver) return next.session.close(new StarlingError("closed", "the connection is no longer needed"));
+    this.#next = next;
+    session.close(new StarlingError("shutting_down", "the session has moved to another node", { retryable: true }));
   }
   /** Says something if one of the two was silent for a while: nodes give up who says nothing, however much they hear. */
   #beat(session) {
@@ -5399,6 +5471,116 @@ var Keeper = class extends Emitter {
   /** Returns the link, as soon as there is one. */
   async reach(signal) {
     return this.link ?? until([signal, this.#closing.signal], Infinity, (either) => this.once("up", either));
+  }
+};
+
+// src/probe.ts
+var measureRequests = 3;
+var measureTimeout = 3e3;
+var maxProbes = 16;
+var unreachable = -1;
+async function probe(url, signal) {
+  const began = performance.now();
+  const healthy = url.startsWith("https:") && (await fetch(url, { signal, credentials: "omit", redirect: "error" })).status === 204;
+  if (!healthy) throw lost(url);
+  return performance.now() - began;
+}
+async function measure(url, signal) {
+  let least = Infinity;
+  for (let i = 0; i < measureRequests; i++) least = Math.min(least, await probe(url, signal));
+  return least;
+}
+async function measureAll(urls, enough, ended) {
+  const times = {};
+  const found = abortController();
+  await until([ended, found.signal], measureTimeout, (signal) => Promise.all(urls.slice(0, maxProbes).map(async (url) => {
+    const ms = await measure(url, signal).catch(() => unreachable);
+    if (!found.signal.aborted) times[url] = ms;
+    if (ms !== unreachable && ms < enough) found.abort();
+  })));
+  return times;
+}
+
+// src/nearest.ts
+var maxSearchSteps = 16;
+var maxKnownNodes = 16;
+var clearGain = 4;
+var stepTimeout = 1e4;
+var searchRetryDelay = 6e4;
+var minSearchDelay = 1e3;
+var maxSearchDelay = 24 * 3600 * 1e3;
+var Nearest = class {
+  /** `given` are the configured origins. */
+  constructor(given, options) {
+    this.given = given;
+    this.options = options;
+    this.#enqueue(async (storage) => {
+      this.#known = parseNodes(await storage.getItem(nodesKey(given)));
+    });
+  }
+  given;
+  options;
+  /** Resolves when all reads and writes of the storage so far have ended. */
+  stored = Promise.resolve();
+  #known;
+  #wake = abortController();
+  /** Returns the origins to try. One that has just failed comes last, unless it is the only configured one. */
+  order(failed) {
+    const isLast = (origin) => Number(origin === failed && origin !== this.given.join());
+    return [...dialOrder(this.given, this.#known)].sort((a, b) => isLast(a) - isLast(b));
+  }
+  /** {@link Options.shortcut}, until a node has given advice. */
+  get shortcut() {
+    return this.#known ? void 0 : this.options.shortcut;
+  }
+  /** Searches again now, or after the running search. */
+  wake() {
+    this.#wake.abort();
+  }
+  /** Searches whenever that is due, until the link ends. */
+  async run(link, move) {
+    const ended = abortController();
+    void link.session.ended.then((why) => ended.abort(why));
+    while (link.origin.startsWith("https:") && !link.session.isOver) {
+      this.#wake = abortController();
+      const signals = [this.#wake.signal, ended.signal];
+      const delay = await this.#search(link, move, ended.signal).catch((e) => asError(e).retryable && searchRetryDelay);
+      if (!delay) return;
+      await until(signals, Infinity, (signal) => pause(delay, signal)).catch(() => {
+      });
+    }
+  }
+  /** Follows the node's advice, and returns the milliseconds until the next search. */
+  async #search({ session, origin }, move, ended) {
+    const address = origin.replace("https://", "") + (/:\d+$/.test(origin) ? "" : ":443");
+    let rtt = Infinity;
+    let probes;
+    const timedAsk = async (request, kind) => {
+      const began = performance.now();
+      const answer = await until([], stepTimeout, (signal) => session.ask(request, kind, signal));
+      rtt = Math.min(rtt, performance.now() - began);
+      return answer;
+    };
+    await timedAsk({ case: "ping", value: {} }, "pong");
+    for (let step = 0; step < maxSearchSteps; step++) {
+      const report = JSON.stringify({ state: this.#known?.state ?? "", address, rtt_ms: rtt, probes });
+      const { value } = await timedAsk({ case: "query", value: { what: "nodes.nearest", args: [report] } }, "answer");
+      const advice = JSON.parse(decodeUtf8(value.json));
+      this.#known = { version: 1, saved_ms: Date.now(), last: address, nodes: advice.nodes?.slice(0, maxKnownNodes) ?? [], state: advice.state ?? "" };
+      this.#enqueue((storage) => storage.setItem(nodesKey(this.given), JSON.stringify(this.#known)));
+      probes = void 0;
+      if (advice.probe?.length) probes = await measureAll(advice.probe, rtt / clearGain, ended);
+      else if (advice.move) await move(originOf(advice.move)).catch(() => {
+      });
+      else return Math.min(maxSearchDelay, Math.max(minSearchDelay, advice.again_ms ?? 0));
+    }
+    return searchRetryDelay;
+  }
+  #enqueue(operation) {
+    const storage = this.options.storage ?? withStorage((local) => local);
+    this.stored = this.stored.then(() => storage && operation(storage)).catch((cause) => {
+      queueMicrotask(() => this.options.onStorageError?.(new StarlingError("internal", `cannot store or read the nodes: ${asError(cause).message}`, { cause })));
+    });
   }
 };
 
@@ -6261,9 +6443,11 @@ var Room = class extends Emitter {
   }
   /** Returns a file's metadata, with download URLs that expire after a few minutes. */
   async file(id, signal) {
-    const is = await this.client.query("files.show", [this.name, id], signal);
-    for (const link of ["url", "thumbnail"]) if (is[link]) is[link] = await this.client.at(is[link], signal);
-    return this.client.hooks?.file(this.name, id, is, signal) ?? is;
+    return atCurrentNode(this.client, signal, async (stop) => {
+      const is = await this.client.query("files.show", [this.name, id], stop);
+      for (const link of ["url", "thumbnail"]) if (is[link]) is[link] = await this.client.at(is[link], stop);
+      return this.client.hooks?.file(this.name, id, is, stop) ?? is;
+    });
   }
   /** Reports whether the user is typing. Call it with true on each keystroke: the SDK limits the rate. */
   setTyping(typing) {
@@ -6457,7 +6641,7 @@ var Client = class _Client extends Emitter {
   constructor(options, owner) {
     super();
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()];
-    const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType));
+    const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType), options.nearest ? new Nearest(origins(options), options) : void 0);
     if (owner) entrance.expect(this.app = owner.app, this.user = owner.user);
     this.persistence = new Persistence(this, options);
     this.#maxOutbox = options.maxOutbox ?? maxOutbox;
@@ -6568,6 +6752,7 @@ var Client = class _Client extends Emitter {
   async suspend() {
     this.#keeper.suspend();
     await this.hooks?.flush();
+    await this.#keeper.entrance.nearest?.stored;
     return this.persistence.flush();
   }
   /** Reconnects a suspended client at once. Subscriptions then deliver the events that they missed. */

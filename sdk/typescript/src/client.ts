@@ -14,6 +14,7 @@ import type { Body, BodyOf, Case, Request } from './frames.js'
 import { EventSchema } from './gen/im_pb.js'
 import { Keeper } from './keeper.js'
 import { type State, type Visibility, states } from './names.js'
+import { Nearest } from './nearest.js'
 import { type OpenOptions, type Options, origins } from './options.js'
 import { Outbox } from './outbox.js'
 import { Outgoing, type Sendable, frame, freeze, thaw } from './outgoing.js'
@@ -64,7 +65,7 @@ export class Client extends Emitter<ClientEvents> {
   private constructor(options: Options, owner?: OpenOptions) {
     super()
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()]
-    const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType))
+    const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType), options.nearest ? new Nearest(origins(options), options) : undefined)
     if (owner) entrance.expect((this.app = owner.app), (this.user = owner.user))
     this.persistence = new Persistence(this, options)
     this.#maxOutbox = options.maxOutbox ?? maxOutbox
@@ -185,6 +186,7 @@ export class Client extends Emitter<ClientEvents> {
   async suspend(): Promise<void> {
     this.#keeper.suspend()
     await this.hooks?.flush()
+    await this.#keeper.entrance.nearest?.stored
     return this.persistence.flush()
   }
 

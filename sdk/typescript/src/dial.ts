@@ -1,4 +1,4 @@
-import { abortController, reasonOf } from './abort.js'
+import { abortController, reasonOf, throwIfAborted } from './abort.js'
 import { DialError, clusterFailure, nodeFailure } from './cause.js'
 import { StarlingError, lost } from './errors.js'
 import { type Hears, Session } from './session.js'
@@ -37,7 +37,7 @@ export class Memory {
 }
 
 /** Uses localStorage if it works. It may be missing, forbidden or full. */
-function withStorage<T>(use: (storage: Storage) => T): T | undefined {
+export function withStorage<T>(use: (storage: Storage) => T): T | undefined {
   try {
     return typeof document === 'undefined' ? undefined : use(localStorage)
   } catch {
@@ -56,15 +56,29 @@ const nodeHeadStart = 1000
 /** How long a node may take to connect, in milliseconds. */
 const dialWithin = 6000
 
-/**
- * Races nodes, two at a time since all may be slow because many come, and returns a session with the
- * first that connects, and where that is.
- */
-export function dialAny(origins: readonly string[], transports: readonly Transport[], memory: Memory, push: Hears, signal: AbortSignal): Promise<{ session: Session, origin: string }> {
-  return race(origins, (_, i) => i === 1 ? nodeHeadStart : i * dialWithin / 2, async (origin, stop) => {
-    return { session: await until([stop], dialWithin, (signal) => dial(origin, transports, memory, push, signal)), origin }
-  }, signal, (failures) => {
+/** When each node is tried, in milliseconds: two at a time, since all may be slow because many come. */
+export const longStagger = (index: number): number => index === 1 ? nodeHeadStart : index * dialWithin / 2
+
+/** The same for remembered nodes, which may be gone: after 250, 750, 1500 and so on. */
+export const shortStagger = (index: number): number => 125 * index * (index + 1)
+
+/** The nodes of a race. */
+export interface Candidates {
+  origins: readonly string[]
+  stagger(index: number): number
+  /** Joins the race as soon as it is known. Its failure is ignored. */
+  shortcut?: Promise<string>
+}
+
+/** Races nodes, and returns a session with the first that connects, and where that is. */
+export function dialAny({ origins, stagger, shortcut }: Candidates, transports: readonly Transport[], memory: Memory, push: Hears, signal: AbortSignal): Promise<{ session: Session, origin: string }> {
+  return race(shortcut ? [...origins, shortcut] : origins, (way, i) => way === shortcut ? 0 : stagger(i), (way, stop) => until([stop], dialWithin, async (signal) => {
+    const origin = typeof way === 'string' ? way : await way
+    throwIfAborted(signal)
+    return { session: await dial(origin, transports, memory, push, signal), origin }
+  }), signal, (all) => {
     if (signal.aborted) return reasonOf(signal)
+    const failures = all.slice(0, origins.length)
     return failures.every((e) => e instanceof DialError) ? clusterFailure(failures) : failures.at(-1)
   })
 }

@@ -1,7 +1,8 @@
 import { throwIfAborted } from './abort.js'
-import { type Memory, dialAny } from './dial.js'
-import { StarlingError, asError } from './errors.js'
+import { type Memory, dialAny, longStagger, shortStagger } from './dial.js'
+import { StarlingError, asError, lost } from './errors.js'
 import type { Welcome } from './gen/im_pb.js'
+import type { Nearest } from './nearest.js'
 import type { Options } from './options.js'
 import { type Hears, type Session, final } from './session.js'
 import type { Transport } from './transport.js'
@@ -25,7 +26,7 @@ export class Entrance {
   /** The app and user of the first session. */
   #identity: string | undefined
 
-  constructor(private readonly options: Options, private readonly transports: readonly Transport[], private readonly memory: Memory) {}
+  constructor(private readonly options: Options, private readonly transports: readonly Transport[], private readonly memory: Memory, readonly nearest?: Nearest) {}
 
   /** Accepts only this user, and keeps asking for a token from the start. */
   expect(app: string, user: string): void {
@@ -46,6 +47,8 @@ export class Entrance {
 
   /** Returns a link to the first node that connects and lets the client in. */
   async enter(origins: readonly string[], push: Hears, closing: AbortSignal): Promise<Link> {
+    const { nearest } = this
+    const isLearned = (origin: string) => nearest && !nearest.given.includes(origin)
     let last: unknown
     let expired = false
     for (let left = origins; left.length > 0;) {
@@ -53,9 +56,12 @@ export class Entrance {
       const resume = this.#resume
       const who = resume ? { resume } : this.options.getToken ? { token: await this.#token() } : { app: this.options.guestOf }
       throwIfAborted(closing) // getToken may have taken long
-      const { session, origin } = await dialAny(left, this.transports, this.memory, push, closing)
+      const candidates = { origins: left, stagger: nearest ? shortStagger : longStagger, shortcut: last ? undefined : nearest?.shortcut }
+      const { session, origin } = await dialAny(candidates, this.transports, this.memory, push, closing).catch((e) => {
+        throw left.every(isLearned) ? lost(asError(e).message, e) : e // their untrusted certificates are not final
+      })
       try {
-        return { session, origin, welcome: await this.#hello(session, who, closing) }
+        return { session, origin, welcome: await this.#hello(session, origin, who, closing) }
       } catch (e) {
         const why = session.isOver ? await session.ended : asError(e)
         session.close(why)
@@ -64,7 +70,10 @@ export class Entrance {
         const refused = why.code === 'unauthenticated' || why.code === 'token_expired'
         if (refused && resume) this.#resume = '' // the same node takes a new token
         else if (why.code === 'token_expired' && !expired) expired = true // it may have expired during a slow dial
-        else if (why.code === 'token_expired') throw new StarlingError('unauthenticated', 'getToken returned a token that has expired', { cause: why })
+        else if (isLearned(origin)) { // it may have passed to another cluster, so its refusal is not final
+          if (final(why)) last = lost(why.message, why)
+          left = left.filter((other) => other !== origin)
+        } else if (why.code === 'token_expired') throw new StarlingError('unauthenticated', 'getToken returned a token that has expired', { cause: why })
         else if (final(why)) break
         else left = left.filter((other) => other !== origin)
       }
@@ -72,8 +81,8 @@ export class Entrance {
     throw asError(last)
   }
 
-  async #hello(session: Session, who: { resume: string } | { token: string } | { app: string | undefined }, closing: AbortSignal): Promise<Welcome> {
-    const value = { ...who, device: this.options.device, agent: this.options.agent ?? 'starling-js' }
+  async #hello(session: Session, origin: string, who: { resume: string } | { token: string } | { app: string | undefined }, closing: AbortSignal): Promise<Welcome> {
+    const value = { ...who, device: this.options.device, agent: this.options.agent ?? 'starling-js', nearest: this.nearest && origin.startsWith('https:') }
     const answer = await until([closing], helloWithin, (signal) => session.ask({ case: 'hello', value }, 'welcome', signal))
     const identity = JSON.stringify([answer.value.app, answer.value.user])
     this.#identity ??= identity

@@ -1,9 +1,9 @@
 import { _SHA256 as SHA256 } from '@noble/hashes/sha2.js'
-import { throwIfAborted } from './abort.js'
+import { abortController, throwIfAborted } from './abort.js'
 import { bytesOf } from './bytes.js'
 import type { Client } from './client.js'
 import { type ErrorCode, StarlingError, asError } from './errors.js'
-import { halfJitter, pause, retry } from './wait.js'
+import { halfJitter, pause, retry, until } from './wait.js'
 
 /** An uploaded file. To attach it, list it in a message's `attachments`, or send it as JSON in a message of type `file`. */
 export interface FileInfo {
@@ -55,7 +55,7 @@ export async function upload(client: Client, room: string, content: Blob, { name
   for (let [at, bytes, tries] = [-1, part[0] as number, 0]; at < content.size;) { // -1 = it is not known
     const began = Date.now()
     try {
-      at = await tus(await client.at(to.url, signal), at, at < 0 ? undefined : content.slice(at, at + bytes, partType), signal)
+      at = await atCurrentNode(client, signal, async (stop) => tus(await client.at(to.url, stop), at, at < 0 ? undefined : content.slice(at, at + bytes, partType), stop))
       if (Date.now() - began < quick) bytes = Math.min(bytes * 2, part[1])
       tries = 0
       progress?.(at)
@@ -70,6 +70,21 @@ export async function upload(client: Client, room: string, content: Blob, { name
   }
   const { url, thumbnail, until_ms, ...file } = await client.query<FileLinks>('files.show', [room, id], signal)
   return file
+}
+
+/** Starts a transfer again whenever the session changes its node, because a request to a silent node hangs for minutes. */
+export async function atCurrentNode<T>(client: Client, signal: AbortSignal | undefined, transfer: (stop: AbortSignal) => Promise<T>): Promise<T> {
+  for (;;) {
+    const [{ id }, moved] = [client.node, abortController()]
+    const off = client.on('node', (node) => node.id !== id && moved.abort())
+    try {
+      return await until([signal, moved.signal], Infinity, transfer)
+    } catch (e) {
+      if (!moved.signal.aborted) throw e
+    } finally {
+      off()
+    }
+  }
 }
 
 async function sha256(content: Blob, signal?: AbortSignal): Promise<string> {

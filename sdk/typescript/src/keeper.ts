@@ -5,6 +5,7 @@ import type { Entrance, Link } from './entrance.js'
 import { StarlingError, asError, lost } from './errors.js'
 import type { Body, BodyOf, Case, Request } from './frames.js'
 import type { Goaway } from './gen/im_pb.js'
+import { originOf } from './knownnodes.js'
 import { type Session, final } from './session.js'
 import { fullJitter, halfJitter, pause, retry, until } from './wait.js'
 
@@ -37,27 +38,37 @@ export class Keeper extends Emitter<KeeperEvents> {
   /** Connected to already, to go on with when the link ends. */
   #next: Link | undefined
   #moving: Session | undefined
+  /** The origin of the last link, if its connection was lost. */
+  #failed: string | undefined
 
-  constructor(private readonly origins: readonly string[], private readonly entrance: Entrance, private readonly heartbeat: number) {
+  constructor(private readonly origins: readonly string[], readonly entrance: Entrance, private readonly heartbeat: number) {
     super()
   }
 
   /** Runs until there is no hope, or it is closed. `known`: the configuration is known to work. */
   async run(known = false): Promise<void> {
-    const wake = () => this.link && this.ping().catch(() => {})
+    const { nearest } = this.entrance
+    const network = nearest && (globalThis.navigator as { connection?: Partial<EventTarget> } | undefined)?.connection
+    const wake = () => {
+      nearest?.wake()
+      if (this.link) this.ping().catch(() => {})
+    }
     globalThis.addEventListener?.('online', wake)
+    network?.addEventListener?.('change', wake)
+    if (nearest) await nearest.stored
     let why: StarlingError | undefined
     for (let tries = 0; !this.#closing.signal.aborted; tries++) {
       const active = this.#active.signal
       try {
         throwIfAborted(active)
-        const link = this.#next ?? await this.#enter(this.origins)
+        const link = this.#next ?? await this.#enter(this.#order())
         known = true
         const since = Date.now()
         this.#next = undefined
         if (active.aborted) link.session.close(asError(reasonOf(active)))
         const end = await (active.aborted ? link.session.ended : this.#serve(link))
         if (active.aborted || final(end)) throw end
+        if (end.code === 'unavailable') this.#failed = link.origin
         if (Date.now() - since > reconnect[1]) tries = 0
         if (!this.#next) await this.#pause(tries, end)
       } catch (e) {
@@ -75,6 +86,7 @@ export class Keeper extends Emitter<KeeperEvents> {
       }
     }
     globalThis.removeEventListener?.('online', wake)
+    network?.removeEventListener?.('change', wake)
     this.#closing.abort(why)
     this.emit('end', asError(reasonOf(this.#closing.signal)))
   }
@@ -107,6 +119,10 @@ export class Keeper extends Emitter<KeeperEvents> {
     this.#next = undefined
   }
 
+  #order(): readonly string[] {
+    return this.entrance.nearest?.order(this.#failed) ?? this.origins
+  }
+
   #enter(origins: readonly string[]): Promise<Link> {
     return this.entrance.enter(origins, (body, session) => {
       if (body.case === 'goaway') void this.#move(session, body.value)
@@ -127,6 +143,8 @@ export class Keeper extends Emitter<KeeperEvents> {
 
   async #serve(link: Link): Promise<StarlingError> {
     this.link = link
+    this.#failed = undefined
+    void this.entrance.nearest?.run(link, (origin) => this.#handOver(link.session, [origin])) // its ping precedes the subscriptions' data
     this.emit('up', link)
     const beats = setInterval(() => this.#beat(link.session), this.heartbeat)
     const why = await link.session.ended
@@ -138,22 +156,29 @@ export class Keeper extends Emitter<KeeperEvents> {
   }
 
   /** Follows a node's wish: connects elsewhere within the time that it gave, and only then leaves. */
-  async #move(session: Session, { alternates, afterMinMs, afterMaxMs }: Goaway): Promise<void> {
+  async #move(session: Session, { alternates, afterMinMs, afterMaxMs, search }: Goaway): Promise<void> {
+    const wait = () => pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#active.signal).catch(() => {})
+    if (search) return wait().then(() => this.entrance.nearest?.wake())
     if (this.#moving === session) return
     this.#moving = session
     const from = this.link?.origin
-    const others = [...alternates.map((node) => `https://${node}`), ...this.origins].filter((origin) => origin !== from)
-    await pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#active.signal).catch(() => {})
+    const others = [...new Set([...alternates.map(originOf), ...this.#order()])].filter((origin) => origin !== from)
+    await wait()
     for (let tries = 0; !session.isOver; tries++) {
       try {
-        const next = await this.#enter(others.length > 0 ? others : this.origins)
-        if (session.isOver) return next.session.close(new StarlingError('closed', 'the connection is no longer needed'))
-        this.#next = next
-        session.close(new StarlingError('shutting_down', 'the node is shutting down', { retryable: true }))
+        await this.#handOver(session, others.length > 0 ? others : this.origins)
       } catch (e) {
         await this.#pause(tries, asError(e))
       }
     }
+  }
+
+  /** Ends a session once another node has let the client in. */
+  async #handOver(session: Session, origins: readonly string[]): Promise<void> {
+    const next = await this.#enter(origins)
+    if (session.isOver) return next.session.close(new StarlingError('closed', 'the connection is no longer needed'))
+    this.#next = next
+    session.close(new StarlingError('shutting_down', 'the session has moved to another node', { retryable: true }))
   }
 
   /** Says something if one of the two was silent for a while: nodes give up who says nothing, however much they hear. */

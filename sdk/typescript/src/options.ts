@@ -10,6 +10,13 @@ export interface Options {
   /** Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS, for local development. */
   servers: string | readonly string[]
   /**
+   * Learns the cluster's other addresses, and moves to the nearest healthy node in the background. A later client starts
+   * there: the addresses are kept in `storage`, or else in localStorage. Behind a proxy or without TLS, it stays on `servers`.
+   */
+  nearest?: boolean
+  /** @internal With `nearest`: a further origin for the first connection, which the web chat finds while it starts. It must settle soon. */
+  shortcut?: Promise<string>
+  /**
    * Returns a new token for the user: see {@link fetchToken}. The client calls it to connect, and again before the token
    * expires. It retries if the result is not a JWT. If it throws a {@link StarlingError} with the code `unauthenticated`,
    * the client ends. Other exceptions are retried, except that {@link connect} rejects if one precedes the first token

@@ -4,7 +4,7 @@ import { type Mark, markOf } from './conversation.js'
 import { Emitter } from './emitter.js'
 import { StarlingError, asError } from './errors.js'
 import { type Detail, type Metadata, type Page, type RoomEvent, pageOf } from './event.js'
-import { type FileInfo, type FileLinks, type UploadOptions, upload } from './file.js'
+import { type FileInfo, type FileLinks, type UploadOptions, atCurrentNode, upload } from './file.js'
 import { Follow, type Follower, type From, type SubscribeOptions } from './follow.js'
 import type { Signals as WireSignals } from './gen/im_pb.js'
 import { newId } from './id.js'
@@ -320,9 +320,11 @@ export class Room extends Emitter<RoomEvents> {
 
   /** Returns a file's metadata, with download URLs that expire after a few minutes. */
   async file(id: string, signal?: AbortSignal): Promise<FileLinks> {
-    const is = await this.client.query<FileLinks>('files.show', [this.name, id], signal)
-    for (const link of ['url', 'thumbnail'] as const) if (is[link]) is[link] = await this.client.at(is[link], signal)
-    return this.client.hooks?.file(this.name, id, is, signal) ?? is
+    return atCurrentNode(this.client, signal, async (stop) => {
+      const is = await this.client.query<FileLinks>('files.show', [this.name, id], stop)
+      for (const link of ['url', 'thumbnail'] as const) if (is[link]) is[link] = await this.client.at(is[link], stop)
+      return this.client.hooks?.file(this.name, id, is, stop) ?? is
+    })
   }
 
   /** Reports whether the user is typing. Call it with true on each keystroke: the SDK limits the rate. */

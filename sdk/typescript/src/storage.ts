@@ -3,7 +3,8 @@ import type { Store, Stored } from './store.js'
 
 /**
  * A key-value store for unsent messages, such as React Native's `AsyncStorage`. Each method may return a promise. The
- * outbox uses one key per message, and only keys that start with `starling.outbox.`.
+ * outbox uses one key per message, and only keys that start with `starling.outbox.`. The option `nearest` uses one
+ * that starts with `starling.nodes.`.
  */
 export interface Storage {
   getAllKeys(): readonly string[] | Promise<readonly string[]>

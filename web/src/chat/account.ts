@@ -104,17 +104,18 @@ function unlessRevoked(token: string): string {
 
 /**
  * Returns a `getToken` that starts with the given token unless it has expired, and later asks the token URL if there is one.
- * With a device secret it always asks first, because the stored token's key may have been rotated.
+ * With a device secret it asks first unless the token is `fresh`, because a stored token's key may have been rotated.
  */
-function tokenSource(current: () => Credentials, onRenewed: (token: string) => void): () => Promise<string> {
+function tokenSource(current: () => Credentials, onRenewed: (token: string) => void, fresh = false): () => Promise<string> {
   let used = false
   return async () => {
     const { token, tokenUrl, secret } = current()
     if (!secret && !tokenUrl) return unlessRevoked(token)
     const renew = (used || hasExpired(token)) && tokenUrl
+    const exchange = (used || !fresh) && secret
     used = true
     const keepToken = (error: StarlingError) => (error.retryable && !hasExpired(token, minTokenLife) ? token : Promise.reject(error))
-    const request = secret ? exchangeSecret(secret).catch(keepToken) : renew && fetchToken(renew, { method: 'POST' })
+    const request = exchange ? exchangeSecret(exchange).catch(keepToken) : renew && fetchToken(renew, { method: 'POST' })
     if (!request) return token
     const renewed = (await request).trim()
     if (isToken(renewed)) onRenewed(renewed)
@@ -183,8 +184,8 @@ export async function replaceUser(next: Account): Promise<void> {
   await erase(shared, true)
 }
 
-/** Makes an account that of this tab, and returns its `getToken`. Call it once. */
-export function signIn(account: Account): () => Promise<string> {
+/** Makes an account that of this tab, and returns its `getToken`. Call it once. `fresh`: a node has just issued its token. */
+export function signIn(account: Account, fresh: boolean): () => Promise<string> {
   save(account)
   const sync = () => {
     const saved = savedAccount()
@@ -195,7 +196,7 @@ export function signIn(account: Account): () => Promise<string> {
   addEventListener('storage', sync)
   signOuts.onmessage = ({ data }) => sameUser(data, account) && leave(account)
   const current = () => ({ ...account, ...(sameUser(account, savedAccount()) && savedAccount()) })
-  return tokenSource(current, (token) => inTab.read() && save({ ...current(), token }))
+  return tokenSource(current, (token) => inTab.read() && save({ ...current(), token }), fresh)
 }
 
 /** Keeps the sign-in on the device if the user stays signed in or has notifications, whose click opens a new tab. */

@@ -22,6 +22,7 @@ import { Badge } from './badge'
 import { DeviceSettings, settingsOpen } from './device'
 import { OtherDevices } from './devices'
 import { InviteButton } from './invite-buttons'
+import { followSession } from './nodes'
 import { NotificationOffer } from './notification-views'
 import { useNotifications } from './notifications'
 import { labels, say } from './words'
@@ -89,7 +90,9 @@ function Effects({ room, onOpen, onVisited, onRefused }: EffectsProps): ReactNod
   const { conversations, unread, loading } = useConversations()
   const { state, error } = useConnection()
   const conversation = conversations.find((c) => c.room === room)
-  const ownName = useProfile(useClient()?.user ?? '').profile?.name
+  const client = useClient()
+  useEffect(() => client && followSession(client), [client])
+  const ownName = useProfile(client?.user ?? '').profile?.name
   useEffect(() => void (ownName && saveName(ownName)), [ownName])
   const title = useRoomName(room) || 'Starling'
   useEffect(() => {

@@ -72,7 +72,7 @@ async function start(): Promise<void> {
     await Promise.all([eraseMessages(account, true), eraseMessages(account, false)])
     refuse(error, () => signOutRefused(account, options))
   }
-  const getToken = signIn(account)
+  const getToken = signIn(account, !!invited)
   if (invited) {
     remember(!!invited.stay, false)
     forgetNonce()

@@ -1,6 +1,7 @@
 // The requests of a device that has a secret. docs/guide/sign-in.md describes them.
 import { StarlingError } from '@starling-im/client'
 import { sessionStore } from '../storage'
+import { askAnyNode, sessionOrigin } from './nodes'
 
 /** How long a node may take, in milliseconds. */
 const timeouts = { redeem: 20_000, link: 20_000, invite: 20_000, token: 10_000, end: 5000 }
@@ -17,8 +18,12 @@ export function invitedUser(code: string): string {
   }
 }
 
-export const post = (action: keyof typeof timeouts, body: object): Promise<Response> =>
-  fetch(`/v1/sign-in/${action}`, { method: 'POST', body: JSON.stringify(body), keepalive: action === 'end', signal: AbortSignal.timeout(timeouts[action]) })
+export function post(action: keyof typeof timeouts, body: object): Promise<Response> {
+  const init = { method: 'POST', body: JSON.stringify(body), keepalive: action === 'end', signal: AbortSignal.timeout(timeouts[action]) }
+  const send = (origin = location.origin) => fetch(`${origin === location.origin ? '' : origin}/v1/sign-in/${action}`, init)
+  if (action === 'link' || action === 'invite') return send(sessionOrigin) // each request creates an invitation
+  return askAnyNode(action === 'token' ? sessionOrigin : location.origin, send)
+}
 
 /** Only a node's refusal is final, and its cause is the node's reason. */
 export async function exchangeSecret(secret: string): Promise<string> {
@@ -33,9 +38,13 @@ export async function exchangeSecret(secret: string): Promise<string> {
   }
 }
 
+/** Makes the next single sign-on ask who is there. It matches SignedOutCookie in package signin. */
+const signedOutCookie = `__Host-starling-signed-out=1; Max-Age=${90 * 24 * 3600}; Path=/; Secure; SameSite=Lax`
+
 /** A failure is noted for the next page. A later retry would need the secret to stay on the device. */
 export async function endSecret(secret: string): Promise<void> {
   const response = await post('end', { secret }).catch(() => undefined)
+  if (response?.type !== 'basic') document.cookie = signedOutCookie // only the page's own origin can have set it
   sessionStore.setItem('end failed', response?.ok || response?.status === 401 ? '' : 'true')
 }
 

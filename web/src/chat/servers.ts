@@ -1,5 +1,6 @@
 import { type Options, type Transport, serverSentEvents, webSocket, webTransport } from '@starling-im/client'
 import { localStore } from '../storage'
+import { nearestOptions } from './nodes'
 
 /** A node of a development cluster: its plain HTTP address for browsers, and its own address. */
 interface Endpoint {
@@ -10,10 +11,10 @@ interface Endpoint {
 /** How long a development cluster may take to describe itself, in milliseconds. */
 const timeout = 2000
 
-/** Returns how to reach the cluster: through the page's own node, or through all nodes of a development cluster. */
+/** Returns how to reach the cluster: through the nearest node, or through all nodes of a development cluster. */
 export async function connectOptions(token: string): Promise<Options> {
   const [agent, others] = ['starling-web', [webSocket(WebSocket), serverSentEvents()]]
-  if (location.protocol === 'https:') return { agent, servers: location.origin, transports: [webTransport(), ...others] }
+  if (location.protocol === 'https:') return { agent, servers: location.origin, ...nearestOptions(token), transports: [webTransport(), ...others] }
   const [endpoints, hashes] = await Promise.all([loadEndpoints(), certificateHashes(token)])
   const quic = webTransport(hashes)
   const dial: Transport['dial'] = (origin, ...rest) => {

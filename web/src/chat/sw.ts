@@ -6,6 +6,7 @@ import { queryOf } from './links'
 declare const BUILD: { version: string; files: Record<string, string>; core: string[] }
 
 interface WorkerEvent {
+  data: unknown
   request: Request
   clientId: string
   resultingClientId: string
@@ -34,6 +35,10 @@ async function store(names: string[]): Promise<void> {
   await (await caches.open(cacheName)).addAll(names.map((name) => new Request(scope + name, { integrity: BUILD.files[name] })))
 }
 
+async function storeMissing(): Promise<void> {
+  for (const name in BUILD.files) if (!(await caches.match(scope + name, { cacheName, ignoreVary: true }))) await store([name])
+}
+
 async function dropOtherReleases(): Promise<void> {
   for (const name of await caches.keys()) if (name.startsWith(cachePrefix) && name !== cacheName) await caches.delete(name)
 }
@@ -46,7 +51,8 @@ async function respond(event: WorkerEvent, name: string): Promise<Response> {
     event.waitUntil(store([name]).catch(() => {}))
     return response
   }
-  if (name && startedOffline.has(event.clientId)) return stored
+  const namedByContent = /^app-.*\.js$/.test(name)
+  if (namedByContent || (name && startedOffline.has(event.clientId))) return stored
   const timeout = new Promise<undefined>((resolve) => name || setTimeout(resolve, navigationTimeout))
   const response = await Promise.race([fetch(event.request).catch(() => undefined), timeout])
   // A proxy answers 502 for a stopped node. A 404 for the page means that the operator has turned it off.
@@ -57,6 +63,7 @@ async function respond(event: WorkerEvent, name: string): Promise<Response> {
 
 self.addEventListener('install', (event) => event.waitUntil(store(BUILD.core).then(() => self.skipWaiting())))
 self.addEventListener('activate', (event) => event.waitUntil(dropOtherReleases().then(() => self.clients.claim())))
+self.addEventListener('message', (event) => event.data === 'store all' && event.waitUntil(storeMissing()))
 self.addEventListener('fetch', (event) => {
   const { url, method } = event.request
   const name = url.slice(scope.length).replace(/[?#].*/, '')

@@ -6,7 +6,7 @@ import { SignOut } from './sign-out'
 
 export function Messenger({ url, app, user }: { url: string; app: string; user: string }) {
   return (
-    <StarlingProvider servers={url} app={app} user={user} cache={{ cluster: url }} getToken={() => fetchToken('/api/chat-token')}>
+    <StarlingProvider servers={url} nearest app={app} user={user} cache={{ cluster: url }} getToken={() => fetchToken('/api/chat-token')}>
       <SignOut />
       <Chat defaultRoom="team" headingLevel={1} />
     </StarlingProvider>

@@ -67,9 +67,10 @@ function mayAnimate({ mime, size }: FileLinks): boolean {
 function Thumbnail({ message, file }: AttachmentProps): ReactNode {
   const { show } = useOverlays()
   const [ref, appeared] = useAppeared()
-  const [broken, setBroken] = useState(false)
-  const { links, failed } = useFile(message.room, file, appeared)
-  if (failed || broken || (links && !links.thumbnail)) return <FileButton message={message} file={file} />
+  const [broken, setBroken] = useState<FileLinks>()
+  const { links, failed, setLoaded } = useFile(message.room, file, appeared)
+  const unusable = links && (links === broken || !links.thumbnail)
+  if (failed || unusable) return <FileButton message={message} file={file} />
   const { w = 1, h = 1 } = file
   const scale = Math.min(1, (message.attachments.length > 1 ? sharedSide : fullSide) / Math.max(w, h))
   const [width, height] = [w, h].map((side) => Math.max(minSide, Math.round(side * scale) || 0))
@@ -82,7 +83,14 @@ function Thumbnail({ message, file }: AttachmentProps): ReactNode {
       aria-label={file.name}
       onClick={() => show(<Lightbox message={message} file={file} />)}
     >
-      {links && <img src={mayAnimate(links) ? links.url : links.thumbnail} alt={file.name} onError={() => setBroken(true)} />}
+      {links && (
+        <img
+          src={mayAnimate(links) ? links.url : links.thumbnail}
+          alt={file.name}
+          onLoad={() => setLoaded(true)}
+          onError={() => setBroken(links)}
+        />
+      )}
       {links?.mime === 'image/gif' && <small aria-hidden="true">GIF</small>}
     </button>
   )
@@ -91,7 +99,7 @@ function Thumbnail({ message, file }: AttachmentProps): ReactNode {
 function Player({ message, file }: AttachmentProps): ReactNode {
   const [ref, appeared] = useAppeared()
   const [broken, setBroken] = useState(false)
-  const { links, failed, renew } = useFile(message.room, file, appeared)
+  const { links, failed, renew, setLoaded } = useFile(message.room, file, appeared)
   const resume = useRef({ renewedAt: 0, position: 0, playing: false })
   // The URL can expire during playback. If a new one fails too, the browser cannot play the format.
   const onError = ({ currentTarget: player }: SyntheticEvent<HTMLMediaElement>) => {
@@ -99,6 +107,11 @@ function Player({ message, file }: AttachmentProps): ReactNode {
     resume.current = { renewedAt: Date.now(), position: player.currentTime, playing: !player.paused }
     void renew().then((renewed) => setBroken(renewed?.url === links?.url))
   }
+  const onWaiting = ({ currentTarget: player }: SyntheticEvent<HTMLMediaElement>) => {
+    resume.current = { ...resume.current, position: player.currentTime, playing: !player.paused }
+    setLoaded(false)
+  }
+  const onCanPlay = () => setLoaded(true)
   const onLoadedMetadata = ({ currentTarget: player }: SyntheticEvent<HTMLMediaElement>) => {
     if (resume.current.position) player.currentTime = resume.current.position
     if (resume.current.playing) player.play().catch(() => {}) // the user can press play
@@ -107,7 +120,14 @@ function Player({ message, file }: AttachmentProps): ReactNode {
   return (
     <div ref={ref} className="starling-player">
       {!broken && !failed && (
-        <Media controls playsInline preload="metadata" src={links?.url} aria-label={file.name} {...{ onError, onLoadedMetadata }} />
+        <Media
+          controls
+          playsInline
+          preload="metadata"
+          src={links?.url}
+          aria-label={file.name}
+          {...{ onError, onWaiting, onCanPlay, onLoadedMetadata }}
+        />
       )}
       <FileButton message={message} file={file} />
     </div>
@@ -119,7 +139,7 @@ export const Lightbox = replaceable('Lightbox', function Lightbox({ message, fil
   const labels = useLabels()
   const { show } = useOverlays()
   const [file, setFile] = useState(first)
-  const { links, failed, open } = useFile(message.room, file, true)
+  const { links, failed, open, setLoaded } = useFile(message.room, file, true)
   const deleted = useSingleMessage(message.room, message.seq)?.deleted
   const images = message.attachments.filter(isImage)
   const step = (by: number) => setFile(images.at((images.indexOf(file) + by) % images.length) ?? file)
@@ -142,7 +162,7 @@ export const Lightbox = replaceable('Lightbox', function Lightbox({ message, fil
         <IconButton icon="close" label={labels.close} data-autofocus onClick={() => show()} />
       </div>
       {links && !deleted ? (
-        <img src={links.url} alt={file.name} />
+        <img src={links.url} alt={file.name} onLoad={() => setLoaded(true)} />
       ) : (
         <p role="status">{deleted ? labels.deleted : failed ? labels.fileUnavailable : labels.loading}</p>
       )}

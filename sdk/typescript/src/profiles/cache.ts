@@ -204,9 +204,13 @@ export class Profiles {
     return profile
   }
 
-  /** The previous node may be gone, so avatar URLs that point to it are replaced at their next use. */
+  /** The previous node may be gone, so avatar URLs that point to it are replaced: now if in use, or else at their next use. */
   #moved(node: string): void {
-    for (const entry of this.#entries.values()) if (entry.avatarNode && entry.avatarNode !== node) entry.expires = 0
+    for (const [user, entry] of this.#entries) {
+      if (!entry.avatarNode || entry.avatarNode === node) continue
+      entry.expires = 0
+      if (this.#watched.has(user)) void this.#load(user, entry)
+    }
   }
 
   #announced(user: string, version: number): void {

@@ -46,9 +46,9 @@ function removeListeners(room) {
 }
 
 export const commands = {
-  async connect({ as, servers, tokenUrl, device, storage }) {
+  async connect({ as, servers, tokenUrl, device, storage, nearest }) {
     devices.set(as, device)
-    clients.set(as, await connect({ servers, device, WebSocket, getToken: () => fetchToken(tokenUrl), storage: storage ? folderStorage(storage) : undefined }))
+    clients.set(as, await connect({ servers, nearest, device, WebSocket, getToken: () => fetchToken(tokenUrl), storage: storage ? folderStorage(storage) : undefined }))
   },
   suspend: (r) => clientOf(r).suspend(),
   resume: (r) => clientOf(r).resume(),
