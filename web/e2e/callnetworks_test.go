@@ -22,23 +22,31 @@ func shell(t *testing.T, script string) {
 	}
 }
 
-// isolatedChromium starts a browser in a network namespace whose only link, lanN, leads to the test's.
-func isolatedChromium(t *testing.T, n int) context.Context {
+// newNamespace returns the ID of a process in a new network namespace.
+func newNamespace(t *testing.T) int {
 	t.Helper()
 	holder := exec.Command("unshare", "--net", "sh", "-c", "echo ready; exec sleep 1200")
 	serve(t, holder, "ready")
 	t.Cleanup(func() { _ = holder.Process.Kill() })
-	pid := fmt.Sprint(holder.Process.Pid)
+	return holder.Process.Pid
+}
+
+func enterNamespace(pid int, cmd *exec.Cmd) {
+	entered := exec.Command("nsenter", append([]string{"-n", "-t", fmt.Sprint(pid)}, cmd.Args...)...)
+	cmd.Path, cmd.Args = entered.Path, entered.Args
+}
+
+// isolatedChromium starts a browser in a network namespace whose only link, lanN, leads to the test's.
+func isolatedChromium(t *testing.T, n int) context.Context {
+	t.Helper()
+	pid := newNamespace(t)
 	// Without IPv6 addresses, the network does not change after the browser has started.
-	shell(t, fmt.Sprintf(`ip link add lan%[1]d type veth peer name eth0 netns %[2]s
+	shell(t, fmt.Sprintf(`ip link add lan%[1]d type veth peer name eth0 netns %[2]d
 		ip address add 10.64.%[1]d.1/24 dev lan%[1]d
 		ip link set lan%[1]d up
-		nsenter -n -t %[2]s sh -ec 'ip link set lo up; ip link set eth0 addrgenmode none; ip link set eth0 up
+		nsenter -n -t %[2]d sh -ec 'ip link set lo up; ip link set eth0 addrgenmode none; ip link set eth0 up
 			ip address add 10.64.%[1]d.2/24 dev eth0; ip route add default via 10.64.%[1]d.1'`, n, pid))
-	browser, err := startChromium(t.Context(), chromedp.IgnoreCertErrors, chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
-		entered := exec.Command("nsenter", append([]string{"-n", "-t", pid}, cmd.Args...)...)
-		cmd.Path, cmd.Args = entered.Path, entered.Args
-	}))
+	browser, err := startChromium(t.Context(), chromedp.IgnoreCertErrors, chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) { enterNamespace(pid, cmd) }))
 	if err != nil {
 		t.Fatal(err)
 	}

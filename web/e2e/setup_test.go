@@ -33,8 +33,14 @@ func setUp(t *testing.T, runFlags ...string) *productionNode {
 	home := t.TempDir()
 	n := &productionNode{mesh: mesh{env: os.Environ()}, data: filepath.Join(home, "node"), trusting: chromedp.Env("HOME=" + home)}
 	steps := string(n.run(t, append(n.readmeCommands(t)[0], "--region", "fra", "--listen", freeAddress(t))...))
+	trustLocalCA(t, home, steps)
+	n.start(t, runFlags...)
+	return n
+}
 
-	// Trust the CA with the command that setup printed.
+// trustLocalCA runs the command that setup has printed, for the browsers of a home folder.
+func trustLocalCA(t *testing.T, home, steps string) {
+	t.Helper()
 	_, command, _ := strings.Cut(steps, "Linux, Chrome")
 	command, _, _ = strings.Cut(command, "\n")
 	trust := exec.Command("sh", "-c", command)
@@ -42,8 +48,6 @@ func setUp(t *testing.T, runFlags ...string) *productionNode {
 	if out, err := trust.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
-	n.start(t, runFlags...)
-	return n
 }
 
 // readmeCommands returns the arguments of the README's production commands, with this node's paths.

@@ -31,7 +31,7 @@ func ownNetwork(t *testing.T) bool {
 	if os.Geteuid() != 0 {
 		t.Skip("needs the right to make network namespaces: run as root")
 	}
-	cmd := exec.CommandContext(t.Context(), "unshare", "--net", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	cmd := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), inside+"=yes")
 	out, err := cmd.CombinedOutput()
 	if t.Logf("%s", out); err != nil {
