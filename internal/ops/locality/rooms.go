@@ -115,7 +115,8 @@ func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retr
 	if err != nil || !s.mayMove(key.id, to) {
 		return outageRetryDelay
 	}
-	if s.cfg.Streaming(key.id) || v.undelivered && s.schedule.deferred(key) < maxDeferral {
+	awaitsConsumers := v.undelivered && !v.isNewUsersInbox(s.cfg.Cluster.Now())
+	if s.cfg.Streaming(key.id) || awaitsConsumers && s.schedule.deferred(key) < maxDeferral {
 		return busyRetryDelay
 	}
 	// A small move ends soon, so waiting for its slot is cheaper than checking the room again.

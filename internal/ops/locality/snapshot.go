@@ -27,6 +27,15 @@ type snapshot struct {
 	undelivered bool
 }
 
+// newUserAge is how long after their first session a user counts as new.
+const newUserAge = 10 * time.Second
+
+// isNewUsersInbox reports whether the room is the inbox of a user who has just connected for the first
+// time. The first joins and read markers give it a backlog for push, with next to nothing to repeat.
+func (s snapshot) isNewUsersInbox(now time.Time) bool {
+	return s.use.Inbox && slices.ContainsFunc(s.use.Participants, func(p geo.Participant) bool { return now.Sub(time.UnixMilli(p.First)) < newUserAge })
+}
+
 // readRoom describes a room from the local replica.
 func (s *Service) readRoom(key groupRoom) (snap snapshot, _ error) {
 	id, now := key.id, s.cfg.Cluster.Now()
