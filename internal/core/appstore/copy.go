@@ -45,6 +45,8 @@ type localCopy struct {
 	settled  atomic.Bool
 	incoming atomic.Pointer[index]
 	transfer transfer // guarded by busy
+	// lost names the values that the copy had at the last download, but the room did not.
+	lost atomic.Pointer[[]string]
 
 	busy   chan struct{} // held during a download
 	wake   chan struct{} // requests a download

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 )
@@ -97,7 +98,11 @@ func (s *Store) removeFolder(name string) {
 func (s *Store) follow(ctx context.Context, c *localCopy) {
 	for failures := 0; ; {
 		delay := refreshInterval
-		if err := s.download(ctx, c); err == nil {
+		err := s.download(ctx, c)
+		if err == nil {
+			err = s.rewriteLost(ctx, c)
+		}
+		if err == nil {
 			failures = 0
 		} else {
 			delay = backoff.Exponential(cluster.RetryDelay, maxRetryDelay, failures)
@@ -141,7 +146,9 @@ func (s *Store) download(ctx context.Context, c *localCopy) error {
 		return err
 	}
 	old := c.current.Load()
-	if ix.seq == 0 { // a restore has not reached the room yet, or the room was lost
+	if c.app == directory.SystemApp {
+		c.keepLost(&ix)
+	} else if ix.seq == 0 { // a restore has not reached the room yet, or the room was lost
 		ix = old.Index
 	}
 	c.incoming.Store(&ix)

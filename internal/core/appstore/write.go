@@ -46,15 +46,15 @@ func (s *Store) PutIf(ctx context.Context, app, name string, value []byte, revis
 	info := Info{Name: name, Size: len(value), SHA256: hashOf(value)}
 	err := s.write(ctx, app, name, func(ix *index) (*index, error) {
 		var old Info
-		if i, exists := ix.find(name); exists {
+		i, exists := ix.find(name)
+		if exists {
 			old = ix.Entries[i].Info
 		}
 		if old.SHA256 == info.SHA256 {
 			info = old
 			return nil, nil
 		}
-		// No restore brings back a lost room of the system app, so a node continues from its copy.
-		lost := app == directory.SystemApp && ix.seq == 0
+		lost := app == directory.SystemApp && !exists // the writer continues from its copy; see keepLost
 		if revision != anyRevision && revision != old.Revision && !lost {
 			return nil, wire.Errorf(wire.CodeConflict, "the stored value %q of app %q has revision %d, not %d", name, app, old.Revision, revision)
 		}
@@ -74,7 +74,7 @@ func (s *Store) PutIf(ctx context.Context, app, name string, value []byte, revis
 	return info, err
 }
 
-// Delete removes a value if there is one.
+// Delete removes a value if there is one. It is not for the system app, whose values would return.
 func (s *Store) Delete(ctx context.Context, app, name string) error {
 	if c, _ := s.copyOf(app); c == nil {
 		return nil
