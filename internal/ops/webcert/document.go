@@ -100,11 +100,16 @@ func (d document) prune(now time.Time) {
 	cutoff := now.Add(-unusedLife)
 	for folder, o := range d.Orders {
 		if c := d.certificate(folder); o.Next.Before(cutoff) && (c == nil || c.Leaf.NotAfter.Before(cutoff)) {
-			d.remove(folder)
-			delete(d.Orders, folder)
-			delete(d.Locks, folder)
+			d.forget(folder)
 		}
 	}
+}
+
+// forget deletes all that belongs to one name.
+func (d document) forget(folder string) {
+	d.remove(folder)
+	delete(d.Orders, folder)
+	delete(d.Locks, folder)
 }
 
 // predates reports whether the cluster secret was rotated after the last order.

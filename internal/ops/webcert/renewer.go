@@ -39,8 +39,12 @@ type renewer struct {
 	secret  func() directory.SecretState
 	changed func() <-chan struct{}
 	log     *slog.Logger
+	// notBefore, if not nil, holds back all orders; see fallbackTime.
+	notBefore func() time.Time
 
 	ordered bool // since the node started
+	// lastFailure is order.Failures after this renewer's last order, so 0 unless that failed.
+	lastFailure int
 	// advisedAt is the authority's advice for the certificate advised.
 	advised   *tls.Certificate
 	advisedAt time.Time
@@ -82,6 +86,7 @@ func (r *renewer) importEarlier(d *document) error {
 	d.addMissing(r.earlier, r.folder)
 	d.addMissing(r.earlier, accountsFolder)
 	d.Orders[r.folder] = order{}
+	d.dropReplacedFiles()
 	return nil
 }
 
@@ -94,16 +99,25 @@ func (r *renewer) due(d document) time.Time {
 		return time.Time{}
 	case restarted, time.Until(o.Next) > 2*maxOrderDelay: // the latter comes from a wrong clock
 		o.Next = time.Time{}
-	case o.FailedAt == r.self.Node: // the fault may be this node's, so others go first
-		o.Next = o.Next.Add(orderDelay(o.Failures) / 4)
+	case o.Failures > 0 && r.lastFailure > 0:
+		// The fault may be this node's, so others go first. If all have failed, they take turns.
+		failedSince := max(o.Failures-r.lastFailure, 0)
+		o.Next = o.Next.Add(orderDelay(o.Failures) / 4 / time.Duration(failedSince+1))
+	}
+	if r.notBefore != nil {
+		o.Next = later(o.Next, r.notBefore())
 	}
 	if c == nil || o.Replace {
 		return o.Next
 	}
-	if at := r.renewalTime(c); at.After(o.Next) {
-		return at
+	return later(o.Next, r.renewalTime(c))
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
 	}
-	return o.Next
+	return b
 }
 
 func (r *renewer) renewalTime(c *tls.Certificate) time.Time {
@@ -147,6 +161,9 @@ func (r *renewer) order(ctx context.Context) {
 		r.log.Warn("could not obtain a web certificate; retrying", "err", err)
 	}
 	failures := r.repo.get().Orders[r.folder].Failures + 1
+	if r.lastFailure = 0; c == nil {
+		r.lastFailure = failures
+	}
 	persist(ctx, r.repo, r.log, func(d *document) error {
 		r.release(d, r.folder)
 		if c == nil {
@@ -159,6 +176,7 @@ func (r *renewer) order(ctx context.Context) {
 		// With a wrong clock, this node must neither order without pause nor delete valid certificates.
 		d.Orders[r.folder] = order{Next: time.Now().Add(min(lifetime(c)/4, maxOrderDelay))}
 		d.prune(c.Leaf.NotBefore)
+		d.dropReplacedFiles()
 		return nil
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,9 +30,9 @@ const (
 var chat = subject{name: "chat.test", authority: "https://ca.test/dir"}
 
 // selfSigned returns a certificate for 90 days.
-func selfSigned(name string) issued {
+func selfSigned(names ...string) issued {
 	public, key, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: time.Now(), NotAfter: time.Now().Add(90 * day)}
+	template := &x509.Certificate{DNSNames: names, NotBefore: time.Now(), NotAfter: time.Now().Add(90 * day)}
 	der, _ := x509.CreateCertificate(rand.Reader, template, template, public, key)
 	keyPEM, _ := certmagic.PEMEncodePrivateKey(key)
 	return issued{string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(keyPEM), "{}"}
@@ -74,15 +75,20 @@ func (f *fixture) advice(_ context.Context, c *tls.Certificate) time.Time {
 	return time.Time{}
 }
 
+func (f *fixture) renewer(ctx context.Context, node string) *renewer {
+	return &renewer{
+		storage: &storage{life: ctx, repo: f.repo, self: holder{node, rand.Text(), chat.name}, gone: func(string) bool { return false }},
+		folder:  chat.folder(), authority: f, log: slog.New(slog.DiscardHandler),
+		secret:  func() directory.SecretState { return *f.secret.Load() },
+		changed: func() <-chan struct{} { return f.changed.Load().(chan struct{}) },
+	}
+}
+
 func (f *fixture) start(earlier document, nodes ...string) (stop func()) {
 	ctx, stop := context.WithCancel(f.t.Context())
 	for _, node := range nodes {
-		r := &renewer{
-			storage: &storage{life: ctx, repo: f.repo, self: holder{node, rand.Text(), chat.name}, gone: func(string) bool { return false }},
-			folder:  chat.folder(), authority: f, earlier: earlier, log: slog.New(slog.DiscardHandler),
-			secret:  func() directory.SecretState { return *f.secret.Load() },
-			changed: func() <-chan struct{} { return f.changed.Load().(chan struct{}) },
-		}
+		r := f.renewer(ctx, node)
+		r.earlier = earlier
 		go r.run(ctx)
 	}
 	synctest.Wait()
@@ -112,9 +118,91 @@ func TestFailedOrdersShareOneBackoff(t *testing.T) {
 		f.failing.Store(true)
 		f.start(document{}, "a", "b", "c")
 		f.expectOrders("at first", 12*time.Minute, 5)
-		f.expectOrders("later", 10*time.Hour, 10)
+		f.expectOrders("later", 10*time.Hour, 9)
 		f.failing.Store(false)
 		f.expectOrders("after the repair", day, 1)
+	})
+}
+
+// distantRepository loses every race for a lock.
+type distantRepository struct{ repository }
+
+func (r distantRepository) update(ctx context.Context, change func(*document) error) error {
+	time.Sleep(100 * time.Millisecond)
+	return r.repository.update(ctx, change)
+}
+
+func TestNodesWithoutEgressYield(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		ctx, unreachable := f.t.Context(), &fixture{}
+		unreachable.failing.Store(true)
+		a, b, c := f.renewer(ctx, "a"), f.renewer(ctx, "b"), f.renewer(ctx, "c")
+		a.authority, b.authority, c.repo = unreachable, unreachable, distantRepository{f.repo}
+		f.failing.Store(true)
+		for _, r := range []*renewer{a, b, c} {
+			go r.run(ctx)
+		}
+		f.expectOrders("after two nodes have failed", time.Minute, 1)
+		f.failing.Store(false)
+		f.expectOrders("after all have failed", day, 1)
+	})
+}
+
+func TestRenewalsReachTheFolder(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		dir := f.t.TempDir()
+		go f.renewer(f.t.Context(), "a").writeThrough(f.t.Context(), &folderRepository{dir: dir, onChange: func() {}})
+		f.start(document{}, "b")
+		f.expectOrders("with one renewal", 61*day, 2)
+		onDisk := &folderRepository{dir: dir}
+		if err := onDisk.load(); err != nil || !maps.Equal(onDisk.get().Files, f.repo.get().Files) {
+			f.t.Errorf("the folder lacks the renewed certificate: %v", err)
+		}
+	})
+}
+
+func TestNodeOrdersAloneWithoutTheStore(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		own, r := &fixture{t: f.t}, f.renewer(f.t.Context(), "a")
+		r.repo = &folderRepository{dir: f.t.TempDir(), onChange: func() {}}
+		r.authority, r.notBefore = own, fallbackTime(f.repo, r.folder)
+		go r.run(f.t.Context())
+		f.failing.Store(true)
+		cutOff := f.start(document{}, "a")
+		own.expectOrders("while the cluster's orders fail", day, 0)
+		f.failing.Store(false)
+		own.expectOrders("after one has succeeded", day, 0)
+		cutOff()
+		own.expectOrders("while the cluster has time to renew", 73*day, 0)
+		own.expectOrders("with a sixth of the lifetime left", 2*day, 1)
+		own.expectOrders("with its own certificate", 10*day, 0)
+	})
+}
+
+func TestUnusedKeysAreDropped(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		files := selfSigned(chat.name, "b.test")
+		switched := shared{Address: "chat.test:443", Publisher: "a", Authority: chat.authority, Chain: files.chain, Key: files.key}
+		f.repo.current.Shared = switched
+		f.start(document{}, "a")
+		f.expectOrders("after a switch to ACME", time.Minute, 1)
+		d := f.repo.get().editable()
+		if d.Shared.Key != "" {
+			f.t.Error("the key of web.cert stays")
+		}
+		d.Shared, d.Orders[subject{name: "b.test", authority: chat.authority}.folder()] = switched, order{Failures: 1}
+		if d.dropReplacedFiles(); d.Shared.Key == "" {
+			f.t.Error("a name lost its only certificate")
+		}
+		if kept := d.editable(); kept.withdraw("a", []string{chat.name}) != nil || len(kept.Files) == 0 {
+			f.t.Error("the publisher lost the certificate of its own name")
+		}
+		if d.withdraw("b", nil) == nil {
+			f.t.Error("another node withdrew the settings")
+		}
+		if err := d.withdraw("a", nil); err != nil || len(d.Files)+len(d.Shared.subjects()) > 0 {
+			f.t.Errorf("keys or orders outlive the withdrawal: %v", err)
+		}
 	})
 }
 

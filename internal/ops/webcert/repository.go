@@ -69,7 +69,7 @@ func (r *clusterRepository) update(ctx context.Context, change func(*document) e
 	return err
 }
 
-// folderRepository holds the document of a node that shares nothing. Only its Files are on the disk,
+// folderRepository holds a node's own document. Only its Files are on the disk,
 // in the layout that releases up to 0.5.0 used on all nodes.
 type folderRepository struct {
 	dir      string

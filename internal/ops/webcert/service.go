@@ -144,7 +144,9 @@ func (s *Service) Run(ctx context.Context) error {
 	defer workers.Wait()
 	workers.Go(func() { s.files.watch(ctx, s.cfg.Log) })
 	workers.Go(func() {
-		if s.cfg.SharedAddress != "" && s.await(ctx, s.canShare) {
+		if s.cfg.SharedAddress == "" {
+			s.unshare(ctx)
+		} else if s.await(ctx, s.canShare) {
 			s.share(ctx)
 		}
 	})
@@ -187,26 +189,42 @@ func (s *Service) renewAll(ctx context.Context) {
 	}
 }
 
+// startRenewer renews a subject in the node's folder or, if sharing, in the cluster with the folder as the fallback.
 func (s *Service) startRenewer(ctx context.Context, of subject, sharing bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &renewer{
-		storage: &storage{life: ctx, repo: s.local, self: holder{s.cfg.Cluster.Node, s.runID, of.name}, gone: s.gone},
-		folder:  of.folder(), changed: s.changed, log: s.cfg.Log.With("name", of.name),
-		secret: func() directory.SecretState { return directory.SecretState{} },
-	}
-	if sharing {
-		r.repo, r.earlier, r.secret = s.cluster, s.local.get(), s.cfg.Keyring.State
-	}
-	client := newACMEClient(of, r.storage, s.cfg.Listen)
-	s.clients.Store(of.name, client)
-	r.authority = client
 	var running sync.WaitGroup
-	running.Go(func() { r.run(ctx) })
+	start := func(r *renewer) {
+		client := newACMEClient(of, r.storage, s.cfg.Listen)
+		s.clients.LoadOrStore(of.name, client) // any client answers the challenges of this process
+		r.authority = client
+		running.Go(func() {
+			defer client.cache.Stop()
+			r.run(ctx)
+		})
+	}
+	alone := s.newRenewer(ctx, of, s.local)
+	if sharing {
+		r := s.newRenewer(ctx, of, s.cluster)
+		r.earlier, r.secret = s.local.get(), s.cfg.Keyring.State
+		start(r)
+		if slices.Contains(s.cfg.ACMENames, of.name) {
+			running.Go(func() { r.writeThrough(ctx, s.local) })
+		}
+		alone.notBefore, alone.log = fallbackTime(s.cluster, r.folder), r.log.With("shared", false)
+	}
+	start(alone)
 	return func() {
 		cancel()
 		running.Wait()
 		s.clients.Delete(of.name)
-		client.cache.Stop()
+	}
+}
+
+func (s *Service) newRenewer(ctx context.Context, of subject, repo repository) *renewer {
+	return &renewer{
+		storage: &storage{life: ctx, repo: repo, self: holder{s.cfg.Cluster.Node, s.runID, of.name}, gone: s.gone},
+		folder:  of.folder(), changed: s.changed, log: s.cfg.Log.With("name", of.name),
+		secret: func() directory.SecretState { return directory.SecretState{} },
 	}
 }
 

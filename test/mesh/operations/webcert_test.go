@@ -2,6 +2,8 @@ package operations_test
 
 import (
 	"crypto/tls"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,6 +15,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
@@ -93,9 +96,85 @@ func TestSharedWebCertificate(t *testing.T) {
 		restart("fra-1", 20*time.Second)
 		expectWebCertificate(w, "after a node with older files has restarted", c, all...)
 
+		shared = ""
+		restart("fra-1", 20*time.Second)
+		expectWebCertificate(w, "while one node still has shared_address", c, "fra-2", "fra-3")
+		restart("fra-2", 20*time.Second)
+		expectWebCertificate(w, "when none has it", c, "fra-2")
+		shared, files["fra-1"] = "chat.test:443", "second"
+		restart("fra-1", 20*time.Second)
+		delete(files, "fra-1")
+		simcluster.OK(t, os.Remove(filepath.Join(w.Path("fra-1"), "shared-address")))
+		restart("fra-1", 20*time.Second)
+		expectWebCertificate(w, "after the publisher's machine was replaced", c, all...)
+
 		w.RotateSecret(0)
 		w.CutOffNode("fra-3")
 		restart("fra-3", time.Millisecond)
 		expectWebCertificate(w, "after a rotation and the restart of a cut-off node", c, all...)
 	})
+}
+
+// snapshotNode returns a function that puts a stopped node's data back, except its copy of the store.
+func snapshotNode(w *simcluster.World, id string) (putBack func()) {
+	disk, saved := w.Disks[id].Copy(), w.Path(id+".saved")
+	simcluster.OK(w.T, os.RemoveAll(filepath.Join(w.Path(id), appstore.Folder)))
+	simcluster.OK(w.T, os.CopyFS(saved, os.DirFS(w.Path(id))))
+	return func() {
+		w.Disks[id] = disk
+		simcluster.OK(w.T, os.Rename(filepath.Join(w.Path(id), appstore.Folder), filepath.Join(saved, appstore.Folder)))
+		simcluster.OK(w.T, os.RemoveAll(w.Path(id)))
+		simcluster.OK(w.T, os.Rename(saved, w.Path(id)))
+	}
+}
+
+// After the store's room is lost, writing one value keeps the other, even if the writer has no copy of it.
+func TestSystemValuesOutliveTheirRoom(t *testing.T) {
+	t.Parallel()
+	const before, after = `{"v":1}`, `{"v":1,"changed":true}`
+	for written, other := range map[string]string{appstore.LoginSettings: appstore.WebCertificates, appstore.WebCertificates: appstore.LoginSettings} {
+		synctest.Test(t, func(t *testing.T) {
+			w := simcluster.NewWorld(t, "fra", "fra", "fra")
+			defer w.StopAll()
+			w.Survive, w.Other = geo.SurviveNode, w.Key
+			w.Other.App, w.Other.ID, w.Other.Secret = directory.SystemApp, "operator-1", make([]byte, 32)
+			put := func(name, value string, revision uint64) uint64 {
+				info, err := w.Store("fra-1").PutIf(t.Context(), directory.SystemApp, name, []byte(value), revision)
+				simcluster.OK(t, err)
+				time.Sleep(3 * time.Second)
+				return info.Revision
+			}
+			w.StartAll()
+			simcluster.OK(t, w.Store("fra-1").Announce(t.Context(), directory.SystemApp))
+			time.Sleep(3 * time.Second)
+			w.StopAll()
+			snapshots := []func(){snapshotNode(w, "fra-1"), snapshotNode(w, "fra-2"), snapshotNode(w, "fra-3")}
+			w.StartAll()
+			put(other, before, 0)
+			revision := put(written, before, 0)
+			w.StopAll()
+			for _, putBack := range snapshots {
+				putBack()
+			}
+
+			for _, id := range []string{"fra-1", "fra-2"} {
+				simcluster.OK(t, os.RemoveAll(filepath.Join(w.Path(id), appstore.Folder)))
+				w.Start(id)
+			}
+			time.Sleep(20 * time.Second)
+			put(written, after, revision)
+			if values := w.Store("fra-1").List(directory.SystemApp, ""); len(values) != 1 {
+				t.Fatalf("the room was not lost: it has %v", values)
+			}
+			w.Start("fra-3")
+			time.Sleep(20 * time.Second)
+			for id := range w.Nodes {
+				for name, want := range map[string]string{written: after, other: before} {
+					if got, _, err := w.Store(id).Get(directory.SystemApp, name); string(got) != want {
+						t.Errorf("%s has %q (%v) as %s, want %q", id, got, err, name, want)
+					}
+				}
+			}
+		})
+	}
 }

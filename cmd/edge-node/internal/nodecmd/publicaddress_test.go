@@ -12,6 +12,7 @@ func TestPublicAddressGivesDefaults(t *testing.T) {
 		"":                            "127.0.0.1:7400 ",
 		"--public-address a.test:443": ":443 a.test:443",
 		"--public-address a.test:443 --listen :7400 --advertise 10.0.0.1:7400": ":7400 10.0.0.1:7400",
+		"--public-address a.test:443 --trusted-proxies 10.0.0.0/8":             "127.0.0.1:7400 ",
 	} {
 		var join joinOptions
 		flags := pflag.NewFlagSet("", pflag.PanicOnError)
