@@ -220,7 +220,7 @@ func (a *assembly) buildOps() {
 		PendingSends: func() int { return a.router.Pending().Stats().Sends + len(a.local.Keys(localstore.ProfileChanges)) },
 	}))
 	a.nearest = add(a, nearest.New(nearest.Config{
-		Cluster: a.cluster, Registry: a.registry, Addr: cfg.addr(), PublicAddress: cfg.PublicAddress, Proxied: cfg.onlyThroughProxy(),
+		Cluster: a.cluster, Registry: a.registry, Log: a.log, Addr: cfg.addr(), PublicAddress: cfg.PublicAddress, Proxied: cfg.onlyThroughProxy(),
 		Outbound: cfg.Reachability == ReachOutbound, Closed: a.drain.Closed, Settled: a.locality.Connected, Lookup: nearest.ResolverFor(a.env.Conn),
 	}))
 	a.buildCatchUp(reconciler)
@@ -290,6 +290,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
 		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs, Web: a.webCerts.Health,
+		Ambiguous:        a.nearest.Ambiguous,
 		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(), DiskReservePercent: a.cfg.DiskReservePercent,

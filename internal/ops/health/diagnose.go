@@ -43,6 +43,7 @@ var catalog = []kind{
 	{"clock_unconfirmed", runbooks + "StarlingClockOff.md", false},
 	{"certificate_expiring", runbooks + "StarlingCertificateEnds.md", false},
 	{"web_certificate_missing", guide + "browsers-cannot-use-a-node", false},
+	{"public_address_ambiguous", guide + "browsers-cannot-use-a-node", false},
 	{"public_address_missing", guide + "browsers-cannot-use-a-node", false},
 	{"call_address_missing", guide + "calls-do-not-connect", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
@@ -82,7 +83,7 @@ var catalog = []kind{
 var rules = []func(*snapshot) []admin.Finding{
 	downNodes, leaderlessGroups, recoveringReplicas, laggingReplicas, buildingIndexes, weakGroups, zoneRisks, pendingSends,
 	diskSpace, diskSpeed, lowMemory, skewedClocks, expiringCertificates, shiftedLeadership,
-	unconfirmedClocks, missingWebCertificates, missingPublicAddresses,
+	unconfirmedClocks, missingWebCertificates, missingPublicAddresses, ambiguousPublicAddresses,
 	missingLinks, lossyLinks, blockedUDP, driftingLinks,
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,

@@ -187,6 +187,7 @@ var diagnoses = []struct {
 	{"no key anywhere", "critical content_key_missing: app shop", func(c *snapshot) { c.apps[0].sealed = true }},
 	{"the key of a stolen site", "critical key_stolen: app shop", func(c *snapshot) { c.apps[0].stolenKeys = []string{"shop-1"} }},
 	{"no web certificate", "warning web_certificate_missing: node b", func(c *snapshot) { c.nodes[1].report.Web.Uncovered = []string{"chat.test"} }},
+	{"the address of another region", "warning public_address_ambiguous: node a", func(c *snapshot) { c.ambiguous = map[string]string{"a": "x:443"} }},
 	{"only the shared name", "info public_address_missing: node a", func(c *snapshot) { c.nodes[0].report.Web.OnlySharedName = "chat.test" }},
 	{"calls behind a proxy", "warning call_address_missing: node a", func(c *snapshot) {
 		c.apps[0].relaysCalls, c.nodes[0].report.NoCallAddress = true, true

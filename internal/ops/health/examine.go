@@ -35,6 +35,8 @@ type snapshot struct {
 	// separateSites sets these: whether that site is offline, and the sends that wait for an uplink.
 	cutOff         bool
 	queuedForSites int
+
+	ambiguous map[string]string // see Config.Ambiguous
 }
 
 type node struct {
@@ -66,7 +68,7 @@ type app struct {
 // examine collects the reports of all nodes, and adds this node's copy of the directory.
 func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	cluster := s.cfg.Cluster
-	c := &snapshot{self: cluster.Node, now: cluster.Clock.Status().System, atSite: cluster.AtSite()}
+	c := &snapshot{self: cluster.Node, now: cluster.Clock.Status().System, atSite: cluster.AtSite(), ambiguous: s.cfg.Ambiguous()}
 	omitted := func(region string) bool {
 		return c.atSite && region != cluster.Region || !withSites && cluster.State().IsSite(region)
 	}

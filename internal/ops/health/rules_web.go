@@ -36,3 +36,20 @@ func missingPublicAddresses(c *snapshot) []admin.Finding {
 		Cause:   "A browser cannot choose among the addresses of one name. Unless a load balancer chooses for it, give each node its own name in public_address.",
 	}}
 }
+
+func ambiguousPublicAddresses(c *snapshot) []admin.Finding {
+	var nodes, evidence []string
+	for _, n := range c.nodes {
+		if address := c.ambiguous[n.ID]; address != "" {
+			nodes, evidence = append(nodes, n.ID), append(evidence, fmt.Sprintf("%s in %s: %s", n.ID, n.Region, address))
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []admin.Finding{{
+		Code: "public_address_ambiguous", Severity: admin.SeverityWarning, Subject: named("node", nodes), Evidence: evidence, Command: showNode(nodes[0]),
+		Summary: fmt.Sprintf("Clients are not offered %s.", list(nodes)),
+		Cause:   "Nodes in different regions have the same address, so a client cannot choose among them. Give each its own public_address.",
+	}}
+}

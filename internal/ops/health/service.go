@@ -46,6 +46,8 @@ type Config struct {
 	Signs        func() []string
 	// Web is webcert.Service.Health.
 	Web func() peerop.WebHealth
+	// Ambiguous is nearest.Service.Ambiguous.
+	Ambiguous func() map[string]string
 	// Plan is placement.Reconciler.LastPlan, Avoid is its Avoid and Avoided its Avoided.
 	Plan    func(group uint32) admin.GroupPlan
 	Avoid   func(node string, delay, lease time.Duration)

@@ -119,6 +119,16 @@ func (s *Service) isPublic(ctx context.Context, address string, declared bool) (
 	return slices.ContainsFunc(ips, isPublicIP), err == nil
 }
 
+// warnIfUnresolved reports a public_address whose DNS record the operator has forgotten.
+func (s *Service) warnIfUnresolved(ctx context.Context) {
+	if s.cfg.PublicAddress == "" {
+		return
+	}
+	if _, resolves := s.isPublic(ctx, s.cfg.PublicAddress, false); !resolves && ctx.Err() == nil {
+		s.cfg.Log.Warn("public_address does not resolve here: without its DNS record, clients and nodes that dial it cannot connect", "public_address", s.cfg.PublicAddress)
+	}
+}
+
 // A Resolver resolves a host name.
 type Resolver func(ctx context.Context, network, host string) ([]netip.Addr, error)
 

@@ -25,23 +25,38 @@ func (o offer) probeURL() string { return "https://" + o.address + ProbePath + "
 // directNodes returns the nodes that take searching clients, including this one. An address that several
 // regions use is left out, because a client cannot choose among them.
 func (s *Service) directNodes(evenIfDown bool) (offers []offer) {
-	members := s.cluster.View().Members
-	regionOf, shared := map[string]string{}, map[string]bool{}
+	members, ambiguous := s.cluster.View().Members, s.Ambiguous()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range members {
-		l := s.listings[m.ID]
-		if !l.direct {
-			continue
-		}
-		if other, used := regionOf[l.address]; used && other != m.Region {
-			shared[l.address] = true
-		}
-		if regionOf[l.address] = m.Region; evenIfDown || s.isUp(m) {
+		l, available := s.listings[m.ID], evenIfDown || s.isUp(m)
+		if l.direct && available && ambiguous[m.ID] == "" {
 			offers = append(offers, offer{node: m.ID, region: m.Region, listing: l})
 		}
 	}
-	return slices.DeleteFunc(offers, func(o offer) bool { return shared[o.address] })
+	return offers
+}
+
+// Ambiguous returns, by node, the addresses that nodes of several regions have.
+func (s *Service) Ambiguous() map[string]string {
+	members := s.cluster.View().Members
+	regionOf, shared, byNode := map[string]string{}, map[string]bool{}, map[string]string{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range members {
+		if l := s.listings[m.ID]; l.direct {
+			if other, used := regionOf[l.address]; used && other != m.Region {
+				shared[l.address] = true
+			}
+			regionOf[l.address] = m.Region
+		}
+	}
+	for node, l := range s.listings {
+		if shared[l.address] {
+			byNode[node] = l.address
+		}
+	}
+	return byNode
 }
 
 // offers returns the nodes for a client of an app, and whether one of them serves rooms that this node must not.

@@ -3,6 +3,7 @@ package nearest
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
@@ -251,6 +252,13 @@ func TestWhichAddressesArePublic(t *testing.T) {
 		ip, err := netip.ParseAddr(names[host])
 		return []netip.Addr{ip}, err
 	}}}
+	for host, warns := range map[string]bool{"inner.test": false, "unknown.test": true} {
+		var log strings.Builder
+		s.cfg.PublicAddress, s.cfg.Log = host+":443", slog.New(slog.NewTextHandler(&log, nil))
+		if s.warnIfUnresolved(t.Context()); strings.Contains(log.String(), host) != warns {
+			t.Errorf("%s: logged %q", host, &log)
+		}
+	}
 	for host, want := range map[string][2]bool{ // as a mesh address, and as a public_address
 		"203.0.113.1": {true, true}, "[2001:db8::1]": {true, true}, "outer.test": {true, true}, "inner.test": {false, true}, "unknown.test": {false, true},
 		"10.0.0.1": {}, "127.0.0.1": {}, "100.64.0.1": {}, "169.254.0.1": {}, "[fd00::1]": {}, "[::ffff:192.168.0.1]": {},

@@ -2,6 +2,7 @@ package nearest
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -27,6 +28,7 @@ const (
 type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
+	Log      *slog.Logger
 	// Addr is the address at which other nodes reach this node. PublicAddress, if set, replaces it for clients.
 	Addr, PublicAddress string
 	// Proxied is true if clients reach this node only through a proxy. They then stay on the proxy's address.
@@ -61,6 +63,7 @@ func New(cfg Config) *Service {
 func (s *Service) Run(ctx context.Context) error {
 	var fetches sync.WaitGroup
 	defer fetches.Wait()
+	fetches.Go(func() { s.warnIfUnresolved(ctx) })
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
 	var choices []string

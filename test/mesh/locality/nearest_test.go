@@ -345,6 +345,12 @@ func TestWhichAddressesClientsLearn(t *testing.T) {
 		}
 		expect("at first", d.HostIn("iad"), "fra-1 iad-1 sin-1 | fra-1 iad-1 sin-1")
 
+		d.restart("iad-1", func(c *starling.Config) { c.PublicAddress = simcluster.PublicAddr("sin-1") })
+		expect("with one name in two regions", d.HostIn("iad"), "fra-1 sin-1 | fra-1")
+		if found := fmt.Sprint(simcluster.Headlines(d.Diagnose("fra-1"))); !strings.Contains(found, "public_address_ambiguous") {
+			t.Errorf("doctor finds %s", found)
+		}
+
 		d.restart("iad-1", func(c *starling.Config) { c.PublicAddress = "" })
 		d.Resolve(simcluster.SharedAddr, "iad-1")
 		expect("at a private node", private, "10.0.1.1:7400 fra-1 sin-1 | fra-1 10.0.1.1:7400 sin-1")

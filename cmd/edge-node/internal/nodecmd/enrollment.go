@@ -86,7 +86,7 @@ such a token secret, and delete it when you no longer need it.`,
 			if t.Many {
 				whom = "any number of nodes"
 			}
-			fmt.Fprintf(a.Stderr, "This token lets %s join region %s until %s.\nSave the token to a file on the new machine, then run:\n\n  %s run --data DIR --listen HOST:PORT --token-file FILE\n",
+			fmt.Fprintf(a.Stderr, "This token lets %s join region %s until %s.\nSave the token to a file on the new machine, then run:\n\n  %s run --data DIR --listen HOST:PORT --token-file FILE\n\nIf the node has a DNS name for clients, use --public-address NAME:PORT instead of --listen.\n",
 				whom, t.Region, time.UnixMilli(t.Expires).Format(time.DateTime), cli.ProgramName())
 			return nil
 		},
