@@ -57,13 +57,13 @@ export function followSession(client: Client): () => void {
  * Sends an idempotent request to one node after another, and returns the first success or refusal. A node that is only
  * remembered cannot refuse, because its name may have passed to another cluster.
  */
-export function askAnyNode(first: string | undefined, send: (origin: string) => Promise<Response>): Promise<Response> {
-  const origins = [...new Set([first ?? [], sessionOrigin ?? [], knownOrigins()].flat())].slice(0, maxAskedNodes)
+export function askAnyNode(first: string, send: (origin: string) => Promise<Response>): Promise<Response> {
+  const origins = [...new Set([first, sessionOrigin ?? first, ...knownOrigins()])].slice(0, maxAskedNodes)
   let answer: Response | undefined
   const ask = async (origin: string) => {
     const response = await send(origin)
     const refused = response.status < 500 && [location.origin, sessionOrigin].includes(origin)
-    if (!response.ok && !refused) throw new Error(`${origin} returned HTTP ${response.status}: ${await response.text()}`)
+    if (!response.ok && !refused) throw new Error(`${origin}: HTTP ${response.status}: ${await response.text()}`)
     return (answer ??= response)
   }
   let turn: Promise<unknown> = Promise.resolve()

@@ -22,7 +22,8 @@ export function post(action: keyof typeof timeouts, body: object): Promise<Respo
   const init = { method: 'POST', body: JSON.stringify(body), keepalive: action === 'end', signal: AbortSignal.timeout(timeouts[action]) }
   const send = (origin = location.origin) => fetch(`${origin === location.origin ? '' : origin}/v1/sign-in/${action}`, init)
   if (action === 'link' || action === 'invite') return send(sessionOrigin) // each request creates an invitation
-  return askAnyNode(action === 'token' ? (sessionOrigin ?? location.origin) : location.origin, send)
+  // A node that is only remembered gets the secret only if the origin does not answer.
+  return askAnyNode((action === 'token' && sessionOrigin) || location.origin, send)
 }
 
 /** Only a node's refusal is final, and its cause is the node's reason. */
