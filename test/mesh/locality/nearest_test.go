@@ -182,16 +182,20 @@ func TestNearestNodeFailsAndReturns(t *testing.T) {
 		storage, err := client.NewFileStorage(t.TempDir())
 		ok(t, err)
 		cfg.Storage = storage
+		d.Device("ann", "fcm")
+		d.Tell("bob", "ann", "welcome")
+		d.Read("ann", client.DirectRoom("ann", "bob")) // the inbox now has a backlog for push
 		start := time.Now()
 		ann := d.DialAll(cfg)[0]
 		d.awaitSession(ann, "sin", time.Second)
 		arrived := time.Now()
-		d.Await("the inbox", 10*time.Second, func() bool { return d.holds("sin", "inbox/ann") })
+		d.Await("the inbox", 2*time.Second, func() bool { return d.holds("sin", "inbox/ann") })
 		t.Logf("the inbox is in sin after %v", time.Since(start))
 		first := d.whereabouts("ann")
 		if first.Home != "sin" || first.First < arrived.Add(-100*time.Millisecond).UnixMilli() {
 			t.Errorf("the first contact has counted: %+v", first)
 		}
+		d.expectCallThroughOwnNode(ann, d.visit("fra", "bob"))
 		simcluster.CreateGroup(t, d.Server, ann, "~fra/yard")
 		seq := simcluster.Say(t, ann, client.Message{Room: "~fra/yard", Content: "hello"})
 		sendsOnce := func(region string) {
@@ -231,6 +235,19 @@ func TestNearestNodeFailsAndReturns(t *testing.T) {
 			t.Errorf("without the first node, a later client starts in %s", got)
 		}
 	})
+}
+
+func (d deployment) expectCallThroughOwnNode(ann, bob *client.Client) {
+	do := func(c *client.Client, action string, seq uint64) admin.CallStatus {
+		request := admin.CallRequest{Action: action, Seq: seq, Device: "phone"}
+		status, err := admin.SyncCall.Call(d.T.Context(), c, admin.SyncCallArgs{Room: client.DirectRoom("ann", "bob"), Request: request})
+		ok(d.T, err)
+		return status
+	}
+	relays := do(ann, "answer", do(bob, "start", 0).Call.Seq).Relays
+	if node, _ := ann.Node(); !strings.Contains(fmt.Sprint(relays), simcluster.PublicAddr(node)) {
+		d.T.Errorf("a call through %s has the relays %v", node, relays)
+	}
 }
 
 func TestNearestNodeChanges(t *testing.T) {
