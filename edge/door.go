@@ -32,6 +32,7 @@ type Client struct {
 	// same when the client resumes on a new connection. Resumed is true for such a connection.
 	Device, Session string
 	Resumed         bool
+	Nearest         bool         // Hello.nearest
 	Until           time.Time    // when its token expires
 	Frames          *wire.Reader // the client's frames after Hello
 	Commands        Commands     // carries the replies; Frames reads from the same stream
@@ -45,8 +46,6 @@ type Client struct {
 	Refresh func(token string) (id Identity, until time.Time, resume string, err error)
 	// Failover is nil unless the session has come from another region.
 	Failover *Failover
-	// Nearest is Hello.nearest.
-	Nearest bool
 	// Remote returns the client's current IP address, which can change during a QUIC connection.
 	Remote func() netip.Addr
 }
@@ -201,14 +200,19 @@ func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err e
 	gone := l.gone // so that the closure does not retain l
 	return func() error {
 		defer p.release()
-		err := serve(ctx)
-		var wireErr *wire.Error
-		if errors.As(err, &wireErr) {
-			d.stats.ended.count(wireErr.Code)
-			linger(gone)
-		}
-		return err
+		return d.sessionEnded(serve(ctx), gone)
 	}, nil
+}
+
+// sessionEnded counts the error that ended a session, and lets it reach the client. It is a separate
+// function to keep its variables off the stack of an idle session.
+func (d *Door) sessionEnded(err error, gone <-chan struct{}) error {
+	var wireErr *wire.Error
+	if errors.As(err, &wireErr) {
+		d.stats.ended.count(wireErr.Code)
+		linger(gone)
+	}
+	return err
 }
 
 // openSession authenticates a Hello, applies the limits, and binds the session to the slot.
