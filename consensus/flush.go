@@ -76,8 +76,7 @@ func (f *fsm) beginFlush() func() error {
 	f.newer = new(buffer)
 	return func() error {
 		write := f.writeBatch
-		// Without syncs, a table could become durable before the log entries that it came from.
-		if size >= f.s.bufferBytes/ingestShare && f.s.watermarks != nil {
+		if size >= f.s.bufferBytes/ingestShare && f.s.mayIngest() {
 			write = f.ingest
 		}
 		f.s.failpoints.reach(beforeFlush)
@@ -92,6 +91,11 @@ func (f *fsm) beginFlush() func() error {
 		return nil
 	}
 }
+
+// mayIngest reports whether a flush may become a table. Without syncs, the table could become durable
+// before the log entries that it came from. It also spans its group, so Pebble may rewrite the whole group
+// in one compaction. If that does not fit, it blocks the compactions that would free space.
+func (s *store) mayIngest() bool { return s.watermarks != nil && !s.shortOfSpace() }
 
 // writeBatch writes records and their position through the memtable.
 func (f *fsm) writeBatch(records runs, pos position) error {

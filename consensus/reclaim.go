@@ -82,10 +82,14 @@ func (s *store) compactPiece(ctx context.Context, from, to []byte) error {
 // releaseReplaced frees the data that a snapshot has replaced, if space is short. Compactions
 // see its deletion only after a flush, and until then they copy that data, which may not fit.
 func (s *store) releaseReplaced() error {
-	if measureDisk(s.disk.FS, s.dir).Level(budget.Normal) == budget.Normal {
+	if !s.shortOfSpace() {
 		return nil
 	}
 	return s.flush()
+}
+
+func (s *store) shortOfSpace() bool {
+	return measureDisk(s.disk.FS, s.dir).Level(budget.Normal) > budget.Normal
 }
 
 // splitSpan returns the keys that divide a span into pieces of about a quarter of the free space.

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
@@ -79,5 +81,56 @@ func TestSpaceIsFreedBehindCompactionThatDoesNotFit(t *testing.T) {
 		check(s.db.DeleteRange(from, to, nil))
 		check(s.releaseReplaced())
 		eventually(t, "the replaced tables are dropped", func() bool { return s.metrics().Table.Local.LiveSize < uint64(len(old)) })
+	})
+}
+
+func TestDeletionsOnShortDiskAreCompactedInPieces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk := simdisk.New(1)
+		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: 90 << 20}))
+		h, err := newCluster(t, func(cfg *Config) { cfg.FS, cfg.BufferBytes = disk, ingestShare<<10 }, "a").open("a")
+		check(err)
+		defer h.Close()
+		const records = 400
+		s, from, to := h.s, key(tableData, 1, ""), tableEnd(tableData, 1)
+		for i, value := 0, make([]byte, 30_000); i < records; i++ {
+			_, _ = rand.Read(value)
+			check(s.set(key(tableData, 1, fmt.Sprintf("%03d", i)), value))
+		}
+		check(s.compact(t.Context(), from, to))
+		synctest.Wait()
+		before := s.metrics().Table.Local.LiveSize
+		var largest uint64 // the output of one compaction
+		s.opts.EventListener.CompactionEnd = func(info pebble.CompactionInfo) {
+			var size uint64
+			for _, table := range info.Output.Tables {
+				size += table.Size
+			}
+			largest = max(largest, size)
+		}
+
+		const free = 3 << 20 // half of what the remaining records need
+		check(disk.Inflict(simdisk.Filling{Size: 100 << 20, Free: free}))
+		f, _ := openFSM(s, &logStore{s: s, group: 1})
+		f.snaps = &snapshotStore{h: h}
+		check(f.write(&f.pos, func(tx *tx) {
+			for i := 0; i < records; i += 2 {
+				tx.Delete(fmt.Appendf(nil, "%03d", i))
+			}
+		}))
+		check(f.flush())
+		check(h.Reclaim(t.Context()))
+		if synctest.Wait(); largest == 0 || largest > free {
+			t.Errorf("the largest compaction wrote %d bytes, and %d are free", largest, free)
+		}
+		if size := s.metrics().Table.Local.LiveSize; size > before*6/10 {
+			t.Errorf("the tables have %d of %d bytes after the deletion of every second record", size, before)
+		}
 	})
 }
