@@ -59,7 +59,7 @@ func (g *group) electable(except string) bool {
 	voters := g.voters()
 	need := len(voters)/2 + 1
 	votes := make(chan bool, len(voters))
-	asked, in := 0, false
+	asked, in, timeout := 0, false, g.cfg.Heartbeat
 	for _, node := range voters {
 		if node == g.h.cfg.Node {
 			in = true
@@ -69,12 +69,12 @@ func (g *group) electable(except string) bool {
 		if node == except {
 			continue
 		}
-		asked++
+		asked, timeout = asked+1, max(timeout, g.timeoutFor(node))
 		g.h.peer(node).call(preVote(g.cfg.ID, g.epoch, r.CurrentTerm()+1, last, term), false, func(m *wire.RaftMessage, err error) {
 			votes <- err == nil && m.GetPreVoteReply().GetGranted()
 		})
 	}
-	limit := time.NewTimer(g.cfg.Heartbeat / 2)
+	limit := time.NewTimer(timeout / 2)
 	defer limit.Stop()
 	for ; asked > 0 && need > 0; asked-- {
 		select {

@@ -246,7 +246,8 @@ type Group struct {
 	// starts.
 	Preferred bool
 	// Heartbeat, if not 0, overrides Config.Heartbeat for this group. It must be the same on every
-	// node. 500 ms is enough if all voters are in one region.
+	// node. 500 ms is enough if all voters are in one region. With Config.RTT, a follower waits at least
+	// four round trips for a distant leader.
 	Heartbeat time.Duration
 }
 

@@ -21,6 +21,9 @@ const (
 	// fallback, and must not compete with the followers that campaign in turn. The factor also
 	// scales Raft's heartbeat interval, which is a tenth to a fifth of its timeout.
 	raftTimeoutFactor = 2
+	// minTimeoutRTTs is the least timeout for a node, in round trips. The next heartbeat waits for the
+	// answer to the last one, and a lost packet takes more than another round trip.
+	minTimeoutRTTs = 4
 )
 
 // Raft checks for leader contact only after one to two timeouts, and a follower that has not
@@ -40,7 +43,7 @@ func (h *Host) watchLeaders() {
 		}
 		next := maxLeaderCheckInterval
 		for _, g := range h.all() {
-			if left, follows := g.leaderTimeLeft(g.cfg.Heartbeat, 1); !follows {
+			if left, follows := g.leaderTimeLeft(1); !follows {
 				continue
 			} else if left > 0 {
 				next = min(next, left)
@@ -52,10 +55,19 @@ func (h *Host) watchLeaders() {
 	}
 }
 
-// leaderTimeLeft returns the time until the leader counts as failed: timeout after the last
-// contact, or a grace period, scaled by share, after its stream broke. follows is false unless this
-// node is a follower that has had contact with a leader.
-func (g *group) leaderTimeLeft(timeout time.Duration, share float64) (left time.Duration, follows bool) {
+// timeoutFor returns Group.Heartbeat, or more for a distant node. The voters of a group can move to
+// other regions while it runs.
+func (g *group) timeoutFor(node string) time.Duration {
+	if g.h.cfg.RTT == nil {
+		return g.cfg.Heartbeat
+	}
+	return max(g.cfg.Heartbeat, minTimeoutRTTs*g.h.cfg.RTT(node))
+}
+
+// leaderTimeLeft returns the time until the leader counts as failed: a timeout after the last
+// contact, or a grace period after its stream broke, both scaled by share. follows is false unless
+// this node is a follower that has had contact with a leader.
+func (g *group) leaderTimeLeft(share float64) (left time.Duration, follows bool) {
 	r := g.instance()
 	contact := r.LastContact()
 	if r.State() != raft.Follower || contact.IsZero() {
@@ -64,12 +76,12 @@ func (g *group) leaderTimeLeft(timeout time.Duration, share float64) (left time.
 	if received := g.requests.lastContactWith(g.leader()); received.After(contact) {
 		contact = received
 	}
-	now := time.Now()
+	now, timeout := time.Now(), time.Duration(share*float64(g.timeoutFor(g.leader())))
 	left = timeout - now.Sub(contact)
 	if broke := g.leaderDisconnectedAt(); broke.After(contact) {
 		// The longest time to the next heartbeat is two fifths of a timeout,
 		// and another fifth is for a stream that is opened again.
-		left = min(left, time.Duration(share*float64(g.cfg.Heartbeat*3/5))-now.Sub(broke))
+		left = min(left, timeout*3/5-now.Sub(broke))
 	}
 	return left, true
 }
@@ -125,7 +137,7 @@ func (p *peer) probe() {
 // Its timeout is slightly shorter than the candidate's, because the leader's last message reaches
 // them at different times.
 func (g *group) leaderTimedOut() bool {
-	left, follows := g.leaderTimeLeft(g.cfg.Heartbeat*8/10, 0.8)
+	left, follows := g.leaderTimeLeft(0.8)
 	return follows && left <= 0
 }
 

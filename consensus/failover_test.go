@@ -133,6 +133,7 @@ func TestNoFalseElection(t *testing.T) {
 	for name, c := range map[string]struct{ oneWay, heartbeat time.Duration }{
 		"in a region": {500 * time.Microsecond, 500 * time.Millisecond},
 		"far apart":   {75 * time.Millisecond, 1500 * time.Millisecond},
+		"moved apart": {110 * time.Millisecond, 500 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -140,6 +141,7 @@ func TestNoFalseElection(t *testing.T) {
 				var seed atomic.Uint64
 				w.config = func(cfg *Config) {
 					from := cfg.Node
+					cfg.RTT = func(string) time.Duration { return 2 * c.oneWay }
 					cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
 						s, err := w.dial(from, to, snapshot)
 						if err != nil {
@@ -203,7 +205,7 @@ func TestSlowDiskCausesNoElection(t *testing.T) {
 			if heard := g.instance().LastContact(); time.Since(heard) < 500*time.Millisecond {
 				t.Errorf("the Raft of %s was not held up: the test proves nothing", name)
 			}
-			if left, follows := g.leaderTimeLeft(g.cfg.Heartbeat, 1); left <= 0 || !follows {
+			if left, follows := g.leaderTimeLeft(1); left <= 0 || !follows {
 				t.Errorf("%s mistakes its slow disk for a leader timeout, by %v", name, -left)
 			}
 		}

@@ -57,7 +57,7 @@ func (g *group) transferLeadership(node string) (string, error) {
 		return node, nil
 	}
 	// Wait for in-flight commands, which would otherwise fail with an unknown outcome.
-	if err := g.proposer.pause(g.ctx, g.cfg.Heartbeat); err != nil {
+	if err := g.proposer.pause(g.ctx, g.timeoutFor(node)); err != nil {
 		return "", wire.Errorf(wire.CodeUnavailable, "group %d: timed out waiting for commands in progress", g.cfg.ID)
 	}
 	defer g.proposer.resume()
