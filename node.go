@@ -250,6 +250,7 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 	}))
 	add(a, growth.NewRegions(growth.RegionsConfig{
 		Cluster: a.cluster, Replicas: a.replicas, Log: a.log, AddGroups: reconciler.Grow, GroupsPerRegion: a.cfg.GroupsPerRegion,
+		Settle: a.moves.Settle, GroupCutOff: a.router.GroupCutOff,
 	}))
 	if a.cfg.GroupsPerRegion == 0 {
 		add(a, growth.New(growth.Config{

@@ -102,11 +102,15 @@ type Group struct {
 	ID     uint32   `json:"id"`
 	Region string   `json:"region"` // the home region of its rooms
 	Voters []string `json:"voters"` // the node IDs of its initial voters
-	Class           // since format 3; it never changes
+	Class           // since format 3; only Closure.Empty changes it
 	// Since is the placement version that added the group. State.Apply sets it.
 	Since uint64 `json:"since,omitzero"`
 	// Now holds the current replicas, or is zero if they have never changed; see [Group.Replicas].
 	Now Replicas `json:"now,omitzero"`
+	// Origin is set while the region that the group was added to is closed. State.Apply sets it.
+	Origin Origin `json:"origin,omitzero"`
+	// Opened is when the group began to take rooms, in Unix milliseconds; 0 = before feature level 6.
+	Opened int64 `json:"opened,omitzero"`
 }
 
 // Replicas lists the nodes that hold a group, as last reported to the directory. It is a routing

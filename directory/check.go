@@ -70,7 +70,7 @@ func (s *State) check() *Refusal {
 			return r
 		}
 	}
-	return first(s.checkExceptions(), s.checkEarlier(), s.checkEnrollment(), s.checkIssuers(), s.checkDeletions(), s.checkSites())
+	return first(s.checkExceptions(), s.checkEarlier(), s.checkEnrollment(), s.checkIssuers(), s.checkDeletions(), s.checkSites(), s.checkRegions())
 }
 
 func (s *State) checkCounts() *Refusal {
@@ -216,7 +216,7 @@ func (s *State) checkHomes(app string, homes []string) *Refusal {
 		return refuse(CodeTooMany, "app %q has %d home regions: must have between 1 and %d", app, len(homes), maxHomes)
 	}
 	for _, h := range homes {
-		if _, ok := s.regions[h]; !ok {
+		if _, ok := s.regions[h]; !ok || h == GlobalRegion {
 			return refuse(CodeNotFound, "unknown home region %q of app %q", h, app)
 		}
 		if r := s.checkSiteHome(h, app); r != nil {

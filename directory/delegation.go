@@ -75,8 +75,8 @@ func (s *State) DelegatedAmong(app string, regions []string) bool {
 func (s *State) withoutDelegated(app string, places []uint32, since uint64) []uint32 {
 	home := places[0]
 	for _, d := range s.Delegations(app) {
-		if d.Placement >= since && slices.Contains(d.Regions, s.groups[home].Region) {
-			places = slices.DeleteFunc(places, func(g uint32) bool { return g != home && slices.Contains(d.Regions, s.groups[g].Region) })
+		if d.Placement >= since && slices.Contains(d.Regions, s.groups[home].Pool()) {
+			places = slices.DeleteFunc(places, func(g uint32) bool { return g != home && slices.Contains(d.Regions, s.groups[g].Pool()) })
 		}
 	}
 	return places

@@ -80,6 +80,11 @@ type Change struct {
 	Suspend Suspensions
 	// ConfirmRecovery lets rooms be created again after a recovery with loss. It needs feature level 5.
 	ConfirmRecovery Recovery
+
+	// These need feature level 6. Spread makes [State.Spread] true for good.
+	CloseRegion Closure
+	OpenRegion  Reopening
+	Spread      bool
 }
 
 // The values of Change.Reconcile.
@@ -143,6 +148,11 @@ const (
 
 	// Since feature level 5.
 	opRecoveryConfirm = "recovery.confirm"
+
+	// Since feature level 6.
+	opRegionClose = "region.close"
+	opRegionOpen  = "region.open"
+	opSpread      = "spread"
 )
 
 // op returns the operation of c, or "" unless exactly one field is set.
@@ -163,6 +173,7 @@ func (c Change) op() string {
 		{opLevelRaise, c.RaiseLevel}, {opAppEnd, c.EndApp}, {opAppsRelease, c.ReleaseApps}, {opAppReplace, c.ReplaceApp},
 		{opSecretPut, c.PutSecret}, {opSitePut, c.PutSite}, {opSiteRemove, c.RemoveSite},
 		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend}, {opRecoveryConfirm, c.ConfirmRecovery},
+		{opRegionClose, c.CloseRegion}, {opRegionOpen, c.OpenRegion}, {opSpread, c.Spread},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -221,6 +232,9 @@ type document struct {
 
 	Suspensions Suspensions `json:"suspensions,omitzero"`
 	Recovery    Recovery    `json:"recovery,omitzero"`
+
+	Closure   Closure   `json:"closure,omitzero"`
+	Reopening Reopening `json:"reopening,omitzero"`
 }
 
 // Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
@@ -270,6 +284,8 @@ func documentOf(c Change) document {
 		d.V, d.Deletion, d.Released = 8, c.EndApp, c.ReleaseApps
 	case opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
 		d.V, d.Homes, d.Delegation, d.Suspensions, d.Recovery = 8, c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery
+	case opRegionClose, opRegionOpen, opSpread:
+		d.V, d.Closure, d.Reopening = 8, c.CloseRegion, c.OpenRegion
 	case opSitePut, opSiteRemove:
 		d.V, d.Site, d.SiteRemoval = 8, c.PutSite, c.RemoveSite
 	case opSecretPut:

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// Each change to an app's rules or home regions, to a region's groups or to an exception starts a
-// new placement version. Earlier versions are kept, because rooms stay where they were created.
+// Each change to an app's rules, home regions or use of the global groups, to a region's groups or to
+// an exception starts a new placement version. Earlier versions are kept, because rooms stay where they
+// were created.
 
 // maxEarlier bounds the earlier placements of one app, of one region and of one
 // room. Beyond it a change is refused until the earlier ones are settled.
@@ -20,10 +21,17 @@ type Earlier struct {
 	Until uint64   `json:"until"` // the first placement version in which they no longer apply
 	Homes []string `json:"homes"`
 	Rules []Rule   `json:"rules,omitempty"`
+	// Global is what [State.IsGlobal] last reported for the app.
+	Global bool `json:"global,omitzero"`
 }
 
-func (e Earlier) samePlacement(a App) bool {
-	return slices.Equal(e.Homes, a.Homes) && reflect.DeepEqual(e.Rules, a.Rules)
+// placementOf returns the part of an app that places its rooms, without Until.
+func (s *State) placementOf(a App) Earlier {
+	return Earlier{App: a.Name, Homes: a.Homes, Rules: a.Rules, Global: s.isGlobalAt(a, s.placement)}
+}
+
+func (e Earlier) samePlacement(other Earlier) bool {
+	return slices.Equal(e.Homes, other.Homes) && reflect.DeepEqual(e.Rules, other.Rules) && e.Global == other.Global
 }
 
 // exceptionVersion is a room's exception from one placement version on. Group 0 means that the
@@ -50,15 +58,17 @@ func (s *State) SettledGroupsOf(old *State) bool {
 // recordEarlier starts a placement version and keeps the app's previous rules, if they have
 // changed.
 func (s *State) recordEarlier(previous App, current App) {
-	if slices.Equal(previous.Homes, current.Homes) && reflect.DeepEqual(previous.Rules, current.Rules) {
+	was := s.placementOf(previous)
+	if was.samePlacement(s.placementOf(current)) {
 		return
 	}
 	s.placement++
+	was.Until = s.placement
 	list := slices.Clone(s.earlier[previous.Name])
-	if n := len(list); n > 0 && list[n-1].samePlacement(previous) {
+	if n := len(list); n > 0 && list[n-1].samePlacement(was) {
 		list[n-1].Until = s.placement // the app was deleted and recreated in between
 	} else {
-		list = append(list, Earlier{previous.Name, s.placement, previous.Homes, previous.Rules})
+		list = append(list, was)
 	}
 	s.earlier = maps.Clone(s.earlier)
 	s.earlier[previous.Name] = list
@@ -115,10 +125,13 @@ func (s *State) addGroups(groups []Group) *Refusal {
 		if _, ok := s.groups[g.ID]; ok {
 			return refuse(CodeConflict, "group %d already exists", g.ID)
 		}
-		if g.Since != 0 || !reflect.ValueOf(g.Now).IsZero() {
+		if g.Since != 0 || !reflect.ValueOf(g.Now).IsZero() || !reflect.ValueOf(g.Origin).IsZero() {
 			return refuse(CodeBadRequest, "new group %d must not have a placement history", g.ID)
 		}
 		g.Since, g.Class = s.placement, g.normalized()
+		if successor := s.Successor(g.Region); successor != g.Region {
+			g = g.movedTo(successor)
+		}
 		s.groups[g.ID] = g
 	}
 	return nil
@@ -272,7 +285,7 @@ func (s *State) appAt(a App, placement uint64) (App, uint64) {
 	var from uint64
 	for _, e := range s.earlier[a.Name] {
 		if placement < e.Until {
-			return App{Name: a.Name, Homes: e.Homes, Rules: e.Rules}, from
+			return App{Name: a.Name, Homes: e.Homes, Rules: e.Rules, Settings: Settings{Locality: e.Global, AnyRegion: e.Global}}, from
 		}
 		from = e.Until
 	}

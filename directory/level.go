@@ -25,7 +25,7 @@ const (
 	LevelRelease06
 
 	// MaxLevel is the highest level that this release supports. It rises with a level's first rule.
-	MaxLevel = LevelRelease05
+	MaxLevel = LevelRelease06
 )
 
 // LevelRaise is the change that raises the cluster's feature level to To.
@@ -34,6 +34,8 @@ type LevelRaise struct {
 	// Version is the directory version whose nodes were checked. The change is
 	// refused in any other version, because an older node may have joined.
 	Version uint64 `json:"version"`
+	// Spread makes [State.Spread] true. It is set for a new cluster, and needs a To of LevelRelease06.
+	Spread bool `json:"spread,omitzero"`
 }
 
 // Level returns the stored feature level. It is 0 until the cluster reaches
@@ -43,6 +45,8 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
+	case d.Op == opRegionClose, d.Op == opRegionOpen, d.Op == opSpread, slices.ContainsFunc(c.AddGroups, Group.needsLevel6):
+		return LevelRelease06
 	case c.SetApp.needsLevel5(), c.PutApp.needsLevel5(), c.ReplaceApp.App.needsLevel5(), d.Op == opRecoveryConfirm:
 		return LevelRelease05
 	case c.PutSite.Limited, c.SetHomes.InInboxes, d.Op == opSuspend:
@@ -92,7 +96,7 @@ func (s *State) raiseLevel(r LevelRaise) *Refusal {
 	case r.Version != s.version:
 		return refuse(CodeConflict, "feature level %d was checked at directory version %d, but the version is %d", r.To, r.Version, s.version)
 	}
-	s.level = r.To
+	s.level, s.spread = r.To, s.spread || r.Spread
 	return nil
 }
 

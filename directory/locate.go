@@ -19,6 +19,7 @@ const (
 //
 //   - the region in the room ID, as in ~fra/standup
 //   - a home region of the app's first matching rule
+//   - [GlobalRegion], if [State.IsGlobal] is true for the app
 //   - a home region of the app
 //
 // The group has the class of the matching rule. It has the default class if no rule matches, or if
@@ -97,7 +98,13 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 	room = placedAs(room)
 	homes, class := was.homes(room)
 	home, named := namedRegion(room)
-	if !named {
+	switch {
+	case home == GlobalRegion && named:
+		return 0, from, refuse(CodeNotFound, "region %q not found", home)
+	case named:
+	case s.startsGlobally(was, room, placement):
+		home = GlobalRegion
+	default:
 		home = s.rank(app+"\x00"+room, homes)[0]
 	}
 	if r := s.checkSiteHome(home, app); r != nil {
@@ -138,7 +145,7 @@ func (s *State) Home(app, room, region string) (group uint32, err error) {
 		return 0, r
 	}
 	_, class := a.homes(room)
-	group, _, r := s.groupIn(region, app+"\x00"+placedAs(room), class, s.placement)
+	group, _, r := s.groupIn(s.poolIn(region), app+"\x00"+placedAs(room), class, s.placement)
 	if r != nil {
 		return 0, r
 	}
@@ -150,7 +157,7 @@ func (s *State) Home(app, room, region string) (group uint32, err error) {
 func (s *State) SamePool(a, b uint32) bool {
 	x, ok := s.groups[a]
 	y := s.groups[b]
-	return ok && x.Region == y.Region && x.Class.Equal(y.Class)
+	return ok && x.pool() == y.pool()
 }
 
 // region holds the groups of a region, or only those of one class.

@@ -210,7 +210,7 @@ func (s *State) setApp(p AppSettings) *Refusal {
 		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
 	merge(reflect.ValueOf(&a.Settings).Elem(), reflect.ValueOf(p.Settings), reflect.ValueOf(p.Was))
-	s.replaceApp(a)
+	s.addOrReplaceApp(a)
 	return nil
 }
 

@@ -41,6 +41,10 @@ type snapshot struct {
 	Suspensions map[string]appSuspensions `json:"suspensions,omitempty"` // since feature level 4
 
 	Recoveries map[uint32]uint64 `json:"recoveries,omitempty"` // since feature level 5
+
+	// Since feature level 6.
+	Closures []Closure `json:"closures,omitempty"`
+	Spread   bool      `json:"spread,omitzero"`
 }
 
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
@@ -49,6 +53,7 @@ func (s *State) Snapshot() ([]byte, error) {
 	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.directoryReplicas, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level, Secret: s.secret}
 	d.Deletions, d.Released, d.Sites = s.deletions, s.released, s.Sites()
 	d.Homes, d.Suspensions, d.Recoveries = s.homes, s.suspensions, s.recoveries
+	d.Closures, d.Spread = s.Closures(), s.spread
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -128,7 +133,7 @@ func Restore(b []byte, rank Rank) (*State, error) {
 		return nil, r
 	}
 	s.version, s.placement, s.paused, s.directoryReplicas = d.Version, d.Placement, d.Paused, d.Root
-	s.gossip, s.level, s.secret = d.Gossip, d.Level, d.Secret
+	s.gossip, s.level, s.secret, s.spread = d.Gossip, d.Level, d.Secret, d.Spread
 	s.deletions, s.released, s.recoveries = cloneOrNil(d.Deletions), d.Released, d.Recoveries
 	if s.level > MaxLevel {
 		return nil, newerLevel(s.level)
@@ -138,6 +143,9 @@ func Restore(b []byte, rank Rank) (*State, error) {
 	}
 	for app, users := range d.Suspensions {
 		s.setSuspensions(app, users)
+	}
+	for _, c := range d.Closures {
+		s.setClosure(c.Region, c)
 	}
 	for _, site := range d.Sites {
 		s.loadSite(site)

@@ -36,6 +36,8 @@ type State struct {
 	homes             map[string]appHomes       // by app
 	suspensions       map[string]appSuspensions // by app
 	recoveries        map[uint32]uint64         // see ConfirmedEpoch
+	closures          map[string]Closure        // by region
+	spread            bool                      // see Spread
 
 	// Indexes derived from the fields above.
 	keys    map[string]Key
@@ -181,6 +183,8 @@ func (s *State) apply(c Change) *Refusal {
 		r = s.raiseLevel(c.RaiseLevel)
 	case opSitePut, opSiteRemove:
 		r = s.changeSite(c)
+	case opRegionClose, opRegionOpen, opSpread:
+		r = s.changeRegions(c)
 	case opGossipPut, opSecretPut:
 		r = s.changeKeys(c)
 	default:
@@ -271,7 +275,7 @@ func (s *State) same(t *State) bool {
 		s.level == t.level && s.secret == t.secret && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.directoryReplicas, t.directoryReplicas) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&
 		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.revocations, t.revocations) &&
-		reflect.DeepEqual(s.suspensions, t.suspensions) && maps.Equal(s.recoveries, t.recoveries)
+		reflect.DeepEqual(s.suspensions, t.suspensions) && maps.Equal(s.recoveries, t.recoveries) && reflect.DeepEqual(s.closures, t.closures) && s.spread == t.spread
 }
 
 // putApp stores a copy of a. Empty lists become nil, as they are after a snapshot.
@@ -328,7 +332,7 @@ func (s *State) fill(i Init) *Refusal {
 		s.nodes[n.ID] = n
 	}
 	for _, g := range i.Groups {
-		g.Class = g.normalized()
+		g.Class, g.Origin.Class = g.normalized(), g.Origin.normalized()
 		s.groups[g.ID] = g
 	}
 	for _, e := range i.Exceptions {
@@ -366,8 +370,8 @@ func (s *State) index() {
 		slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	for _, g := range s.Groups() {
-		in := pool{g.Region, g.key()}
-		s.regions[g.Region], s.pools[in] = s.regions[g.Region].with(g), s.pools[in].with(g)
+		in := g.pool()
+		s.regions[in.region], s.pools[in] = s.regions[in.region].with(g), s.pools[in].with(g)
 	}
 }
 

@@ -177,7 +177,7 @@ func (s *State) checkUserHome(app, region string) *Refusal {
 		return refuse(CodeBadRequest, "the users of the system app %q cannot have a home", app)
 	case region == "":
 		return nil
-	case len(s.regions[region].groups) == 0:
+	case len(s.regions[region].groups) == 0, region == GlobalRegion:
 		return refuse(CodeNotFound, "invalid home %.140q: must be a site or region that has groups", region)
 	case !s.Serves(region, app):
 		return refuse(CodeNotFound, "site %q does not serve app %q", region, app)

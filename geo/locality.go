@@ -1,6 +1,7 @@
 package geo
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -44,6 +45,9 @@ type RoomUse struct {
 	// Current is where the room is. Allowed lists the regions to which it may move.
 	Current Destination
 	Allowed []Destination
+	// Provisional means that Current only creates rooms. An inbox or a young room leaves it for the best
+	// allowed region, whatever the gain.
+	Provisional bool
 	// Participants has only the owner if Inbox is set.
 	Participants []Participant
 	Inbox        bool
@@ -63,6 +67,10 @@ func RegionFor(u RoomUse, d Distances, now time.Time) (region, why string) {
 	weights := u.weightsByRegion(now)
 	if len(weights) == 0 {
 		return u.Current.Region, "none of them has connected since locality was enabled"
+	}
+	if u.leavesProvisional() {
+		best := slices.MinFunc(u.Allowed, func(a, b Destination) int { return cmp.Compare(meanWait(weights, a, d), meanWait(weights, b, d)) })
+		return best.Region, "it is new, and they wait least for " + best.Region
 	}
 	current := meanWait(weights, u.Current, d)
 	best, least := u.Current, current
@@ -90,8 +98,14 @@ func RegionFor(u RoomUse, d Distances, now time.Time) (region, why string) {
 
 func (u RoomUse) young() bool { return u.Age < youngRoomAge }
 
+func (u RoomUse) leavesProvisional() bool {
+	return u.Provisional && len(u.Allowed) > 0 && u.movesEasily()
+}
+
+func (u RoomUse) movesEasily() bool { return u.young() || u.Inbox }
+
 func (u RoomUse) minGain() float64 {
-	if u.young() || u.Inbox {
+	if u.movesEasily() {
 		return minYoungGain
 	}
 	return minEstablishedGain

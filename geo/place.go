@@ -19,6 +19,9 @@ type Policy struct {
 	Grace time.Duration
 	// Key is a per-group hash key that spreads groups over the nodes of a region.
 	Key string
+	// Lenders lists the regions that may have voters of a SurviveNode group while Home has too few nodes,
+	// and further voters of a SurviveRegion group while there are too few regions.
+	Lenders []string
 }
 
 // FailedGrace is the default time that a node may be down before its replicas are replaced.
@@ -90,7 +93,8 @@ type Placement struct {
 //
 // With SurviveNode, the voters span as many zones as possible, and the nearest other region gets a
 // learner. The learner never delays commits, and an operator can recover from it if the home region
-// is lost.
+// is lost. If the home region has too few nodes, the nearest of the policy's Lenders supply the
+// other voters, and the group needs no learner.
 //
 // If there are too few nodes, the result has fewer voters than the policy requires. A failed voter
 // stays beyond its grace period if no node can replace it. If no node is eligible at all, the
@@ -106,15 +110,19 @@ func Place(p Policy, nodes []NodeState, now Config, d Distances) Placement {
 		want = groupVoters
 		c.take(want, p.Home)
 		c.spreadOverZones()
+		c.borrow(want)
 	default:
 		c.take(want, p.Home)
 	}
 	w := Placement{Voters: c.taken, UnderReplicated: c.shortfall(want)}
+	if p.Survive == SurviveRegion {
+		w.Voters = c.withSecondVoters(want)
+	}
 	if len(w.Voters) == 0 {
 		w.Voters = slices.Clone(now.Voters)
 	}
 	w.Voters = c.leaderFirst(w.Voters)
-	if p.Survive == SurviveNode {
+	if p.Survive == SurviveNode && !c.borrowed {
 		w.Learners = c.learner(w.Voters)
 	}
 	return w
@@ -128,6 +136,7 @@ type planner struct {
 	nodes     []candidate // eligible nodes, best first
 	regions   []string    // regions of those nodes, nearest to home first
 	taken     []string    // voters chosen so far
+	borrowed  bool        // taken has voters in several regions, because home has too few nodes
 }
 
 type candidate struct {

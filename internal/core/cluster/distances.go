@@ -35,7 +35,7 @@ type distances struct{ cluster *Cluster }
 
 // RTT implements geo.Distances.
 func (d distances) RTT(a, b string) (time.Duration, bool) {
-	if a == b {
+	if a, b = d.cluster.LeaderRegion(a), d.cluster.LeaderRegion(b); a == b {
 		return 0, true
 	}
 	var measured time.Duration

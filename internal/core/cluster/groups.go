@@ -1,13 +1,9 @@
 package cluster
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/geo"
 )
 
 // locatedGroup is where group 0 was found by asking all nodes.
@@ -52,7 +48,7 @@ func (c *Cluster) Group(id uint32) (directory.Group, bool) {
 	if id != 0 {
 		return c.State().Group(id)
 	}
-	return directory.Group{Region: c.cfg.Regions[0], Voters: c.cfg.DirectoryVoters, Now: c.directoryReplicas()}, c.State().Version() > 0
+	return directory.Group{Region: c.firstRegion(), Voters: c.cfg.DirectoryVoters, Now: c.directoryReplicas()}, c.State().Version() > 0
 }
 
 // AllGroups returns all groups, group 0 first.
@@ -93,59 +89,4 @@ func (c *Cluster) UnreachableGroups() []uint32 {
 		}
 	}
 	return groups
-}
-
-// Policy returns the placement policy of a group's replicas.
-func (c *Cluster) Policy(g directory.Group) geo.Policy {
-	if g.ID == 0 {
-		return c.withSites(g, geo.Policy{Home: c.directoryHome(), Survive: c.directorySurvive(), Grace: c.cfg.ReplaceAfter, Key: "directory"})
-	}
-	return c.withSites(g, geo.Policy{
-		Home: g.Region, Survive: geo.Survive(cmp.Or(g.Survive, c.cfg.Survive)), Allow: g.Allow, Forbid: g.Forbid,
-		Grace: c.cfg.ReplaceAfter, Key: fmt.Sprint("group/", g.ID),
-	})
-}
-
-// directorySurvive is the fault tolerance of group 0: the loss of a region, if
-// there are three. Nodes must agree on it before they know the directory.
-func (c *Cluster) directorySurvive() geo.Survive {
-	regions := map[string]bool{}
-	for _, s := range c.Sites() {
-		if !c.State().IsSite(s.Region) {
-			regions[s.Region] = true
-		}
-	}
-	if len(regions) >= 3 || len(regions) == 0 && len(c.cfg.Regions) >= 3 {
-		return geo.SurviveRegion
-	}
-	return geo.Survive(c.cfg.Survive)
-}
-
-// directoryHome is the home of group 0: the first region that has not lost all of its nodes.
-func (c *Cluster) directoryHome() string {
-	regions, nodes := slices.Clone(c.cfg.Regions), c.Nodes()
-	for _, n := range nodes {
-		if !slices.Contains(regions, n.Region) && !c.State().IsSite(n.Region) {
-			regions = append(regions, n.Region)
-		}
-	}
-	for _, region := range regions {
-		if slices.ContainsFunc(nodes, func(n geo.NodeState) bool {
-			return n.Region == region && (n.State.Answers() || n.State == geo.Failed && n.FailedFor < c.cfg.ReplaceAfter)
-		}) {
-			return region
-		}
-	}
-	return regions[0]
-}
-
-// regionalHeartbeat is the heartbeat timeout of groups whose voters share a region.
-const regionalHeartbeat = 500 * time.Millisecond
-
-// Heartbeat returns a group's heartbeat timeout, or 0 for the cross-region default.
-func (c *Cluster) Heartbeat(group uint32) time.Duration {
-	if g, _ := c.Group(group); c.Policy(g).Survive == geo.SurviveRegion {
-		return 0
-	}
-	return regionalHeartbeat
 }

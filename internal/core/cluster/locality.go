@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,7 +14,9 @@ import (
 type layout struct {
 	state   *directory.State
 	groups  []directory.Group
-	regions []string // sorted
+	regions []string                    // of the groups, sorted, without directory.GlobalRegion
+	pools   map[string]bool             // the results of directory.Group.Pool
+	nodesIn map[string][]directory.Node // the unrevoked nodes of each ordinary region
 	// elsewhere is set if any group, also of a site, is not in this node's region.
 	elsewhere bool
 }
@@ -23,15 +26,21 @@ func (c *Cluster) currentLayout() *layout {
 	if l := c.layout.Load(); l != nil && l.state == state {
 		return l
 	}
-	l := &layout{state: state}
+	l := &layout{state: state, pools: map[string]bool{}, nodesIn: map[string][]directory.Node{}}
+	for _, n := range state.Nodes() {
+		if !state.IsSite(n.Region) && !state.IsRevoked(n.ID) {
+			l.nodesIn[n.Region] = append(l.nodesIn[n.Region], n)
+		}
+	}
 	for _, g := range state.Groups() {
 		l.elsewhere = l.elsewhere || g.Region != c.Region
 		if !state.IsSite(g.Region) {
 			l.groups, l.regions = append(l.groups, g), append(l.regions, g.Region)
+			l.pools[g.Pool()] = true
 		}
 	}
 	slices.Sort(l.regions)
-	l.regions = slices.Compact(l.regions)
+	l.regions = slices.DeleteFunc(slices.Compact(l.regions), func(region string) bool { return region == directory.GlobalRegion })
 	c.layout.Store(l)
 	return l
 }
@@ -42,14 +51,32 @@ func (c *Cluster) OrdinaryGroups() []directory.Group { return c.currentLayout().
 // RoomRegions returns the sorted regions of [Cluster.OrdinaryGroups]. Callers must not change it.
 func (c *Cluster) RoomRegions() []string { return c.currentLayout().regions }
 
+// HasOwnGroups reports whether groups were added to an ordinary region, wherever they are now.
+func (c *Cluster) HasOwnGroups(region string) bool { return c.currentLayout().pools[region] }
+
+// HasGlobalGroups reports whether any group is in directory.GlobalRegion.
+func (c *Cluster) HasGlobalGroups() bool { return c.HasOwnGroups(directory.GlobalRegion) }
+
+// LeaderRegion returns where the groups of a region are usually led. That is the region itself, except
+// for directory.GlobalRegion.
+func (c *Cluster) LeaderRegion(region string) string {
+	if region == directory.GlobalRegion {
+		return c.firstRegion()
+	}
+	return region
+}
+
+// RoomsCanMove reports whether groups were added to several regions.
+func (c *Cluster) RoomsCanMove() bool { return len(c.currentLayout().pools) > 1 }
+
 // HoldsAllRooms reports whether all groups are in this node's region.
 func (c *Cluster) HoldsAllRooms() bool { return !c.currentLayout().elsewhere }
 
 // HasLocality reports whether this node moves an app's rooms to their users, and expects them anywhere.
-// It is false at a site, and while only one region holds rooms.
+// It is false at a site, and unless [Cluster.RoomsCanMove].
 func (c *Cluster) HasLocality(app string) bool {
 	l := c.currentLayout()
-	if len(l.regions) < 2 || l.state.Level() < directory.LevelRelease05 {
+	if len(l.pools) < 2 || l.state.Level() < directory.LevelRelease05 {
 		return false
 	}
 	a, _ := l.state.App(app)
@@ -88,13 +115,20 @@ func (c *Cluster) Destinations(id room.ID, from directory.Group, anyRegion bool)
 	if state.IsSite(from.Region) {
 		return nil
 	}
+	standard := from
+	if from.Region == directory.GlobalRegion { // the room need only be as safe as in the app's home region
+		group, _ := state.Home(id.App, id.Room, cmp.Or(state.Homes(id.App, id.Room)...))
+		if home, ok := state.Group(group); ok {
+			standard = home
+		}
+	}
 	for _, g := range c.AllowedGroups(id, anyRegion) {
 		if g.Region == from.Region {
 			continue
 		}
 		voters := g.Replicas().Voters
 		inRegion := slices.ContainsFunc(voters, func(node string) bool { n, _ := state.Node(node); return n.Region == g.Region })
-		if inRegion && g.Class.Equal(from.Class) && AsSafe(g, from) {
+		if inRegion && g.Class.Equal(from.Class) && AsSafe(g, standard) {
 			allowed = append(allowed, c.Destination(g))
 		}
 	}

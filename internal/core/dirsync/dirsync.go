@@ -56,6 +56,8 @@ type Config struct {
 
 // Directory synchronizes the copy of the directory in a cluster.Cluster.
 type Directory struct {
+	founded atomic.Bool // this process has written the first directory
+
 	cfg      Config
 	watchers []Watcher
 	outcomes outcomes

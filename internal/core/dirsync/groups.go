@@ -29,12 +29,21 @@ func (d *Directory) bootstrap(ctx context.Context) {
 		if !d.leadsDirectory() {
 			continue
 		}
-		d.cfg.Replicas.Propose(0, c.Append(nil), func(_ *wire.Ack, err error) {
+		d.cfg.Replicas.Propose(0, c.Append(nil), func(ack *wire.Ack, err error) {
 			if err != nil {
 				d.cfg.Log.Debug("cannot create the directory yet", "err", err)
+			} else if ack.Seq == 1 && !ack.Duplicate {
+				d.founded.Store(true)
 			}
 		})
 	}
+}
+
+// isNewCluster reports whether a directory without a stored level is new, and not that of a release
+// before such levels. Those had no locality.
+func (d *Directory) isNewCluster(state *directory.State) bool {
+	hasLocality := slices.ContainsFunc(state.Apps(), func(a directory.App) bool { return a.Locality })
+	return state.Level() == 0 && (d.founded.Load() || hasLocality)
 }
 
 func (d *Directory) leadsDirectory() bool {

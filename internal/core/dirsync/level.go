@@ -179,6 +179,7 @@ func (d *Directory) raise(ctx context.Context, level directory.Level, skipped []
 	if err != nil || head.HeadSeq != current.Seq {
 		return false
 	}
-	change := directory.Change{RaiseLevel: directory.LevelRaise{To: level, Version: current.State.Version()}}
+	spread := level >= directory.LevelRelease06 && d.isNewCluster(current.State)
+	change := directory.Change{RaiseLevel: directory.LevelRaise{To: level, Version: current.State.Version(), Spread: spread}}
 	return d.Change(ctx, rand.Text(), directory.SystemApp, change) == nil
 }

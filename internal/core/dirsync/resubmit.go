@@ -109,6 +109,9 @@ func (j *jump) lostChanges(old, recovered *directory.State) (lists [][]directory
 		if _, exists := recovered.Group(g.ID); exists || old.IsSite(g.Region) {
 			continue
 		}
+		if g.Origin.Region != "" { // the closure moves it again
+			g.Region, g.Class = g.Origin.Region, g.Origin.Class
+		}
 		if this := (addition{g.Region, g.Since}); this != last {
 			lists, last = append(lists, make([]directory.Change, 1)), this
 		}

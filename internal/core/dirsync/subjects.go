@@ -43,7 +43,8 @@ func subjectsOf(c directory.Change) (subjects []string) {
 	add("node", cmp.Or(c.PutNode.ID, c.Join.Node.ID, c.DeleteNode, c.LeaveNode, c.StayNode))
 	add("token", cmp.Or(c.PutToken.ID, c.DeleteToken))
 	add("site", cmp.Or(c.PutSite.Name, c.RemoveSite.Name))
-	for name, set := range map[string]bool{"reconcile": c.Reconcile != "", "gossip": c.PutGossip.Version > 0, "secret": c.PutSecret != directory.SecretState{}} {
+	add("region", cmp.Or(c.CloseRegion.Region, c.OpenRegion.Region))
+	for name, set := range map[string]bool{"reconcile": c.Reconcile != "", "spread": c.Spread, "gossip": c.PutGossip.Version > 0, "secret": c.PutSecret != directory.SecretState{}} {
 		if set {
 			add(name)
 		}

@@ -49,13 +49,17 @@ func (rt *Router) canProbe(group uint32) bool {
 // RoomCutOff reports whether a write to a room needs a group that is cut off. It does not block, and
 // is false while the node's links are coming up.
 func (rt *Router) RoomCutOff(id room.ID) bool {
-	return time.Since(rt.cfg.Cluster.Started) >= linkGrace && rt.needsCutOffGroup(id)
+	if time.Since(rt.cfg.Cluster.Started) < linkGrace || !rt.needsCutOffGroup(id) {
+		return false
+	}
+	rt.recheck(id, rt.LikelyGroup(id))
+	return true
 }
 
 // AwaitRoomCutOff is like [Router.RoomCutOff], but waits for the links of a node that has just started.
 func (rt *Router) AwaitRoomCutOff(ctx context.Context, id room.ID) bool {
 	for ; rt.needsCutOffGroup(id) && ctx.Err() == nil; backoff.Sleep(ctx, linkGrace/30) {
-		if time.Since(rt.cfg.Cluster.Started) >= linkGrace {
+		if rt.RoomCutOff(id) {
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -142,6 +143,7 @@ func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 	state := rt.cfg.Cluster.State()
 	loc, ok := rt.known(state, id)
 	if ok {
+		rt.recheck(id, loc.Group)
 		return rt.confirm(ctx, state, id, loc), nil
 	}
 	if state.Placement() == 0 || id == cluster.DirectoryRoom {
@@ -185,6 +187,11 @@ func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 func (rt *Router) lookup(ctx context.Context, id room.ID, groups []uint32, placement uint64) (Location, error) {
 	for _, g := range groups {
 		if loc, err := rt.probeLocal(g, id); err == nil && loc.Exists {
+			return loc, nil
+		}
+	}
+	if slices.ContainsFunc(groups, rt.mayHideMove) {
+		if loc, found := rt.findInCopies(ctx, id, groups); found {
 			return loc, nil
 		}
 	}

@@ -72,6 +72,7 @@ type Router struct {
 	outstanding map[room.ID]outstanding
 	unstored    map[unstoredKey]int
 	prefetching map[room.ID]bool // lookups started by Cached
+	rechecking  map[room.ID]bool
 
 	directChanged func(room.ID)
 	storable      func(room.Command) bool
@@ -90,6 +91,7 @@ func New(cfg Config) *Router {
 		outstanding: make(map[room.ID]outstanding),
 		unstored:    make(map[unstoredKey]int),
 		prefetching: make(map[room.ID]bool),
+		rechecking:  make(map[room.ID]bool),
 	}
 	rt.SetPreSend()
 	cfg.Cluster.OnAppEnded(rt.endApp)

@@ -208,6 +208,8 @@ func (rt *Router) sendTo(found Location, c room.Command, generation uint64, done
 			rt.Remember(id, Location{Group: loc.Group, Exists: true})
 		case wire.Code(err) == wire.CodeMoved, wire.Code(err) == wire.CodeStale:
 			err = rt.correctLocation(id, loc.Group, wire.AsError(err))
+		case isRetryable(err):
+			rt.recheck(id, loc.Group)
 		}
 		done(ack, err)
 		rt.endSend(id)

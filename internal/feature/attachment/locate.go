@@ -32,7 +32,7 @@ func (s *Service) locateForUpload(ctx context.Context, id room.ID, file string, 
 		return s.locate(ctx, id, file)
 	}
 	args := peerop.LocateFileArgs{App: id.App, Room: id.Room, FileID: file}
-	nodes := slices.DeleteFunc(replicasOf(g), func(node string) bool { n, _ := c.State().Node(node); return n.Region != g.Region })
+	nodes := slices.DeleteFunc(replicasOf(g), func(node string) bool { n, _ := c.State().Node(node); return n.Region != c.LeaderRegion(g.Region) })
 	return bestLocation(append(s.locateLocal(ctx, args), s.locateOn(ctx, nodes, args, false)...))
 }
 

@@ -183,10 +183,10 @@ func (s *Service) moveToward(ctx context.Context, id room.ID, region string) (bo
 		return err == nil, err
 	}
 	from, _ := state.Group(rt.LikelyGroup(id))
-	if from.Region == region {
+	if from.In(region) {
 		return true, nil
 	}
-	if origin := originOf(state, id); from.Region != origin {
+	if origin := originOf(state, id); !from.In(origin) {
 		region = origin
 	}
 	if to, _ := state.Home(id.App, id.Room, region); state.Paused() || rt.GroupCutOff(to) || rt.GroupCutOff(from.ID) {
@@ -200,7 +200,7 @@ func (s *Service) moveToward(ctx context.Context, id room.ID, region string) (bo
 func originOf(state *directory.State, id room.ID) string {
 	group, _ := state.Locate(id.App, id.Room)
 	g, _ := state.Group(group)
-	return g.Region
+	return g.Pool()
 }
 
 // RegionOf returns the region in which the homes in its users' inboxes place a room, or "" if they

@@ -65,7 +65,7 @@ func (s *Service) homeOf(ctx context.Context, app, user string) (record, error) 
 func (s *Service) unlessLeftOut(app, user string, h record) record {
 	state := s.cfg.Cluster.State()
 	g, _ := state.Group(s.cfg.Router.LikelyGroup(inboxOf(app, user)))
-	if site, _ := state.Site(h.Region); h.Ready && g.Region != h.Region && site.Removed == 0 {
+	if site, _ := state.Site(h.Region); h.Ready && !g.In(h.Region) && site.Removed == 0 {
 		h.Region = ""
 	}
 	return h

@@ -4,7 +4,8 @@
 // region's groups move the rooms that now belong in another one, and settles the placement. The
 // directory shows which steps remain, so a new leader continues. Groups are never removed.
 //
-// It also gives a new region its first groups, if an app with locality allows any region.
+// It also gives a new region its first groups, and the cluster its first global group, if an app with
+// locality allows any region (docs/adr/0066-no-central-region.md).
 //
 // Only groups with the default policy take part, and none of a site. See
 // docs/adr/0049-few-groups-first.md.

@@ -23,9 +23,6 @@ import (
 const (
 	// growthInterval is the time between two checks of the regions.
 	growthInterval = 30 * time.Second
-	// minNodeUptime is how long all live nodes of a region must have been up before it grows. Nodes
-	// that join together then cause one change.
-	minNodeUptime = 30 * time.Second
 	// replicaTimeout is how long one check waits for new groups to get their replicas.
 	replicaTimeout = 10 * time.Second
 	// maxPasses is how often a group is scanned for rooms that failed to move. They then stay.
@@ -70,7 +67,7 @@ func (c *Controller) Run(ctx context.Context) error {
 			continue
 		}
 		finished := true
-		for _, region := range slices.Sorted(maps.Keys(c.pools())) {
+		for _, region := range slices.Sorted(maps.Keys(pools(c.cfg.Cluster))) {
 			if err := c.grow(ctx, region); err != nil && ctx.Err() == nil {
 				c.cfg.Log.Info("cannot check or grow a region's groups now; retrying later", "region", region, "err", err)
 				finished = false
@@ -91,11 +88,11 @@ func (c *Controller) mayAct() bool {
 }
 
 // pools returns the groups with the default policy of each ordinary region.
-func (c *Controller) pools() map[string][]directory.Group {
-	state, pools := c.cfg.Cluster.State(), map[string][]directory.Group{}
+func pools(c *cluster.Cluster) map[string][]directory.Group {
+	state, pools := c.State(), map[string][]directory.Group{}
 	for _, g := range state.Groups() {
-		if g.Class.Equal(directory.Class{}) && !state.IsSite(g.Region) {
-			pools[g.Region] = append(pools[g.Region], g)
+		if g.Equal(directory.Class{}) && g.Origin.Equal(g.Class) && !state.IsSite(g.Region) {
+			pools[g.Pool()] = append(pools[g.Pool()], g)
 		}
 	}
 	return pools
@@ -112,11 +109,14 @@ func (c *Controller) grow(ctx context.Context, region string) error {
 		return err
 	}
 	nodes := stableNodes(c.cfg.Cluster, region)
+	if home := c.cfg.Cluster.State().Successor(c.cfg.Cluster.LeaderRegion(region)); home != region {
+		nodes = min(stableNodes(c.cfg.Cluster, home), 1) // global groups and those of a closed region grow only by load
+	}
 	if nodes == 0 {
 		return nil
 	}
 	var samples []sample
-	for _, g := range c.pools()[region] {
+	for _, g := range pools(c.cfg.Cluster)[region] {
 		load, err := call(ctx, c, g.ID, peerop.LoadOfGroup, peerop.GroupLoadArgs{Group: g.ID})
 		if err != nil {
 			return err
@@ -146,7 +146,7 @@ func stableNodes(c *cluster.Cluster, region string) (count int) {
 		if n.Region != region || n.State != geo.Alive {
 			continue
 		}
-		if c.AliveFor(n.Node) < minNodeUptime {
+		if c.AliveFor(n.Node) < cluster.StableUptime {
 			return 0
 		}
 		count++
@@ -157,7 +157,7 @@ func stableNodes(c *cluster.Cluster, region string) (count int) {
 // rebalance moves the rooms of a region to the groups that were added to it. A group that is short
 // of disk space gets its rooms later. That is no error, so that the region can still grow onto new nodes.
 func (c *Controller) rebalance(ctx context.Context, region string) error {
-	pool := c.pools()[region]
+	pool := pools(c.cfg.Cluster)[region]
 	if !unsettled(pool) || c.balanced[region] == len(pool) {
 		delete(c.partial, region) // an operator or another leader may have settled the placement
 		return nil
@@ -208,7 +208,7 @@ func (c *Controller) withSpace(pool []directory.Group) (groups []uint32) {
 func (c *Controller) awaitReplicas(ctx context.Context, region string) error {
 	replicas := func(g directory.Group) int { return len(g.Replicas().Voters) + len(g.Replicas().Learners) }
 	for deadline := time.Now().Add(replicaTimeout); ctx.Err() == nil; backoff.Sleep(ctx, replicaTimeout/20) {
-		pool := c.pools()[region]
+		pool := pools(c.cfg.Cluster)[region]
 		i := slices.IndexFunc(pool, func(g directory.Group) bool { return replicas(g) < replicas(pool[0]) })
 		if i < 0 {
 			break
@@ -236,7 +236,7 @@ func (c *Controller) moveDisplaced(ctx context.Context, group uint32) (failed in
 // settle discards the placements from before the growth, which shortens lookups. It needs all groups.
 func (c *Controller) settle(ctx context.Context) {
 	needed := false
-	for region, pool := range c.pools() {
+	for region, pool := range pools(c.cfg.Cluster) {
 		if unsettled(pool) && c.balanced[region] != len(pool) {
 			return
 		}

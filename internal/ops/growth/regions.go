@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/backoff"
@@ -15,7 +17,10 @@ import (
 )
 
 // regionsInterval is the time between two searches for new regions.
-const regionsInterval = 10 * time.Second
+const regionsInterval = time.Second
+
+// addRetryDelay follows a failure to add groups.
+const addRetryDelay = 3 * time.Second
 
 // RegionsConfig lists what Regions needs.
 type RegionsConfig struct {
@@ -24,12 +29,15 @@ type RegionsConfig struct {
 	Log      *slog.Logger
 	// AddGroups is placement.Reconciler.Grow.
 	AddGroups func(ctx context.Context, region string, count int) error
+	// Settle is migration.Service.Settle, and GroupCutOff is router.Router.GroupCutOff.
+	Settle      func(context.Context) (admin.SettleInfo, error)
+	GroupCutOff func(group uint32) bool
 	// GroupsPerRegion is the setting groups_per_region.
 	GroupsPerRegion int
 }
 
 // Regions gives a new region its first groups once it can hold rooms safely, if an app's rooms may move
-// to any region. It acts while this node leads group 0.
+// to any region, and the cluster its first global group. It acts while this node leads group 0.
 type Regions struct{ cfg RegionsConfig }
 
 // NewRegions returns a Regions.
@@ -41,9 +49,11 @@ func (r *Regions) Run(ctx context.Context) error {
 		if !r.mayAct() {
 			continue
 		}
-		for _, region := range r.withoutGroups() {
+		r.addGlobalGroup(ctx)
+		for _, region := range slices.DeleteFunc(r.cfg.Cluster.StoringRegions(), r.cfg.Cluster.HasOwnGroups) {
 			r.open(ctx, region)
 		}
+		r.settleGlobal(ctx)
 	}
 	return nil
 }
@@ -56,16 +66,32 @@ func (r *Regions) mayAct() bool {
 	return slices.ContainsFunc(c.State().Apps(), func(a directory.App) bool { return a.Locality && a.AnyRegion })
 }
 
-// withoutGroups returns the regions that have no groups, and a node that other nodes can dial.
-func (r *Regions) withoutGroups() (regions []string) {
+// addGlobalGroup adds the first global group once it can have voters in three regions. With another
+// default policy, all groups survive a region or none is meant to.
+func (r *Regions) addGlobalGroup(ctx context.Context) {
 	c := r.cfg.Cluster
-	for _, m := range c.View().Members {
-		isNew := !slices.Contains(c.RoomRegions(), m.Region) && !slices.Contains(regions, m.Region)
-		if isNew && !m.Outbound && !c.State().IsSite(m.Region) {
-			regions = append(regions, m.Region)
-		}
+	if c.HasGlobalGroups() || !c.State().Spread() || c.DefaultSurvive() != string(geo.SurviveNode) {
+		return
 	}
-	return regions
+	up := slices.DeleteFunc(c.StoringRegions(), func(region string) bool { return c.RegionUptime(region) < regionsInterval })
+	if len(up) >= cluster.SurvivingRegions {
+		r.add(ctx, directory.GlobalRegion, 1)
+	}
+}
+
+// settleGlobal writes the redirects of all rooms to the global groups, so that lookups stop asking the
+// groups that used to create rooms. It waits for a region that is spreading its rooms over new groups.
+func (r *Regions) settleGlobal(ctx context.Context) {
+	c := r.cfg.Cluster
+	if c.State().GlobalSettled() || r.cfg.GroupsPerRegion == 0 && slices.ContainsFunc(slices.Collect(maps.Values(pools(c))), unsettled) {
+		return
+	}
+	if slices.ContainsFunc(c.State().Groups(), func(g directory.Group) bool { return r.cfg.GroupCutOff(g.ID) }) {
+		return
+	}
+	if _, err := r.cfg.Settle(ctx); err != nil && ctx.Err() == nil {
+		r.cfg.Log.Debug("cannot record the rooms in the global groups yet", "err", err)
+	}
 }
 
 // open adds groups to a region if they would have all the replicas that the default policy requires.
@@ -76,9 +102,13 @@ func (r *Regions) open(ctx context.Context, region string) {
 	if nodes == 0 || geo.Place(policy, c.Nodes(), geo.Config{}, c.Distances()).UnderReplicated != "" {
 		return
 	}
-	count := cmp.Or(r.cfg.GroupsPerRegion, geo.GroupsFor(policy.Survive, nodes))
+	r.add(ctx, region, cmp.Or(r.cfg.GroupsPerRegion, geo.GroupsFor(policy.Survive, nodes)))
+}
+
+func (r *Regions) add(ctx context.Context, region string, count int) {
 	r.cfg.Log.Info("audit: adding the first groups of a region", "region", region, "groups", count)
 	if err := r.cfg.AddGroups(ctx, region, count); err != nil && ctx.Err() == nil {
 		r.cfg.Log.Info("cannot add the first groups of a region now; retrying later", "region", region, "err", err)
+		backoff.Sleep(ctx, addRetryDelay)
 	}
 }

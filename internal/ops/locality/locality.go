@@ -83,7 +83,7 @@ func (s *Service) Run(ctx context.Context) error {
 	loops.Go(func() { serve(ctx, s.users.due, maxConcurrentRecords, s.recordUser) })
 	loops.Go(func() { serve(ctx, s.schedule.due, maxConcurrentChecks, s.checkRoom) })
 	for backoff.Sleep(ctx, sweepInterval); ctx.Err() == nil; backoff.Sleep(ctx, sweepInterval) {
-		if len(s.cfg.Cluster.RoomRegions()) > 1 {
+		if s.cfg.Cluster.RoomsCanMove() {
 			s.users.queueDue(s.cfg.Cluster.HasLocality)
 			s.schedule.forgetIdle()
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -102,6 +103,7 @@ func (s *Service) decide(ctx context.Context, key groupRoom) (v verdict, err err
 		return v, err
 	}
 	v.use.Current, v.use.Allowed = c.Destination(g), c.Destinations(id, g, app.AnyRegion)
+	v.use.Provisional = g.Region == directory.GlobalRegion
 	if err := s.locateUsers(ctx, id.App, &v.snapshot); err != nil {
 		return v, err
 	}

@@ -128,7 +128,7 @@ func (s *Service) locateUsers(ctx context.Context, app string, snap *snapshot) e
 				p.Whereabouts, _, errs[i] = s.readRecord(ctx, user)
 			}
 			if atSite() { // the read may have followed a redirect
-				p.Whereabouts, errs[i] = geo.Whereabouts{Home: snap.use.Current.Region}, nil
+				p.Whereabouts, errs[i] = geo.Whereabouts{Home: s.cfg.Cluster.LeaderRegion(snap.use.Current.Region)}, nil
 			}
 		})
 	}

@@ -80,6 +80,10 @@ func (d *delegator) run(ctx context.Context) {
 // needsDelegation reports whether an app has a site, users with a home, or a rule for a region
 // behind NAT.
 func needsDelegation(state *directory.State, view *mesh.View, app directory.App) bool {
+	settlingNeedsSites := len(state.Sites()) > 0 && !state.GlobalSettled()
+	if settlingNeedsSites && app.Name != directory.SystemApp && state.IsGlobal(app.Name) {
+		return true // an offline site must not keep the app's new rooms dependent on its home region
+	}
 	return state.HasUserHomes(app.Name) || state.HomesInInboxes(app.Name) ||
 		slices.ContainsFunc(state.Sites(), func(s directory.Site) bool { return s.HasApp(app.Name) }) ||
 		app.Name != directory.SystemApp && slices.ContainsFunc(view.Members, func(m mesh.Member) bool {
@@ -90,7 +94,7 @@ func needsDelegation(state *directory.State, view *mesh.View, app directory.App)
 func (d *delegator) reachableRegions(app string) []string {
 	state, cutOff := d.cfg.Cluster.State(), map[string]bool{}
 	for _, g := range state.Groups() {
-		cutOff[g.Region] = cutOff[g.Region] || d.cfg.Router.GroupCutOff(g.ID)
+		cutOff[g.Pool()] = cutOff[g.Pool()] || d.cfg.Router.GroupCutOff(g.ID)
 	}
 	return slices.DeleteFunc(state.RegionsOf(app), func(region string) bool { return cutOff[region] })
 }
@@ -152,13 +156,13 @@ func (r *round) scan(ctx context.Context, g directory.Group) {
 	ctx, cancel := context.WithTimeout(ctx, groupScanTimeout)
 	defer cancel()
 	args := peerop.DelegateRoomsArgs{App: r.app, Group: g.ID, Placement: r.placement}
-	for r.includes(g.Region) {
+	for r.includes(g.Pool()) {
 		var page peerop.DelegatePage
-		r.excludeAfter(g.Region, step(ctx, func(ctx context.Context) (err error) {
+		r.excludeAfter(g.Pool(), step(ctx, func(ctx context.Context) (err error) {
 			page, err = query.CallLeader(ctx, r.cfg.Registry, g.ID, peerop.DelegateRooms, args)
 			return err
 		}))
-		r.excludeAfter(g.Region, ctx.Err())
+		r.excludeAfter(g.Pool(), ctx.Err())
 		var redirects []room.Command
 		for name, to := range page.Redirects {
 			redirects = append(redirects, room.Command{ID: room.ID{App: r.app, Room: name}, Kind: room.Elsewhere, Placement: r.placement, Group: to})
@@ -167,7 +171,7 @@ func (r *round) scan(ctx context.Context, g directory.Group) {
 		for _, name := range page.Moves {
 			if to, ok := r.target(name); ok {
 				r.mu.Lock()
-				r.moves = append(r.moves[:min(len(r.moves), maxRoundMoves-1)], admin.MoveRoomArgs{App: r.app, Room: name, Region: to.Region, From: &g.ID})
+				r.moves = append(r.moves[:min(len(r.moves), maxRoundMoves-1)], admin.MoveRoomArgs{App: r.app, Room: name, Region: to.Pool(), From: &g.ID})
 				r.mu.Unlock()
 			}
 		}
@@ -183,7 +187,7 @@ func (r *round) target(name string) (directory.Group, bool) {
 	state := r.cfg.Cluster.State()
 	id, _ := state.Locate(r.app, name)
 	g, ok := state.Group(id)
-	return g, ok && r.includes(g.Region)
+	return g, ok && r.includes(g.Pool())
 }
 
 func (r *round) redirect(ctx context.Context, c room.Command) {
@@ -191,7 +195,7 @@ func (r *round) redirect(ctx context.Context, c room.Command) {
 	if !ok || g.ID == c.Group {
 		return
 	}
-	r.excludeAfter(g.Region, step(ctx, func(ctx context.Context) error {
+	r.excludeAfter(g.Pool(), step(ctx, func(ctx context.Context) error {
 		_, err := r.cfg.Router.ProposeWait(ctx, g.ID, c)
 		if code := wire.Code(err); code == wire.CodeExists || code == wire.CodeMoved { // it has the room, or another redirect
 			return nil

@@ -93,7 +93,7 @@ func (s *Service) checkMove(id room.ID, to uint32, region string) error {
 		return err
 	}
 	group, _ := dir.Locate(id.App, id.Room)
-	if home, _ := dir.Group(group); home.Region != region && dir.FollowsHome(id.App, id.Room) {
+	if home, _ := dir.Group(group); !home.In(region) && dir.FollowsHome(id.App, id.Room) {
 		return errFollowsHome(id, home.Region)
 	}
 	return nil

@@ -19,6 +19,8 @@
 // Package locality starts the moves of apps whose rooms follow their users. A redirect records those,
 // and the directory only the pin of a room that an operator has moved (docs/adr/0060-locality.md).
 //
+// Each leader moves the rooms with an app's own state to the global groups (docs/adr/0066-no-central-region.md).
+//
 // After a recovery of the directory, the realigner finds the rooms of lost placements. After that of
 // another group, revivedRooms removes the copies of rooms that had left it.
 //

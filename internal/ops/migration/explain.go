@@ -87,6 +87,9 @@ func placementReason(dir *directory.State, id room.ID, g directory.Group) string
 	case directory.ByRule:
 		return fmt.Sprintf("the app's rule %q places it there", pattern)
 	}
+	if g.Region == directory.GlobalRegion {
+		return "the app's rooms start in the global groups, which survive the loss of a region"
+	}
 	return "the region is a home region of the app, and no rule overrides that"
 }
 

@@ -28,12 +28,13 @@ const (
 
 // migrator runs the moves out of the groups that this node leads.
 type migrator struct {
-	cfg       *Config
-	copySlots chan struct{}
-	stalled   map[moveKey]lastProgress // used by run only
-	restores  endedRestores
-	announcer *announcer
-	pacers    sync.Map // by region, the *rate.Limiter of automatic moves to it
+	cfg           *Config
+	copySlots     chan struct{}
+	stalled       map[moveKey]lastProgress // used by run only
+	appStateScans map[uint32]appStateScan  // by group; used by run only
+	restores      endedRestores
+	announcer     *announcer
+	pacers        sync.Map // by region, the *rate.Limiter of automatic moves to it
 
 	mu      sync.Mutex
 	moves   map[moveKey]*move
@@ -77,7 +78,7 @@ type lastProgress struct {
 
 func newMigrator(cfg *Config) *migrator {
 	return &migrator{
-		cfg: cfg, copySlots: make(chan struct{}, maxConcurrentCopies), moves: map[moveKey]*move{},
+		cfg: cfg, copySlots: make(chan struct{}, maxConcurrentCopies), moves: map[moveKey]*move{}, appStateScans: map[uint32]appStateScan{},
 		restores: endedRestores{at: map[string]time.Time{}}, announcer: newAnnouncer(cfg),
 	}
 }
@@ -116,6 +117,7 @@ func (m *migrator) resume() {
 		if s.State != "leader" {
 			continue
 		}
+		m.moveAppState(s.ID)
 		var transits []room.Transit
 		_ = m.cfg.Replicas.Read(s.ID, func(r consensus.Reader) { transits = room.Transits(r, resumeBatchSize) })
 		discarded := 0

@@ -123,7 +123,7 @@ func (s *Service) moveLocalRoom(ctx context.Context, id room.ID, group uint32, r
 // has the requested region and the policy that the app's rules want; otherwise it continues from there.
 func progressAt(progress admin.RoomMove, dir *directory.State, group uint32) admin.RoomMove {
 	target, _ := dir.Group(progress.To)
-	if g, _ := dir.Group(group); g.Region == progress.Region && g.Class.Equal(target.Class) {
+	if g, _ := dir.Group(group); g.In(progress.Region) && g.Class.Equal(target.Class) {
 		progress.To, progress.Moved = group, true
 	} else {
 		progress.From = group

@@ -17,9 +17,11 @@ import (
 func (s *Service) beginManualMove(ctx context.Context, id room.ID, region string) error {
 	home, err := s.cfg.HomeRegion(ctx, id)
 	dir := s.cfg.Cluster.State()
-	switch {
+	switch _, closed := dir.Closure(region); {
 	case err != nil:
 		return err
+	case closed:
+		return wire.Errorf(wire.CodeConflict, "region %q is closed, and stores no rooms: choose another, or run edge-node regions open %[1]s", region)
 	case home != "" && home != region:
 		return errFollowsHome(id, home)
 	case home != "", dir.FollowsHome(id.App, id.Room), room.NodesOnly(id.Room), !s.cfg.Cluster.HasLocality(id.App):

@@ -93,7 +93,7 @@ func awaitMoves(ctx context.Context, moves []*move) (failed int, finished bool) 
 func (s *Service) rebalanceTarget(dir *directory.State, id room.ID, from uint32) (to uint32, ok bool) {
 	to, err := dir.Locate(id.App, id.Room)
 	if g, _ := dir.Group(from); err == nil && !dir.SamePool(from, to) && s.cfg.Cluster.HasLocality(id.App) {
-		to, err = dir.Home(id.App, id.Room, g.Region)
+		to, err = dir.Home(id.App, id.Room, g.Pool())
 	}
 	return to, err == nil && to != from && dir.SamePool(from, to)
 }

@@ -32,7 +32,7 @@ func (m *migrator) recordMove(ctx context.Context, mv *move, at router.Location)
 	m.cfg.Log.Log(ctx, level, "a room has moved", "app", id.App, "room", id.Room, "from", mv.from, "to", mv.to, "events", mv.head, "paused", mv.paused)
 	ctx, cancel := context.WithTimeout(ctx, directoryTimeout)
 	defer cancel()
-	if !c.HasLocality(id.App) {
+	if !c.HasLocality(id.App) && !c.State().IsGlobal(id.App) {
 		return m.recordInDirectory(ctx, id, at.Group)
 	}
 	if !at.Unconfirmed {

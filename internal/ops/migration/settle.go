@@ -174,7 +174,8 @@ func (s *settler) displacedRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 	var departing bool
 	err = s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) {
 		departing = slices.ContainsFunc(room.Transits(r, math.MaxInt), func(t room.Transit) bool {
-			return t.To != 0 && !s.migrator.isRecorded(moveKey{t.ID, a.Group})
+			origin, _ := dir.Locate(t.ID.App, t.ID.Room) // the departure has left a redirect there
+			return t.To != 0 && origin != a.Group && !s.migrator.isRecorded(moveKey{t.ID, a.Group})
 		})
 		rooms = room.ListAll(r, room.ID{App: a.AfterApp, Room: a.AfterRoom}, replica.ScanPage)
 	})

@@ -34,10 +34,16 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 	if a.Survive == string(geo.SurviveRegion) && r.cfg.Cluster.State().IsSite(a.Region) {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the groups of site %q cannot survive its loss, because all their voters are there: use node or none", a.Region)
 	}
+	if _, closed := r.cfg.Cluster.State().Closure(a.Region); closed {
+		return nil, wire.Errorf(wire.CodeConflict, "region %q is closed: run edge-node regions open %[1]s", a.Region)
+	}
+	if a.Region == directory.GlobalRegion && (!r.cfg.Cluster.HasGlobalGroups() || !class.Equal(directory.Class{})) {
+		return nil, wire.Errorf(wire.CodeBadRequest, "the cluster adds the first global group by itself, and global groups take no policy: see edge-node regions list")
+	}
 	if a.Count < 1 || a.Count > maxGroupsAdded {
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid group count %d: must be between 1 and %d", a.Count, maxGroupsAdded)
 	}
-	r.awaitRegion(ctx, a.Region)
+	r.awaitRegion(ctx, r.cfg.Cluster.LeaderRegion(a.Region))
 	groups, added, err := r.newGroups(a.Region, class, a.Count, false)
 	if err != nil {
 		return nil, err
@@ -77,13 +83,16 @@ func (r *Reconciler) newGroups(region string, class directory.Class, count int, 
 	}
 	for i := range uint32(count) {
 		g := directory.Group{ID: nextID + i, Region: region, Class: class}
-		nodes, start := c.ServingNodes(load), geo.Config{}
+		if c.Supports(directory.LevelRelease06) {
+			g.Opened = c.Now().UnixMilli()
+		}
+		nodes, start, home := c.ServingNodes(load), geo.Config{}, c.State().Successor(c.LeaderRegion(region))
 		if spreadLeaders {
-			start = withFewestLeads(nodes, region, leads)
+			start = withFewestLeads(nodes, home, leads)
 		}
 		place := r.place(g, nodes, start)
 		g.Voters = place.Voters
-		if len(g.Voters) == 0 || !slices.Contains(r.membersIn(region), g.Voters[0]) {
+		if len(g.Voters) == 0 || region != directory.GlobalRegion && !slices.Contains(r.membersIn(home), g.Voters[0]) {
 			return nil, nil, wire.Errorf(wire.CodeNotFound, "no node of region %q is alive", region)
 		}
 		leads[g.Voters[0]]++

@@ -118,6 +118,7 @@ func (r *Reconciler) reconcile(ctx context.Context) {
 			if p.step.Do != "" && !p.Paused {
 				p.Failed = r.takeStep(ctx, p)
 				budget--
+				p = r.restoreOddVoters(ctx, p)
 			}
 			plans[s.ID] = p
 		case s.Removed && c.Unlisted(s.ID):
@@ -130,6 +131,25 @@ func (r *Reconciler) reconcile(ctx context.Context) {
 	r.mu.Unlock()
 	// A replacement kept by a former leader would take effect long after it was requested.
 	r.replacements.retain(func(group uint32) bool { return host.Leader(group) == c.Node })
+}
+
+// restoreOddVoters takes the next step at once if that of p has promoted a voter to an even number, with
+// which a group tolerates fewer failures. It returns the group's newest plan.
+func (r *Reconciler) restoreOddVoters(ctx context.Context, p plan) plan {
+	if p.step.Do != geo.Promote || p.Failed != "" || len(p.Voters)%2 == 0 {
+		return p
+	}
+	next, err := r.currentPlan(p.Group)
+	if err != nil || !slices.Contains([]geo.Do{geo.Promote, geo.Demote, geo.Remove}, next.step.Do) {
+		return p
+	}
+	if next.Failed = r.takeStep(ctx, next); next.Failed != "" {
+		return next
+	}
+	if last, err := r.currentPlan(p.Group); err == nil {
+		return last
+	}
+	return next
 }
 
 // laggingLearners counts the learners that are still being filled.

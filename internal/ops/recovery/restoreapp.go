@@ -213,7 +213,7 @@ func (r *appRestore) planGroup(c *cluster.Cluster, rule directory.Rule) {
 func (r *appRestore) hasGroupsFor(rule directory.Rule) bool {
 	groups := r.state.Groups()
 	return !slices.ContainsFunc(rule.Homes, func(region string) bool {
-		return !slices.ContainsFunc(groups, func(g directory.Group) bool { return g.Region == region && g.Class.Equal(rule.Class) })
+		return !slices.ContainsFunc(groups, func(g directory.Group) bool { return g.Pool() == region && g.Class.Equal(rule.Class) })
 	})
 }
 
