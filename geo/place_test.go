@@ -72,7 +72,7 @@ func (s *scenario) play(t *testing.T, script string) string {
 
 // do runs one line of a transcript:
 //
-//	policy HOME SURVIVE [allow R,R] [forbid R,R] [key KEY]
+//	policy HOME SURVIVE [allow R,R] [forbid R,R] [key KEY] [lenders R,R]
 //	nodes N@R …                nodes that are alive
 //	node N STATE [FOR] [load COUNT]
 //	zone Z N …                 these nodes are in it
@@ -95,7 +95,7 @@ func (s *scenario) do(t *testing.T, w []string) (out []string) {
 	list := func(text string) []string { return strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) }
 	switch w[0] {
 	case "policy":
-		s.policy = Policy{Home: w[1], Survive: Survive(w[2]), Allow: list(option("allow")), Forbid: list(option("forbid")), Key: option("key")}
+		s.policy = Policy{Home: w[1], Survive: Survive(w[2]), Allow: list(option("allow")), Forbid: list(option("forbid")), Key: option("key"), Lenders: list(option("lenders"))}
 	case "nodes":
 		for _, site := range sites(strings.Join(w[1:], " ")) {
 			s.nodes = append(s.nodes, NodeState{Site: site, State: Alive})

@@ -1,0 +1,96 @@
+package directory
+
+import (
+	"slices"
+	"testing"
+)
+
+// atLevel6 has the groups 1 to 3 in fra, iad and sin. The rooms of "any" may move to any region.
+func atLevel6(t *testing.T) *State {
+	i := Init{Apps: []App{
+		{Name: "any", Homes: []string{"fra"}, Settings: Settings{Locality: true, AnyRegion: true}},
+		{Name: "homed", Homes: []string{"fra"}, Settings: Settings{Locality: true}},
+	}}
+	for n, region := range []string{"fra", "iad", "sin"} {
+		i.Nodes = append(i.Nodes, Node{ID: region + "-1", Region: region, Addr: "127.0.0.1:1"})
+		i.Groups = append(i.Groups, Group{ID: uint32(n + 1), Region: region, Voters: []string{region + "-1"}})
+	}
+	s := mustApply(t, New(rank), Change{Init: i})
+	for _, c := range []Change{addGlobalGroup, closing("fra", "iad"), {Spread: true}} {
+		wantRefusal(t, s, c, CodeBadRequest)
+	}
+	return mustApply(t, s, Change{RaiseLevel: LevelRaise{To: LevelRelease06, Version: s.Version()}})
+}
+
+var addGlobalGroup = Change{AddGroups: []Group{{ID: 4, Region: GlobalRegion, Voters: []string{"fra-1", "iad-1", "sin-1"}}}}
+
+func closing(region string, successors ...string) Change {
+	return Change{CloseRegion: Closure{Region: region, Successors: successors}}
+}
+
+func wantPlaces(t *testing.T, s *State, app, room string, want ...uint32) {
+	t.Helper()
+	if got, err := s.Places(app, room); !slices.Equal(got, want) {
+		t.Errorf("room %s of %s is searched in %v, %v; want %v", room, app, got, err, want)
+	}
+}
+
+func TestGlobalGroupsCreateRooms(t *testing.T) {
+	s := mustApply(t, atLevel6(t), Change{PutRule: AppRule{App: "any", Rule: Rule{Pattern: "eu/*", Homes: []string{"fra"}}}}, addGlobalGroup)
+	wantPlaces(t, s, "any", "lobby", 4, 1)
+	wantPlaces(t, s, "any", "eu/lobby", 1)
+	wantPlaces(t, s, "any", "~sin/lobby", 3)
+	wantPlaces(t, s, "homed", "lobby", 1)
+	wantPlaces(t, s, "homed", "~"+GlobalRegion+"/lobby")
+	wantRefusal(t, s, Change{PutRule: AppRule{App: "homed", Rule: Rule{Pattern: "*", Homes: []string{GlobalRegion}}}}, CodeNotFound)
+
+	settled := mustApply(t, s, Change{Settle: s.Placement()})
+	wantPlaces(t, settled, "any", "lobby", 4)
+	if s.GlobalSettled() || !settled.GlobalSettled() {
+		t.Errorf("GlobalSettled is %v before settling and %v after it", s.GlobalSettled(), settled.GlobalSettled())
+	}
+
+	anyRegion := Settings{AnyRegion: true}
+	s = mustApply(t, settled, Change{SetApp: AppSettings{App: "any", Was: anyRegion}}, Change{SetApp: AppSettings{App: "homed", Settings: anyRegion}})
+	wantPlaces(t, s, "any", "lobby", 1, 4)
+	wantPlaces(t, s, "homed", "lobby", 4, 1)
+}
+
+func wantGroupIn(t *testing.T, s *State, group uint32, region string) {
+	t.Helper()
+	if g, _ := s.Group(group); g.Region != region {
+		t.Errorf("group %d is in %s, want %s", group, g.Region, region)
+	}
+}
+
+func TestClosureMovesGroupsButNoRoom(t *testing.T) {
+	s := mustApply(t, atLevel6(t), closing("fra", "iad"))
+	wantRefusal(t, s, closing("iad", "fra"), CodeConflict)
+	wantRefusal(t, s, closing("iad", "nowhere"), CodeConflict)
+	s = mustApply(t, s, closing("iad", "sin"))
+	wantGroupIn(t, s, 1, "sin")
+	wantPlaces(t, s, "homed", "lobby", 1)
+	wantPlaces(t, s, "homed", "~iad/lobby", 2)
+
+	s = mustApply(t, s, Change{OpenRegion: Reopening{Region: "fra", At: 1}})
+	wantGroupIn(t, s, 1, "fra")
+	wantGroupIn(t, s, 2, "sin")
+}
+
+func TestClosureKeepsResidency(t *testing.T) {
+	onlyFra := Class{Allow: []string{"fra"}}
+	rule := Change{PutRule: AppRule{App: "any", Rule: Rule{Pattern: "eu/*", Homes: []string{"fra"}, Class: onlyFra}}}
+	s := mustApply(t, atLevel6(t), Change{AddGroups: []Group{
+		{ID: 4, Region: "fra", Voters: []string{"fra-1"}, Class: onlyFra},
+		{ID: 5, Region: "fra", Voters: []string{"fra-1"}, Class: Class{Forbid: []string{"iad"}}},
+	}})
+	closure := closing("fra", "iad", "sin")
+	wantRefusal(t, s, closure, CodeConflict)
+
+	closure.CloseRegion.Empty = []uint32{4}
+	wantRefusal(t, mustApply(t, s, rule), closure, CodeConflict)
+	s = mustApply(t, s, closure)
+	wantGroupIn(t, s, 4, "iad")
+	wantGroupIn(t, s, 5, "sin")
+	wantRefusal(t, s, rule, CodeConflict)
+}
