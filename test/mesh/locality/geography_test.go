@@ -82,7 +82,7 @@ type clusterRun struct {
 
 // TestModelMatchesCluster plays the same workload on the model and on twelve simulated nodes.
 func TestModelMatchesCluster(t *testing.T) {
-	inWorld(t, twelveRegions, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, twelveRegions, nil, func(t *testing.T, w *world) {
 		load := newWorkload(testseed.Get(t), *clusterUsers, *clusterTime, 2*clusterTime.Minutes()+8)
 		run := &clusterRun{world: w, workload: load}
 		run.play(t)

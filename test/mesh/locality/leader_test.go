@@ -16,7 +16,7 @@ import (
 // A former leader still copies a room to Sydney when its successor moves the room to Amsterdam.
 func TestFormerLeaderCompletesNoOtherMove(t *testing.T) {
 	const slow = 500 * time.Millisecond
-	inWorld(t, []string{"fra", "fra", "fra", "ams", "syd"}, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, []string{"fra", "fra", "fra", "ams", "syd"}, nil, func(t *testing.T, w *world) {
 		name := w.named("archive", "fra", itself)
 		simcluster.SayMany(t, w.backend(), 1500, func(int) client.Message {
 			return client.Message{Room: name, Content: strings.Repeat(rand.Text(), 100)}
@@ -42,7 +42,7 @@ func TestFormerLeaderCompletesNoOtherMove(t *testing.T) {
 // The inbox moves twice, and then the group that keeps its name restarts. That group cannot take
 // the second redirect while it has its old copy, and it resumes the first move.
 func TestMovesDoNotWaitForEachOther(t *testing.T) {
-	inWorld(t, []string{"fra", "iad", "gru"}, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, []string{"fra", "iad", "gru"}, nil, func(t *testing.T, w *world) {
 		user := w.named("ann", "fra", client.InboxRoom)
 		inbox := client.InboxRoom(user)
 		time.Sleep(10 * time.Second)

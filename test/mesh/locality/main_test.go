@@ -46,6 +46,32 @@ func inWorld(t *testing.T, regions []string, prepare func(*world), test func(*te
 	})
 }
 
+// inHomedWorld is inWorld for an app that names all regions as its homes. The cluster then has no global
+// groups, and borrows no voters.
+func inHomedWorld(t *testing.T, regions []string, prepare func(*world), test func(*testing.T, *world)) {
+	inWorld(t, regions, func(w *world) {
+		w.also(func(n *simcluster.NodeSetup) { n.Config.Apps[0].Homes = slices.Compact(slices.Clone(regions)) })
+		if prepare != nil {
+			prepare(w)
+		}
+	}, test)
+}
+
+// inBothWorlds runs a test with rooms that start in their app's homes, and in a global group.
+func inBothWorlds(t *testing.T, regions []string, prepare func(*world), test func(*testing.T, *world)) {
+	t.Parallel()
+	t.Run("homes", func(t *testing.T) { inHomedWorld(t, regions, prepare, test) })
+	t.Run("global", func(t *testing.T) {
+		inWorld(t, regions, prepare, func(t *testing.T, w *world) {
+			time.Sleep(45 * time.Second) // until the regions have borrowed their voters
+			if !w.First().Directory().IsGlobal("demo") {
+				t.Fatal("there is no global group")
+			}
+			test(t, w)
+		})
+	})
+}
+
 var threeRegions = []string{"fra", "iad", "sin"}
 
 // also adds a change of each node's setup.
@@ -132,10 +158,11 @@ func (w *world) originOf(room string) string {
 	return g.Region
 }
 
-// named returns the first of prefix-0, prefix-1 and so on for which room gives a room whose name a region keeps.
+// named returns the first of prefix-0, prefix-1 and so on for which room gives a room whose name a region
+// keeps, or a global group.
 func (w *world) named(prefix, region string, room func(name string) string) string {
 	for i := 0; ; i++ {
-		if name := fmt.Sprint(prefix, "-", i); w.originOf(room(name)) == region {
+		if name := fmt.Sprint(prefix, "-", i); w.originOf(room(name)) == region || w.First().Directory().IsGlobal("demo") {
 			return name
 		}
 	}

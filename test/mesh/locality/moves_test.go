@@ -36,7 +36,7 @@ func (w *world) redirectAt(region, name string) string {
 
 // A new user's inbox follows each connection, so it can move ten times.
 func TestLookupStaysShort(t *testing.T) {
-	inWorld(t, []string{"fra", "iad", "sin", "gru"}, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, []string{"fra", "iad", "sin", "gru"}, nil, func(t *testing.T, w *world) {
 		user := w.named("ann", "fra", client.InboxRoom)
 		inbox := client.InboxRoom(user)
 		for i := range 10 {
@@ -53,7 +53,7 @@ func TestLookupStaysShort(t *testing.T) {
 
 // The move starts when the second of two writers has come to Singapore.
 func TestMoveDelaysSendsBriefly(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
 		name := w.named("lobby", "fra", itself)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -91,7 +91,7 @@ func TestMoveDelaysSendsBriefly(t *testing.T) {
 }
 
 func TestManyRoomsMove(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
 		count, version := int(simcluster.Rounds(300, 30_000)), w.First().Directory().Version()
 		ann := w.connect("ann", "sin-1")
 		w.awaitIn("sin", client.InboxRoom("ann"))
@@ -116,7 +116,7 @@ func TestManyRoomsMove(t *testing.T) {
 
 // The erasure passes Singapore before the rooms move there, and reaches Frankfurt after they have left.
 func TestMovingRoomEscapesNoErasure(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
 		eve, name := w.named("eve", "fra", client.InboxRoom), w.named("lobby", "fra", itself)
 		simcluster.Say(t, w.backend(), client.Message{Room: name, Content: "quince is the password", ActAs: eve})
 		time.Sleep(time.Second)
@@ -139,7 +139,7 @@ func TestMovingRoomEscapesNoErasure(t *testing.T) {
 }
 
 func TestErasedUserStartsAgain(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		eve := w.named("eve", "fra", client.InboxRoom)
 		for _, region := range []string{"iad", "sin"} {
 			w.connect(eve, region+"-1")
@@ -185,7 +185,7 @@ func TestRecoveryLeavesNoRoomInTwoGroups(t *testing.T) {
 }
 
 func TestRestoreKeepsPlaces(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		user, moved, pinned := w.named("ann", "fra", client.InboxRoom), w.named("moved", "fra", itself), w.named("pinned", "fra", itself)
 		ann := w.connect(user, "sin-1")
 		w.chat(ann, moved, pinned)
@@ -215,7 +215,7 @@ func TestRestoreKeepsPlaces(t *testing.T) {
 
 // Rooms that are created and moved during a backup do not make it incomplete.
 func TestBackupWhileRoomsMove(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		ann := w.connect("ann", "sin-1")
 		ctx, cancel := context.WithCancel(t.Context())
 		var creating sync.WaitGroup
@@ -236,7 +236,7 @@ func TestBackupWhileRoomsMove(t *testing.T) {
 }
 
 func TestFilesFollowTheirRoom(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		name, ann := w.named("album", "fra", itself), w.connect("ann", "sin-1")
 		file, _ := w.SendLabeled(w.backend(), name, "contract")
 		w.chat(ann, name)
@@ -251,7 +251,7 @@ func TestFilesFollowTheirRoom(t *testing.T) {
 
 // São Paulo has no replica of the groups involved, so it first asks Frankfurt, which keeps the name.
 func TestOperationsFindAMovedRoom(t *testing.T) {
-	inWorld(t, []string{"fra", "lhr", "sin", "nrt", "gru", "iad"}, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, []string{"fra", "lhr", "sin", "nrt", "gru", "iad"}, nil, func(t *testing.T, w *world) {
 		name := w.named("team", "fra", itself)
 		w.chat(w.connect("ann", "sin-1"), name)
 		w.awaitIn("sin", name)

@@ -155,7 +155,7 @@ func TestSearchDelaysNoClient(t *testing.T) {
 
 // The new device's inbox is out of reach at first, so its claim to the user's one slot is late.
 func TestNewDeviceClaimsItsSlotBeforeItMoves(t *testing.T) {
-	inWorld(t, threeRegions, func(w *world) { w.Survive, w.Before = geo.SurviveNone, nil }, func(t *testing.T, w *world) {
+	inHomedWorld(t, threeRegions, func(w *world) { w.Survive, w.Before = geo.SurviveNone, nil }, func(t *testing.T, w *world) {
 		w.set("devices=one")
 		user := w.named("ann", "iad", client.InboxRoom)
 		w.connect(user, "iad-1")

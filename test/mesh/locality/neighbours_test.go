@@ -126,7 +126,7 @@ func receive(ctx context.Context, from <-chan struct{}) error {
 func TestNeighboursNeedNoOtherRegion(t *testing.T) {
 	regions := []string{"fra", "sin", "sin", "sin", "sin"}
 	twoGroups := func(w *world) { w.also(func(n *simcluster.NodeSetup) { n.Config.GroupsPerRegion = 2 }) }
-	inWorld(t, regions, twoGroups, func(t *testing.T, w *world) {
+	inHomedWorld(t, regions, twoGroups, func(t *testing.T, w *world) {
 		n := settleNeighbours(t, w)
 		nodes := []string{"sin-1", "sin-2", "sin-3", "sin-4"}
 		for _, node := range nodes {

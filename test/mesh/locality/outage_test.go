@@ -74,7 +74,7 @@ func TestSessionAtASiteDelaysAPush(t *testing.T) {
 }
 
 func TestRevocationReachesAMovedUser(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		user := w.named("ann", "fra", client.InboxRoom)
 		w.connect(user, "sin-1")
 		w.awaitIn("sin", client.InboxRoom(user))
@@ -91,7 +91,7 @@ func TestRevocationReachesAMovedUser(t *testing.T) {
 }
 
 func TestSiteFindsRoomsThatMovedDuringACut(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		box, name := w.AddSite("plant", 1, "demo")[0], w.named("team", "fra", itself)
 		w.Say(w.backend(), name, "hello", 1)
 		w.ActAs = "*"

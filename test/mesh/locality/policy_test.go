@@ -31,7 +31,7 @@ func (w *world) chat(c *client.Client, rooms ...string) {
 var withFarRegion = []string{"fra", "gru", "sin"}
 
 func TestOperatorsChoicesWin(t *testing.T) {
-	inWorld(t, withFarRegion, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, withFarRegion, nil, func(t *testing.T, w *world) {
 		w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "west/*", Homes: []string{"fra", "gru"}}}})
 		simcluster.OperateFirst(w.World, admin.SetUserHomes, admin.SetUserHomesArgs{App: "demo", Users: []string{"cy"}, Home: "gru"})
 		ann, cy := w.connect("ann", "sin-1"), w.connect("cy", "sin-1")
@@ -74,7 +74,7 @@ func TestHomeRegionsAreALimit(t *testing.T) {
 }
 
 func TestBackendsRegionMovesNothing(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inHomedWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
 		server, ofAnn, ofNobody := w.backend(), w.named("orders", "iad", itself), w.named("news", "iad", itself)
 		w.connect("ann", "sin-1")
 		for range 20 {
@@ -176,7 +176,7 @@ func TestNewRegionGetsItsUsersRooms(t *testing.T) {
 
 // Frankfurt always has the old copy of some room.
 func TestPlacementSettlesWhileRoomsMove(t *testing.T) {
-	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		ann := w.connect("ann", "sin-1")
 		w.awaitIn("sin", client.InboxRoom("ann"))
 		ctx, cancel := context.WithCancel(t.Context())
