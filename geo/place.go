@@ -98,8 +98,31 @@ type Placement struct {
 //
 // If there are too few nodes, the result has fewer voters than the policy requires. A failed voter
 // stays beyond its grace period if no node can replace it. If no node is eligible at all, the
-// current voters stay.
+// current voters stay. With Lenders, they also stay while a replacement is only temporarily away.
 func Place(p Policy, nodes []NodeState, now Config, d Distances) Placement {
+	w := placeOnAvailable(p, nodes, now, d)
+	shrinks := len(w.Voters) < min(len(now.Voters), groupVoters)
+	if shrinks && len(p.Lenders) > 0 && len(placeOnAvailable(p, afterReturns(p, nodes), now, d).Voters) > len(w.Voters) {
+		return Placement{
+			Voters: newPlanner(p, nodes, now, d).leaderFirst(slices.Clone(now.Voters)), Learners: slices.Clone(now.Learners),
+			UnderReplicated: "a voter must be replaced, but the nodes that could replace it are down or draining",
+		}
+	}
+	return w
+}
+
+// afterReturns returns the nodes as they are once those that drain, or are within the grace period, are back.
+func afterReturns(p Policy, nodes []NodeState) []NodeState {
+	nodes = slices.Clone(nodes)
+	for i, n := range nodes {
+		if n.State == Draining || n.State == Failed && n.FailedFor < cmp.Or(p.Grace, FailedGrace) {
+			nodes[i].State = Alive
+		}
+	}
+	return nodes
+}
+
+func placeOnAvailable(p Policy, nodes []NodeState, now Config, d Distances) Placement {
 	c := newPlanner(p, nodes, now, d)
 	want := 1
 	switch p.Survive {
