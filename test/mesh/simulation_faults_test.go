@@ -59,6 +59,10 @@ var deeds = map[string]verb{
 	"readdress": {"WHO", readdressed},
 	"clone":     {"WHO", cloned},
 
+	"close":     {"REGION REGION", closeRegion},
+	"open":      {"REGION", openRegion},
+	"go-global": {"", goGlobal},
+
 	"lose-servers": {"", serversOutOfReach},
 }
 
@@ -187,6 +191,9 @@ func noisy(l *life, words []string) func() {
 // disk WHO HARM: nodes lose power and their disks are damaged before they restart. Nodes with
 // pending messages are spared, because an accepted message is on only one disk.
 func damaged(l *life, words []string) func() {
+	if l.awaitsVoters() {
+		return nil
+	}
 	ids := slices.DeleteFunc(l.up(l.who(words[0])), func(id string) bool {
 		var kept []starling.PendingInfo
 		return l.World.Ask(id, "pending", &kept) != nil || len(kept) > 0
@@ -301,6 +308,9 @@ func elected(l *life, _ []string) func() {
 // entries, and an operator recovers the group without them. When they return they must have no
 // effect.
 func recovered(l *life, _ []string) func() {
+	if l.awaitsVoters() {
+		return nil
+	}
 	l.lastMiles(false)
 	l.settled()
 	l.lastMiles(true)

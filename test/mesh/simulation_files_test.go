@@ -172,7 +172,7 @@ func (l *life) damageFiles(node string, wipe bool) {
 // serves that of a deleted one. The stores must then gain and lose their copies accordingly.
 func (l *life) checkFiles() {
 	log := &l.uploads // nothing uploads now
-	readers := slices.DeleteFunc(slices.Clone(l.readers), func(r reader) bool { return r.app != l.Key.App })
+	readers := l.firstAppReaders()
 	var downloads sync.WaitGroup
 	for i, f := range log.files {
 		c, file := readers[(i+l.wholes)%len(readers)].c, client.File{ID: f.id, Name: f.label}

@@ -2,6 +2,7 @@ package mesh_test
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/starling-im/starling/client"
@@ -14,12 +15,12 @@ const maxLimitedHomes = 3
 
 // limitedHomes returns the home regions of the second app in a plan with locality.
 func (p plan) limitedHomes() []string {
-	regions := slices.Compact(slices.Sorted(slices.Values(p.nodes)))
+	regions := p.regions()
 	return regions[:min(len(regions), maxLimitedHomes)]
 }
 
 // setLocality makes rooms follow their users if the plan says so: those of the first app to any region,
-// and those of the second within its homes.
+// and those of the second within its homes. With "survive node", the first app has those homes until go-global.
 func (l *life) setLocality(n *simcluster.NodeSetup) {
 	if l.plan.locality == "" {
 		return
@@ -27,18 +28,27 @@ func (l *life) setLocality(n *simcluster.NodeSetup) {
 	n.RestlessRooms = l.plan.locality == "restless"
 	simcluster.WithLocality(n)
 	for i, app := range n.Config.Apps {
-		if app.Name == l.Other.App {
+		if app.Name == l.Other.App || l.plan.survive == "node" {
 			n.Config.Apps[i].Homes = l.plan.limitedHomes()
 		}
 	}
 }
 
-// putLocalityRule keeps the first app's inboxes in the second app's homes. No action moves them by hand.
+// ruledUsers returns the prefix of the first app's users whose inboxes have a rule. The other inboxes can
+// use a global group.
+func (p plan) ruledUsers() string {
+	if p.survive == "node" {
+		return "u1"
+	}
+	return ""
+}
+
+// putLocalityRule keeps the inboxes of ruledUsers in the second app's homes. No action moves them by hand.
 func (l *life) putLocalityRule() {
 	if l.plan.locality == "" {
 		return
 	}
-	rule := directory.Rule{Pattern: client.InboxRoom("*"), Homes: l.plan.limitedHomes()}
+	rule := directory.Rule{Pattern: client.InboxRoom(l.plan.ruledUsers() + "*"), Homes: l.plan.limitedHomes()}
 	l.MustChange(directory.Change{PutRule: directory.AppRule{App: l.Key.App, Rule: rule}})
 	version := l.First().Directory().Version()
 	for _, r := range l.Nodes {
@@ -57,7 +67,9 @@ func (l *life) checkPlaces() {
 		l.checkPlace(simcluster.Place{App: l.Other.App, Room: room})
 	}
 	for _, p := range l.people {
-		l.checkPlace(simcluster.Place{App: p.key.App, Room: client.InboxRoom(p.name)})
+		if p.key.App == l.Other.App || strings.HasPrefix(p.name, l.plan.ruledUsers()) {
+			l.checkPlace(simcluster.Place{App: p.key.App, Room: client.InboxRoom(p.name)})
+		}
 	}
 }
 
@@ -65,16 +77,14 @@ func (l *life) checkPlaces() {
 func (l *life) checkPlace(p simcluster.Place) {
 	var holders []uint32
 	for _, r := range l.Nodes {
-		select {
-		case <-r.Node.Parts.Ready:
-		default:
+		if !isReady(r.Node) {
 			continue
 		}
 		held, partly := r.Node.LivesIn(p.App, p.Room)
 		holders = append(holders, held...)
 		for _, id := range slices.Concat(held, partly) {
-			if g, ok := r.Node.Directory().Group(id); ok && !slices.Contains(l.plan.limitedHomes(), g.Region) {
-				l.T.Fatalf("seed %d: %s of app %s is in the forbidden region %s", l.Seed, p.Room, p.App, g.Region)
+			if g, ok := r.Node.Directory().Group(id); ok && !slices.Contains(l.plan.limitedHomes(), g.Pool()) {
+				l.T.Fatalf("seed %d: %s of app %s is in the forbidden region %s", l.Seed, p.Room, p.App, g.Pool())
 			}
 		}
 	}

@@ -98,6 +98,9 @@ func (p plan) check() error {
 	if wrong := oneOf(p.locality, []string{"on", "restless"}); p.locality != "" && wrong != "" {
 		return errors.New("locality: " + wrong)
 	}
+	if wrong := oneOf(p.survive, []string{"region", "node"}); p.survive != "" && wrong != "" {
+		return errors.New("survive: " + wrong)
+	}
 	for _, d := range p.acts {
 		if err := d.check(p); err != nil {
 			return fmt.Errorf("%v %v: %w", d.at, d, err)
@@ -164,7 +167,7 @@ func TestPlansThatAreRefused(t *testing.T) {
 		"": "three nodes or more",
 		"nodes fra moon sin\npeople 4\nlength 20s": `"moon" is none of `,
 		good + "lenght 20s":                        `"lenght" is neither a time`,
-		good + "5s kil leader":                     "there are bomb, clone, cut, ",
+		good + "5s kil leader":                     "there are bomb, clone, close, cut, ",
 		good + "5s kill":                           "said as: TIME kill WHO [PERCENT] [for TIME]",
 		good + "5s kill fra-9 for 5s":              "leader, follower, all, fra-1, iad-1, sin-1",
 		good + "5s kill leader 400":                "from 0 to 100",
@@ -176,6 +179,7 @@ func TestPlansThatAreRefused(t *testing.T) {
 		good + "5s noise jitter=1s loss=500":       "no percentage",
 		good + "5s move lobbby sin":                `"lobbby" is none of lobby, kitchen, ~iad/den`,
 		good + "5s kick team u1":                   `"team" is none of`,
+		good + "survive zone":                      `"zone" is none of region, node`,
 		good + "5s sleep u99":                      "there are u0 to u3",
 	} {
 		if _, err := parsePlan(text); err == nil || !strings.Contains(err.Error(), want) {

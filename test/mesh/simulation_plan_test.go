@@ -29,8 +29,10 @@ type plan struct {
 	bucket string   // the region of the bucket for files, if there is one
 	// locality is "on" if rooms follow their users, and "restless" if they keep moving by themselves.
 	locality string
-	length   time.Duration
-	acts     []deed
+	// survive is the default policy: "region", or "node", with which the first app starts within a few homes.
+	survive string
+	length  time.Duration
+	acts    []deed
 }
 
 // deed is one action of a plan: a verb from deeds and its arguments.
@@ -65,6 +67,9 @@ func (p plan) String() string {
 	if p.locality != "" {
 		fmt.Fprintf(&b, "locality %s\n", p.locality)
 	}
+	if p.survive != "" {
+		fmt.Fprintf(&b, "survive %s\n", p.survive)
+	}
 	for _, d := range p.acts {
 		fmt.Fprintf(&b, "%v %v\n", d.at, d)
 	}
@@ -96,6 +101,8 @@ func parsePlan(text string) (p plan, err error) {
 			p.bucket = words[1]
 		case "locality":
 			p.locality = words[1]
+		case "survive":
+			p.survive = words[1]
 		case "length":
 			p.length, err = time.ParseDuration(words[1])
 		default:
@@ -116,7 +123,7 @@ func parsePlan(text string) (p plan, err error) {
 
 func parseDeed(words []string) (d deed, err error) {
 	if d.at, err = time.ParseDuration(words[0]); err != nil {
-		return d, fmt.Errorf("%q is neither a time, such as 10.5s, nor seed, nodes, people, groups, files, bucket, locality or length", words[0])
+		return d, fmt.Errorf("%q is neither a time, such as 10.5s, nor seed, nodes, people, groups, files, bucket, locality, survive or length", words[0])
 	}
 	d.words = words[1:]
 	if n := len(words); n > 3 && words[n-2] == "for" {

@@ -76,7 +76,7 @@ func (c *chances) noise() string {
 	return c.pick("loss=1", "loss=5", "loss=20", "replay=20", "jitter=50ms", "corrupt=3", "loss=2 replay=5 corrupt=1 jitter=20ms")
 }
 
-// anyPlan generates the plan for a seed. One in ten has many nodes.
+// anyPlan generates the plan for a seed. One in ten has many nodes, and half get a global group.
 func anyPlan(seed uint64, length time.Duration) plan {
 	c := &chances{
 		Rand: rand.New(rand.NewPCG(seed, 5)), plan: plan{seed: seed, people: 12, groups: []string{"team"}, length: length},
@@ -89,6 +89,12 @@ func anyPlan(seed uint64, length time.Duration) plan {
 	}
 	for i := range nodes {
 		c.nodes = append(c.nodes, c.regions[i%len(c.regions)])
+	}
+	if c.locality != "" && seed%4 != 0 {
+		c.survive = "node"
+		if nodes == 5 && seed%4 == 3 { // one region needs no borrowed voters
+			c.nodes = append(c.nodes, "fra", "fra")
+		}
 	}
 	c.ids = c.plan.ids()
 	for begins := time.Duration(0); begins < length; begins += chapter {
@@ -117,6 +123,7 @@ func anyPlan(seed uint64, length time.Duration) plan {
 	c.addFiles()
 	c.addIdentityFaults()
 	c.addClockJumps()
+	c.addRegionChanges()
 	slices.SortStableFunc(c.acts, func(a, b deed) int { return cmp.Compare(a.at, b.at) })
 	return c.plan
 }

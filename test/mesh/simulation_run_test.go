@@ -50,6 +50,10 @@ type life struct {
 
 	erasureLeaves sync.Map          // the memberships that an erasure itself has ended
 	lastGroups    map[string]uint32 // where checkPlaces last saw each room
+
+	regions         regionLog
+	newRooms        newRoomLog
+	hadFullStrength bool // see awaitsVoters
 }
 
 // reader reads an app's rooms from one node, regardless of that node's faults.
@@ -109,7 +113,7 @@ func newLife(t *testing.T, p plan, rec *oracle.Recorder, did map[string]int) *li
 	_, _ = rand.Read(secret)
 	l.Other = edge.Key{ID: "acme-1", App: "acme", Secret: secret}
 	l.Before = func(n *simcluster.NodeSetup) {
-		n.SnapshotEvery = 100
+		n.SnapshotEvery, n.Config.Survive = 100, cmp.Or(p.survive, n.Config.Survive)
 		l.setLocality(n)
 	}
 	if others := l.Before; p.bucket != "" {
@@ -216,6 +220,7 @@ func (l *life) talkAll() {
 	}
 	l.uploadFiles()
 	l.sendTimed()
+	l.createRooms()
 }
 
 // settled waits for all sends to finish and ends the test if they do not.
@@ -282,6 +287,8 @@ func (l *life) whole() {
 	tallies := l.count(heads)
 	l.reachAll(heads)
 	l.inboxes(tallies)
+	l.checkNewRooms()
+	l.checkRegions()
 	l.Even()
 	l.checkFiles()
 	l.checkTimed()
