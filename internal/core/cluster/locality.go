@@ -138,6 +138,17 @@ func (c *Cluster) Destinations(id room.ID, from directory.Group, anyRegion bool)
 // safeVoters is the number of voters with which a group survives a failure.
 const safeVoters = 3
 
+// AllowedGroupIn is directory.State.Home for an automatic move. A room that may use a region only because
+// it succeeds a closed one gets a group of the closed region, and so returns when that opens.
+func (c *Cluster) AllowedGroupIn(id room.ID, region string) (uint32, error) {
+	app, _ := c.State().App(id.App)
+	allowed := slices.DeleteFunc(c.AllowedGroups(id, app.AnyRegion), func(g directory.Group) bool { return g.Region != region })
+	if len(allowed) > 0 && !slices.ContainsFunc(allowed, func(g directory.Group) bool { return g.Pool() == region }) {
+		return allowed[0].ID, nil
+	}
+	return c.State().Home(id.App, id.Room, region)
+}
+
 // AsSafe reports whether a room that moves between two groups still survives a failure if it did before.
 func AsSafe(to, from directory.Group) bool {
 	return len(to.Replicas().Voters) >= min(len(from.Replicas().Voters), safeVoters)

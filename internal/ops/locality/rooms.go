@@ -113,7 +113,7 @@ func (s *Service) decide(ctx context.Context, key groupRoom) (v verdict, err err
 
 // startMove starts a move, which ends the room's check, or returns when to try again.
 func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retryDelay time.Duration) {
-	to, err := s.cfg.Cluster.State().Home(key.id.App, key.id.Room, v.region)
+	to, err := s.cfg.Cluster.AllowedGroupIn(key.id, v.region)
 	if err != nil || !s.mayMove(key.id, to) {
 		return outageRetryDelay
 	}

@@ -48,7 +48,7 @@ func (s *Service) importTarget(id room.ID, found router.Location, region string)
 	if found.Exists {
 		return found.Group, found.Unconfirmed && current.Region == region
 	}
-	g, err := c.State().Home(id.App, id.Room, region)
+	g, err := c.AllowedGroupIn(id, region)
 	if err != nil {
 		return found.Group, true
 	}
