@@ -201,6 +201,7 @@ func (s *Session) refuse(id uint64, err error) {
 func (s *Session) admit(c *room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
 	s.mu.Lock()
 	s.creates.restrict(c)
+	s.forgetAbsent(c.ID.Room)
 	level, err := s.sends.admit(c.ID.Room, attempt, level, c.Detail.Imported(), now)
 	s.mu.Unlock()
 	if err != nil {

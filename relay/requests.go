@@ -185,6 +185,7 @@ func (s *Session) history(ctx context.Context, h *wire.History) (*wire.Frame, er
 	if err != nil {
 		return nil, err
 	}
+	s.noteAbsent(id, page)
 	return &wire.Frame{Body: &wire.Frame_Page{Page: page}}, nil
 }
 

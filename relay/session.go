@@ -144,6 +144,7 @@ type Session struct {
 	work    sync.WaitGroup
 	sends   sends
 	creates unconfirmedCreates
+	absent  *absentRoom
 	caller  *origin.Caller // of the last command
 	// signalLimiter is created at the first signal. Only the reading goroutine uses it.
 	signalLimiter  *rate.Limiter

@@ -31,10 +31,13 @@ func (s *Session) subscribe(id uint64, f *wire.Follow) {
 // response precedes the first event. Signals may precede the response.
 func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	live, startList := s.prepareList(ctx, f)
-	head, err := s.attach(ctx, c, f)
+	absent := s.takeAbsent(f)
+	head, err := s.attach(ctx, c, f, absent)
 	var entry Entry
 	c.limited = s.cfg.Limited != nil && s.cfg.Limited()
-	if err == nil && (c.limited || head.Guarded && s.cfg.Peer.Reader() != "") {
+	if absent != nil {
+		c.guarded, entry.Receipts = true, true
+	} else if err == nil && (c.limited || head.Guarded && s.cfg.Peer.Reader() != "") {
 		c.guarded = true
 		entry, err = s.cfg.Backend.Admit(ctx, s.cfg.Peer, c.topic.id)
 		c.denied, c.public = entry.Barred, !head.Guarded && !entry.Barred && head.Seq >= entry.Upto
@@ -152,7 +155,7 @@ func (s *Session) reserve(id uint64) (*cursor, error) {
 
 // attach acquires the cursor's topic and then reads the room's head. In that order, no event
 // between the head and the first delivery is missed.
-func (s *Session) attach(ctx context.Context, c *cursor, f *wire.Follow) (Head, error) {
+func (s *Session) attach(ctx context.Context, c *cursor, f *wire.Follow, absent *absentRoom) (Head, error) {
 	where, err := s.roomID(f.App, f.Room)
 	if err == nil && f.AfterSeq > maxSeq {
 		err = wire.Errorf(wire.CodeBadRequest, "invalid after_seq %d: out of range", f.AfterSeq)
@@ -176,6 +179,9 @@ func (s *Session) attach(ctx context.Context, c *cursor, f *wire.Follow) (Head, 
 	}
 	if err := s.may("Follow", where); err != nil { // the token may have been refreshed meanwhile
 		return Head{}, err
+	}
+	if absent != nil {
+		return Head{Epoch: absent.epoch, Guarded: true}, nil
 	}
 	return t.heads.get(ctx, t)
 }

@@ -18,6 +18,28 @@ var (
 	MemberStates = define[MemberStatesArgs, []MemberState]("conversations.members.here")
 )
 
+// ReadList reads an inbox for a node of another region, and derives the entries of the rooms near it.
+// It needs feature level 6.
+var ReadList = define[ReadListArgs, List]("conversations.list.here")
+
+// ReadListArgs are the arguments of [ReadList].
+type ReadListArgs struct {
+	App, User    string
+	Group        uint32
+	Linearizable bool `arg:"flag=linearizable"`
+}
+
+// List is the result of [ReadList].
+type List struct {
+	// Moved is the group of another region for which the inbox has left. If it is set, no other field is.
+	Moved         uint32                  `json:"moved,omitzero"`
+	Page          []byte                  `json:"page,omitzero"` // an encoded wire.Page with all stored entries
+	Blocked       room.Authors            `json:"blocked,omitzero"`
+	BlocksVersion uint64                  `json:"blocks_version,omitzero"`
+	Derived       map[string]DerivedEntry `json:"derived,omitzero"`   // by room
+	Locations     []RoomLocation          `json:"locations,omitzero"` // of those rooms
+}
+
 // DeriveEntriesArgs are the arguments of [DeriveEntries].
 type DeriveEntriesArgs struct {
 	App     string

@@ -44,7 +44,7 @@ func (rt *Router) FindNearby(ctx context.Context, app string, rooms ...string) (
 	found, readable := rt.locateLocally(app, rooms)
 	nodes, covered := rt.nodesWithNearbyGroups()
 	remote, answered := rt.locateAt(ctx, nodes, app, rooms)
-	rt.rememberNewest(append(found, remote...))
+	rt.RememberNewest(append(found, remote...))
 	return readable && covered && answered
 }
 
@@ -55,7 +55,7 @@ func (rt *Router) findInReplicas(id room.ID) {
 	}
 	if _, known := rt.Known(id); !known {
 		found, _ := rt.locateLocally(id.App, []string{id.Room})
-		rt.rememberNewest(found)
+		rt.RememberNewest(found)
 	}
 }
 
@@ -135,9 +135,9 @@ func (rt *Router) locateAt(ctx context.Context, nodes []string, app string, room
 	return found, !failed.Load()
 }
 
-// rememberNewest caches the locations that are newer than the cached ones. A lagging replica can still
+// RememberNewest caches the locations that are newer than the cached ones. A lagging replica can still
 // hold a room that has left its group.
-func (rt *Router) rememberNewest(found []peerop.RoomLocation) {
+func (rt *Router) RememberNewest(found []peerop.RoomLocation) {
 	placement := rt.cfg.Cluster.State().Placement()
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -34,19 +34,24 @@ func newItem(inbox *inboxView, stored *wire.Event) *item {
 }
 
 // readItems returns all conversations of an inbox, and a page with its scheduled messages.
-func (s *Service) readItems(ctx context.Context, inbox room.ID, linearizable bool) (items []*item, _ *wire.Page, _ error) {
+func (s *Service) readItems(ctx context.Context, inbox room.ID, linearizable bool) ([]*item, *wire.Page, error) {
 	view := &inboxView{id: inbox}
 	page, _, err := s.readInbox(ctx, view, linearizable)
 	if err != nil {
 		return nil, nil, err
 	}
+	return takeItems(view, page), page, nil
+}
+
+// takeItems removes the conversations from a page of an inbox, and returns them.
+func takeItems(view *inboxView, page *wire.Page) (items []*item) {
 	for _, e := range page.Events {
 		if !isScheduled(e) {
 			items = append(items, newItem(view, e))
 		}
 	}
 	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return !isScheduled(e) })
-	return items, page, nil
+	return items
 }
 
 // derive sets the results of items, which must belong to one app.

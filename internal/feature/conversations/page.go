@@ -96,8 +96,7 @@ func (s *Service) Refresh(ctx context.Context, inbox room.ID, page *wire.Page, s
 
 // list derives all of a user's conversations. The page has the scheduled messages.
 func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) ([]row, *wire.Page, error) {
-	items, page, err := s.readItems(ctx, inbox, linearizable)
-	s.derive(ctx, items)
+	items, page, err := s.readDerived(ctx, inbox, linearizable)
 	rows := make([]row, 0, len(items))
 	for _, it := range items {
 		if c := s.conversation(ctx, it); !c.Over() {

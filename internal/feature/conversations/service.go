@@ -41,6 +41,7 @@ type Service struct {
 	cfg       Config
 	summaries cache[summaryKey, *summary]
 	lastKnown cache[membership, []byte] // encoded entries of rooms without a local replica
+	leftovers cache[room.ID, leftovers] // by inbox
 	live      liveLists
 	watchers  remoteWatchers
 	badges    badges
@@ -50,15 +51,17 @@ type Service struct {
 const (
 	maxSummaryBytes, summaryLifetime     = 64 << 20, time.Minute
 	maxLastKnownBytes, lastKnownLifetime = 16 << 20, 24 * time.Hour
+	maxLeftoverBytes                     = 8 << 20 // for lastKnownLifetime
 )
 
 // New returns a Service, and registers its operations and its commit observer.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.summaries.maxBytes, s.lastKnown.maxBytes = maxSummaryBytes, maxLastKnownBytes
-	s.badges.inboxes.maxBytes = maxBadgeBytes
+	s.badges.inboxes.maxBytes, s.leftovers.maxBytes = maxBadgeBytes, maxLeftoverBytes
 	s.live.init()
 	query.Handle(cfg.Registry, peerop.DeriveEntries, s.deriveHere)
+	query.Handle(cfg.Registry, peerop.ReadList, s.readListHere)
 	query.Handle(cfg.Registry, peerop.MemberStates, s.memberStatesHere)
 	query.Handle(cfg.Registry, peerop.AwaitChanges, func(ctx context.Context, p relay.Peer, a peerop.AwaitChangesArgs) ([]room.ID, error) {
 		return s.watchers.await(ctx, p, a, s.pollTimeoutFor(p.Node))
@@ -67,6 +70,7 @@ func New(cfg Config) *Service {
 	cfg.Cluster.OnAppEnded(func(app string) {
 		s.summaries.deleteIf(func(key summaryKey) bool { return key.id.App == app })
 		s.badges.inboxes.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
+		s.leftovers.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
 		s.lastKnown.deleteIf(func(key membership) bool { return key.id.App == app })
 	})
 	return s
@@ -96,6 +100,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.checkCuts()
 		case <-lastKnown:
 			s.lastKnown.age()
+			s.leftovers.age()
 		case <-placement: // a room that does not exist yet may now be created in another group
 			placement = s.cfg.Cluster.PlacementChanged()
 			s.live.invalidate(func(e *entry) bool { return e.absent })
