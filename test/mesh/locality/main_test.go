@@ -50,7 +50,11 @@ func inWorld(t *testing.T, regions []string, prepare func(*world), test func(*te
 // groups, and borrows no voters.
 func inHomedWorld(t *testing.T, regions []string, prepare func(*world), test func(*testing.T, *world)) {
 	inWorld(t, regions, func(w *world) {
-		w.also(func(n *simcluster.NodeSetup) { n.Config.Apps[0].Homes = slices.Compact(slices.Clone(regions)) })
+		w.also(func(n *simcluster.NodeSetup) {
+			for i := range n.Config.Apps {
+				n.Config.Apps[i].Homes = slices.Compact(slices.Clone(regions))
+			}
+		})
 		if prepare != nil {
 			prepare(w)
 		}
