@@ -123,7 +123,7 @@ func (a *assembly) buildFeatures() error {
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage, Lists: a.lists,
-		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport,
+		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport, Consumers: a.consumers,
 		// An import would be a cycle: push uses profiles, which use the filters.
 		Devices: func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
 		Quiet:   func(group uint32, id room.ID) (func(time.Time) bool, error) { return a.push.QuietHours(group, id) },

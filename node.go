@@ -238,7 +238,7 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 	a.moves = add(a, migration.New(migration.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
 		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: a.cfg.MovesPerHour,
-		HomeRegion: a.homes.RegionOf, CarryErasures: a.retention.CarryErasures,
+		HomeRegion: a.homes.RegionOf, CarryErasures: a.retention.CarryErasures, PauseConsumers: a.consumers.Pause,
 		ExplainLocality: func(ctx context.Context, id room.ID, group uint32) (string, error) {
 			return a.locality.Explain(ctx, id, group)
 		},
@@ -247,6 +247,7 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 	a.locality = add(a, locality.New(locality.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
 		Move: a.moves.Move, HomeRegion: a.homes.RegionOf, Streaming: a.streams.Streaming, IsBot: a.bots.Has, Restless: a.hooks.RestlessRooms,
+		Handling: a.consumers.Handling, Directory: a.directory,
 	}))
 	add(a, growth.NewRegions(growth.RegionsConfig{
 		Cluster: a.cluster, Replicas: a.replicas, Log: a.log, AddGroups: reconciler.Grow, GroupsPerRegion: a.cfg.GroupsPerRegion,

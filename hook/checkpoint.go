@@ -61,6 +61,39 @@ func (c *Courier) backlog(l *roomState) room.Owed {
 	return o
 }
 
+// pausePollInterval is how often Pause checks whether a room's requests have ended.
+const pausePollInterval = 5 * time.Millisecond
+
+// Pause starts no request for a room until resume is called. While ctx lasts, it waits for the running
+// requests to webhooks that are not failing. It returns the room's cursors, or a zero record if they
+// are not in memory. Pauses of one room must not overlap.
+func (c *Courier) Pause(ctx context.Context, group uint32, id room.ID) (cursors room.Owed, resume func()) {
+	key := consumer.Key{Group: group, ID: id}
+	resume = c.table.Pause(key)
+	for {
+		if cursors, final := c.progress(key); final || ctx.Err() != nil {
+			return cursors, resume
+		}
+		time.Sleep(pausePollInterval)
+	}
+}
+
+// progress returns a room's cursors, and false if a running request is likely to advance them.
+func (c *Courier) progress(key consumer.Key) (cursors room.Owed, final bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l, ok := c.table.Get(key)
+	if !ok {
+		return cursors, true
+	}
+	for name, x := range l.cursors {
+		if x.state == busy && x.tries == 0 && c.endpoint(hookKey{key.ID.App, name}).failures < TripsAfter {
+			return c.backlog(l), false
+		}
+	}
+	return c.backlog(l), true
+}
+
 // Replay sets a webhook's cursor in a room, so that delivery continues after the given seq. Moving
 // it back redelivers events, and moving it forward skips them. Replay returns once the cursor is
 // durable. It fails with not_leader if the room is not in a group that this node leads.
@@ -84,7 +117,7 @@ func (c *Courier) Replay(ctx context.Context, group uint32, id room.ID, hook str
 // replayRetryDelay is how long Replay waits before retrying while a checkpoint is in progress.
 const replayRetryDelay = 20 * time.Millisecond
 
-// trySetCursor is one attempt of Replay. It returns false if a checkpoint is in progress. Otherwise
+// trySetCursor is one attempt of Replay. It returns false during a checkpoint or a pause. Otherwise
 // the outcome is sent to result.
 func (c *Courier) trySetCursor(at consumer.Key, hook string, after uint64, result chan<- error) bool {
 	c.mu.Lock()
@@ -94,7 +127,7 @@ func (c *Courier) trySetCursor(at consumer.Key, hook string, after uint64, resul
 	case !ok:
 		result <- wire.Errorf(wire.CodeNotLeader, "room %q is not in a group that this node leads", at.ID.Room)
 		return true
-	case l.Saving():
+	case l.Saving(), c.table.Paused(at):
 		return false
 	}
 	x := l.cursors[hook]

@@ -168,7 +168,7 @@ func (c *Courier) open(r consumer.Room) *roomState {
 
 // offer queues a room for each webhook that has undelivered events in it.
 func (c *Courier) offer(l *roomState) {
-	if !c.table.Holds(l) {
+	if !c.table.Holds(l) || c.table.Paused(l.Key) {
 		return
 	}
 	for h := range c.webhooks(l.ID.App) {

@@ -273,13 +273,13 @@ type task struct {
 	presence
 }
 
-// nextTask returns the next delivery, or false if the webhook or the room is gone. It is called
-// without mu.
+// nextTask returns the next delivery, or false if the webhook or the room is gone, or the room is
+// paused. It is called without mu.
 func (c *Courier) nextTask(e *endpoint, l *roomState) (next task, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for h := range c.webhooks(e.app) {
-		if h.Name == e.hook && c.table.Holds(l) {
+		if h.Name == e.hook && c.table.Holds(l) && !c.table.Paused(l.Key) {
 			return task{h, *l.cursors[e.hook], l.presence}, true
 		}
 	}
@@ -303,7 +303,7 @@ func (c *Courier) advance(e *endpoint, l *roomState, generation int, event room.
 	if event.TS >= x.since {
 		x.since = 0
 	}
-	return e.suspension.cause == nil
+	return e.suspension.cause == nil && !c.table.Paused(l.Key)
 }
 
 // evict drops a room from memory. It is called without mu.

@@ -94,7 +94,9 @@ type Config struct {
 // Set runs the named consumers of a node.
 type Set struct {
 	cfg Config
-	all []*named // written before the node runs, and read without a lock afterwards
+	// These are written before the node runs, and read without a lock afterwards.
+	all     []*named
+	pausers []Pauser
 }
 
 type named struct {
@@ -111,6 +113,9 @@ type runner interface {
 	EndApp(app string)
 	Wake(key consumer.Key) <-chan struct{}
 	Advance(key consumer.Key, delivered uint64)
+	Delivered(group uint32, id room.ID) uint64
+	Pause(key consumer.Key) (resume func())
+	Running(key consumer.Key) bool
 }
 
 // New returns an empty Set.

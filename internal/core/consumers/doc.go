@@ -6,6 +6,8 @@
 // Webhooks and inboxes are not in the Set: they use consumer.Table and consumer.Runner directly,
 // with two fixed backlog records.
 //
+// A room that moves takes along the cursors in its leader's memory: see [Set.Pause].
+//
 // # Adding a consumer
 //
 // Pass the consumers field of starling.assembly to your component, and call [Set.Add] in its New:

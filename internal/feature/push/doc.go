@@ -8,7 +8,8 @@
 // A topic whose notification differs has a change (change.go) until all devices have it. A visit
 // (visit.go) starts the deliveries that are due, and holds the cursors of the inbox and of the rooms
 // before unfinished changes. So delivery is at least once: a new leader repeats what was sent after
-// the last checkpoint, and the repeat replaces the notification on the device.
+// the last checkpoint, and the repeat replaces the notification on the device. An inbox that moves
+// takes its progress along (move.go).
 //
 // Requests to providers run outside visits, one at a time for each device, and each follows a final
 // check of its topic. Devices and origins back off separately, so a failing one delays no other.

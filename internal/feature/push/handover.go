@@ -41,6 +41,10 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 	results := make([]peerop.AlertProgress, len(a.Handovers))
 	for i := range a.Handovers {
 		h, result := &a.Handovers[i], &results[i]
+		if isReceipt(h) {
+			s.acceptReceipt(consumer.Key{Group: a.Group, ID: inboxOf(a.App, h.Users[0])}, term, h)
+			continue
+		}
 		var err error
 		if *result, err = s.findDevices(a.Group, a.App, h.Users); err != nil {
 			return nil, err

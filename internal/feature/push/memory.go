@@ -32,6 +32,7 @@ type residence struct {
 	term     uint64
 	owner    recipient
 	receipts map[string]receipt // by room
+	arriving bool               // the inbox is moving here, and only its receipts are known
 	timer    *time.Timer
 	due      time.Time // of the timer; zero = it is not set
 	bulk     bool      // the timer serves only large rooms

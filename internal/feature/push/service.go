@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
@@ -74,6 +75,7 @@ type Service struct {
 	presence   presence
 	origins    origins
 	memory     memory
+	paused     sync.Map                           // has the consumer.Key of each inbox that is about to move
 	lanes      tasks.Batches[string, *inboxState] // by app
 	deviceless deviceless
 	badTokens  badTokens
@@ -112,6 +114,7 @@ func New(cfg Config) *Service {
 	s.memory.inboxes, s.lanes.Go, s.lanes.Run = map[consumer.Key]*inboxState{}, cfg.Tasks.Go, s.runLane
 	query.Handle(cfg.Registry, peerop.HandOverAlerts, s.acceptNotices)
 	s.observe()
+	cfg.Consumers.OnMove(s.pause)
 	announce.Register(announce.Config{
 		Cluster: cfg.Cluster, Registry: cfg.Registry, Replicas: cfg.Replicas, Keys: cfg.Keys, Consumers: cfg.Consumers, Lists: cfg.Lists,
 		Tasks: cfg.Tasks, Enabled: s.mayBeEnabled,
@@ -132,7 +135,7 @@ func (s *Service) observe() {
 		},
 		Moved: func(group uint32, id room.ID) {
 			s.deviceless.changed(group, id)
-			s.memory.drop(consumer.Key{Group: group, ID: id})
+			s.memory.moved(consumer.Key{Group: group, ID: id})
 		},
 		Reset: func(uint32) { s.deviceless.reset() },
 	})

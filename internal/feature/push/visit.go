@@ -95,7 +95,11 @@ func (st *inboxState) dueFor(d *deviceState, now time.Time) (due []*change) {
 // startDeliveries starts one delivery for each device that has something due and is not pausing.
 func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, st *inboxState) {
 	now := time.Now()
+	_, paused := s.paused.Load(st.key)
 	for _, d := range st.devices {
+		if paused {
+			d.notBefore = latest(d.notBefore, now.Add(recheckInterval))
+		}
 		if d.running || now.Before(d.notBefore) {
 			continue
 		}

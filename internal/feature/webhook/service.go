@@ -13,6 +13,8 @@ import (
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -35,6 +37,7 @@ type Config struct {
 	Keys      *replica.Keys
 	Lists     *conversations.Service
 	Router    *router.Router
+	Consumers *consumers.Set
 	Directory *dirsync.Directory
 	Store     *appstore.Store
 	Tasks     *tasks.Group
@@ -94,6 +97,9 @@ func New(cfg Config) *Service {
 			}
 		},
 		Moved: s.dispatcher.Turned,
+	})
+	cfg.Consumers.OnMove(func(ctx context.Context, key consumer.Key, _ uint32) (room.Owed, func()) {
+		return s.dispatcher.Pause(ctx, key.Group, key.ID)
 	})
 
 	reg := cfg.Registry

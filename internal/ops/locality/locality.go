@@ -1,7 +1,7 @@
 // Package locality moves the inboxes and rooms of an app to the regions where its users connect
 // (docs/adr/0060-locality.md).
 //
-// The node of a user's session keeps the user's geo.Whereabouts in a record of the inbox. After an event,
+// The node of a user's session keeps the user's evidence.Record in the inbox. After an event,
 // the leader of a room reads the records of its writers, asks geo.RegionFor, and has package migration
 // move the room. Only the times of the next checks are in memory.
 //
@@ -17,6 +17,8 @@ import (
 
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
@@ -30,12 +32,13 @@ const sweepInterval = 15 * time.Second
 
 // Config lists what a Service needs.
 type Config struct {
-	Cluster  *cluster.Cluster
-	Registry *query.Registry
-	Replicas *replica.Replicas
-	Keys     *replica.Keys
-	Router   *router.Router
-	Log      *slog.Logger
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Log       *slog.Logger
 
 	// Move is migration.Service.Move.
 	Move func(ctx context.Context, id room.ID, from, to uint32) error
@@ -43,6 +46,8 @@ type Config struct {
 	HomeRegion func(ctx context.Context, id room.ID) (string, error)
 	// Streaming is streams.Service.Streaming.
 	Streaming func(room.ID) bool
+	// Handling is consumers.Set.Handling.
+	Handling func(consumer.Key) bool
 	// IsBot reports whether a user is one of an app's bots.
 	IsBot func(app, user string) bool
 
@@ -55,7 +60,9 @@ type Service struct {
 	cfg      Config
 	users    *connectedUsers
 	schedule *schedule
-	moving   sync.WaitGroup
+	// changed receives after a change of the directory.
+	changed chan struct{}
+	moving  sync.WaitGroup
 	// A move holds an element of one of these while it runs.
 	smallMoves, largeMoves chan struct{}
 
@@ -65,12 +72,13 @@ type Service struct {
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
 	s := &Service{
-		cfg: cfg, users: newConnectedUsers(), schedule: newSchedule(),
+		cfg: cfg, users: newConnectedUsers(), schedule: newSchedule(), changed: make(chan struct{}, 1),
 		smallMoves: make(chan struct{}, maxSmallMoves), largeMoves: make(chan struct{}, maxLargeMoves),
 	}
 	query.Handle(cfg.Registry, peerop.ExplainLocality, s.explainHere)
 	cfg.Replicas.Observe(replica.Observer{Event: s.committed})
 	cfg.Router.OnPublished(s.countSend)
+	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
 	return s
 }
 
@@ -82,6 +90,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer loops.Wait()
 	loops.Go(func() { serve(ctx, s.users.due, maxConcurrentRecords, s.recordUser) })
 	loops.Go(func() { serve(ctx, s.schedule.due, maxConcurrentChecks, s.checkRoom) })
+	loops.Go(func() { s.watchRegions(ctx) })
 	for backoff.Sleep(ctx, sweepInterval); ctx.Err() == nil; backoff.Sleep(ctx, sweepInterval) {
 		if s.cfg.Cluster.RoomsCanMove() {
 			s.users.queueDue(s.cfg.Cluster.HasLocality)

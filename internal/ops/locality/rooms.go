@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/ops/locality/evidence"
 	"github.com/starling-im/starling/internal/peerop"
@@ -24,12 +25,15 @@ const (
 	// smallRoomBytes and above.
 	maxSmallMoves, maxLargeMoves = 32, 2
 	smallRoomBytes               = 1 << 20
-	// busyRetryDelay follows a move that had to wait for the room's work or for other moves, and
-	// outageRetryDelay one that failed or needed an unreachable group.
-	busyRetryDelay, outageRetryDelay = 2 * time.Second, time.Minute
-	// maxDeferral is how long a move waits for a room's consumers. A move makes them repeat the events
-	// since their last checkpoint, but a busy room always has some.
+	// busyRetryDelay follows a move that had to wait for the room's work or for other moves. After one
+	// that failed or whose groups were not ready, the delay grows from minRetryDelay to outageRetryDelay.
+	busyRetryDelay, minRetryDelay, outageRetryDelay = 2 * time.Second, time.Second, time.Minute
+	// maxDeferral is how long a move waits for a running bot or function, which it would interrupt.
 	maxDeferral = time.Minute
+	// groupSetupTime is how long rooms wait for a new or reopened group to get its voters.
+	groupSetupTime = 10 * time.Minute
+	// firstRecordTime is how long a new room waits for the first record of any of its users.
+	firstRecordTime = 5 * time.Second
 )
 
 // committed plans a check of a room that this node leads. It runs on the apply path.
@@ -46,6 +50,8 @@ type verdict struct {
 	snapshot
 	region string // "" if the policy does not place the room
 	why    string
+	// premature is set if the room stays only because something is not ready yet.
+	premature bool
 	// directory is the version of the directory, with its pins, rules and pauses, that the check used.
 	directory uint64
 }
@@ -62,6 +68,10 @@ func (s *Service) checkRoom(ctx context.Context, key groupRoom) {
 		s.cfg.Log.Debug("cannot check where a room belongs", "app", key.id.App, "code", wire.Code(err))
 		mayStaySilent := v.use.Inbox || v.use.Age < time.Hour // other rooms get a check with their next event
 		s.schedule.finish(key, min(interval, outageRetryDelay), mayStaySilent && wire.AsError(err).Retryable)
+	case v.premature:
+		s.schedule.finish(key, s.schedule.retryDelay(key, minRetryDelay, outageRetryDelay), true)
+	case v.region == "" && v.use.Provisional: // its first member may be about to join
+		s.schedule.finish(key, interval, false)
 	case v.region == "":
 		s.schedule.finish(key, max(interval, outageRetryDelay), false)
 	case v.region == v.use.Current.Region:
@@ -96,30 +106,64 @@ func (s *Service) decide(ctx context.Context, key groupRoom) (v verdict, err err
 	if c.State().IsSite(g.Region) || len(c.AllowedGroups(id, app.AnyRegion)) == 0 {
 		return v, nil
 	}
-	if v.snapshot, err = s.readRoom(key); err != nil || v.users == nil {
+	v.snapshot, err = s.readRoom(key)
+	v.use.Provisional = g.Region == directory.GlobalRegion
+	if err != nil || v.users == nil {
 		return v, err
 	}
 	if home, err := s.cfg.HomeRegion(ctx, id); err != nil || home != "" {
 		return v, err
 	}
 	v.use.Current, v.use.Allowed = c.Destination(g), c.Destinations(id, g, app.AnyRegion)
-	v.use.Provisional = g.Region == directory.GlobalRegion
 	if err := s.locateUsers(ctx, id.App, &v.snapshot); err != nil {
 		return v, err
 	}
 	v.region, v.why = geo.RegionFor(v.use, c.Distances(), c.Now())
+	if awaited := s.awaitedRegion(v.use, g, c.AllowedGroups(id, app.AnyRegion)); awaited != "" {
+		v.region, v.why, v.premature = g.Region, "the group in "+awaited+" does not have its voters yet", true
+	}
+	v.premature = v.premature || awaitsFirstRecord(v.use)
 	return v, nil
+}
+
+// awaitedRegion returns the region in which a room belongs, if its group there is expected to become a
+// destination. No event may follow to cause another check.
+func (s *Service) awaitedRegion(use geo.RoomUse, from directory.Group, allowed []directory.Group) string {
+	c, ready := s.cfg.Cluster, use.Allowed
+	isReady := func(region string) bool {
+		return region == from.Region || slices.ContainsFunc(ready, func(d geo.Destination) bool { return d.Region == region })
+	}
+	stranded := use.Provisional && len(ready) == 0
+	for _, g := range allowed {
+		expected := stranded || c.Now().Sub(time.UnixMilli(g.Opened)) < groupSetupTime
+		if expected && !isReady(g.Region) && g.Class.Equal(from.Class) {
+			use.Allowed = append(slices.Clip(use.Allowed), geo.Destination{Region: g.Region})
+		}
+	}
+	if len(use.Allowed) == len(ready) {
+		return ""
+	}
+	if best, _ := geo.RegionFor(use, c.Distances(), c.Now()); !isReady(best) {
+		return best
+	}
+	return ""
+}
+
+// awaitsFirstRecord reports whether a new user's first message may have overtaken their record.
+func awaitsFirstRecord(use geo.RoomUse) bool {
+	isNewRoom := use.Provisional && !use.Inbox && use.Age < firstRecordTime
+	return isNewRoom && !slices.ContainsFunc(use.Participants, func(p geo.Participant) bool { return p.Home != "" })
 }
 
 // startMove starts a move, which ends the room's check, or returns when to try again.
 func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retryDelay time.Duration) {
 	to, err := s.cfg.Cluster.AllowedGroupIn(key.id, v.region)
 	if err != nil || !s.mayMove(key.id, to) {
-		return outageRetryDelay
+		return s.schedule.retryDelay(key, minRetryDelay, outageRetryDelay)
 	}
-	awaitsConsumers := v.undelivered && !v.isNewUsersInbox(s.cfg.Cluster.Now())
-	if s.cfg.Streaming(key.id) || awaitsConsumers && s.schedule.deferred(key) < maxDeferral {
-		return busyRetryDelay
+	handling := s.cfg.Handling(consumer.Key{Group: key.group, ID: key.id})
+	if s.cfg.Streaming(key.id) || handling && s.schedule.deferred(key) < maxDeferral {
+		return s.schedule.retryDelay(key, firstCheckDelay, busyRetryDelay)
 	}
 	// A small move ends soon, so waiting for its slot is cheaper than checking the room again.
 	slots, slotWait := s.smallMoves, busyRetryDelay
@@ -140,7 +184,7 @@ func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retr
 			s.moves.Add(1)
 			s.schedule.finish(key, 0, false)
 		} else {
-			s.schedule.finish(key, outageRetryDelay, wire.AsError(err).Retryable)
+			s.schedule.finish(key, s.schedule.retryDelay(key, minRetryDelay, outageRetryDelay), wire.AsError(err).Retryable)
 		}
 	})
 	return 0

@@ -38,7 +38,7 @@ type scheduled struct {
 	phase phase
 	timer *time.Timer // set while waiting
 	next  time.Time   // the earliest time of the next check
-	// deferredSince is when a move was first put off for the room's undelivered events.
+	// deferredSince is when a move was first put off.
 	deferredSince time.Time
 }
 
@@ -73,6 +73,8 @@ func (s *schedule) note(key groupRoom, urgent bool) {
 		r.phase = rerunSoon
 	case r.phase >= running:
 		r.phase = max(r.phase, rerunLater)
+	case urgent && r.next.IsZero(): // a new user's inbox needs no further event
+		s.planLocked(key, r, 0)
 	case urgent:
 		s.planLocked(key, r, firstCheckDelay)
 	case r.phase == idle:
@@ -132,6 +134,11 @@ func (s *schedule) deferred(key groupRoom) time.Duration {
 		r.deferredSince = time.Now()
 	}
 	return time.Since(r.deferredSince)
+}
+
+// retryDelay notes that a room's move is put off, and returns a delay that grows while it is.
+func (s *schedule) retryDelay(key groupRoom, least, most time.Duration) time.Duration {
+	return min(max(s.deferred(key)/2, least), most)
 }
 
 // forgetIdle drops the rooms whose next event may cause a check at once.

@@ -23,17 +23,6 @@ const fileBytesPerEventByte = 16
 type snapshot struct {
 	use   geo.RoomUse
 	users []string // those of use.Participants; nil if the room is gone or has nobody
-	// undelivered is set while webhooks or named consumers have a backlog.
-	undelivered bool
-}
-
-// newUserAge is how long after their first session a user counts as new.
-const newUserAge = 10 * time.Second
-
-// isNewUsersInbox reports whether the room is the inbox of a user who has just connected for the first
-// time. The first joins and read markers give it a backlog for push, with next to nothing to repeat.
-func (s snapshot) isNewUsersInbox(now time.Time) bool {
-	return s.use.Inbox && slices.ContainsFunc(s.use.Participants, func(p geo.Participant) bool { return now.Sub(time.UnixMilli(p.First)) < newUserAge })
 }
 
 // readRoom describes a room from the local replica.
@@ -58,7 +47,6 @@ func (s *Service) readRoom(key groupRoom) (snap snapshot, _ error) {
 		}
 		members = slices.DeleteFunc(members, func(user string) bool { return !s.isPerson(id.App, user) })
 		snap.users, snap.use.Participants = evidence.Weigh(authors, members)
-		snap.undelivered = slices.ContainsFunc(room.OwedToAll(r, id), func(o room.Owed) bool { return o.To != room.Inboxes })
 	})
 	return snap, err
 }
@@ -125,7 +113,8 @@ func (s *Service) locateUsers(ctx context.Context, app string, snap *snapshot) e
 			user, p := appUser{app, name}, &snap.use.Participants[i]
 			atSite := func() bool { return s.cfg.Cluster.State().IsSite(s.regionOf(user.inbox())) }
 			if user.inbox().Validate() == nil && !atSite() {
-				p.Whereabouts, _, errs[i] = s.readRecord(ctx, user)
+				record, _, err := s.readRecord(ctx, user)
+				p.Whereabouts, errs[i] = record.Whereabouts, err
 			}
 			if atSite() { // the read may have followed a redirect
 				p.Whereabouts, errs[i] = geo.Whereabouts{Home: s.cfg.Cluster.LeaderRegion(snap.use.Current.Region)}, nil

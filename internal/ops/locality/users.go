@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/internal/ops/locality/evidence"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -39,11 +39,16 @@ type connectedUsers struct {
 
 // connection is a user's presence on this node.
 type connection struct {
-	sessions int
-	// down lists the regions that served no clients when the first session began.
+	// sessions has the region from which each session has failed over, or "".
+	sessions []string
+	// down lists the regions that served no clients when the first session without a failover began.
 	down   []string
 	next   time.Time // of the next comparison
 	queued bool
+	// outdated is set if the regions or the sessions have changed since the last comparison began.
+	outdated bool
+	// since is when the latest session began, on the cluster's clock.
+	since time.Time
 }
 
 func newConnectedUsers() *connectedUsers {
@@ -51,63 +56,56 @@ func newConnectedUsers() *connectedUsers {
 }
 
 // Connected notes a client's session until end is called. Backends say nothing about where a user is,
-// and neither does a session that has resumed from another region.
+// and neither does a session that has resumed from another region, while that has nodes.
 func (s *Service) Connected(c edge.Client) (end func()) {
 	actsForOthers := c.ActAs || c.Operator
-	showsUsersRegion := !actsForOthers && !c.Guest && c.Failover == nil
+	showsUsersRegion := !actsForOthers && !c.Guest
 	if !showsUsersRegion || s.cfg.Cluster.AtSite() {
 		return func() {}
 	}
-	user := appUser{c.App, c.User}
-	s.users.add(user, s.regionsDown(), s.cfg.Cluster.HasLocality(c.App))
-	return func() { s.users.remove(user) }
-}
-
-// regionsDown returns the ordinary regions that have nodes, but none that takes clients.
-func (s *Service) regionsDown() (down []string) {
-	var serving []string
-	for _, m := range s.cfg.Cluster.View().Members {
-		switch {
-		case m.Site || m.Region == s.cfg.Cluster.Region || slices.Contains(serving, m.Region):
-		case m.Linked && m.State == mesh.Alive:
-			serving = append(serving, m.Region)
-		case !slices.Contains(down, m.Region):
-			down = append(down, m.Region)
-		}
+	user, from := appUser{c.App, c.User}, ""
+	if c.Failover != nil {
+		from = c.Failover.Region
 	}
-	return slices.DeleteFunc(down, func(region string) bool { return slices.Contains(serving, region) })
+	s.users.add(user, from, s.regionsDown(), s.cfg.Cluster.Now(), s.cfg.Cluster.HasLocality(c.App))
+	return func() { s.users.remove(user, from) }
 }
 
-func (t *connectedUsers) add(user appUser, down []string, hasLocality bool) {
+func (t *connectedUsers) add(user appUser, from string, down []string, now time.Time, hasLocality bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.users[user]
 	if c == nil {
-		c = &connection{down: down}
+		c = new(connection)
 		t.users[user] = c
 	}
-	c.sessions++
+	if !slices.Contains(c.sessions, "") {
+		c.down, c.outdated = down, true
+	}
+	c.sessions, c.since = append(c.sessions, from), now
 	if hasLocality {
 		t.queueLocked(user, c)
 	}
 }
 
-func (t *connectedUsers) remove(user appUser) {
+func (t *connectedUsers) remove(user appUser, from string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.users[user]
-	if c.sessions--; c.sessions == 0 {
+	i := slices.Index(c.sessions, from)
+	c.sessions = slices.Concat(c.sessions[:i], c.sessions[i+1:]) // the results of get share the old slice
+	if len(c.sessions) == 0 {
 		delete(t.users, user)
 	}
 }
 
 func (t *connectedUsers) queueLocked(user appUser, c *connection) {
-	if c.queued || time.Now().Before(c.next) {
+	if c.queued || time.Now().Before(c.next) && !c.outdated {
 		return
 	}
 	select {
 	case t.due <- user:
-		c.queued = true
+		c.queued, c.outdated = true, false
 	default:
 	}
 }
@@ -119,6 +117,15 @@ func (t *connectedUsers) queueDue(hasLocality func(app string) bool) {
 		if hasLocality(user.app) {
 			t.queueLocked(user, c)
 		}
+	}
+}
+
+// outdate makes all users due.
+func (t *connectedUsers) outdate() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.users {
+		c.outdated = true
 	}
 }
 
@@ -136,7 +143,9 @@ func (t *connectedUsers) finish(user appUser, next time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.users[user]; c != nil {
-		c.queued, c.next = false, next
+		if c.queued, c.next = false, next; c.outdated {
+			t.queueLocked(user, c)
+		}
 	}
 }
 
@@ -156,18 +165,27 @@ func (s *Service) recordUser(ctx context.Context, user appUser) {
 
 func (s *Service) updateRecord(ctx context.Context, user appUser) error {
 	c := s.cfg.Cluster
+	cannotFailBack := func(from string) bool { return from == "" || !s.hasNodes(from) }
+	if connection, _ := s.users.get(user); !slices.ContainsFunc(connection.sessions, cannotFailBack) {
+		return nil
+	}
 	was, version, err := s.readRecord(ctx, user)
 	if c.State().IsSite(s.regionOf(user.inbox())) {
 		return nil
 	}
 	// An erasure ends the user's sessions first, and a write after it would create the inbox again.
 	connection, connected := s.users.get(user)
-	failedOver := slices.Contains(connection.down, was.Home) || slices.Contains(connection.down, was.Away)
+	isDown := func(region string) bool { return slices.Contains(connection.down, region) && s.hasNodes(region) }
+	failedOver := isDown(was.Home) || isDown(was.Away)
 	if err != nil || !connected || failedOver {
 		return err
 	}
-	now := was.Seen(c.Region, c.Now())
-	if now == was {
+	nearest := c.NearestRoomRegion()
+	now, changed := was.Update(evidence.Session{
+		Region: c.Region, Since: connection.since, RoomRegion: nearest, Opened: s.opened(nearest),
+		InboxRegion: s.regionOf(user.inbox()), HomeGone: !s.hasNodes(was.Home),
+	}, c.Now())
+	if !changed {
 		return nil
 	}
 	value, err := json.Marshal(now)
@@ -184,17 +202,17 @@ func (s *Service) Whereabouts(ctx context.Context, app, user string) geo.Whereab
 		return geo.Whereabouts{}
 	}
 	w, _, _ := s.readRecord(ctx, appUser{app, user})
-	return w
+	return w.Whereabouts
 }
 
-// readRecord returns a user's whereabouts as the nearest replica has them, and the version of their record.
-func (s *Service) readRecord(ctx context.Context, user appUser) (w geo.Whereabouts, version uint64, _ error) {
+// readRecord returns a user's record as the nearest replica has it, and its version.
+func (s *Service) readRecord(ctx context.Context, user appUser) (w evidence.Record, version uint64, _ error) {
 	events, err := s.cfg.Router.Records(ctx, user.app, user.user, room.RecordRegion, recordName, false)
 	if err != nil || len(events) == 0 {
 		return w, 0, err
 	}
 	if json.Unmarshal([]byte(events[0].Content), &w) != nil {
-		w = geo.Whereabouts{} // only a faulty site can write an invalid record
+		w = evidence.Record{} // only a faulty site can write an invalid record
 	}
 	return w, events[0].Seq, nil
 }

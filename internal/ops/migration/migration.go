@@ -9,6 +9,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -39,6 +41,8 @@ type Config struct {
 	ExplainLocality func(ctx context.Context, id room.ID, group uint32) (string, error)
 	// CarryErasures is retention.Service.CarryErasures.
 	CarryErasures func(ctx context.Context, id room.ID, from, to uint32) error
+	// PauseConsumers is consumers.Set.Pause.
+	PauseConsumers func(ctx context.Context, key consumer.Key, to uint32) (_ consumers.Progress, resume func())
 	// MovesPerHour limits the rooms of apps without locality that this node moves to its region by
 	// itself. Zero disables that.
 	MovesPerHour int

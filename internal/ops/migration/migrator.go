@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -60,6 +61,7 @@ type move struct {
 	// throttled is the event up to which the copy yields to senders. Later events are copied at full
 	// speed, so that the target catches up with a busy room.
 	throttled uint64
+	delivered consumers.Progress // as of the departure
 
 	mu           sync.Mutex
 	copied, head uint64        // the last event at the target and at the source

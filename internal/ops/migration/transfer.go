@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
@@ -40,13 +41,19 @@ var errOvertaken = wire.Errorf(wire.CodeConflict, "the room has moved to another
 
 // transfer copies most of a room, makes it depart from its group, and copies the rest.
 func (m *migrator) transfer(ctx context.Context, mv *move) error {
-	if err := m.cfg.Replicas.Host().Barrier(ctx, mv.from); err != nil { // this node may be newly elected
-		return err
+	// This node may be newly elected. In a global group, the barrier costs each new room a distant commit.
+	if _, caughtUp := m.cfg.Replicas.Led()[mv.from]; !caughtUp || !mv.automatic {
+		if err := m.cfg.Replicas.Host().Barrier(ctx, mv.from); err != nil {
+			return err
+		}
 	}
 	arrived, err := m.copyEvents(ctx, mv)
 	if err != nil || arrived { // an earlier leader started the move
 		return err
 	}
+	delivered, resume := m.cfg.PauseConsumers(ctx, consumer.Key{Group: mv.from, ID: mv.id}, mv.to)
+	defer resume()
+	mv.delivered = delivered
 	pauseStart := time.Now()
 	if _, err := m.proposeRetrying(ctx, mv, mv.from, room.Command{ID: mv.id, Kind: room.Depart, Group: mv.to}); err != nil {
 		return err
@@ -175,7 +182,7 @@ func (m *migrator) readBatch(mv *move, maxBytes int) (parts []room.Command, depa
 	}
 	if departed && rest.After == state.Head {
 		for _, offsets := range backlog { // before the arrival, or consumers would get new events first
-			parts = append(parts, offsets.Command())
+			parts = append(parts, mv.delivered.Advance(offsets, state.Head).Command())
 		}
 		parts = append(parts, room.Arrival(mv.id, state))
 	}

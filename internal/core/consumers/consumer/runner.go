@@ -138,10 +138,20 @@ func (r *Runner[S]) Delivered(group uint32, id room.ID) uint64 {
 	return 0
 }
 
+// Pause schedules no further turn of a room until resume is called.
+func (r *Runner[S]) Pause(key Key) (resume func()) { return r.table.Pause(key) }
+
+// Running reports whether a turn of a room is running.
+func (r *Runner[S]) Running(key Key) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.running[key] != nil
+}
+
 // schedule gives a room a turn if one is due. A checkpoint needs a turn too: the handler must first
 // pass the events that caused no wake-up, or the record would not reach the head and be deleted.
 func (r *Runner[S]) schedule(j *job[S], now time.Time) {
-	if j.scheduled || r.running[j.Key] != nil {
+	if j.scheduled || r.running[j.Key] != nil || r.table.Paused(j.Key) {
 		return
 	}
 	if j.failures > 0 && now.Before(j.retryAt) {

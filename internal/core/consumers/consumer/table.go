@@ -90,8 +90,8 @@ type TableConfig[R Entry] struct {
 	Poll func()
 }
 
-// Table holds the rooms that have a backlog in the groups that this node leads. Run, Notify and
-// Reset acquire TableConfig.Mu. The caller must hold it for all other methods.
+// Table holds the rooms that have a backlog in the groups that this node leads. Run, Notify, Pause
+// and Reset acquire TableConfig.Mu. The caller must hold it for all other methods.
 type Table[R Entry] struct {
 	cfg  TableConfig[R]
 	wake chan struct{}
@@ -101,6 +101,7 @@ type Table[R Entry] struct {
 	groups map[uint32]*leadership
 	rooms  map[Key]R
 	queue  []wakeup
+	paused map[Key]bool // the rooms that are about to move
 
 	aligned time.Time // when all rooms last became due for a checkpoint
 }
@@ -113,7 +114,7 @@ type wakeup struct {
 
 // NewTable returns an empty Table.
 func NewTable[R Entry](cfg TableConfig[R]) *Table[R] {
-	return &Table[R]{cfg: cfg, wake: make(chan struct{}, 1), groups: map[uint32]*leadership{}, rooms: map[Key]R{}}
+	return &Table[R]{cfg: cfg, wake: make(chan struct{}, 1), groups: map[uint32]*leadership{}, rooms: map[Key]R{}, paused: map[Key]bool{}}
 }
 
 // Run maintains the table until ctx ends, then waits for the functions started with Go. led
@@ -203,6 +204,28 @@ func (t *Table[R]) Reset(group uint32, id room.ID) {
 	delete(t.rooms, Key{group, id})
 	t.cfg.Mu.Unlock()
 	t.Notify(group, id, 0)
+}
+
+// Pause marks a room as Paused until resume is called. Pauses of one room must not overlap.
+func (t *Table[R]) Pause(key Key) (resume func()) {
+	t.cfg.Mu.Lock()
+	defer t.cfg.Mu.Unlock()
+	t.paused[key] = true
+	return func() {
+		t.cfg.Mu.Lock()
+		delete(t.paused, key)
+		t.cfg.Mu.Unlock()
+		t.Notify(key.Group, key.ID, 0)
+	}
+}
+
+// Paused reports whether the consumer must start no delivery for a room.
+func (t *Table[R]) Paused(key Key) bool { return t.paused[key] }
+
+// Get returns a room if it is in memory.
+func (t *Table[R]) Get(key Key) (R, bool) {
+	r, ok := t.rooms[key]
+	return r, ok
 }
 
 // DropApp drops the rooms of a deleted app. A scan then finds those of a new app of that name.

@@ -1,5 +1,5 @@
-// Package evidence chooses the users by whom a room is placed, and the time of its next check. Nodes and
-// the model of the geography benchmark share it.
+// Package evidence records where users connect, and chooses the users by whom a room is placed and the
+// time of its next check. Nodes and the model of the geography benchmark share it.
 package evidence
 
 import (
