@@ -23,6 +23,9 @@ const (
 	// maxConcurrentRecords limits the users whose records a node updates at once, and maxQueuedUsers those
 	// who wait for that. A sweep queues the others.
 	maxConcurrentRecords, maxQueuedUsers = 64, 4096
+	// A failed update is retried maxRecordRetries times, with a delay that doubles from recordRetryDelay,
+	// and then by each sweep. The replicas of a region that has just opened may still be empty.
+	maxRecordRetries, recordRetryDelay = 4, 250 * time.Millisecond
 )
 
 type appUser struct{ app, user string }
@@ -42,9 +45,10 @@ type connection struct {
 	// sessions has the region from which each session has failed over, or "".
 	sessions []string
 	// down lists the regions that served no clients when the first session without a failover began.
-	down   []string
-	next   time.Time // of the next comparison
-	queued bool
+	down    []string
+	next    time.Time // of the next comparison
+	queued  bool
+	retries int // since the last success
 	// outdated is set if the regions or the sessions have changed since the last comparison began.
 	outdated bool
 	// since is when the latest session began, on the cluster's clock.
@@ -139,28 +143,40 @@ func (t *connectedUsers) get(user appUser) (connection, bool) {
 	return connection{}, false
 }
 
-func (t *connectedUsers) finish(user appUser, next time.Time) {
+// finish ends a comparison, and plans the next.
+func (t *connectedUsers) finish(user appUser, retry bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c := t.users[user]; c != nil {
-		if c.queued, c.next = false, next; c.outdated {
+	c := t.users[user]
+	if c == nil {
+		return
+	}
+	c.queued, c.next = false, time.Time{}
+	switch {
+	case c.outdated:
+		t.queueLocked(user, c)
+	case !retry:
+		c.retries, c.next = 0, time.Now().Add(recordInterval)
+	case c.retries < maxRecordRetries:
+		time.AfterFunc(recordRetryDelay<<c.retries, func() {
+			t.mu.Lock()
+			defer t.mu.Unlock()
 			t.queueLocked(user, c)
-		}
+		})
+		c.retries++
 	}
 }
 
-// recordUser updates the record of a connected user. After a failure, the next sweep tries again.
+// recordUser updates the record of a connected user.
 func (s *Service) recordUser(ctx context.Context, user appUser) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	next := time.Now().Add(recordInterval)
+	retry := false
 	if err := s.updateRecord(ctx, user); err != nil {
 		s.cfg.Log.Debug("cannot record the region of a user yet", "app", user.app, "code", wire.Code(err))
-		if wire.AsError(err).Retryable || wire.Code(err) == wire.CodeConflict {
-			next = time.Time{}
-		}
+		retry = wire.AsError(err).Retryable || wire.Code(err) == wire.CodeConflict
 	}
-	s.users.finish(user, next)
+	s.users.finish(user, retry)
 }
 
 func (s *Service) updateRecord(ctx context.Context, user appUser) error {
