@@ -74,7 +74,10 @@ func (c *Courier) Pause(ctx context.Context, group uint32, id room.ID) (cursors 
 		if cursors, final := c.progress(key); final || ctx.Err() != nil {
 			return cursors, resume
 		}
-		time.Sleep(pausePollInterval)
+		select {
+		case <-time.After(pausePollInterval):
+		case <-ctx.Done():
+		}
 	}
 }
 
