@@ -23,6 +23,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/recovery"
+	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/internal/ops/rotation"
 	"github.com/starling-im/starling/internal/ops/site"
 	"github.com/starling-im/starling/internal/ops/status"
@@ -288,11 +289,15 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 	sites := add(a, site.New(site.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Store: a.store, PKI: a.pki, Log: a.log,
 	}))
+	pops := add(a, regions.New(regions.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory, Log: a.log,
+		BucketRegion: a.cfg.FilesRegion, ExplainGroup: reconciler.Explain, WebSource: a.webCerts.Source,
+	}))
 	add(a, health.New(health.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
 		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs, Web: a.webCerts.Health,
-		Ambiguous:        a.nearest.Ambiguous,
+		Ambiguous: a.nearest.Ambiguous, Regions: pops.Health,
 		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(), DiskReservePercent: a.cfg.DiskReservePercent,

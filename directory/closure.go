@@ -44,6 +44,9 @@ func (g Group) Pool() string { return cmp.Or(g.Origin.Region, g.Region) }
 // In reports whether g is in a region, or has taken over for it.
 func (g Group) In(region string) bool { return g.Region == region || g.Pool() == region }
 
+// Lifted reports whether g has lost its residency policy; see Closure.Empty.
+func (g Group) Lifted() bool { return g.Origin.Region != "" && !g.Origin.Equal(g.Class) }
+
 func (g Group) pool() pool {
 	if g.Origin.Region != "" {
 		return pool{g.Origin.Region, g.Origin.key()}
@@ -59,13 +62,13 @@ func (g Group) movedTo(region string) Group {
 	return g
 }
 
-// poolIn returns region or, if it has only the groups of closed regions, the first of those.
-func (s *State) poolIn(region string) string {
-	if len(s.closures) == 0 || len(s.regions[region].groups) > 0 {
+// poolIn returns region or, if its groups of a class all came from closed regions, the first of those.
+func (s *State) poolIn(region string, class Class) string {
+	if len(s.closures) == 0 || len(s.pools[pool{region, class.key()}].groups) > 0 {
 		return region
 	}
 	for _, g := range s.Groups() {
-		if g.Region == region {
+		if g.Region == region && g.Equal(class) && !g.Lifted() {
 			return g.Pool()
 		}
 	}
@@ -201,7 +204,7 @@ func (s *State) checkRegions() *Refusal {
 
 // checkLiftedClass refuses a rule that would place rooms in a group that has lost its restriction.
 func (s *State) checkLiftedClass(g Group) *Refusal {
-	if g.Origin.Region == "" || g.Origin.Equal(g.Class) {
+	if !g.Lifted() {
 		return nil
 	}
 	for _, a := range s.Apps() {

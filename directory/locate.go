@@ -145,7 +145,7 @@ func (s *State) Home(app, room, region string) (group uint32, err error) {
 		return 0, r
 	}
 	_, class := a.homes(room)
-	group, _, r := s.groupIn(s.poolIn(region), app+"\x00"+placedAs(room), class, s.placement)
+	group, _, r := s.groupIn(s.poolIn(region, class), app+"\x00"+placedAs(room), class, s.placement)
 	if r != nil {
 		return 0, r
 	}

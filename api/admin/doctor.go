@@ -33,6 +33,8 @@ type Diagnosis struct {
 	Node       string `json:"node"`
 	Nodes      int    `json:"nodes"`
 	Responding int    `json:"responding"`
+	// Notes describe what is no fault, such as why a region holds no rooms.
+	Notes []string `json:"notes,omitempty"`
 	// Omitted counts the lowest-ranked findings that did not fit into the answer.
 	Omitted int `json:"omitted,omitzero"`
 }

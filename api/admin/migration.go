@@ -93,6 +93,8 @@ type RoomPlan struct {
 	Reason string `json:"reason"` // why the room is in its group
 	// Group is the plan of that group.
 	Group GroupPlan `json:"group"`
+	// Notes say why no rooms move to certain regions.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // SettleInfo is the result of [SettlePlacement].

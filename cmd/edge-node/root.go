@@ -25,6 +25,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/meshcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/pushcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/regioncmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/roomcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/ssocmd"
 )
@@ -86,6 +87,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(functioncmd.Commands(a.App)...)
 	root.AddCommand(doctorcmd.Commands(a.App)...)
 	root.AddCommand(meshcmd.Commands(a.App)...)
+	root.AddCommand(regioncmd.Commands(a.App)...)
 	root.AddCommand(consolecmd.Commands(a.App)...)
 	root.AddCommand(ssocmd.Commands(a.App)...)
 	root.AddCommand(forecastcmd.Commands(a.App)...)

@@ -37,6 +37,7 @@ var aliases = map[string][]string{
 	"groups":           {"group"},
 	"join-token":       {"join-tokens"},
 	"messages":         {"message"},
+	"regions":          {"region"},
 	"reports":          {"report"},
 	"rooms":            {"room"},
 	"sites":            {"site"},

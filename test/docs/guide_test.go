@@ -45,6 +45,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/production.md":      runInProduction,
 	"docs/guide/push.md":            setUpPush,
 	"docs/guide/region-failure.md":  loseARegion,
+	"docs/guide/regions.md":         closeARegion,
 	"docs/guide/dev-cluster.md":     showTheMesh,
 	"docs/guide/doctor.md":          askTheDoctor,
 	"docs/guide/monitoring.md":      watchAMesh,
@@ -278,18 +279,15 @@ func loseARegion(t *testing.T, page *document) {
 	alice.wait(t, "the room was recovered or restored")
 	alice.wait(t, "2  alice: after")
 	alice.leave(t)
-	moved := run("move")
-	moved.end(t)
-	moved.wait(t, "is in region iad")
 	run("settle").end(t)
-	whole := regexp.MustCompile(`(?m)^0 .* iad-1@\d+ iad-2@\d+ iad-3@\d+`)
+	whole := regexp.MustCompile(`(?m)(^[01] .* iad-1@\d+ iad-2@\d+ iad-3@\d+.*\n){2}`)
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
 		groups := run("groups")
 		if groups.end(t); whole.MatchString(groups.text()) {
 			break
 		}
 		if time.Now().After(late) {
-			t.Fatalf("the directory is not on three disks: %s", groups.text())
+			t.Fatalf("the recovered groups are not on three disks: %s", groups.text())
 		}
 	}
 	run("recovered").end(t)

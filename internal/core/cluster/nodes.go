@@ -118,6 +118,12 @@ func (c *Cluster) HasNodesIn(region string) bool {
 	return slices.ContainsFunc(c.Sites(), func(s geo.Site) bool { return s.Region == region })
 }
 
+// KnowsRegion reports whether a policy may name a region: it has nodes, or is closed and has left groups behind.
+func (c *Cluster) KnowsRegion(region string) bool {
+	_, closed := c.State().Closure(region)
+	return c.HasNodesIn(region) || closed && c.HasOwnGroups(region)
+}
+
 // Zone returns a node's zone, or "" if it has none or has not been linked to this process.
 func (c *Cluster) Zone(node string) string {
 	c.mu.Lock()

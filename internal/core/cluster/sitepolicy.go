@@ -70,6 +70,9 @@ func (c *Cluster) CanHome(app string) func(region string) bool {
 		if state := c.State(); state.IsSite(region) {
 			return state.MayHome(region, app) && len(state.SiteGroups(region)) > 0
 		}
+		if _, closed := c.State().Closure(region); closed {
+			return c.HasOwnGroups(region)
+		}
 		return c.HasNodesIn(region)
 	}
 }

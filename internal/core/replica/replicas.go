@@ -107,6 +107,10 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 		done(nil, err)
 		return
 	}
+	if err := r.checkLifted(group, command); err != nil {
+		done(nil, err)
+		return
+	}
 	if err := r.checkHeld(group, command); err != nil {
 		done(nil, err)
 		return

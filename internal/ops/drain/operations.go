@@ -74,7 +74,7 @@ func (d *Drainer) leave(ctx context.Context, p relay.Peer, args admin.LeaveArgs)
 	case !d.cluster.Reachable(node.ID):
 		return admin.DrainInfo{}, d.unreachable(node.ID, "leave by itself")
 	case !args.Force && !node.Leaving:
-		if err := d.checkLeave(node); err != nil {
+		if err := d.checkLeave(ctx, node); err != nil {
 			return admin.DrainInfo{}, err
 		}
 	}

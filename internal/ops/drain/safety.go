@@ -1,12 +1,17 @@
 package drain
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -40,28 +45,19 @@ func neededForQuorum(node string, voters []string, available func(string) bool) 
 }
 
 // checkLeave returns the reasons why a node cannot leave safely, or nil if it can.
-func (d *Drainer) checkLeave(node directory.Node) error {
+func (d *Drainer) checkLeave(ctx context.Context, node directory.Node) error {
 	var reasons []string
-	state := d.cluster.State()
-	if state.Paused() {
+	if d.cluster.State().Paused() {
 		reasons = append(reasons, "replica moves are paused (edge-node groups resume)")
 	}
-	remaining := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n directory.Node) bool {
-		return n.ID == node.ID || n.Leaving || state.IsRevoked(n.ID)
-	})
-	if regions := regionsWithoutSigner(remaining); node.Signer && len(regions) > 0 {
-		reasons = append(reasons, fmt.Sprintf("no other node signs certificates for %s: let one join first (edge-node join-token create --signer)", strings.Join(regions, " and ")))
-	}
-	nodes := d.cluster.Nodes()
-	for i := range nodes {
-		if nodes[i].Node == node.ID {
-			nodes[i].State = geo.Leaving
+	if node.Signer {
+		if regions := UnsignedRegions(ctx, d.cluster, d.cfg.Registry, func(n directory.Node) bool { return n.ID == node.ID }); len(regions) > 0 {
+			reasons = append(reasons, fmt.Sprintf("no other node signs certificates for %s: let one join first (edge-node join-token create --signer)", strings.Join(regions, " and ")))
 		}
 	}
-	for _, g := range d.cluster.AllGroups() {
-		if reason := d.whyReplicaStays(node.ID, g, nodes); reason != "" {
-			reasons = append(reasons, fmt.Sprintf("group %d: %s", g.ID, reason))
-		}
+	ofGroups := d.whyGroupsNeed(node)
+	if reasons = append(reasons, ofGroups...); len(ofGroups) > 0 && d.canClose(node.Region) {
+		reasons = append(reasons, "add a node first or, to give up the region, run edge-node regions close "+node.Region)
 	}
 	if len(reasons) == 0 {
 		return nil
@@ -69,13 +65,58 @@ func (d *Drainer) checkLeave(node directory.Node) error {
 	return wire.Errorf(wire.CodeConflict, "%s cannot leave: %s", node.ID, strings.Join(reasons, "; "))
 }
 
-// whyReplicaStays simulates the placement of a group and returns why its replica would
-// remain on node, or "" if it would move.
-func (d *Drainer) whyReplicaStays(node string, g directory.Group, nodes []geo.NodeState) string {
-	r := g.Replicas()
-	if !hasReplica(node, r.Voters, r.Learners) {
-		return ""
+// tolerantVoters is the smallest group that tolerates a failure.
+const tolerantVoters = 3
+
+// whyGroupsNeed describes the groups that would keep their replica on a leaving node, and those of its
+// region that would shrink although other regions could take them.
+func (d *Drainer) whyGroupsNeed(node directory.Node) (reasons []string) {
+	nodes := d.cluster.Nodes()
+	for i := range nodes {
+		if nodes[i].Node == node.ID {
+			nodes[i].State = geo.Leaving
+		}
 	}
+	keepVoters := d.canClose(node.Region) && d.othersCanStore(node.Region)
+	for _, g := range d.cluster.AllGroups() {
+		r := g.Replicas()
+		if !hasReplica(node.ID, r.Voters, r.Learners) {
+			continue
+		}
+		final, why := d.outcome(g, nodes)
+		shrinks := len(r.Voters) >= tolerantVoters && len(final.Voters) < tolerantVoters
+		isOwn := g.ID != 0 && g.Region == node.Region
+		switch {
+		case hasReplica(node.ID, final.Voters, final.Learners):
+			reasons = append(reasons, fmt.Sprintf("group %d: %s", g.ID, why))
+		case shrinks && isOwn && keepVoters:
+			reasons = append(reasons, fmt.Sprintf("group %d would have fewer than three voters", g.ID))
+		}
+	}
+	return reasons
+}
+
+// canClose reports whether a region is open, and another could take over.
+func (d *Drainer) canClose(region string) bool {
+	c := d.cluster
+	if _, closed := c.State().Closure(region); closed || c.State().IsSite(region) {
+		return false
+	}
+	return c.Supports(directory.LevelRelease06) && slices.ContainsFunc(c.StoringRegions(), func(other string) bool { return other != region })
+}
+
+// othersCanStore reports whether the regions but one hold rooms, or have the nodes for three voters.
+func (d *Drainer) othersCanStore(except string) bool {
+	c, storing := d.cluster, d.cluster.StoringRegions()
+	others := slices.DeleteFunc(c.Nodes(), func(n geo.NodeState) bool {
+		return n.Region == except || n.State != geo.Alive || !slices.Contains(storing, n.Region)
+	})
+	return len(others) >= tolerantVoters || slices.ContainsFunc(others, func(n geo.NodeState) bool { return slices.Contains(c.RoomRegions(), n.Region) })
+}
+
+// outcome simulates the placement of a group on nodes, and returns why it goes no further.
+func (d *Drainer) outcome(g directory.Group, nodes []geo.NodeState) (final geo.Config, why string) {
+	r := g.Replicas()
 	now := geo.Config{Voters: r.Voters, Learners: r.Learners}
 	for _, n := range nodes {
 		if n.State.Answers() {
@@ -85,11 +126,30 @@ func (d *Drainer) whyReplicaStays(node string, g directory.Group, nodes []geo.No
 	if i := slices.IndexFunc(r.Voters, func(v string) bool { return slices.Contains(now.Alive, v) }); i >= 0 {
 		now.Leader = r.Voters[i]
 	}
-	final, reason := geo.Outcome(now, func(c geo.Config) geo.Placement { return d.cfg.Wanted(g, nodes, c) })
-	if hasReplica(node, final.Voters, final.Learners) {
-		return reason
+	return geo.Outcome(now, func(c geo.Config) geo.Placement { return d.cfg.Wanted(g, nodes, c) })
+}
+
+// UnsignedRegions returns the regions whose certificates nobody would renew without the departing nodes.
+func UnsignedRegions(ctx context.Context, c *cluster.Cluster, registry *query.Registry, departs func(directory.Node) bool) []string {
+	state := c.State()
+	remaining := slices.DeleteFunc(state.Nodes(), func(n directory.Node) bool { return departs(n) || n.Leaving || state.IsRevoked(n.ID) })
+	regions := regionsWithoutSigner(remaining)
+	signers := slices.DeleteFunc(remaining, func(n directory.Node) bool { return !n.Signer || c.InSite(n.ID) || !c.Reachable(n.ID) })
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	defer cancel()
+	var signed sync.Map
+	var calls sync.WaitGroup
+	for _, region := range regions {
+		for _, signer := range signers {
+			calls.Go(func() {
+				if signs, _ := query.Call(ctx, registry, signer.ID, peerop.Signs, peerop.SignsArgs{Region: region}); signs {
+					signed.Store(region, true)
+				}
+			})
+		}
 	}
-	return ""
+	calls.Wait()
+	return slices.DeleteFunc(regions, func(region string) bool { _, ok := signed.Load(region); return ok })
 }
 
 func hasReplica(node string, voters, learners []string) bool {

@@ -72,6 +72,8 @@ var catalog = []kind{
 	{"bot_failing", guide + "failing-bots-and-functions", false},
 	{"push_failing", guide + "failing-push-providers", false},
 	{"leadership_shifted", guide + "move-leadership-off-a-degrading-node", false},
+	{"placement_unsettled", guide + "dependence-on-one-region", false},
+	{"spread_off", guide + "dependence-on-one-region", false},
 	{"locality_off", guide + "rooms-far-from-their-users", false},
 	{"index_building", guide + "building-the-index", false},
 	{"mixed_versions", guide + "different-settings-or-versions", false},
@@ -88,6 +90,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	duplicateNodes, reachedLimits,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency, uncheckedResidency,
+	unspreadRegions, unsettledPlacement,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
@@ -18,11 +19,12 @@ const reportTimeout = 4 * time.Second
 
 // A snapshot is everything that the rules know about a cluster.
 type snapshot struct {
-	self   string    // the node that collected it
-	now    time.Time // by that node's clock
-	nodes  []*node   // ordered by ID, without those that were removed
-	groups []group
-	apps   []app
+	self    string    // the node that collected it
+	now     time.Time // by that node's clock
+	nodes   []*node   // ordered by ID, without those that were removed
+	groups  []group
+	apps    []app
+	regions regions.Health
 	// previews has the apps without locality.
 	previews []admin.LocalityPreview
 	// misplaced and unchecked are the results of findMisplaced.
@@ -101,7 +103,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	if withSites {
 		calls.Go(func() { c.previews = s.cfg.LocalityPreviews(ctx) })
 		calls.Go(func() { c.misplaced, c.unchecked = s.findMisplaced(ctx) })
-		c.sites = s.cfg.Sites(ctx, "")
+		c.sites, c.regions = s.cfg.Sites(ctx, ""), s.cfg.Regions()
 	}
 	calls.Wait()
 	return c

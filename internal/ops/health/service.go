@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/pending"
@@ -64,6 +65,8 @@ type Config struct {
 	Files func() peerop.FileHealth
 	// LocalityPreviews is migration.Service.LocalityPreviews.
 	LocalityPreviews func(context.Context) []admin.LocalityPreview
+	// Regions is regions.Service.Health.
+	Regions func() regions.Health
 	// Sites is site.Service.Describe.
 	Sites func(ctx context.Context, name string) []admin.SiteInfo
 	// Unindexed is index.Index.Backlog.
@@ -117,7 +120,9 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) doctor(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (admin.Diagnosis, error) {
 	c := s.examine(ctx, true)
 	findings := diagnose(c)
-	d := admin.Diagnosis{Findings: query.Fit(findings), Node: c.self, Nodes: len(c.nodes)}
+	left := query.MaxListBytes
+	d := admin.Diagnosis{Findings: query.FitWithin(findings, &left), Node: c.self, Nodes: len(c.nodes)}
+	d.Notes = query.FitWithin(c.regions.Reasons, &left)
 	d.Omitted = len(findings) - len(d.Findings)
 	for _, n := range c.nodes {
 		if n.responds() {

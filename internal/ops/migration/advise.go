@@ -45,6 +45,9 @@ func (s *Service) adviseRoom(ctx context.Context, _ relay.Peer, a admin.RoomHome
 	}
 	var homes []geo.Home
 	for _, region := range liveRegions(nodes) {
+		if _, closed := s.cfg.Cluster.State().Closure(region); closed {
+			continue
+		}
 		policy, replicas, prerequisite := s.groupIn(id, g, region)
 		h := forecast.Home(policy, replicas)
 		if h.Refused != "" {
@@ -61,7 +64,8 @@ func (s *Service) adviseRoom(ctx context.Context, _ relay.Peer, a admin.RoomHome
 		advice.Why = fmt.Sprintf("not enough traffic: advice requires %d messages sent or delivered, and there were %d", minEventsForAdvice, events)
 		return advice, nil
 	}
-	if advice.Move, advice.Why = geo.Better(homes, g.Region); advice.Move == g.Region {
+	current := s.cfg.Cluster.LeaderRegion(g.Region)
+	if advice.Move, advice.Why = geo.Better(homes, current); advice.Move == current {
 		advice.Move = ""
 	}
 	return advice, nil
@@ -72,7 +76,7 @@ func (s *Service) adviseRoom(ctx context.Context, _ relay.Peer, a admin.RoomHome
 // prerequisite says how to add one.
 func (s *Service) groupIn(id room.ID, g directory.Group, region string) (_ geo.Policy, _ geo.Config, prerequisite string) {
 	c := s.cfg.Cluster
-	if region != g.Region {
+	if region != c.LeaderRegion(g.Region) {
 		group, err := c.State().Home(id.App, id.Room, region)
 		if err != nil {
 			g = directory.Group{ID: g.ID, Region: region, Class: c.State().Class(id.App, id.Room)}

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -35,6 +36,10 @@ func (s *Service) explainRoom(ctx context.Context, _ relay.Peer, a admin.RoomHom
 			plan.Reason = "it moved there earlier, and does not follow its users now"
 		}
 	}
+	if g.Origin.Region != "" {
+		plan.Reason += fmt.Sprintf("; its group came from %s, which is closed", g.Origin.Region)
+	}
+	plan.Notes = regions.Reasons(s.cfg.Cluster)
 	plan.Reason += policyMismatch(dir, id, g)
 	plan.Group, err = s.cfg.ExplainGroup(ctx, g.ID)
 	return plan, err
@@ -107,5 +112,5 @@ func policyMismatch(dir *directory.State, id room.ID, g directory.Group) string 
 	if wanted, _ := dir.Group(group); err != nil || wanted.Class.Equal(g.Class) {
 		return ""
 	}
-	return fmt.Sprintf("; but an app rule now requires a different policy: run edge-node rooms move %s --to %s", id.Room, region)
+	return fmt.Sprintf("; but an app rule now requires a different policy: run edge-node rooms move %s --to %s", id.Room, dir.Successor(region))
 }

@@ -34,7 +34,8 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 	if a.Survive == string(geo.SurviveRegion) && r.cfg.Cluster.State().IsSite(a.Region) {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the groups of site %q cannot survive its loss, because all their voters are there: use node or none", a.Region)
 	}
-	if _, closed := r.cfg.Cluster.State().Closure(a.Region); closed {
+	// A restore needs a first group for the regional IDs of a region that is gone. The successor stores it.
+	if _, closed := r.cfg.Cluster.State().Closure(a.Region); closed && r.cfg.Cluster.KnowsRegion(a.Region) {
 		return nil, wire.Errorf(wire.CodeConflict, "region %q is closed: run edge-node regions open %[1]s", a.Region)
 	}
 	if a.Region == directory.GlobalRegion && (!r.cfg.Cluster.HasGlobalGroups() || !class.Equal(directory.Class{})) {
@@ -43,7 +44,7 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 	if a.Count < 1 || a.Count > maxGroupsAdded {
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid group count %d: must be between 1 and %d", a.Count, maxGroupsAdded)
 	}
-	r.awaitRegion(ctx, r.cfg.Cluster.LeaderRegion(a.Region))
+	r.awaitRegion(ctx, r.cfg.Cluster.State().Successor(r.cfg.Cluster.LeaderRegion(a.Region)))
 	groups, added, err := r.newGroups(a.Region, class, a.Count, false)
 	if err != nil {
 		return nil, err
@@ -150,7 +151,7 @@ func (r *Reconciler) membersIn(region string) (nodes []string) {
 func (r *Reconciler) newestGroups(region string) (added []admin.AddedInfo) {
 	since := uint64(1)
 	for _, g := range r.cfg.Cluster.State().Groups() {
-		if g.Region != region || g.Since < since {
+		if g.Pool() != region || g.Since < since {
 			continue
 		}
 		if g.Since > since {

@@ -170,7 +170,9 @@ func (r *Reconciler) takeStep(ctx context.Context, p plan) (failure string) {
 	var err error
 	switch p.step.Do {
 	case geo.AddLearner:
-		err = host.AddLearner(ctx, p.Group, node, p.configIndex)
+		if err = r.purgeIfLifted(ctx, p.Group); err == nil {
+			err = host.AddLearner(ctx, p.Group, node, p.configIndex)
+		}
 	case geo.Promote:
 		err = host.Promote(ctx, p.Group, node, p.configIndex)
 	case geo.Demote:
@@ -191,6 +193,18 @@ func (r *Reconciler) takeStep(ctx context.Context, p plan) (failure string) {
 	}
 	r.cfg.Log.Info("changing a group's replicas", "group", p.Group, "step", p.Next, "reason", p.Why)
 	return ""
+}
+
+// purgeIfLifted drops the log of a group that has lost its residency policy, before it leaves its region.
+// The log may have the text of sends that the group has refused since the closure's own purge.
+func (r *Reconciler) purgeIfLifted(ctx context.Context, group uint32) error {
+	if g, _ := r.cfg.Cluster.Group(group); !g.Lifted() || !g.Origin.Allows(r.cfg.Cluster.Region) {
+		return nil
+	}
+	if err := r.cfg.Replicas.Host().Barrier(ctx, group); err != nil {
+		return err
+	}
+	return r.cfg.Replicas.Host().Scrub(ctx, group)
 }
 
 // publishReplicas records the replicas of the groups led here in the directory, where other

@@ -38,7 +38,21 @@ func (r *Reconciler) putRule(ctx context.Context, from relay.Peer, a admin.PutRu
 	if rule.Rule.Class, err = r.class(a.Survive, a.Allow, a.Forbid); err != nil {
 		return nil, err
 	}
+	if err := checkReturned(r.cfg.Cluster.State(), rule.Rule.Class); err != nil {
+		return nil, err
+	}
 	return r.changeRules(ctx, from, a.ID, a.App, directory.Change{PutRule: rule})
+}
+
+// checkReturned refuses a policy while a group that has regained it is on its way back to a reopened region.
+func checkReturned(state *directory.State, class directory.Class) error {
+	forbidden := func(node string) bool { n, _ := state.Node(node); return !class.Allows(n.Region) }
+	for _, g := range state.Groups() {
+		if g.Equal(class) && slices.ContainsFunc(slices.Concat(g.Replicas().Voters, g.Replicas().Learners), forbidden) {
+			return wire.Errorf(wire.CodeConflict, "group %d has not returned to region %s yet: see edge-node groups explain %[1]d", g.ID, g.Region)
+		}
+	}
+	return nil
 }
 
 func (r *Reconciler) deleteRule(ctx context.Context, from relay.Peer, a admin.DeleteRuleArgs) ([]admin.RuleInfo, error) {
@@ -55,7 +69,7 @@ func (r *Reconciler) changeRules(ctx context.Context, from relay.Peer, id, app s
 
 func (r *Reconciler) class(survive string, allow, forbid []string) (directory.Class, error) {
 	c := r.cfg.Cluster
-	return canonicalClass(directory.Class{Survive: survive, Allow: allow, Forbid: forbid}, c.DefaultSurvive(), c.HasNodesIn)
+	return canonicalClass(directory.Class{Survive: survive, Allow: allow, Forbid: forbid}, c.DefaultSurvive(), c.KnowsRegion)
 }
 
 // canonicalClass validates a policy and brings it into the form in which equal policies

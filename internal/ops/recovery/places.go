@@ -18,8 +18,10 @@ func (s *Service) movedTo(info room.Info, group uint32) string {
 	if keepsRegion := restricted || app.Locality && info.State.Stay > 0; !keepsRegion {
 		return ""
 	}
-	g, _ := state.Group(group)
-	return g.Region
+	if g, _ := state.Group(group); g.Region != directory.GlobalRegion {
+		return g.Region
+	}
+	return ""
 }
 
 // pinsOf returns the regions of an app's pinned rooms.
@@ -29,8 +31,9 @@ func pinsOf(state *directory.State, app directory.App) map[string]string {
 	}
 	regions := map[string]string{}
 	for _, pin := range state.Pins(app.Name) {
-		g, _ := state.Group(pin.Group)
-		regions[pin.Room] = g.Region
+		if g, _ := state.Group(pin.Group); g.Region != directory.GlobalRegion {
+			regions[pin.Room] = g.Region
+		}
 	}
 	return regions
 }

@@ -139,3 +139,6 @@ func (c Config) publish(next shared, files *tls.Certificate) shared {
 	}
 	return next
 }
+
+// Source returns the node whose certificate files all nodes inherit, or "".
+func (s *Service) Source() string { return s.selection.Load().shared.FilesOf }

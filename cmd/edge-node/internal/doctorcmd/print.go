@@ -56,6 +56,9 @@ func printFindings(w io.Writer, d admin.Diagnosis) error {
 		line("Runbook:", f.Runbook)
 		b.WriteString("\n")
 	}
+	for _, note := range d.Notes {
+		fmt.Fprintln(&b, cli.Printable(note))
+	}
 	total := "No findings"
 	if len(d.Findings) > 0 {
 		total = cli.Plural(len(d.Findings), "finding")

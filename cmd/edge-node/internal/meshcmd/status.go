@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
 )
 
 // Limits that keep the text on one screen. JSON has everything.
@@ -105,7 +106,7 @@ func summarize(f facts, now time.Time) Status {
 		}
 		s.Leaders += hasLeader
 		led[g.Leader]++
-		if g.Region != "" {
+		if g.Region != "" && g.Region != directory.GlobalRegion {
 			r := region(g.Region)
 			r.Groups, r.Leaders = r.Groups+1, r.Leaders+hasLeader
 		}

@@ -78,7 +78,7 @@ keeps the node in the cluster.
 
 The command fails if a group needs the node. --force removes the node immediately, and
 data that only this node has is lost. To remove a node that does not respond, use
-"edge-node node revoke".`,
+"edge-node node revoke". To give up a region, run "edge-node regions close" first.`,
 		Example: "  edge-node leave --data ./fra-3\n  edge-node leave iad-2 --json",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -132,5 +132,8 @@ func (a *app) showRoom(answer []byte, _ string) error {
 	fmt.Fprintf(a.Stdout, "room %s of app %s, at seq %d in epoch %d\n", cli.Printable(p.Room), cli.Printable(p.App), p.Seq, p.Epoch)
 	fmt.Fprintf(a.Stdout, "in group %d, region %s: %s\n\n", p.Group.Group, p.Group.Region, cli.Printable(p.Reason))
 	a.ShowGroup(p.Group)
+	for _, note := range p.Notes {
+		fmt.Fprintln(a.Stdout, cli.Printable(note))
+	}
 	return nil
 }

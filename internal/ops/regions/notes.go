@@ -1,0 +1,127 @@
+package regions
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/internal/ops/drain"
+)
+
+// maxNames limits the items that a note names.
+const maxNames = 12
+
+type note string
+
+func notef(format string, args ...any) note { return note(fmt.Sprintf(format, args...)) }
+
+func (n note) plain() admin.RegionNote { return admin.RegionNote{Text: string(n)} }
+
+// with adds the command that has these arguments.
+func (n note) with(args ...string) admin.RegionNote {
+	return admin.RegionNote{Text: string(n), Commands: []string{command(args...)}}
+}
+
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9_.:/@-]+$`)
+
+// command quotes its arguments for a POSIX shell.
+func command(args ...string) string {
+	words := []string{"edge-node"}
+	for _, arg := range args {
+		if !plainWord.MatchString(arg) {
+			arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+		}
+		words = append(words, arg)
+	}
+	return strings.Join(words, " ")
+}
+
+// list joins items with commas, and counts those beyond maxNames.
+func list[T any](items []T) string {
+	var words []string
+	for _, item := range items[:min(len(items), maxNames)] {
+		words = append(words, fmt.Sprint(item))
+	}
+	if more := len(items) - len(words); more > 0 {
+		words = append(words, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(words, ", ")
+}
+
+// noteOn returns a note whose format has one verb for the items, or none without items.
+func noteOn[T any](items []T, format string) []admin.RegionNote {
+	if len(items) == 0 {
+		return nil
+	}
+	return []admin.RegionNote{notef(format, list(items)).plain()}
+}
+
+func weakNote(moves []move) []admin.RegionNote {
+	return noteOn(weakened(moves), "these groups will have fewer than three voters until you add nodes: %s")
+}
+
+func (s *Service) closureNotes(ctx context.Context, p closure) []admin.RegionNote {
+	c := s.cfg.Cluster
+	if !c.HasNodesIn(p.Region) && !c.HasOwnGroups(p.Region) {
+		return []admin.RegionNote{notef("the cluster has no node in %s: those that join will serve clients, and store no rooms", p.Region).plain()}
+	}
+	return slices.Concat(
+		appNotes(c.State(), p), weakNote(p.moves),
+		noteOn(p.Empty, "these groups move only when empty, with the IDs of their former rooms: %s"),
+		noteOn(shortOfSpace(c, p.moves, budget.Low), "these nodes get new replicas, but are short of disk space: %s"),
+		s.machineNotes(ctx, p.Region),
+	)
+}
+
+// appNotes lists the settings of apps that name the region, and go on working.
+func appNotes(state *directory.State, p closure) []admin.RegionNote {
+	var apps, rules, pins, users []string
+	for _, app := range state.Apps() {
+		if slices.Contains(app.Homes, p.Region) && app.Name != directory.SystemApp {
+			apps = append(apps, app.Name)
+		}
+		for _, rule := range app.Rules {
+			if slices.Contains(rule.Homes, p.Region) && !p.blockedBy(state, rule) {
+				rules = append(rules, fmt.Sprintf("%q of %s", rule.Pattern, app.Name))
+			}
+		}
+		for _, pin := range state.Pins(app.Name) {
+			if g, _ := state.Group(pin.Group); g.In(p.Region) && !slices.Contains(p.Empty, g.ID) {
+				pins = append(pins, fmt.Sprintf("%q of %s", pin.Room, app.Name))
+			}
+		}
+		atHome := func(h directory.UserHome) bool { return h.Region == p.Region }
+		if state.HomesInInboxes(app.Name) || slices.ContainsFunc(state.UserHomes(app.Name), atHome) {
+			users = append(users, app.Name)
+		}
+	}
+	return slices.Concat(
+		noteOn(apps, "these apps keep the region as a home, which then means its moved groups: %s"),
+		noteOn(rules, "these rules stay, and place rooms in the moved groups: %s"),
+		noteOn(pins, "these rooms stay pinned, and move with their groups: %s"),
+		noteOn(users, "users of these apps keep their home in the region, and their rooms move with the groups: %s"),
+	)
+}
+
+// machineNotes lists what else the cluster would lose with the region's machines.
+func (s *Service) machineNotes(ctx context.Context, region string) (notes []admin.RegionNote) {
+	c := s.cfg.Cluster
+	if slices.ContainsFunc(nodesIn(c.State(), region), func(n directory.Node) bool { return n.Signer }) {
+		for _, other := range drain.UnsignedRegions(ctx, c, s.cfg.Registry, func(n directory.Node) bool { return n.Region == region }) {
+			text := notef("no node outside %s signs certificates for %s: before the nodes leave, make one in %[2]s a signer", region, other)
+			notes = append(notes, text.with("cluster", "region", other, "--again", "--data", "FOLDER", "--offline", "OFFLINE"))
+		}
+	}
+	if source, _ := c.State().Node(s.cfg.WebSource()); source.Region == region {
+		notes = append(notes, notef("%s supplies the web certificate of all nodes: to renew it after that node leaves, set shared_address, web.cert and web.key on another", source.ID).plain())
+	}
+	if s.cfg.BucketRegion == region {
+		notes = append(notes, notef("the bucket for attachments is in %s (files_region), and does not move: keep it", region).plain())
+	}
+	return notes
+}
