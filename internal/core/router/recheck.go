@@ -22,8 +22,10 @@ const (
 func (rt *Router) mayHideMove(group uint32) bool {
 	c := rt.cfg.Cluster
 	_, ofSite := c.State().SiteOfGroup(group)
-	isOrdinary := group != 0 && !ofSite && !c.AtSite()
-	return isOrdinary && c.RoomsCanMove() && rt.GroupCutOff(group)
+	if group == 0 || ofSite || !c.RoomsCanMove() {
+		return false
+	}
+	return rt.GroupCutOff(group) && (!c.AtSite() || !rt.GroupCutOff(0)) // an offline site reaches no copy
 }
 
 // recheck searches for a room in the background, if its presumed group is cut off.

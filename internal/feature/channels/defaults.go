@@ -2,10 +2,12 @@ package channels
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/relay"
@@ -16,6 +18,8 @@ import (
 const (
 	// joinTimeout limits the attempts to join one room. The user's next connection tries again.
 	joinTimeout = 10 * time.Second
+	// outageInterval is how often a session checks whether a default room is reachable again.
+	outageInterval = 10 * time.Second
 	// joinID is the client_msg_id of all such joins, so that a room takes only one from each user.
 	joinID = "default-room"
 )
@@ -28,18 +32,36 @@ func (s *Service) JoinDefaults(ctx context.Context, p relay.Peer) {
 		return
 	}
 	s.cfg.Tasks.Go(func() {
-		for name := range strings.SplitSeq(app.DefaultRooms, ",") {
-			id := room.ID{App: p.App, Room: name}
-			if ctx.Err() != nil || grant.Authorize(p, grant.Publish(room.Join), id) != nil {
-				continue
+		for waiting := strings.Split(app.DefaultRooms, ","); ctx.Err() == nil; backoff.Sleep(ctx, backoff.Jitter(outageInterval)) {
+			waiting = slices.DeleteFunc(waiting, func(name string) bool { return s.joinDefault(ctx, p, room.ID{App: p.App, Room: name}) })
+			if len(waiting) == 0 {
+				return
 			}
-			attempts, cancel := context.WithTimeout(retry.ForClient(ctx), joinTimeout)
-			if err := retries.Do(attempts, func() error { return s.joinOnce(attempts, id, p.User) }); err != nil {
-				s.cfg.Log.Debug("cannot add a user to a default room", "app", p.App, "code", wire.Code(err))
-			}
-			cancel()
 		}
 	})
+}
+
+// joinDefault returns false if the join must wait for the end of an outage. It then sends nothing, so
+// that the other rooms do not wait too.
+func (s *Service) joinDefault(ctx context.Context, p relay.Peer, id room.ID) (finished bool) {
+	app, _ := s.cfg.Cluster.State().App(p.App)
+	isDefault := slices.Contains(strings.Split(app.DefaultRooms, ","), id.Room)
+	if ctx.Err() != nil || !isDefault || grant.Authorize(p, grant.Publish(room.Join), id) != nil {
+		return true
+	}
+	attempts, cancel := context.WithTimeout(retry.ForClient(ctx), joinTimeout)
+	defer cancel()
+	cutOff := false
+	err := retries.Do(attempts, func() error {
+		if cutOff = s.cfg.Router.RoomCutOff(id); cutOff {
+			return nil
+		}
+		return s.joinOnce(attempts, id, p.User)
+	})
+	if err != nil {
+		s.cfg.Log.Debug("cannot add a user to a default room", "app", p.App, "code", wire.Code(err))
+	}
+	return !cutOff
 }
 
 // joinOnce reads only the nearest replica of the inbox if the user is or was in the room.

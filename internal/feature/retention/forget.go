@@ -67,8 +67,9 @@ func (s *Service) findInbox(ctx context.Context, app, user string) (inbox room.I
 	if inboxMoves || slices.ContainsFunc(dir.Sites(), func(site directory.Site) bool { return site.HasApp(app) }) {
 		// The erasure removes the home or the redirect, so the group of the inbox changes while the caller polls.
 		// And a site cannot run the job, which needs the rights of an operator.
-		if i := slices.IndexFunc(dir.Groups(), func(g directory.Group) bool { return !dir.IsSite(g.Region) }); i >= 0 {
-			return inbox, dir.Groups()[i].ID, nil
+		if groups := s.cfg.Cluster.OrdinaryGroups(); len(groups) > 0 {
+			global := slices.IndexFunc(groups, func(g directory.Group) bool { return g.Region == directory.GlobalRegion })
+			return inbox, groups[max(global, 0)].ID, nil
 		}
 	}
 	location, err := s.cfg.Router.Find(ctx, inbox)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
@@ -98,6 +99,9 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	if report.ForwardedFrom == "" { // erasing the forwarder would not find their metadata here
 		report.Metadata = rawJSON(e.Detail.GetMetadata())
 	}
+	if !s.mayQuote(ctx, room.ID{App: p.App, Room: a.Room}) {
+		report.Text, report.UnverifiedText, report.Metadata, report.Attachments = "", "", "", ""
+	}
 	truncateReport(&report)
 
 	subject := cmp.Or(e.Detail.GetSubject(), report.ForwardedFrom, report.User)
@@ -117,6 +121,18 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	}
 	report.ID, report.TS = ack.GetSeq(), ack.GetTsMs()
 	return redactFor(p, report), nil
+}
+
+// mayQuote is false if a report could take the content of a room with a residency rule to a global group.
+func (s *Service) mayQuote(ctx context.Context, id room.ID) bool {
+	c, rt := s.cfg.Cluster, s.cfg.Router
+	if source, _ := c.Group(rt.LikelyGroup(id)); len(source.Allow)+len(source.Forbid) == 0 || !c.HasGlobalGroups() {
+		return true
+	}
+	reports := room.ID{App: id.App, Room: ReportsRoom}
+	_, err := rt.Read(ctx, reports, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0) // it follows redirects
+	target, _ := c.Group(rt.LikelyGroup(reports))
+	return err == nil && target.Region != directory.GlobalRegion
 }
 
 // reportMessageID returns the client_msg_id of a report, which lets each user report

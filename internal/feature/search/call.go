@@ -35,7 +35,7 @@ type target struct {
 	copyOnly     bool // no node of a site may; this overrides linearizable
 }
 
-// askOrCopy is askReplica. If the group's site is offline, the result is from the copy, and stale.
+// askOrCopy is askReplica. If the group's site or region is offline, the result is from the copy, and stale.
 func askOrCopy[A, R any](ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args func(linearizable bool) A) (result R, stale bool, err error) {
 	ask := func(ctx context.Context) (R, error) { return askReplica(ctx, s, to, op, local, args(to.linearizable)) }
 	if to.copyOnly {
@@ -44,7 +44,8 @@ func askOrCopy[A, R any](ctx context.Context, s *Service, to target, op admin.Op
 		return result, stale && err == nil, err
 	}
 	if result, err = router.UnlessSiteOffline(ctx, s.cfg.Router, to.group, ask); err == nil || s.cfg.Router.OfflineSite(to.group) == "" {
-		return result, false, err
+		fromCopy := !to.linearizable && !s.cfg.Cluster.AtSite() && s.cfg.Router.GroupCutOff(to.group)
+		return result, err == nil && fromCopy, err
 	}
 	to.linearizable = false
 	result, err = ask(ctx)

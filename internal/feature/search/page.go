@@ -175,7 +175,7 @@ func (pg *page) askGroups(ctx context.Context, rs requests) (missed []string) {
 	return missed
 }
 
-// markStale records that a group of an offline site was read from its copy.
+// markStale records that a group of an offline site or region was read from its copy.
 func (pg *page) markStale(group uint32) {
 	pg.mu.Lock()
 	defer pg.mu.Unlock()

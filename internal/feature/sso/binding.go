@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -18,8 +19,9 @@ import (
 // user claim has changed. It is in one of 256 inboxes of system users, and counts only if the binding agrees.
 
 const (
-	bindingFormat = 1
-	bindingName   = "sso"
+	bindingFormat       = 1
+	bindingName         = "sso"
+	shardPrefix, shards = "starling/accounts/", 256
 	// bindingTimeout limits the reads and writes of one step.
 	bindingTimeout = 4 * time.Second
 )
@@ -41,7 +43,18 @@ func (d *settings) account(subject string) account {
 }
 
 // shard returns the system user whose inbox has the account's pointer.
-func (a account) shard() string { return "starling/accounts/" + a.Hash[:2] }
+func (a account) shard() string { return shardPrefix + a.Hash[:2] }
+
+// PointerRooms returns those of an app's inboxes with pointers that a replica holds.
+func PointerRooms(r room.Reader, app string) (names []string) {
+	prefix := room.InboxID(shardPrefix)
+	for _, info := range room.List(r, app, prefix, shards) {
+		if strings.HasPrefix(info.ID.Room, prefix) {
+			names = append(names, info.ID.Room)
+		}
+	}
+	return names
+}
 
 type binding struct {
 	Format int `json:"format"`

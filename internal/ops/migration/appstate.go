@@ -1,12 +1,14 @@
 package migration
 
 import (
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/rooms"
+	"github.com/starling-im/starling/internal/feature/sso"
 	"github.com/starling-im/starling/room"
 )
 
@@ -17,8 +19,14 @@ const (
 	maxAppStateMoves = 32
 )
 
-// appStateRooms hold an app's own state, which all regions need.
-var appStateRooms = []string{room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, moderation.AuditRoom, rooms.ReportsRoom}
+// appStateRooms returns the rooms in which a replica may have an app's own state, which all regions need.
+func appStateRooms(r room.Reader, app directory.App) []string {
+	names := append(sso.PointerRooms(r, app.Name), room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, moderation.AuditRoom)
+	if slices.ContainsFunc(app.Rules, func(rule directory.Rule) bool { return len(rule.Allow)+len(rule.Forbid) > 0 }) {
+		return names // its reports may quote restricted rooms
+	}
+	return append(names, rooms.ReportsRoom)
+}
 
 // appStateScan is a scan of a group that found no room to move.
 type appStateScan struct {
@@ -57,7 +65,7 @@ func appStateMoves(r room.Reader, state *directory.State, group uint32) (moves [
 		if !state.IsGlobal(app.Name) || app.Restoring != "" {
 			continue
 		}
-		for _, name := range appStateRooms {
+		for _, name := range appStateRooms(r, app) {
 			id := room.ID{App: app.Name, Room: name}
 			if s, exists := room.Load(r, id); !exists || s.Deleted {
 				continue

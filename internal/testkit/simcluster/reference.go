@@ -119,7 +119,7 @@ func (d *Deployment) giveAuthorities(node string) {
 	}
 }
 
-// Open adds nodes until the PoPs have their sizes, and waits until each of three nodes holds a group.
+// Open adds nodes until the PoPs have their sizes, and waits until the cluster has adapted to them.
 func (d *Deployment) Open(pops ...PoP) {
 	d.T.Helper()
 	for _, pop := range pops {
@@ -131,6 +131,7 @@ func (d *Deployment) Open(pops ...PoP) {
 		d.Await("a group in "+pop.Region, 3*time.Minute, func() bool { return pop.Nodes < 3 || d.hasOwnGroup(pop.Region) })
 	}
 	d.Await("links between all nodes", time.Minute, d.allLinked)
+	d.awaitSpread(pops)
 }
 
 func (d *Deployment) join(region string) {

@@ -109,20 +109,7 @@ func (w *world) backend() *client.Client {
 	return c
 }
 
-// regionsOf returns the regions of the groups that accept a room's events on any running node.
-func (w *world) regionsOf(room string) (regions []string) {
-	var groups []uint32
-	for _, r := range w.Nodes {
-		held, _ := r.Node.LivesIn("demo", room)
-		groups = append(groups, held...)
-	}
-	slices.Sort(groups)
-	for _, id := range slices.Compact(groups) {
-		g, _ := w.First().Directory().Group(id)
-		regions = append(regions, g.Region)
-	}
-	return regions
-}
+func (w *world) regionsOf(room string) []string { return w.RegionsHolding("demo", room) }
 
 func (w *world) expectIn(region string, rooms ...string) {
 	w.T.Helper()

@@ -74,7 +74,7 @@ reached, the command prints the other hits, names those rooms and exits with sta
 			}
 			stale := func(gap client.SearchGap) bool { return gap.Code == wire.CodeStale }
 			if slices.ContainsFunc(result.Unreachable, stale) {
-				a.Warn("a site is offline, so its recent changes may be missing")
+				a.Warn("a region or a site is offline, so its recent changes may be missing")
 				result.Unreachable, result.MoreUnreachable = slices.DeleteFunc(result.Unreachable, stale), 0 // a page lists stale gaps last
 			}
 			return gapsError(result)
