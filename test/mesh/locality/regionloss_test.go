@@ -94,6 +94,8 @@ func (d deployment) awaitRooms(region string, names ...string) {
 }
 
 func (l *lossTest) beginWithOneNode() {
+	system := directory.App{Name: directory.SystemApp, Homes: []string{"fra"}, Keys: []directory.Key{{ID: "operator-1", Secret: []byte(strings.Repeat("s", 32))}}}
+	ok(l.T, l.First().Change(l.T.Context(), "system", directory.Change{PutApp: system}))
 	_, err := l.Server.Create(l.T.Context(), oldRoom, client.AccessMembers)
 	ok(l.T, err)
 	for _, p := range l.pops {
@@ -133,6 +135,9 @@ func (l *lossTest) growWhileSettingsChange() {
 		l.T.Errorf("after %d writes the value is %q, %v", acknowledged.Load(), value, err)
 	}
 	l.awaitRooms(directory.GlobalRegion, room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, moderation.AuditRoom, rooms.ReportsRoom)
+	if got := l.RegionsHolding(directory.SystemApp, room.StoreRoom); !slices.Equal(got, []string{directory.GlobalRegion}) {
+		l.T.Errorf("the system app's store is in %v", got)
+	}
 	if value, _, err := store.Get(directory.SystemApp, appstore.LoginSettings); !strings.Contains(string(value), "start") {
 		l.T.Errorf("the system app has the value %q, %v", value, err)
 	}
@@ -192,9 +197,6 @@ func (l *lossTest) lose(lost simcluster.PoP) {
 	version := last.node.Directory().Version()
 	for id, r := range l.Nodes {
 		l.Await("the directory at "+id, time.Minute, func() bool { return r.Node.Directory().Version() >= version })
-	}
-	for _, v := range visits { // a room that is on its way to the next lost region would live there
-		l.awaitRooms(v.region, v.newRoom())
 	}
 }
 
