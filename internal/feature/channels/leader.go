@@ -27,9 +27,18 @@ func (s *Service) listAtLeader(ctx context.Context, _ relay.Peer, a peerop.Chann
 			return found, err
 		}
 	}
+	wanted := newFilter(a.Query, a.Exact)
+	matches := func(c admin.Channel) bool {
+		p := positionOf(c.Room, c.Title)
+		return wanted.matches(&p) && p.compare(&after) > 0
+	}
+	var moving []movingChannel
 	err = s.catalogs.use(ctx, appGroup{a.App, a.Group}, func(c *catalog) error {
-		return s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) { found = s.readPage(r, c, a, after) })
+		return s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) { found, moving = s.readPage(r, c, a, after), s.readMoving(r, a, matches) })
 	})
+	if err == nil && len(moving) > 0 {
+		found = s.withMoving(ctx, found, a, moving, matches)
+	}
 	return found, err
 }
 
@@ -65,12 +74,16 @@ func describe(r room.Reader, decode replica.Decoder, id room.ID, reader string) 
 	if !ok {
 		return admin.Channel{}, false
 	}
+	return describeState(r, decode, id, &state, reader)
+}
+
+func describeState(r room.Reader, decode replica.Decoder, id room.ID, state *room.State, reader string) (_ admin.Channel, visible bool) {
 	role := state.StandingOf(r, id, reader).Role
-	topic := settingOf(r, decode, id, &state, "topic", maxTopicBytes)
+	topic := settingOf(r, decode, id, state, "topic", maxTopicBytes)
 	if topic == "" {
-		topic = settingOf(r, decode, id, &state, "description", maxTopicBytes)
+		topic = settingOf(r, decode, id, state, "description", maxTopicBytes)
 	}
-	title := settingOf(r, decode, id, &state, "title", maxTitleBytes)
+	title := settingOf(r, decode, id, state, "title", maxTitleBytes)
 	return admin.Channel{Room: id.Room, Title: title, Topic: topic, Members: state.Members, Joined: role >= room.Member}, role != room.Banned
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,5 +118,33 @@ func TestRestrictedTextStaysOutOfGlobalGroups(t *testing.T) {
 				}
 			}))
 		}
+	})
+}
+
+func TestMovingChannelIsListed(t *testing.T) {
+	var delayed atomic.Bool
+	prepare := func(w *world) { w.also(func(n *simcluster.NodeSetup) { n.DropArrival = delayed.Load }) }
+	inWorld(t, []string{"fra", "sin"}, prepare, func(t *testing.T, w *world) {
+		ann, name := w.connect("ann", "sin-1"), w.named("crew", "fra", itself)
+		w.awaitIn("sin", "inbox/ann")
+		expect := func(when string, want int) {
+			t.Helper()
+			page, err := admin.Channels.Call(t.Context(), ann, admin.ChannelsArgs{})
+			if err != nil || len(page.Channels) != want || page.Incomplete {
+				t.Errorf("%s: got %+v, %v; want %d channels", when, page, err, want)
+			}
+		}
+		delayed.Store(true)
+		ok(t, errorOf(ann.Create(t.Context(), name, client.AccessMembers)))
+		time.Sleep(5 * time.Second)
+		if regions := w.regionsOf(name); len(regions) > 0 {
+			t.Fatalf("the channel is in %v, and not in transit", regions)
+		}
+		expect("in transit", 1)
+		delayed.Store(false)
+		took(t, "a send", send(ann, name))
+		expect("after the arrival", 1)
+		simcluster.Say(t, ann, client.Message{Room: name, Kind: client.KindDelete})
+		expect("after the deletion", 0)
 	})
 }
