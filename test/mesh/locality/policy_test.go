@@ -143,10 +143,12 @@ func TestUpgradedAppWaitsForItsOperator(t *testing.T) {
 	})
 }
 
+// A cluster that borrows no voters waits for three nodes.
 func TestNewRegionGetsItsUsersRooms(t *testing.T) {
 	regions := []string{"fra", "fra", "fra", "sin", "sin", "sin", "cgk"}
 	onlyFrankfurt := func(w *world) {
 		w.also(func(n *simcluster.NodeSetup) { n.Config.Regions = []string{"fra"} })
+		w.MaxFeatureLevel = int(directory.LevelRelease05)
 		w.StartAll()
 		w.Stop("sin-3")
 	}

@@ -68,7 +68,7 @@ func (p Placer) Place(ctx context.Context, group uint32, id room.ID, follow bool
 	if dir.Paused() || dir.Crowded() && takesException {
 		return nil
 	}
-	args := admin.MoveRoomArgs{App: id.App, Room: companion.Room, Region: here.Region, From: &loc.Group}
+	args := admin.MoveRoomArgs{App: id.App, Room: companion.Room, Region: here.Pool(), From: &loc.Group}
 	_, err = query.CallLeader(ctx, p.Registry, loc.Group, admin.MoveRoom, args) // the move goes on after the call
 	if err != nil && !wire.AsError(err).Retryable {                             // the app's rules allow no such place
 		p.Log.Debug("cannot move the state of a room's functions", "app", id.App, "room", id.Room, "err", err)

@@ -51,7 +51,7 @@ func (p Placer) confine(ctx context.Context, companion room.ID) error {
 		}
 	}
 	to, _ := dir.Group(home.Group)
-	return p.moveNow(ctx, companion, loc.Group, to.Region)
+	return p.moveNow(ctx, companion, loc.Group, to.Pool())
 }
 
 // moveNow returns a retryable error until this node routes a companion to a region. If the move is
