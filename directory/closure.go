@@ -86,10 +86,8 @@ func (s *State) Closures() []Closure { return sortedValues(s.closures) }
 
 // Successor returns the open region that has taken over for a closed one, and any other region itself.
 func (s *State) Successor(region string) string {
-	for range len(s.closures) {
-		if c, closed := s.closures[region]; closed {
-			region = c.Successors[0]
-		}
+	if c, closed := s.closures[region]; closed {
+		return c.Successors[0]
 	}
 	return region
 }
@@ -119,6 +117,12 @@ func (s *State) closeRegion(c Closure) *Refusal {
 		record = Closure{Region: c.Region, Successors: []string{c.Successors[0]}, Lost: c.Lost}
 	}
 	s.setClosure(c.Region, record)
+	for _, earlier := range s.Closures() { // its groups move on, and stay there if this region opens again
+		if earlier.Successors[0] == c.Region {
+			earlier.Successors = record.Successors
+			s.closures[earlier.Region] = earlier
+		}
+	}
 	s.groups = maps.Clone(s.groups)
 	for _, g := range s.Groups() {
 		switch i := slices.IndexFunc(c.Successors, g.Allows); {

@@ -72,6 +72,9 @@ func TestClosureMovesGroupsButNoRoom(t *testing.T) {
 	wantPlaces(t, s, "homed", "lobby", 1)
 	wantPlaces(t, s, "homed", "~iad/lobby", 2)
 
+	if got := mustApply(t, s, Change{OpenRegion: Reopening{Region: "iad", At: 1}}).Successor("fra"); got != "sin" {
+		t.Errorf("the successor of fra is %s, but its groups are in sin", got)
+	}
 	s = mustApply(t, s, Change{OpenRegion: Reopening{Region: "fra", At: 1}})
 	wantGroupIn(t, s, 1, "fra")
 	wantGroupIn(t, s, 2, "sin")

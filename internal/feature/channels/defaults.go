@@ -24,6 +24,9 @@ const (
 	joinID = "default-room"
 )
 
+// errCutOff is not marked as retryable, so that the next attempt waits for outageInterval.
+var errCutOff = &wire.Error{Code: wire.CodeUnavailable, Message: "the room's group is cut off"}
+
 // JoinDefaults adds a user who has just connected to those of the app's default rooms in which the user
 // has never been. It works in the background until ctx ends, with only the user's own rights.
 func (s *Service) JoinDefaults(ctx context.Context, p relay.Peer) {
@@ -51,17 +54,11 @@ func (s *Service) joinDefault(ctx context.Context, p relay.Peer, id room.ID) (fi
 	}
 	attempts, cancel := context.WithTimeout(retry.ForClient(ctx), joinTimeout)
 	defer cancel()
-	cutOff := false
-	err := retries.Do(attempts, func() error {
-		if cutOff = s.cfg.Router.RoomCutOff(id); cutOff {
-			return nil
-		}
-		return s.joinOnce(attempts, id, p.User)
-	})
+	err := retries.Do(attempts, func() error { return s.joinOnce(attempts, id, p.User) })
 	if err != nil {
 		s.cfg.Log.Debug("cannot add a user to a default room", "app", p.App, "code", wire.Code(err))
 	}
-	return !cutOff
+	return err != errCutOff
 }
 
 // joinOnce reads only the nearest replica of the inbox if the user is or was in the room.
@@ -70,6 +67,9 @@ func (s *Service) joinOnce(ctx context.Context, id room.ID, user string) error {
 	inbox, err := s.cfg.Router.Read(ctx, room.ID{App: id.App, Room: room.InboxID(user)}, entry, 0)
 	if err != nil || inbox.Conversation.GetRole() != 0 {
 		return err
+	}
+	if s.cfg.Router.RoomCutOff(id) {
+		return errCutOff
 	}
 	head, err := s.cfg.Router.Read(ctx, id, entry, 0)
 	if err != nil {

@@ -65,11 +65,7 @@ func (d *Drainer) checkLeave(ctx context.Context, node directory.Node) error {
 	return wire.Errorf(wire.CodeConflict, "%s cannot leave: %s", node.ID, strings.Join(reasons, "; "))
 }
 
-// tolerantVoters is the smallest group that tolerates a failure.
-const tolerantVoters = 3
-
-// whyGroupsNeed describes the groups that would keep their replica on a leaving node, and those of its
-// region that would shrink although other regions could take them.
+// whyGroupsNeed describes the groups that would keep their replica on a leaving node.
 func (d *Drainer) whyGroupsNeed(node directory.Node) (reasons []string) {
 	nodes := d.cluster.Nodes()
 	for i := range nodes {
@@ -77,20 +73,9 @@ func (d *Drainer) whyGroupsNeed(node directory.Node) (reasons []string) {
 			nodes[i].State = geo.Leaving
 		}
 	}
-	keepVoters := d.canClose(node.Region) && d.othersCanStore(node.Region)
 	for _, g := range d.cluster.AllGroups() {
-		r := g.Replicas()
-		if !hasReplica(node.ID, r.Voters, r.Learners) {
-			continue
-		}
-		final, why := d.outcome(g, nodes)
-		shrinks := len(r.Voters) >= tolerantVoters && len(final.Voters) < tolerantVoters
-		isOwn := g.ID != 0 && g.Region == node.Region
-		switch {
-		case hasReplica(node.ID, final.Voters, final.Learners):
-			reasons = append(reasons, fmt.Sprintf("group %d: %s", g.ID, why))
-		case shrinks && isOwn && keepVoters:
-			reasons = append(reasons, fmt.Sprintf("group %d would have fewer than three voters", g.ID))
+		if reason := d.whyReplicaStays(node.ID, g, nodes); reason != "" {
+			reasons = append(reasons, fmt.Sprintf("group %d: %s", g.ID, reason))
 		}
 	}
 	return reasons
@@ -105,18 +90,13 @@ func (d *Drainer) canClose(region string) bool {
 	return c.Supports(directory.LevelRelease06) && slices.ContainsFunc(c.StoringRegions(), func(other string) bool { return other != region })
 }
 
-// othersCanStore reports whether the regions but one hold rooms, or have the nodes for three voters.
-func (d *Drainer) othersCanStore(except string) bool {
-	c, storing := d.cluster, d.cluster.StoringRegions()
-	others := slices.DeleteFunc(c.Nodes(), func(n geo.NodeState) bool {
-		return n.Region == except || n.State != geo.Alive || !slices.Contains(storing, n.Region)
-	})
-	return len(others) >= tolerantVoters || slices.ContainsFunc(others, func(n geo.NodeState) bool { return slices.Contains(c.RoomRegions(), n.Region) })
-}
-
-// outcome simulates the placement of a group on nodes, and returns why it goes no further.
-func (d *Drainer) outcome(g directory.Group, nodes []geo.NodeState) (final geo.Config, why string) {
+// whyReplicaStays simulates the placement of a group and returns why its replica would
+// remain on node, or "" if it would move.
+func (d *Drainer) whyReplicaStays(node string, g directory.Group, nodes []geo.NodeState) string {
 	r := g.Replicas()
+	if !hasReplica(node, r.Voters, r.Learners) {
+		return ""
+	}
 	now := geo.Config{Voters: r.Voters, Learners: r.Learners}
 	for _, n := range nodes {
 		if n.State.Answers() {
@@ -126,7 +106,11 @@ func (d *Drainer) outcome(g directory.Group, nodes []geo.NodeState) (final geo.C
 	if i := slices.IndexFunc(r.Voters, func(v string) bool { return slices.Contains(now.Alive, v) }); i >= 0 {
 		now.Leader = r.Voters[i]
 	}
-	return geo.Outcome(now, func(c geo.Config) geo.Placement { return d.cfg.Wanted(g, nodes, c) })
+	final, reason := geo.Outcome(now, func(c geo.Config) geo.Placement { return d.cfg.Wanted(g, nodes, c) })
+	if hasReplica(node, final.Voters, final.Learners) {
+		return reason
+	}
+	return ""
 }
 
 // UnsignedRegions returns the regions whose certificates nobody would renew without the departing nodes.

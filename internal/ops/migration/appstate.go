@@ -20,12 +20,18 @@ const (
 )
 
 // appStateRooms returns the rooms in which a replica may have an app's own state, which all regions need.
-func appStateRooms(r room.Reader, app directory.App) []string {
-	names := append(sso.PointerRooms(r, app.Name), room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, moderation.AuditRoom)
-	if slices.ContainsFunc(app.Rules, func(rule directory.Rule) bool { return len(rule.Allow)+len(rule.Forbid) > 0 }) {
-		return names // its reports may quote restricted rooms
+func appStateRooms(r room.Reader, app string, withReports bool) []string {
+	names := append(sso.PointerRooms(r, app), room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, moderation.AuditRoom)
+	if withReports {
+		names = append(names, rooms.ReportsRoom)
 	}
-	return append(names, rooms.ReportsRoom)
+	return names
+}
+
+// wasRestricted reports whether a group was added with a residency policy. Earlier reports may quote its
+// rooms, also after their rule is deleted.
+func wasRestricted(g directory.Group) bool {
+	return g.Lifted() || len(g.Allow)+len(g.Forbid) > 0
 }
 
 // appStateScan is a scan of a group that found no room to move.
@@ -61,11 +67,12 @@ func appStateMoves(r room.Reader, state *directory.State, group uint32) (moves [
 	if from.Region == directory.GlobalRegion || state.IsSite(from.Region) || !from.Equal(directory.Class{}) {
 		return nil
 	}
+	withReports := !slices.ContainsFunc(state.Groups(), wasRestricted)
 	for _, app := range state.Apps() {
 		if !state.IsGlobal(app.Name) || app.Restoring != "" {
 			continue
 		}
-		for _, name := range appStateRooms(r, app) {
+		for _, name := range appStateRooms(r, app.Name, withReports) {
 			id := room.ID{App: app.Name, Room: name}
 			if s, exists := room.Load(r, id); !exists || s.Deleted {
 				continue

@@ -51,9 +51,15 @@ func (m *migrator) transfer(ctx context.Context, mv *move) error {
 	if err != nil || arrived { // an earlier leader started the move
 		return err
 	}
+	caughtUpAt := time.Now()
 	delivered, resume := m.cfg.PauseConsumers(ctx, consumer.Key{Group: mv.from, ID: mv.id}, mv.to)
 	defer resume()
 	mv.delivered = delivered
+	if time.Since(caughtUpAt) > retryDelay { // senders would wait for the copy of all that they have sent since
+		if arrived, err := m.copyEvents(ctx, mv); err != nil || arrived {
+			return err
+		}
+	}
 	pauseStart := time.Now()
 	if _, err := m.proposeRetrying(ctx, mv, mv.from, room.Command{ID: mv.id, Kind: room.Depart, Group: mv.to}); err != nil {
 		return err

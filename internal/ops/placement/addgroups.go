@@ -34,8 +34,7 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 	if a.Survive == string(geo.SurviveRegion) && r.cfg.Cluster.State().IsSite(a.Region) {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the groups of site %q cannot survive its loss, because all their voters are there: use node or none", a.Region)
 	}
-	// A restore needs a first group for the regional IDs of a region that is gone. The successor stores it.
-	if _, closed := r.cfg.Cluster.State().Closure(a.Region); closed && r.cfg.Cluster.KnowsRegion(a.Region) {
+	if _, closed := r.cfg.Cluster.State().Closure(a.Region); closed && !r.needsFirstGroup(a.Region, class) {
 		return nil, wire.Errorf(wire.CodeConflict, "region %q is closed: run edge-node regions open %[1]s", a.Region)
 	}
 	if a.Region == directory.GlobalRegion && (!r.cfg.Cluster.HasGlobalGroups() || !class.Equal(directory.Class{})) {
@@ -56,6 +55,13 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 		return r.newestGroups(a.Region), nil
 	}
 	return added, err
+}
+
+// needsFirstGroup reports whether a closed region has no nodes, and no group of a class. A restore needs
+// one for the region's IDs and rules. The successor stores it.
+func (r *Reconciler) needsFirstGroup(region string, class directory.Class) bool {
+	isOfClass := func(g directory.Group) bool { return g.Origin.Region == region && g.Origin.Equal(class) }
+	return !r.cfg.Cluster.HasNodesIn(region) && !slices.ContainsFunc(r.cfg.Cluster.State().Groups(), isOfClass)
 }
 
 // Grow adds groups with the default policy to a region, led by the nodes that lead the fewest.

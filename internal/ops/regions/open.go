@@ -62,7 +62,7 @@ func openingBlockers(c *cluster.Cluster, region string, moves []move) []admin.Re
 func (s *Service) closeLost(ctx context.Context) {
 	c := s.cfg.Cluster
 	for _, region := range c.RoomRegions() {
-		if _, closed := c.State().Closure(region); closed || !isLost(c, region) {
+		if !isLost(c, region) {
 			continue
 		}
 		var survivors []string
@@ -73,6 +73,10 @@ func (s *Service) closeLost(ctx context.Context) {
 		if !c.State().Spread() { // only an operator brings rooms to a further region
 			holders := slices.Concat(survivors, c.RoomRegions())
 			candidates = slices.DeleteFunc(candidates, func(other string) bool { return !slices.Contains(holders, other) })
+		}
+		canMove := func(g directory.Group) bool { return slices.ContainsFunc(candidates, g.Allows) }
+		if _, closed := c.State().Closure(region); closed && !slices.ContainsFunc(groupsIn(c.State(), region), canMove) {
+			continue
 		}
 		p, err := bestClosure(c, directory.Closure{Region: region, Successors: candidates, Lost: true})
 		if err == nil && s.apply(ctx, directory.SystemApp, directory.Change{CloseRegion: p.Closure}) == nil { // or the next check retries

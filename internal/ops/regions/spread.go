@@ -67,7 +67,7 @@ func changedGroups(before, after *cluster.Cluster) (moves []move) {
 
 func spreadNotes(c *cluster.Cluster) []admin.RegionNote {
 	notes := noteOn(roamingApps(c.State()),
-		"the global groups get the room IDs, new rooms with their first messages, store, knowledge, revocations, erasures, audit log and reports of these apps: %s")
+		"the global groups get the cluster's own store and audit log, and the room IDs, new rooms with their first messages, store, single sign-on accounts, knowledge, revocations, erasures, audit log and reports of these apps: %s")
 	if why := whyNoGlobalGroups(c); why != "" {
 		notes = []admin.RegionNote{notef("there will be no global groups while %s", why).plain()}
 	}

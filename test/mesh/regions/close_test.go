@@ -20,8 +20,6 @@ func TestCloseFirstRegion(t *testing.T) {
 		alice, bob := w.connect("alice", "fra-2"), w.connect("bob", "iad-1")
 		file, _ := w.SendLabeled(alice, "~fra/ward", "chart")
 		ok(t, w.Put("eu/*", "fra"))
-		_, err := try(w, admin.Leave, admin.LeaveArgs{ID: rand.Text(), Node: "fra-3"})
-		w.expect(err, "fewer than three voters", "edge-node regions close fra")
 
 		w.MustChange(directory.Change{Reconcile: "pause"})
 		w.expect(call(w, admin.CloseRegion, admin.CloseRegionArgs{Region: "fra"}), "Applied:false", "edge-node groups resume")
@@ -45,7 +43,7 @@ func TestCloseFirstRegion(t *testing.T) {
 		w.awaitCleanDoctor()
 
 		w.leave("fra-3", "fra-2")
-		_, err = try(w, admin.Leave, admin.LeaveArgs{ID: rand.Text(), Node: "fra-1"})
+		_, err := try(w, admin.Leave, admin.LeaveArgs{ID: rand.Text(), Node: "fra-1"})
 		w.expect(err, "no other node signs certificates for iad")
 		w.Kill("fra-1", 0)
 		w.ExpectFile(bob, "~fra/ward", file)
