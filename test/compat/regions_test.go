@@ -52,7 +52,9 @@ func TestSpreadAndCloseAfterUpgrade(t *testing.T) {
 		t.Errorf("status lists the global groups as a region:\n%s", status)
 	}
 
-	requireText(t, c.do("regions close fra --to iad"), "edge-node cluster region sin --again", "edge-node leave fra-1")
+	typo, refusal := c.try("regions close far")
+	requireText(t, fmt.Sprint(typo, refusal), `has no region "far"`)
+	requireText(t, c.do("regions close fra --to iad"), "edge-node cluster region sin --again", " leave fra-1")
 	requireText(t, c.do("regions close fra --json"), `"done":true`)
 	for _, region := range others {
 		c.retry(fmt.Sprintf("cluster region %s --again --data %[1]s-1 --offline fra-1/offline", region))

@@ -123,7 +123,7 @@ func whyTooFewVoters(c *cluster.Cluster) string {
 	case !c.State().Spread():
 		return lacks + "until you run edge-node regions spread"
 	}
-	return lacks + "until enough nodes that may store its rooms are up"
+	return lacks + "until enough nodes that may store its rooms have been up for " + cluster.StableUptime.String()
 }
 
 // Health is what the doctor needs to know about the regions.

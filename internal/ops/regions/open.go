@@ -51,7 +51,7 @@ func openingBlockers(c *cluster.Cluster, region string, moves []move) []admin.Re
 	case len(moves) == 0:
 		return nil
 	case !isUp(c, region):
-		return []admin.RegionNote{notef("%s has no running node for its groups", region).with("join-token", "create", "--region", region)}
+		return []admin.RegionNote{notef("%s has no running node for its groups; if it has no signer either, first run edge-node cluster region %[1]s --again", region).with("join-token", "create", "--region", region)}
 	case c.State().Paused():
 		return []admin.RegionNote{notef("replica moves are paused").with("groups", "resume")}
 	}

@@ -2,6 +2,7 @@ package access_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -264,7 +265,7 @@ func TestAPIOperatesNodesAndGroups(t *testing.T) {
 			{"NodeService/ListRoundTrips", `"from":"fra-1","to":"iad-1"`, `"to":"iad-1"`},
 			{"NodeService/ListLinkEvents", "", `"class":"raft"`},
 			{"NodeService/ListPendingSends", "", "{"},
-			{"NodeService/GetFeatureLevel", "", `"gru-1":5`},
+			{"NodeService/GetFeatureLevel", "", fmt.Sprintf(`"gru-1":%d`, directory.MaxLevel)},
 			{"NodeService/GetGossipKeys", "", "{"},
 			{"NodeService/RotateGossipKeys", `"version":0`, `"rotating":true`},
 			{"GroupService/ListGroups", "", `"group":3`},

@@ -62,7 +62,7 @@ critical finding, and 1 if no node could be asked or the model failed.`,
 				return err
 			}
 			defer c.Close()
-			return a.doctor(cmd.Context(), c, &llm.Client{BaseURL: o.url, Key: strings.TrimSpace(os.Getenv(KeyVariable)), Memory: new(llm.Memory)}, o, connectionFlags(cmd))
+			return a.doctor(cmd.Context(), c, &llm.Client{BaseURL: o.url, Key: strings.TrimSpace(os.Getenv(KeyVariable)), Memory: new(llm.Memory)}, o, cli.ConnectionFlags(cmd))
 		},
 	}
 	cmd.Flags().StringVar(&o.url, "ai", "", "base URL of an OpenAI-compatible API whose model answers QUESTION")

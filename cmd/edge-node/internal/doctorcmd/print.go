@@ -3,31 +3,12 @@ package doctorcmd
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
-
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9_.:/@-]+$`)
-
-// connectionFlags returns the flags that selected the cluster, each followed by a space.
-func connectionFlags(cmd *cobra.Command) (flags string) {
-	for _, name := range []string{"home", "context", "data", "transport"} {
-		if f := cmd.Flag(name); f != nil && f.Changed {
-			value := f.Value.String()
-			if !plainWord.MatchString(value) {
-				value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
-			}
-			flags += "--" + name + " " + value + " "
-		}
-	}
-	return flags
-}
 
 // withFlags makes the commands of the findings reach the same cluster as this command.
 func withFlags(d admin.Diagnosis, flags string) admin.Diagnosis {

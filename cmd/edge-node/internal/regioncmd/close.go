@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,11 +25,12 @@ const (
 func (a *app) closeCommand() *cobra.Command {
 	var request admin.CloseRegionArgs
 	var timeout time.Duration
+	var isNew bool
 	cmd := &cobra.Command{
 		Use: "close REGION", Short: "Move all rooms out of a region",
 		Long: `Move a region's groups to a successor, and store no more rooms there. Rooms stay
 available, and regional IDs, rules, pins and homes keep working. The region's nodes serve
-clients until they leave. You can close a region before its first node joins.
+clients until they leave. With --new, you can close a region before its first node joins.
 
 The command prints its plan, and starts without a prompt unless something blocks it. It
 waits until the region has no replica of a room, no voter of the directory and no only
@@ -41,14 +43,29 @@ copy of an attachment. If it is interrupted, the moves continue: run it again to
 			}
 			ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, fmt.Errorf("timed out after %v: run this command again to keep waiting", timeout))
 			defer cancel()
+			if !isNew {
+				if err := a.requireRegion(ctx, request.Region); err != nil {
+					return err
+				}
+			}
 			return a.closeRegion(ctx, request)
 		},
 	}
 	cmd.Flags().StringVar(&request.To, "to", "", "region that takes over (default: the nearest suitable one)")
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "only print the plan")
+	cmd.Flags().BoolVar(&isNew, "new", false, "close a region that has no nodes yet")
 	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "how long to wait for the data to move")
 	cli.Must(cmd.RegisterFlagCompletionFunc("to", a.CompleteRegion))
 	return cmd
+}
+
+// requireRegion refuses a mistyped name.
+func (a *app) requireRegion(ctx context.Context, region string) error {
+	regions, err := cli.CallOp(ctx, a.App, admin.Regions, admin.NoArgs{})
+	if err != nil || slices.ContainsFunc(regions, func(r admin.RegionInfo) bool { return r.Region == region }) {
+		return err
+	}
+	return fmt.Errorf(`"edge-node regions list" has no region %q; to close one before its first node joins, add --new`, region)
 }
 
 func (a *app) closeRegion(ctx context.Context, request admin.CloseRegionArgs) error {
@@ -75,7 +92,7 @@ func (a *app) closeRegion(ctx context.Context, request admin.CloseRegionArgs) er
 		outcome = append(outcome, "Its nodes still serve clients. To remove them, take them out of DNS and run:")
 	}
 	for _, node := range plan.Leave {
-		outcome = append(outcome, "  edge-node leave "+node)
+		outcome = append(outcome, a.suggested("edge-node leave "+node))
 	}
 	return a.finish(plan, outcome...)
 }
@@ -92,7 +109,7 @@ func (a *app) awaitClosure(ctx context.Context, plan admin.RegionPlan) (admin.Re
 		var refusal *wire.Error
 		switch {
 		case ctx.Err() != nil:
-			return plan, context.Cause(ctx)
+			return plan, fmt.Errorf("the moves continue: %w", context.Cause(ctx))
 		case err == nil && !next.Applied:
 			return plan, fmt.Errorf("region %s was opened again", plan.Region)
 		case err == nil:

@@ -14,17 +14,21 @@ import (
 )
 
 // app adds the commands of this package to the shared state.
-type app struct{ *cli.App }
+type app struct {
+	*cli.App
+	regions *cobra.Command
+}
 
 // Commands returns the top-level commands of this package.
 func Commands(shared *cli.App) []*cobra.Command {
-	a := &app{shared}
+	a := &app{App: shared}
 	cmd := &cobra.Command{
 		Use: "regions", Short: "List, close and open regions", GroupID: cli.GroupMesh,
 		Long:    `Choose which regions store rooms. To add a region, use "edge-node cluster region".`,
 		Example: "  edge-node regions list\n  edge-node regions close sin --dry-run",
 		Args:    cli.NoSubcommand, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	a.regions = cmd
 	cmd.AddCommand(a.listCommand(), a.closeCommand(), a.openCommand(), a.spreadCommand())
 	return []*cobra.Command{cmd}
 }
@@ -127,9 +131,18 @@ func (a *app) printNotes(label string, notes []admin.RegionNote) {
 	for _, note := range notes {
 		a.say(label + note.Text)
 		for _, command := range note.Commands {
-			a.say("  " + command)
+			a.say(a.suggested(command))
 		}
 	}
+}
+
+// suggested indents a command, and makes it reach the same cluster. One that needs a certain node stays as it is.
+func (a *app) suggested(command string) string {
+	const program = "edge-node "
+	if rest, ok := strings.CutPrefix(command, program); ok && !strings.HasPrefix(rest, "cluster region") {
+		command = program + cli.ConnectionFlags(a.regions) + rest
+	}
+	return "  " + command
 }
 
 // finish prints the outcome of a command. It fails if the plan has blockers.
