@@ -332,7 +332,7 @@ func votes(t *testing.T, ask func() *terminal) {
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
 		x := ask()
 		<-x.ended // it may be unknown yet
-		if strings.Contains(x.text(), "voter    2\n") {
+		if regexp.MustCompile(`(?m)^voter +(\d+ )*2\b`).MatchString(x.text()) { // it may also vote in other regions' groups
 			return
 		}
 		if time.Now().After(late) {
