@@ -60,7 +60,10 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		return nil, err
 	}
 	m.barred = map[uint32]bool{}
-	known := slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Region == m.region })
+	known, err := m.knowsRegion(ctx, groups)
+	if err != nil {
+		return nil, err
+	}
 	for _, g := range groups {
 		switch {
 		case g.ID == 0:
@@ -76,6 +79,20 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		return nil, fmt.Errorf("no group allows its rooms to be stored in %s", m.region)
 	}
 	return ids, nil
+}
+
+// knowsRegion reports whether the archive's region is one of the cluster, and so is not mistyped. A closed
+// region counts, although it has no groups.
+func (m *backupMesh) knowsRegion(ctx context.Context, groups []admin.GroupInfo) (bool, error) {
+	hasGroups := slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Region == m.region })
+	if hasGroups || m.region == "" {
+		return hasGroups, nil
+	}
+	regions, err := admin.Regions.Call(ctx, m, admin.NoArgs{})
+	if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeForbidden { // an earlier release, or a site
+		return false, nil
+	}
+	return slices.ContainsFunc(regions, func(r admin.RegionInfo) bool { return r.Region == m.region }), err
 }
 
 // Apps implements backup.Mesh.
