@@ -5,12 +5,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/room"
 )
 
-// pauseTimeout limits how long a move waits for one Pauser. A request that takes longer is repeated.
-const pauseTimeout = 5 * time.Second
+const (
+	// pauseTimeout limits how long a move waits for one Pauser, and for the running calls of
+	// Consumer.Handle. A request that takes longer is repeated.
+	pauseTimeout = 5 * time.Second
+	// handlingPollInterval is how often a move checks whether those calls have ended.
+	handlingPollInterval = 20 * time.Millisecond
+)
 
 // A Pauser stops the requests for a room that is about to move to a group, until resume is called. It
 // waits for the running ones while ctx lasts, and returns its progress, or a zero record for none.
@@ -26,14 +32,24 @@ type Progress []room.Owed
 // the move needs no checkpoint and repeats no delivery.
 func (s *Set) Pause(ctx context.Context, key consumer.Key, to uint32) (progress Progress, resume func()) {
 	var resumes []func()
+	for _, n := range s.all {
+		if n.Handle != nil { // first, so that no call starts that the move would have to cancel
+			resumes = append(resumes, n.runner.Pause(key))
+		}
+	}
 	for _, pause := range s.pausers { // in turn, so that the later ones work while one waits
 		ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
 		record, resume := pause(ctx, key, to)
 		cancel()
 		progress, resumes = append(progress, record), append(resumes, resume)
 	}
+	for end := time.Now().Add(pauseTimeout); s.Handling(key) && ctx.Err() == nil && time.Now().Before(end); {
+		backoff.Sleep(ctx, handlingPollInterval)
+	}
 	for _, n := range s.all {
-		resumes = append(resumes, n.runner.Pause(key))
+		if n.Handle == nil {
+			resumes = append(resumes, n.runner.Pause(key))
+		}
 		progress = append(progress, room.Owed{ID: key.ID, Consumer: n.Name, After: n.runner.Delivered(key.Group, key.ID)})
 	}
 	return progress, func() {

@@ -162,7 +162,7 @@ func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retr
 		return s.schedule.retryDelay(key, minRetryDelay, outageRetryDelay)
 	}
 	handling := s.cfg.Handling(consumer.Key{Group: key.group, ID: key.id})
-	if s.cfg.Streaming(key.id) || handling && s.schedule.deferred(key) < maxDeferral {
+	if s.cfg.Streaming(key.id) || handling && s.schedule.awaitedHandler(key) < maxDeferral {
 		return s.schedule.retryDelay(key, firstCheckDelay, busyRetryDelay)
 	}
 	// A small move ends soon, so waiting for its slot is cheaper than checking the room again.

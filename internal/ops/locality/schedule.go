@@ -40,6 +40,8 @@ type scheduled struct {
 	next  time.Time   // the earliest time of the next check
 	// deferredSince is when a move was first put off.
 	deferredSince time.Time
+	// handlingSince is when that move first had to wait for a bot or function.
+	handlingSince time.Time
 }
 
 type phase uint8
@@ -113,7 +115,7 @@ func (s *schedule) finish(key groupRoom, interval time.Duration, retry bool) {
 	r := s.rooms[key]
 	r.next = time.Now().Add(interval)
 	if !retry {
-		r.deferredSince = time.Time{}
+		r.deferredSince, r.handlingSince = time.Time{}, time.Time{}
 	}
 	switch {
 	case r.phase == rerunSoon:
@@ -125,20 +127,26 @@ func (s *schedule) finish(key groupRoom, interval time.Duration, retry bool) {
 	}
 }
 
-// deferred notes that a room's move is put off, and returns for how long it has been.
-func (s *schedule) deferred(key groupRoom) time.Duration {
+// awaitedHandler notes that a room's move waits for a bot or function, and returns for how long it has.
+func (s *schedule) awaitedHandler(key groupRoom) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.rooms[key]
-	if r.deferredSince.IsZero() {
-		r.deferredSince = time.Now()
+	return sinceFirst(&s.rooms[key].handlingSince)
+}
+
+// sinceFirst sets a zero time to now, and returns the time since it.
+func sinceFirst(first *time.Time) time.Duration {
+	if first.IsZero() {
+		*first = time.Now()
 	}
-	return time.Since(r.deferredSince)
+	return time.Since(*first)
 }
 
 // retryDelay notes that a room's move is put off, and returns a delay that grows while it is.
 func (s *schedule) retryDelay(key groupRoom, least, most time.Duration) time.Duration {
-	return min(max(s.deferred(key)/2, least), most)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return min(max(sinceFirst(&s.rooms[key].deferredSince)/2, least), most)
 }
 
 // forgetIdle drops the rooms whose next event may cause a check at once.

@@ -88,3 +88,28 @@ func TestLongCall(t *testing.T) {
 		})
 	}
 }
+
+func TestPauseHoldsARoomThatAwaitsItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, release := newGroup(t), make(chan struct{})
+		var got recorder
+		r := g.start("n1", "bots", func(ctx context.Context, r Range) (Result, error) {
+			<-release
+			return got.handle(ctx, r)
+		})
+		r.mu.Lock()
+		r.cfg.MaxConcurrent = 1
+		r.mu.Unlock()
+		for _, id := range []room.ID{numbered(0), lobby} {
+			g.send(id, "bots")
+			synctest.Wait()
+		}
+		resume := r.Pause(Key{1, lobby})
+		close(release)
+		time.Sleep(time.Minute)
+		got.want(t, lobby)
+		resume()
+		synctest.Wait()
+		got.want(t, lobby, 1)
+	})
+}

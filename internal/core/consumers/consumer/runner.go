@@ -173,7 +173,9 @@ func (r *Runner[S]) dispatch() {
 	for len(r.ready) > 0 && len(r.running) < r.cfg.MaxConcurrent {
 		j := r.ready[0]
 		r.ready[0], r.ready = nil, r.ready[1:]
-		if r.table.Holds(j) && r.table.Running() && r.admit(j) {
+		if r.table.Paused(j.Key) {
+			j.scheduled = false // the end of the pause schedules it again
+		} else if r.table.Holds(j) && r.table.Running() && r.admit(j) {
 			r.start(j)
 		}
 	}
