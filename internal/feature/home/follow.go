@@ -152,7 +152,7 @@ func (s *Service) followHere(ctx context.Context, _ relay.Peer, a peerop.FollowH
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	id := room.ID{App: a.App, Room: a.Room}
-	region, err := s.RegionOf(ctx, id)
+	region, err := s.destination(ctx, id)
 	if err != nil || region == "" {
 		return err == nil, err
 	}
@@ -183,10 +183,10 @@ func (s *Service) moveToward(ctx context.Context, id room.ID, region string) (bo
 		return err == nil, err
 	}
 	from, _ := state.Group(rt.LikelyGroup(id))
-	if from.In(region) {
+	if hasArrived(state, id, from, region) {
 		return true, nil
 	}
-	if origin := originOf(state, id); !from.In(origin) {
+	if origin := originOf(state, id); from.Pool() != origin {
 		region = origin
 	}
 	if to, _ := state.Home(id.App, id.Room, region); state.Paused() || rt.GroupCutOff(to) || rt.GroupCutOff(from.ID) {
@@ -194,6 +194,17 @@ func (s *Service) moveToward(ctx context.Context, id room.ID, region string) (bo
 	}
 	_, err = query.CallLeader(ctx, s.cfg.Registry, from.ID, admin.MoveRoom, admin.MoveRoomArgs{App: id.App, Room: id.Room, Region: region, From: &from.ID})
 	return false, err
+}
+
+// hasArrived reports whether a room in a group needs no move toward a region. A room that the homes leave
+// to the global groups must only leave a site, because locality places it from there on.
+func hasArrived(state *directory.State, id room.ID, in directory.Group, region string) bool {
+	if region == directory.GlobalRegion {
+		return !state.IsSite(in.Region)
+	}
+	group, err := state.Home(id.App, id.Room, region)
+	target, _ := state.Group(group)
+	return in.Pool() == region || err == nil && in.Pool() == target.Pool()
 }
 
 // originOf returns the region in which a room is created.
@@ -205,7 +216,16 @@ func originOf(state *directory.State, id room.ID) string {
 
 // RegionOf returns the region in which the homes in its users' inboxes place a room, or "" if they
 // do not decide that.
-func (s *Service) RegionOf(ctx context.Context, id room.ID) (region string, _ error) {
+func (s *Service) RegionOf(ctx context.Context, id room.ID) (string, error) {
+	region, err := s.destination(ctx, id)
+	if region == directory.GlobalRegion {
+		return "", err
+	}
+	return region, err
+}
+
+// destination is [Service.RegionOf], but returns directory.GlobalRegion for a room that must return there.
+func (s *Service) destination(ctx context.Context, id room.ID) (region string, _ error) {
 	state := s.cfg.Cluster.State()
 	if !followsInboxes(state, id) {
 		return "", nil

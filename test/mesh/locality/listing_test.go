@@ -15,7 +15,7 @@ import (
 func TestListingsMissNoMovingRoom(t *testing.T) {
 	var held atomic.Bool
 	holdArrivals := func(w *world) { w.also(func(n *simcluster.NodeSetup) { n.DropArrival = held.Load }) }
-	inHomedWorld(t, threeRegions, holdArrivals, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, holdArrivals, func(t *testing.T, w *world) {
 		ctx, server := t.Context(), w.backend()
 		ann, team := w.named("ann", "fra", client.InboxRoom), w.named("team", "fra", itself)
 		member, stranger := w.connect("bob", "sin-1"), w.connect("eve", "iad-1")

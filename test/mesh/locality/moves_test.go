@@ -116,7 +116,7 @@ func TestManyRoomsMove(t *testing.T) {
 
 // The erasure passes Singapore before the rooms move there, and reaches Frankfurt after they have left.
 func TestMovingRoomEscapesNoErasure(t *testing.T) {
-	inHomedWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		eve, name := w.named("eve", "fra", client.InboxRoom), w.named("lobby", "fra", itself)
 		simcluster.Say(t, w.backend(), client.Message{Room: name, Content: "quince is the password", ActAs: eve})
 		time.Sleep(time.Second)
@@ -129,7 +129,7 @@ func TestMovingRoomEscapesNoErasure(t *testing.T) {
 		eraseIn("sin")
 		w.chat(w.connect("ann", "sin-1"), name)
 		w.awaitIn("sin", name)
-		if found := eraseIn("fra"); found.Ranges > 0 {
+		if found := eraseIn(w.originOf(name)); found.Ranges > 0 {
 			t.Fatalf("the erasure has found the room: %+v", found)
 		}
 		if contents := w.First().ContentsOf(t, room.ID{App: "demo", Room: name}); len(contents) != 4 {

@@ -31,7 +31,7 @@ func (w *world) chat(c *client.Client, rooms ...string) {
 var withFarRegion = []string{"fra", "gru", "sin"}
 
 func TestOperatorsChoicesWin(t *testing.T) {
-	inHomedWorld(t, withFarRegion, nil, func(t *testing.T, w *world) {
+	inBothWorlds(t, withFarRegion, nil, func(t *testing.T, w *world) {
 		w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "west/*", Homes: []string{"fra", "gru"}}}})
 		simcluster.OperateFirst(w.World, admin.SetUserHomes, admin.SetUserHomesArgs{App: "demo", Users: []string{"cy"}, Home: "gru"})
 		ann, cy := w.connect("ann", "sin-1"), w.connect("cy", "sin-1")
@@ -202,5 +202,25 @@ func TestPlacementSettlesWhileRoomsMove(t *testing.T) {
 				t.Fatalf("the placement has not settled: %+v, %v", info, err)
 			}
 		}
+	})
+}
+
+// Homes that differ leave a room to locality, and not in the global group that created it.
+func TestUndecidedHomesLeaveTheGlobalGroups(t *testing.T) {
+	inWorld(t, threeRegions, nil, func(t *testing.T, w *world) {
+		w.awaitGlobalGroups()
+		time.Sleep(45 * time.Second) // the regions borrow their voters
+		homes := &simcluster.HomesWorld{World: w.World}
+		w.MustChange(directory.Change{SetHomes: directory.UserHomes{App: "demo", InInboxes: true}})
+		for user, home := range map[string]string{"ann": "sin", "bo": "iad"} {
+			homes.SetHome(home, user)
+			homes.ExpectHome(user, home)
+		}
+		ann, direct := w.connect("ann", "sin-1"), client.DirectRoom("ann", "bo")
+		w.chat(ann, direct)
+		w.awaitIn("sin", direct)
+		homes.SetHome("fra", "bo")
+		homes.ExpectHome("bo", "fra")
+		w.expectIn("sin", direct)
 	})
 }
