@@ -99,7 +99,11 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	if report.ForwardedFrom == "" { // erasing the forwarder would not find their metadata here
 		report.Metadata = rawJSON(e.Detail.GetMetadata())
 	}
-	if !s.mayQuote(ctx, room.ID{App: p.App, Room: a.Room}) {
+	mayQuote, err := s.mayQuote(ctx, room.ID{App: p.App, Room: a.Room})
+	if err != nil {
+		return none, err
+	}
+	if !mayQuote {
 		report.Text, report.UnverifiedText, report.Metadata, report.Attachments = "", "", "", ""
 	}
 	truncateReport(&report)
@@ -124,15 +128,18 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 }
 
 // mayQuote is false if a report could take the content of a room with a residency rule to a global group.
-func (s *Service) mayQuote(ctx context.Context, id room.ID) bool {
+func (s *Service) mayQuote(ctx context.Context, id room.ID) (bool, error) {
 	c, rt := s.cfg.Cluster, s.cfg.Router
 	if source, _ := c.Group(rt.LikelyGroup(id)); len(source.Allow)+len(source.Forbid) == 0 || !c.HasGlobalGroups() {
-		return true
+		return true, nil
 	}
 	reports := room.ID{App: id.App, Room: ReportsRoom}
 	_, err := rt.Read(ctx, reports, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0) // it follows redirects
+	if err != nil && wire.Code(err) != wire.CodeNotFound {
+		return false, err
+	}
 	target, _ := c.Group(rt.LikelyGroup(reports))
-	return err == nil && target.Region != directory.GlobalRegion
+	return target.Region != directory.GlobalRegion, nil
 }
 
 // reportMessageID returns the client_msg_id of a report, which lets each user report
