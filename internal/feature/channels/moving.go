@@ -64,6 +64,9 @@ func (s *Service) withMoving(ctx context.Context, found peerop.FoundChannels, a 
 
 // follow returns the old copy until the channel has arrived. After that, it may have become private.
 func (s *Service) follow(ctx context.Context, a peerop.ChannelsArgs, m movingChannel) peerop.FoundChannels {
+	if s.cfg.Router.NeededGroupCutOff(m.to) {
+		return peerop.FoundChannels{Incomplete: true}
+	}
 	id, inTransit := room.ID{App: a.App, Room: m.Room}, false
 	err := retries.Do(ctx, func() error {
 		at, err := s.cfg.Router.Probe(ctx, m.to, id, true)
