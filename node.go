@@ -291,7 +291,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 	}))
 	pops := add(a, regions.New(regions.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory, Log: a.log,
-		BucketRegion: a.cfg.FilesRegion, ExplainGroup: reconciler.Explain, WebSource: a.webCerts.Source,
+		BucketRegion: a.cfg.FilesRegion, ExplainGroup: reconciler.Explain, WebSource: a.webCerts.Source, Bots: a.bots.Bots,
 	}))
 	add(a, health.New(health.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,

@@ -19,6 +19,8 @@ type layout struct {
 	nodesIn map[string][]directory.Node // the unrevoked nodes of each ordinary region
 	// elsewhere is set if any group, also of a site, is not in this node's region.
 	elsewhere bool
+	// hasRevokedRegion is set if all nodes of some ordinary region are revoked.
+	hasRevokedRegion bool
 }
 
 func (c *Cluster) currentLayout() *layout {
@@ -32,6 +34,9 @@ func (c *Cluster) currentLayout() *layout {
 			l.nodesIn[n.Region] = append(l.nodesIn[n.Region], n)
 		}
 	}
+	l.hasRevokedRegion = slices.ContainsFunc(state.Nodes(), func(n directory.Node) bool {
+		return !state.IsSite(n.Region) && len(l.nodesIn[n.Region]) == 0
+	})
 	for _, g := range state.Groups() {
 		l.elsewhere = l.elsewhere || g.Region != c.Region
 		if !state.IsSite(g.Region) {

@@ -51,7 +51,8 @@ func (c *Cluster) lenders(g directory.Group, p geo.Policy) []string {
 	state := c.State()
 	spansRegions := g.ID == 0 || p.Survive == geo.SurviveRegion
 	followsClosure := g.Origin.Region != "" || spansRegions && len(state.Closures()) > 0
-	if !followsClosure && !c.HasGlobalGroups() {
+	replacesRevoked := g.ID == 0 && c.currentLayout().hasRevokedRegion // or it could shrink to its home's only node
+	if !followsClosure && !replacesRevoked && !c.HasGlobalGroups() {
 		return nil
 	}
 	if state.IsSite(p.Home) || c.behindNAT(p.Home) { // such a group must commit while it is cut off

@@ -49,9 +49,11 @@ func (r *Regions) Run(ctx context.Context) error {
 		if !r.mayAct() {
 			continue
 		}
-		r.addGlobalGroup(ctx)
-		for _, region := range slices.DeleteFunc(r.cfg.Cluster.StoringRegions(), r.cfg.Cluster.HasOwnGroups) {
-			r.open(ctx, region)
+		if r.hasRoamingApp() {
+			r.addGlobalGroup(ctx)
+			for _, region := range slices.DeleteFunc(r.cfg.Cluster.StoringRegions(), r.cfg.Cluster.HasOwnGroups) {
+				r.open(ctx, region)
+			}
 		}
 		r.settleGlobal(ctx)
 	}
@@ -60,10 +62,12 @@ func (r *Regions) Run(ctx context.Context) error {
 
 func (r *Regions) mayAct() bool {
 	c := r.cfg.Cluster
-	if r.cfg.Replicas.Host().Leader(0) != c.Node || c.State().Paused() || !c.Supports(directory.LevelRelease05) {
-		return false
-	}
-	return slices.ContainsFunc(c.State().Apps(), func(a directory.App) bool { return a.Locality && a.AnyRegion })
+	return r.cfg.Replicas.Host().Leader(0) == c.Node && !c.State().Paused() && c.Supports(directory.LevelRelease05)
+}
+
+// hasRoamingApp reports whether the rooms of some app may move to any region.
+func (r *Regions) hasRoamingApp() bool {
+	return slices.ContainsFunc(r.cfg.Cluster.State().Apps(), func(a directory.App) bool { return a.Locality && a.AnyRegion })
 }
 
 // addGlobalGroup adds the first global group once it can have voters in three regions. With another

@@ -58,7 +58,7 @@ func scanDisplaced(r room.Reader, dir *directory.State, a peerop.DelegateRoomsAr
 		if slices.Contains(places[1:], a.Group) {
 			page.Redirects[name] = at
 		}
-		if home, _ := dir.Group(places[0]); movable && (home.Region != here.Region || at != a.Group) && dir.FollowsHome(a.App, name) {
+		if home, _ := dir.Group(places[0]); movable && (home.Pool() != here.Pool() || at != a.Group) && dir.FollowsHome(a.App, name) {
 			page.Moves = append(page.Moves, name)
 		}
 	}
@@ -93,8 +93,10 @@ func (s *Service) checkMove(id room.ID, to uint32, region string) error {
 		return err
 	}
 	group, _ := dir.Locate(id.App, id.Room)
-	if home, _ := dir.Group(group); !home.In(region) && dir.FollowsHome(id.App, id.Room) {
-		return errFollowsHome(id, home.Region)
+	requested, _ := dir.Home(id.App, id.Room, region)
+	target, _ := dir.Group(requested)
+	if home, _ := dir.Group(group); home.Pool() != target.Pool() && dir.FollowsHome(id.App, id.Room) {
+		return errFollowsHome(id, home.Pool())
 	}
 	return nil
 }

@@ -121,9 +121,10 @@ func (s *Service) moveLocalRoom(ctx context.Context, id room.ID, group uint32, r
 
 // progressAt updates progress for a room that is now in group. The move is complete if that group
 // has the requested region and the policy that the app's rules want; otherwise it continues from there.
+// A closed region's group does not count for its successor, because it returns when that region opens.
 func progressAt(progress admin.RoomMove, dir *directory.State, group uint32) admin.RoomMove {
 	target, _ := dir.Group(progress.To)
-	if g, _ := dir.Group(group); g.In(progress.Region) && g.Class.Equal(target.Class) {
+	if g, _ := dir.Group(group); g.Pool() == target.Pool() && g.Class.Equal(target.Class) {
 		progress.To, progress.Moved = group, true
 	} else {
 		progress.From = group

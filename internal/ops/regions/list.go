@@ -128,7 +128,7 @@ func whyTooFewVoters(c *cluster.Cluster) string {
 
 // Health is what the doctor needs to know about the regions.
 type Health struct {
-	// Reasons is the result of [Reasons].
+	// Reasons is the result of [Reasons], and a sentence on the apps that a rule keeps out of the global groups.
 	Reasons []string
 	// Unspread lists the apps that admin.SpreadRegions would protect from the loss of a region.
 	Unspread []string
@@ -143,8 +143,12 @@ func (s *Service) Health() (h Health) {
 		return h
 	}
 	h.Reasons = Reasons(c)
+	protected, ruled := splitByCatchAll(c.State())
 	if c.Supports(directory.LevelRelease06) && !c.State().Spread() && whyNoGlobalGroups(c) == "" {
-		h.Unspread = roamingApps(c.State())
+		h.Unspread = protected
+	}
+	if len(ruled) > 0 && c.HasGlobalGroups() {
+		h.Reasons = append(h.Reasons, fmt.Sprintf("Fault tolerance: "+catchAllNote+".", list(ruled)))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

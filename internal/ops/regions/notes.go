@@ -71,7 +71,7 @@ func (s *Service) closureNotes(ctx context.Context, p closure) []admin.RegionNot
 		return []admin.RegionNote{notef("the cluster has no node in %s: those that join will serve clients, and store no rooms", p.Region).plain()}
 	}
 	return slices.Concat(
-		appNotes(c.State(), p), weakNote(p.moves),
+		appNotes(c.State(), p), s.botNotes(p), weakNote(p.moves),
 		noteOn(p.Empty, "these groups move only when empty, with the IDs of their former rooms: %s"),
 		noteOn(shortOfSpace(c, p.moves, budget.Low), "these nodes get new replicas, but are short of disk space: %s"),
 		s.machineNotes(ctx, p.Region),
@@ -106,6 +106,19 @@ func appNotes(state *directory.State, p closure) []admin.RegionNote {
 		noteOn(pins, "these rooms stay pinned, and move with their groups: %s"),
 		noteOn(users, "users of these apps keep their home in the region, and their rooms move with the groups: %s"),
 	)
+}
+
+// botNotes names the bots that may use their model in the region, but not where its rooms go.
+func (s *Service) botNotes(p closure) []admin.RegionNote {
+	var bots []string
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		for _, bot := range s.cfg.Bots(app.Name) {
+			if slices.Contains(bot.Regions, p.Region) && !slices.Contains(bot.Regions, p.Successors[0]) {
+				bots = append(bots, fmt.Sprintf("%q of %s", bot.Name, app.Name))
+			}
+		}
+	}
+	return noteOn(bots, "these bots stop answering in the moved rooms, unless you add the successor to their --regions: %s")
 }
 
 // machineNotes lists what else the cluster would lose with the region's machines.

@@ -73,6 +73,7 @@ func (s *Service) closeLost(ctx context.Context) {
 		if !c.State().Spread() { // only an operator brings rooms to a further region
 			holders := slices.Concat(survivors, c.RoomRegions())
 			candidates = slices.DeleteFunc(candidates, func(other string) bool { return !slices.Contains(holders, other) })
+			candidates = preferring(c.RoomRegions(), candidates)
 		}
 		canMove := func(g directory.Group) bool { return slices.ContainsFunc(candidates, g.Allows) }
 		if _, closed := c.State().Closure(region); closed && !slices.ContainsFunc(groupsIn(c.State(), region), canMove) {

@@ -43,6 +43,8 @@ type Config struct {
 	// ExplainGroup is placement.Reconciler.Explain, and WebSource is webcert.Service.Source.
 	ExplainGroup func(ctx context.Context, group uint32) (admin.GroupPlan, error)
 	WebSource    func() string
+	// Bots is catalog.Service.Bots.
+	Bots func(app string) []admin.Bot
 }
 
 // Service serves the operations on regions.

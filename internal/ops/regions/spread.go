@@ -66,8 +66,10 @@ func changedGroups(before, after *cluster.Cluster) (moves []move) {
 }
 
 func spreadNotes(c *cluster.Cluster) []admin.RegionNote {
-	notes := noteOn(roamingApps(c.State()),
+	protected, ruled := splitByCatchAll(c.State())
+	notes := noteOn(protected,
 		"the global groups get the cluster's own store and audit log, and the room IDs, new rooms with their first messages, store, single sign-on accounts, knowledge, revocations, erasures, audit log and reports of these apps: %s")
+	notes = append(notes, noteOn(ruled, catchAllNote)...)
 	if why := whyNoGlobalGroups(c); why != "" {
 		notes = []admin.RegionNote{notef("there will be no global groups while %s", why).plain()}
 	}
@@ -92,6 +94,21 @@ func roamingApps(state *directory.State) (names []string) {
 	}
 	return names
 }
+
+// splitByCatchAll divides the roamingApps. A rule for all rooms keeps an app out of the global groups.
+func splitByCatchAll(state *directory.State) (protected, ruled []string) {
+	for _, name := range roamingApps(state) {
+		app, _ := state.App(name)
+		if slices.ContainsFunc(app.Rules, func(r directory.Rule) bool { return r.Pattern == "*" }) {
+			ruled = append(ruled, name)
+		} else {
+			protected = append(protected, name)
+		}
+	}
+	return protected, ruled
+}
+
+const catchAllNote = "these apps have a rule for '*', so their new rooms and their own state depend on that rule's regions, and not on the global groups: %s"
 
 const noRoamingApp = "no app lets its rooms move to any region (see edge-node apps locality)"
 
