@@ -56,7 +56,7 @@ type Config struct {
 	Web             Web      `koanf:"web" help:"PEM files of a certificate that browsers trust"`
 	ACME            ACME     `koanf:"acme" help:"automatic web certificates through ACME"`
 	GossipKey       string   `koanf:"gossip_key" help:"file with the gossip key: 32 bytes in base64"`
-	Survive         string   `koanf:"survive" help:"failure that a room tolerates: node (needs three nodes in its region), region (needs three regions) or none"`
+	Survive         string   `koanf:"survive" help:"failure that a room tolerates: node (needs three nodes in its region, or borrowed voters), region (needs three regions) or none"`
 	GroupsPerRegion int      `koanf:"groups_per_region" help:"Raft groups per region of a new cluster; 0 starts with few and adds more as a region needs them"`
 	Apps            []App    `koanf:"apps" help:"initial apps of a new cluster: name, open, homes, keys"`
 	// ReplaceAfter is for nodes that do not come back; see geo.FailedGrace.

@@ -2748,7 +2748,7 @@ type AppServiceClient interface {
 	// Operators only.
 	CreateAppToken(context.Context, *CreateAppTokenRequest) (*AppToken, error)
 	// Lists an app's placement rules in evaluation order. New rooms that match no
-	// rule are placed in the app's home regions. Operators only.
+	// rule start in a global group or a home region. Operators only.
 	ListRules(context.Context, *ListRulesRequest) (*ListRulesResponse, error)
 	// Adds a placement rule, or replaces the rule with the same pattern. Existing
 	// rooms do not move. Operators only.
@@ -3015,7 +3015,7 @@ type AppServiceHandler interface {
 	// Operators only.
 	CreateAppToken(context.Context, *CreateAppTokenRequest) (*AppToken, error)
 	// Lists an app's placement rules in evaluation order. New rooms that match no
-	// rule are placed in the app's home regions. Operators only.
+	// rule start in a global group or a home region. Operators only.
 	ListRules(context.Context, *ListRulesRequest) (*ListRulesResponse, error)
 	// Adds a placement rule, or replaces the rule with the same pattern. Existing
 	// rooms do not move. Operators only.

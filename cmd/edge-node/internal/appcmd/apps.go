@@ -26,8 +26,9 @@ filters and room placement rules.`,
 		Long: `Manage the rules that choose the region for new rooms. Existing rooms do not move.
 
 A pattern is a room ID, or a prefix followed by *. The first matching rule applies. If
-no rule matches, the app's home regions apply. A room named ~REGION/NAME is created in
-REGION, or refused if that would break the --allow or --forbid of its rule.
+no rule matches, a room starts in a global group or a home region of the app. A room
+named ~REGION/NAME is created in REGION, or refused if that would break the --allow or
+--forbid of its rule.
 
 A rule can also set a placement policy: the failure that its rooms must survive, and the
 regions that may store them. Such rooms are created in groups with exactly that policy.

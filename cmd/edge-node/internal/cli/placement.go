@@ -20,7 +20,7 @@ type ClassFlags struct {
 
 func (c *ClassFlags) AddFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&c.Survive, "survive", "", "failure that rooms must survive: node (needs three nodes in the region), region (needs three regions) or none (default: the cluster's setting)")
+	f.StringVar(&c.Survive, "survive", "", "failure that rooms must survive: node (needs three nodes in the region, or borrowed voters), region (needs three regions) or none (default: the cluster's setting)")
 	f.StringSliceVar(&c.Allow, "allow", nil, "regions that may store the rooms (default: all)")
 	f.StringSliceVar(&c.Forbid, "forbid", nil, "regions that must not store the rooms")
 	Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions(surviveValues, cobra.ShellCompDirectiveNoFileComp)))

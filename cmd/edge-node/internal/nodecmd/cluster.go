@@ -101,7 +101,7 @@ CA after five years; see "edge-node cluster region".`,
 	f.StringVar(&o.node, "node", "", "ID of this node (default: REGION-1)")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:7400", "host:port at which other nodes reach this node")
 	f.StringVar(&o.zone, "zone", "", "availability zone of this node (optional)")
-	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "failure that rooms must survive: node (needs three nodes in the region), region (needs three regions) or none")
+	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "failure that rooms must survive: node (needs three nodes in the region, or borrowed voters), region (needs three regions) or none")
 	f.StringVar(&o.app, "app", "demo", "name of the first app; this app is open, so its rooms are created on first use")
 	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app; add closed ones later with apps create")
 	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "lifetime of node certificates; nodes renew them after two thirds of this time")

@@ -3625,7 +3625,7 @@ export interface AppService {
     deleteApp(request?: Input<DeleteAppRequest>, options?: CallOptions): Promise<DeleteAppResponse>;
     /** Creates a token that gives an operator the permissions of an app's backend. Operators only. */
     createAppToken(request?: Input<CreateAppTokenRequest>, options?: CallOptions): Promise<AppToken>;
-    /** Lists an app's placement rules in evaluation order. New rooms that match no rule are placed in the app's home regions. Operators only. */
+    /** Lists an app's placement rules in evaluation order. New rooms that match no rule start in a global group or a home region. Operators only. */
     listRules(request?: Input<ListRulesRequest>, options?: CallOptions): Promise<ListRulesResponse>;
     /** Adds a placement rule, or replaces the rule with the same pattern. Existing rooms do not move. Operators only. */
     setRule(request?: Input<SetRuleRequest>, options?: CallOptions): Promise<ListRulesResponse>;
