@@ -60,6 +60,9 @@ func TestSpreadAndCloseAfterUpgrade(t *testing.T) {
 		c.retry(fmt.Sprintf("cluster region %s --again --data %[1]s-1 --offline fra-1/offline", region))
 	}
 	c.retry("leave fra-1 --data iad-1")
+	if findings, failure := c.try("doctor --data iad-1"); strings.Contains(fmt.Sprint(findings, failure), "node_down") {
+		t.Errorf("doctor misses the node that has left: %s %v", findings, failure)
+	}
 	c.kill("fra-1")
 	c.awaitVoters(3, "iad-1")
 	c.retry("messages send ~fra/ward after --as alice --app demo --data iad-1")

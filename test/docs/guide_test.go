@@ -331,7 +331,7 @@ func votes(t *testing.T, ask func() *terminal) {
 	t.Helper()
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
 		x := ask()
-		<-x.ended // it may be unknown yet
+		<-x.ended                                                               // it may be unknown yet
 		if regexp.MustCompile(`(?m)^voter +(\d+ )*2\b`).MatchString(x.text()) { // it may also vote in other regions' groups
 			return
 		}

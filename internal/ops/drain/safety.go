@@ -52,7 +52,7 @@ func (d *Drainer) checkLeave(ctx context.Context, node directory.Node) error {
 	}
 	if node.Signer {
 		if regions := UnsignedRegions(ctx, d.cluster, d.cfg.Registry, func(n directory.Node) bool { return n.ID == node.ID }); len(regions) > 0 {
-			reasons = append(reasons, fmt.Sprintf("no other node signs certificates for %s: let one join first (edge-node join-token create --signer)", strings.Join(regions, " and ")))
+			reasons = append(reasons, fmt.Sprintf("no other node signs certificates for %s: first make another node a signer (edge-node cluster region REGION --again), or let one join (edge-node join-token create --signer)", strings.Join(regions, " and ")))
 		}
 	}
 	ofGroups := d.whyGroupsNeed(node)

@@ -119,7 +119,9 @@ func (s *Service) expectedNodes(c *snapshot) (nodes []*node) {
 		}
 	}
 	for _, m := range members {
-		if !state.IsRevoked(m.ID) && (m.State != "left" || len(c.groupsOn(m.ID)) > 0) {
+		_, listed := state.Node(m.ID)
+		hasLeft := m.State == "left" || m.State == "unknown" && !listed // its process may still be stopping
+		if !state.IsRevoked(m.ID) && (!hasLeft || len(c.groupsOn(m.ID)) > 0) {
 			nodes = append(nodes, &node{MemberInfo: m})
 		}
 	}

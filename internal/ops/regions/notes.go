@@ -101,7 +101,7 @@ func appNotes(state *directory.State, p closure) []admin.RegionNote {
 		}
 	}
 	return slices.Concat(
-		noteOn(apps, "these apps keep the region as a home, which then means its moved groups: %s"),
+		noteOn(apps, "these apps have the region among their homes, and use its groups at the successor instead: %s"),
 		noteOn(rules, "these rules stay, and place rooms in the moved groups: %s"),
 		noteOn(pins, "these rooms stay pinned, and move with their groups: %s"),
 		noteOn(users, "users of these apps keep their home in the region, and their rooms move with the groups: %s"),
@@ -126,12 +126,12 @@ func (s *Service) machineNotes(ctx context.Context, region string) (notes []admi
 	c := s.cfg.Cluster
 	if slices.ContainsFunc(nodesIn(c.State(), region), func(n directory.Node) bool { return n.Signer }) {
 		for _, other := range drain.UnsignedRegions(ctx, c, s.cfg.Registry, func(n directory.Node) bool { return n.Region == region }) {
-			text := notef("no node outside %s signs certificates for %s: before the nodes leave, make one in %[2]s a signer", region, other)
+			text := notef("no node outside %s signs certificates for %s: before the nodes leave, make one in %[2]s a signer, with its data FOLDER and the OFFLINE folder of the root key", region, other)
 			notes = append(notes, text.with("cluster", "region", other, "--again", "--data", "FOLDER", "--offline", "OFFLINE"))
 		}
 	}
 	if source, _ := c.State().Node(s.cfg.WebSource()); source.Region == region {
-		notes = append(notes, notef("%s supplies the web certificate of all nodes: to renew it after that node leaves, set shared_address, web.cert and web.key on another", source.ID).plain())
+		notes = append(notes, notef("%s supplies the web certificate of all nodes: to renew it later, copy its web.cert and web.key files to another node, set those and shared_address in node.yaml there, and restart it", source.ID).plain())
 	}
 	if s.cfg.BucketRegion == region {
 		notes = append(notes, notef("the bucket for attachments is in %s (files_region), and does not move: keep it", region).plain())

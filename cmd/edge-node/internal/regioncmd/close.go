@@ -41,7 +41,7 @@ copy of an attachment. If it is interrupted, the moves continue: run it again to
 			if request.Region = args[0]; timeout <= 0 {
 				return cli.Usagef("invalid --timeout %v: must be greater than 0", timeout)
 			}
-			ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, fmt.Errorf("timed out after %v: run this command again to keep waiting", timeout))
+			ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, fmt.Errorf("timed out after %v", timeout))
 			defer cancel()
 			if !isNew {
 				if err := a.requireRegion(ctx, request.Region); err != nil {
@@ -109,7 +109,7 @@ func (a *app) awaitClosure(ctx context.Context, plan admin.RegionPlan) (admin.Re
 		var refusal *wire.Error
 		switch {
 		case ctx.Err() != nil:
-			return plan, fmt.Errorf("the moves continue: %w", context.Cause(ctx))
+			return plan, fmt.Errorf("the moves continue, so run this command again to keep waiting: %w", context.Cause(ctx))
 		case err == nil && !next.Applied:
 			return plan, fmt.Errorf("region %s was opened again", plan.Region)
 		case err == nil:
