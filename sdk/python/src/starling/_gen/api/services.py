@@ -1363,8 +1363,8 @@ class AppService:
         *,
         app: str = "",
     ) -> pb.ListRulesResponse:
-        """Lists an app's placement rules in evaluation order. New rooms that match no rule are placed in the
-        app's home regions. Operators only.
+        """Lists an app's placement rules in evaluation order. New rooms that match no rule start in a global
+        group or a home region. Operators only.
         """
         return self._transport.call(Method("starling.api.v1.AppService/ListRules", pb.ListRulesResponse, "read"), _build(pb.ListRulesRequest, app=app))
 
@@ -4457,8 +4457,8 @@ class AsyncAppService:
         *,
         app: str = "",
     ) -> pb.ListRulesResponse:
-        """Lists an app's placement rules in evaluation order. New rooms that match no rule are placed in the
-        app's home regions. Operators only.
+        """Lists an app's placement rules in evaluation order. New rooms that match no rule start in a global
+        group or a home region. Operators only.
         """
         return await self._transport.call(Method("starling.api.v1.AppService/ListRules", pb.ListRulesResponse, "read"), _build(pb.ListRulesRequest, app=app))
 
