@@ -82,16 +82,24 @@ func barred(t *testing.T, home, archive string) {
 	if here.AddedRooms != 1 || here.AddedEvents != 1 || here.Rooms != there.Rooms+1 || len(there.Lacks) > 0 {
 		t.Errorf("the backup in iad has %+v, that in fra %+v", there, here)
 	}
+}
 
-	// A closed region has no groups, but its archive may still hold the rooms that allow it.
-	output(t, home, "", "groups", "add", "--region", "fra", "--allow", "fra,ams")
-	output(t, home, "", "apps", "rules", "put", "demo", "nl/*", "fra", "--allow", "fra,ams")
-	output(t, home, "secret\n", "chat", "nl/lobby", "--as", "alice")
-	output(t, home, "", "regions", "close", "ams", "--new")
-	closed := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", t.TempDir(), "--region", "ams", "--json"))[0]
-	if closed.Rooms != there.Rooms+1 {
-		t.Errorf("the backup in the closed region has %+v, that in iad %+v", closed, there)
+// A closed region has no groups, but its archive may still hold the rooms that allow it.
+func TestBackupInAClosedRegion(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	m := startMesh(t, home, t.TempDir(), "--regions", "fra,iad")
+	output(t, home, "", "groups", "add", "--region", "fra", "--allow", "fra,iad")
+	output(t, home, "", "apps", "rules", "put", "demo", "eu/*", "fra", "--allow", "fra,iad")
+	output(t, home, "secret\n", "chat", "eu/lobby", "--as", "alice")
+	output(t, home, "", "regions", "close", "iad")
+	rooms := func(region string) int {
+		return lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", t.TempDir(), "--region", region, "--json"))[0].Rooms
 	}
+	if closed, mistyped := rooms("iad"), rooms("ida"); closed != mistyped+1 {
+		t.Errorf("the backup has %d rooms in the closed region, and %d in an unknown one", closed, mistyped)
+	}
+	m.stop(t)
 }
 
 // scheduled lets backups be made every so often, of which some are kept, until it is stopped.
