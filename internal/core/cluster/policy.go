@@ -51,7 +51,8 @@ func (c *Cluster) lenders(g directory.Group, p geo.Policy) []string {
 	state := c.State()
 	spansRegions := g.ID == 0 || p.Survive == geo.SurviveRegion
 	followsClosure := g.Origin.Region != "" || spansRegions && len(state.Closures()) > 0
-	replacesRevoked := g.ID == 0 && c.currentLayout().hasRevokedRegion // or it could shrink to its home's only node
+	// Without lenders, the directory could shrink to the only node of its home region.
+	replacesRevoked := g.ID == 0 && c.currentLayout().hasRevokedRegion
 	if !followsClosure && !replacesRevoked && !c.HasGlobalGroups() {
 		return nil
 	}

@@ -196,8 +196,8 @@ func (s *Service) moveToward(ctx context.Context, id room.ID, region string) (bo
 	return false, err
 }
 
-// hasArrived reports whether a room in a group needs no move toward a region. A room that the homes leave
-// to the global groups must only leave a site, because locality places it from there on.
+// hasArrived reports whether a room in a group needs no move toward a region. With directory.GlobalRegion,
+// any group outside a site will do, because locality then places the room.
 func hasArrived(state *directory.State, id room.ID, in directory.Group, region string) bool {
 	if region == directory.GlobalRegion {
 		return !state.IsSite(in.Region)
@@ -224,7 +224,8 @@ func (s *Service) RegionOf(ctx context.Context, id room.ID) (string, error) {
 	return region, err
 }
 
-// destination is [Service.RegionOf], but returns directory.GlobalRegion for a room that must return there.
+// destination is [Service.RegionOf], but returns directory.GlobalRegion if the users' homes differ or were
+// cleared, and a global group creates the room.
 func (s *Service) destination(ctx context.Context, id room.ID) (region string, _ error) {
 	state := s.cfg.Cluster.State()
 	if !followsInboxes(state, id) {

@@ -58,7 +58,9 @@ func scanDisplaced(r room.Reader, dir *directory.State, a peerop.DelegateRoomsAr
 		if slices.Contains(places[1:], a.Group) {
 			page.Redirects[name] = at
 		}
-		if home, _ := dir.Group(places[0]); movable && (home.Pool() != here.Pool() || at != a.Group) && dir.FollowsHome(a.App, name) {
+		home, _ := dir.Group(places[0])
+		needsMove := home.Pool() != here.Pool() || at != a.Group // away from its home, or in transit
+		if movable && needsMove && dir.FollowsHome(a.App, name) {
 			page.Moves = append(page.Moves, name)
 		}
 	}
