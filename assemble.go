@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/pressure"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/revocations"
@@ -48,6 +49,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/moderation"
+	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -116,6 +118,7 @@ type assembly struct {
 	tracer      *tracing.Tracer
 	cluster     *cluster.Cluster
 	space       *space.Monitor
+	pressure    *pressure.Monitor
 	peers       *peer.Peers
 	gate        *sitegate.Gate
 	registry    *query.Registry
@@ -142,6 +145,7 @@ type assembly struct {
 	bots        *catalog.Service
 	functions   *function.Service
 	lists       *conversations.Service
+	online      *online.Service
 	fanout      *inbox.Fanout
 	inbox       *inbox.Service
 	attachments *attachment.Service
@@ -277,12 +281,14 @@ func (a *assembly) buildCore() {
 		SeekLeader:      func(group uint32) { a.tasks.Go(func() { a.replicas.SeekLeader(a.tasks.Context(), group) }) },
 		Throttle:        func(app string) error { return a.usage.ThrottleChange(app) },
 	})
+	a.collectors = append(a.collectors, a.registry.Collect)
 	a.keyring = keyring.New(a.secret, cfg.Data, a.cluster.State)
 	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Keyring: a.keyring, Log: a.log}))
 	a.replicas = add(a, replica.New(replica.Config{
 		Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space,
 		FeedsFrom: func(id room.ID, group uint32) bool { return a.upstream.FeedsFrom(id, group) },
 	}))
+	a.buildPressure()
 	a.buildIndex()
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
@@ -329,9 +335,14 @@ func (c Config) sharedSettings() map[string]string {
 	}
 }
 
+func (a *assembly) buildPressure() {
+	a.pressure = add(a, pressure.New(pressure.Config{Sends: a.admission.Completed, LimitSends: a.admission.Shed, Delay: a.hooks.SchedulingDelay}))
+	a.replicas.Observe(replica.Observer{Event: func(uint32, room.Published) { a.pressure.Applied() }})
+}
+
 func (a *assembly) buildIndex() {
 	a.index = add(a, index.New(index.Config{
-		Store: index.ReplicaStore(a.replicas), Ring: a.keys.Ring, Now: a.cluster.Now, Log: a.log, Delay: a.hooks.IndexDelay,
+		Store: index.ReplicaStore(a.replicas), Ring: a.keys.Ring, Now: a.cluster.Now, Log: a.log, Delay: a.hooks.IndexDelay, ShortOfCPU: a.pressure.High,
 		Decrypter: func(id room.ID) index.Decrypter { return a.keys.Decrypter(id) },
 		Enabled:   func() bool { return a.cluster.Supports(directory.LevelRelease05) }, // an older release would not purge it
 		DiskShort: func() bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/keyset"
@@ -274,8 +275,8 @@ func (c Config) firstDirectory() directory.Init {
 	}
 	id := uint32(1)
 	for _, region := range c.regions() {
-		for range c.initialGroups(region) {
-			voters := geo.Voters(region, geo.Survive(c.Survive), c.sites(), geo.Pops(), fmt.Sprint("group/", id))
+		for i := range c.initialGroups(region) {
+			voters := placement.FirstVoters(region, geo.Survive(c.Survive), c.sites(), id, i, c.initialGroups(region))
 			if len(voters) == 0 { // no node is there yet: the first one keeps a place for those that come
 				voters = []string{c.Peers[0].ID}
 			}

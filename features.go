@@ -31,6 +31,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/linkpreview"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/offline"
+	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -114,16 +115,18 @@ func (a *assembly) buildFeatures() error {
 		return err
 	}
 	a.lists = add(a, conversations.New(conversations.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Nearest: a.upstream.Nearest,
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks,
+		Pressure: a.pressure, BadgeChanged: func(group uint32, inbox room.ID) { a.push.BadgeChanged(group, inbox) },
 		Alerting: func(app string) bool { return a.fanout.Alerting(app) },
 		Annotate: func(app string, group uint32, updates []room.Command) { a.fanout.Annotate(app, group, updates) },
 	}))
+	a.buildOnline()
 	a.buildFunctions()
 	a.buildBots()
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage, Lists: a.lists,
-		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport, Consumers: a.consumers,
+		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport, Consumers: a.consumers, Online: a.online,
 		// An import would be a cycle: push uses profiles, which use the filters.
 		Devices: func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
 		Quiet:   func(group uint32, id room.ID) (func(time.Time) bool, error) { return a.push.QuietHours(group, id) },
@@ -140,7 +143,7 @@ func (a *assembly) buildFeatures() error {
 	a.profiles = add(a, profile.New(profile.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage, Directory: a.directory, Local: a.local,
-		Keyring: a.keyring, Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
+		Keyring: a.keyring, NoRateLimits: a.cfg.Limits == Bench,
 		RemoveErasedInbox: func(ctx context.Context, app, user string) error {
 			return a.retention.RemoveErasedInbox(ctx, app, user)
 		},
@@ -283,6 +286,16 @@ func (a *assembly) buildBots() {
 	a.bots.SetInspector(answers)
 }
 
+func (a *assembly) buildOnline() {
+	a.online = add(a, online.New(online.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks,
+		Whereabouts: func(ctx context.Context, app, user string) geo.Whereabouts {
+			return a.locality.Whereabouts(ctx, app, user)
+		},
+		OnLeft: func(group uint32, inbox room.ID) { a.push.SessionEnded(group, inbox) },
+	}))
+}
+
 func (a *assembly) buildPush() {
 	settings := setup.New(setup.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: a.checkAddress})
 	a.pushSender = provider.NewSender(provider.Config{
@@ -295,12 +308,9 @@ func (a *assembly) buildPush() {
 	})
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
-		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
+		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress, Pressure: a.pressure, Online: a.online,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 		SignedIn: func(app, user, id string) (bool, error) { return a.signIns.MayNotify(app, user, id) },
-		Whereabouts: func(ctx context.Context, app, user string) geo.Whereabouts {
-			return a.locality.Whereabouts(ctx, app, user)
-		},
 	})
 	add(a, a.push)
 }
@@ -345,7 +355,7 @@ func (a *assembly) buildConversations() {
 	}))
 	add(a, search.New(search.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Peers: a.peers,
-		Index: a.index, Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
+		Index: a.index, NoRateLimits: a.cfg.Limits == Bench,
 		Users: a.usage.Users(), Profiles: a.profiles, FindMembers: details.FindMembers,
 		Scan: scan.Config{PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
 	}))

@@ -166,6 +166,9 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 		return a.sessionWith(clientBackend{a.backend(), s}, c, limits)
 	})
 	return a.inbox.LimitDevices(c, session.Pin, func(ctx context.Context) error {
+		if !c.ActAs && !c.Operator {
+			defer a.online.Connected(c.App, c.User)()
+		}
 		if !session.Searches() { // a search counts when it has ended
 			defer a.locality.Connected(c)()
 		}

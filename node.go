@@ -243,13 +243,14 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 		ExplainLocality: func(ctx context.Context, id room.ID, group uint32) (string, error) {
 			return a.locality.Explain(ctx, id, group)
 		},
-		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival,
+		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival, ShortOfCPU: a.pressure.High,
 	}))
 	a.locality = add(a, locality.New(locality.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
 		Move: a.moves.Move, HomeRegion: a.homes.RegionOf, Streaming: a.streams.Streaming, IsBot: a.bots.Has, Restless: a.hooks.RestlessRooms,
-		Handling: a.consumers.Handling, Directory: a.directory,
+		Handling: a.consumers.Handling, Directory: a.directory, ShortOfCPU: a.pressure.High,
 	}))
+	add(a, placement.NewBalancer(reconciler))
 	add(a, growth.NewRegions(growth.RegionsConfig{
 		Cluster: a.cluster, Replicas: a.replicas, Log: a.log, AddGroups: reconciler.Grow, GroupsPerRegion: a.cfg.GroupsPerRegion,
 		Settle: a.moves.Settle, GroupCutOff: a.router.GroupCutOff,

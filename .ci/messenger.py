@@ -21,11 +21,12 @@ def parse_options() -> argparse.Namespace:
     add = parser.add_argument
     add("names", nargs="*", default=[name for name in names if name != "profile"], help=", ".join(names))
     add("--builds", choices=["both", "base", "new"], default="both", help="builds to run")
+    add("--nodes", type=int, default=3, help="nodes of the cluster")
     add("--rounds", type=int, default=5, help="rounds of each measurement")
     add("--hold", type=int, default=60, help="seconds for which a rate must hold, or is profiled")
     add("--probe", type=int, default=4, help="seconds of each probe of a search")
     add("--start-rate", type=float, help="first rate of the searches, in place of the last one found")
-    add("--rate", type=float, default=200, help="messages per second for cpu, offline, storage and profile")
+    add("--rate", type=float, default=200, help="messages per second for cpu, many-rooms, offline, storage and profile")
     add("--messages", type=int, default=100_000, help="messages for storage")
     add("--check", choices=["all", "connected", "none"], default="all", help="users whose unread counts are checked")
     add("--flags", default="", help="more flags for bench messenger, as in --flags='--devices 2000'")
@@ -48,7 +49,8 @@ def prepare(build: Build, case: Case) -> None:
     if case.measure is storage:
         filled(build, case)
     if build.options.start_rate:
-        (build.folder / f"rate-{case.name}").write_text(str(build.options.start_rate))
+        build.cache.mkdir(exist_ok=True)
+        (build.cache / f"rate-{case.name}").write_text(str(build.options.start_rate))
 
 
 def measure(build: Build, case: Case, results: Results) -> bool:

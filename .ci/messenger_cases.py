@@ -26,8 +26,8 @@ class Case:
 class Build:
     def __init__(self, folder: Path, options: argparse.Namespace) -> None:
         self.name, self.folder, self.options = folder.name, folder, options
-        self.cluster = Cluster(folder)
-        self.cache = folder / ("cache-quick" if options.quick else "cache")
+        self.cluster = Cluster(folder, options.nodes)
+        self.cache = folder / f"cache-{options.nodes}{'-quick' if options.quick else ''}"
 
     def populated(self, case: Case) -> Path:
         """Returns the data folder with a case's users and rooms, which is made once."""
@@ -54,7 +54,7 @@ class Build:
 
 
 def rate(build: Build, case: Case) -> Figures:
-    options, last = build.options, build.folder / f"rate-{case.name}"
+    options, last = build.options, build.cache / f"rate-{case.name}"
     start = last.read_text().strip() if last.exists() else 200
     search = "--rate 20" if options.quick else f"--start-rate {start} --probe {options.probe}s"
     result = build.bench(case, f"{search} --duration {options.hold}s")
@@ -75,11 +75,12 @@ def cpu(build: Build, case: Case) -> Figures:
 def profile(build: Build, case: Case) -> Figures:
     def record(client: int) -> None:
         profiles = build.cluster.profiles([*build.cluster.pids, client], f"profile?seconds={build.options.hold}")
-        for name, data in zip(("node1", "node2", "node3", "client"), profiles, strict=True):
+        names = [f"node{i + 1}" for i in range(build.options.nodes)]
+        for name, data in zip([*names, "client"], profiles, strict=True):
             (build.folder / f"{name}.pprof").write_bytes(data)
 
     result = build.bench(case, f"--rate {build.options.rate} --duration {build.options.hold + 2}s", record)
-    print(f"go tool pprof -top {build.folder}/node?.pprof")
+    print(f"go tool pprof -top {build.folder}/node*.pprof")
     return costs(result)
 
 
@@ -153,10 +154,12 @@ def measurements(quick: bool) -> dict[str, list[Case]]:
         return Case(f"page-{count}", page, f"--users 5 --connected 5 --mix 5:100:{count // scale}", "--check none")
 
     app, groups = users(20_000, 2000), users(10_000, 2000) + " --mix 20:100:1"
+    many_rooms = users(2000, 200) + " --mix 2:50:30,20:50:20"
     return {
         "messenger": [Case("messenger", rate, app, "--reconnect")],
         "push": [Case("push", rate, app, f"--devices {2000 // scale}")],
         "cpu": [Case("cpu", cpu, app), Case("cpu-push", cpu, app, f"--devices {2000 // scale}")],
+        "many-rooms": [Case("many-rooms", cpu, many_rooms, f"--devices {200 // scale}")],
         "groups": [
             Case("no-members", rate, groups + " --no-members", "--connected-senders"),
             Case("groups", rate, groups, "--connected-senders --no-lists --no-marks"),

@@ -1,4 +1,4 @@
-"""Three node processes of one build, for .ci/measure-messenger."""
+"""The node processes of one build, for .ci/measure-messenger."""
 
 import json
 import math
@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 HEAP_SAMPLE_BYTES = 4096
-IDLE_CORES = 0.3  # of all three nodes
+IDLE_CORES = 0.1  # per node
 
 
 def cpu_seconds(pids: list[int]) -> float:
@@ -26,7 +26,8 @@ def cpu_seconds(pids: list[int]) -> float:
 
 
 class Cluster:
-    def __init__(self, build: Path) -> None:
+    def __init__(self, build: Path, nodes: int) -> None:
+        self.nodes = nodes
         self.program = build / "edge-node"
         self.folder = build / "run"
         self.data = self.folder / "data"
@@ -42,7 +43,7 @@ class Cluster:
         if source:
             shutil.copytree(source, self.data)
         command = [str(self.program), "dev", "--processes", "--restart-after", "0", "--json", "--data", str(self.data)]
-        command += [] if source else ["--regions", "fra", "--nodes", "3"]
+        command += [] if source else ["--regions", "fra", "--nodes", str(self.nodes)]
         env = self.env | {"GODEBUG": f"memprofilerate={HEAP_SAMPLE_BYTES}"} if sample_heap else self.env
         with subprocess.Popen(command, env=env, stdout=subprocess.PIPE) as dev:
             try:
@@ -62,7 +63,7 @@ class Cluster:
         """Waits until no replica has changed for a time, and background work such as indexing has ended."""
         before, cores = None, 0.0
         for _ in range(50):
-            if (now := self.call("groups")) == before and cores < IDLE_CORES:
+            if (now := self.call("groups")) == before and cores < IDLE_CORES * self.nodes:
                 return
             before, used = now, cpu_seconds(self.pids)
             time.sleep(seconds)

@@ -111,6 +111,8 @@ type Group struct {
 	Origin Origin `json:"origin,omitzero"`
 	// Opened is when the group began to take rooms, in Unix milliseconds; 0 = before feature level 6.
 	Opened int64 `json:"opened,omitzero"`
+	// Chosen is the node that an operator last made its leader or a voter, until that stops voting.
+	Chosen string `json:"chosen,omitempty"`
 }
 
 // Replicas lists the nodes that hold a group, as last reported to the directory. It is a routing
@@ -132,6 +134,12 @@ func (g Group) Replicas() Replicas {
 type GroupReplicas struct {
 	ID uint32 `json:"id"`
 	Replicas
+}
+
+// GroupChoice sets Group.Chosen.
+type GroupChoice struct {
+	ID   uint32 `json:"id"`
+	Node string `json:"node"`
 }
 
 // AppRule is a placement rule of one app. The rule's pattern identifies it.

@@ -97,8 +97,8 @@ func (d document) change() (Change, *Refusal) {
 		c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery = d.Homes, d.Delegation, d.Suspensions, d.Recovery
 	case opSitePut, opSiteRemove:
 		c.PutSite, c.RemoveSite = d.Site, d.SiteRemoval
-	case opRegionClose, opRegionOpen, opSpread:
-		c.CloseRegion, c.OpenRegion, c.Spread = d.Closure, d.Reopening, d.Op == opSpread
+	case opRegionClose, opRegionOpen, opSpread, opGroupChoose:
+		c.CloseRegion, c.OpenRegion, c.Spread, c.ChooseNode = d.Closure, d.Reopening, d.Op == opSpread, d.Choice
 	default:
 		return Change{}, refuse(CodeBadRequest, "unknown op %q", d.Op)
 	}

@@ -85,6 +85,7 @@ type Change struct {
 	CloseRegion Closure
 	OpenRegion  Reopening
 	Spread      bool
+	ChooseNode  GroupChoice
 }
 
 // The values of Change.Reconcile.
@@ -153,6 +154,7 @@ const (
 	opRegionClose = "region.close"
 	opRegionOpen  = "region.open"
 	opSpread      = "spread"
+	opGroupChoose = "group.choose"
 )
 
 // op returns the operation of c, or "" unless exactly one field is set.
@@ -173,7 +175,7 @@ func (c Change) op() string {
 		{opLevelRaise, c.RaiseLevel}, {opAppEnd, c.EndApp}, {opAppsRelease, c.ReleaseApps}, {opAppReplace, c.ReplaceApp},
 		{opSecretPut, c.PutSecret}, {opSitePut, c.PutSite}, {opSiteRemove, c.RemoveSite},
 		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend}, {opRecoveryConfirm, c.ConfirmRecovery},
-		{opRegionClose, c.CloseRegion}, {opRegionOpen, c.OpenRegion}, {opSpread, c.Spread},
+		{opRegionClose, c.CloseRegion}, {opRegionOpen, c.OpenRegion}, {opSpread, c.Spread}, {opGroupChoose, c.ChooseNode},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -233,8 +235,9 @@ type document struct {
 	Suspensions Suspensions `json:"suspensions,omitzero"`
 	Recovery    Recovery    `json:"recovery,omitzero"`
 
-	Closure   Closure   `json:"closure,omitzero"`
-	Reopening Reopening `json:"reopening,omitzero"`
+	Closure   Closure     `json:"closure,omitzero"`
+	Reopening Reopening   `json:"reopening,omitzero"`
+	Choice    GroupChoice `json:"choice,omitzero"`
 }
 
 // Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
@@ -284,8 +287,8 @@ func documentOf(c Change) document {
 		d.V, d.Deletion, d.Released = 8, c.EndApp, c.ReleaseApps
 	case opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
 		d.V, d.Homes, d.Delegation, d.Suspensions, d.Recovery = 8, c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery
-	case opRegionClose, opRegionOpen, opSpread:
-		d.V, d.Closure, d.Reopening = 8, c.CloseRegion, c.OpenRegion
+	case opRegionClose, opRegionOpen, opSpread, opGroupChoose:
+		d.V, d.Closure, d.Reopening, d.Choice = 8, c.CloseRegion, c.OpenRegion, c.ChooseNode
 	case opSitePut, opSiteRemove:
 		d.V, d.Site, d.SiteRemoval = 8, c.PutSite, c.RemoveSite
 	case opSecretPut:

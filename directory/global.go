@@ -53,5 +53,6 @@ func (s *State) startsGlobally(a App, room string, placement uint64) bool {
 
 // needsLevel6 reports whether a group has a field or a region that earlier releases do not know.
 func (g Group) needsLevel6() bool {
-	return g.Opened != 0 || g.Origin.Region != "" || g.Region == GlobalRegion
+	hasNewField := g.Opened != 0 || g.Origin.Region != "" || g.Chosen != ""
+	return hasNewField || g.Region == GlobalRegion
 }

@@ -152,7 +152,21 @@ func (s *State) putGroup(p GroupReplicas) *Refusal {
 		s.directoryReplicas = p.Replicas
 		return nil
 	}
+	if slices.Contains(g.Replicas().Voters, g.Chosen) && !slices.Contains(p.Voters, g.Chosen) {
+		g.Chosen = ""
+	}
 	g.Now = p.Replicas
+	s.groups = maps.Clone(s.groups)
+	s.groups[p.ID] = g
+	return nil
+}
+
+func (s *State) putChoice(p GroupChoice) *Refusal {
+	g, isGroup := s.groups[p.ID]
+	if _, isNode := s.nodes[p.Node]; !isGroup || !isNode {
+		return refuse(CodeNotFound, "node %.140q cannot be chosen for group %d: both must exist, and the group must hold rooms", p.Node, p.ID)
+	}
+	g.Chosen = p.Node
 	s.groups = maps.Clone(s.groups)
 	s.groups[p.ID] = g
 	return nil

@@ -97,3 +97,22 @@ func TestClosureKeepsResidency(t *testing.T) {
 	wantGroupIn(t, s, 5, "sin")
 	wantRefusal(t, s, rule, CodeConflict)
 }
+
+func TestChoiceLastsWhileItsNodeVotes(t *testing.T) {
+	choose := func(group uint32, node string) Change {
+		return Change{ChooseNode: GroupChoice{ID: group, Node: node}}
+	}
+	s := atLevel6(t)
+	wantRefusal(t, s, choose(0, "fra-1"), CodeNotFound)
+	wantRefusal(t, s, choose(1, "gru-1"), CodeNotFound)
+	if level := choose(1, "iad-1").Level(); level != LevelRelease06 {
+		t.Errorf("a choice needs level %d", level)
+	}
+	s = mustApply(t, s, choose(1, "iad-1"))
+	for _, step := range []struct{ voter, chosen string }{{"fra-1", "iad-1"}, {"iad-1", "iad-1"}, {"sin-1", ""}} {
+		s = mustApply(t, s, Change{PutGroup: GroupReplicas{ID: 1, Replicas: Replicas{Voters: []string{step.voter}}}})
+		if g, _ := s.Group(1); g.Chosen != step.chosen {
+			t.Errorf("with the voter %s, the choice is %q, want %q", step.voter, g.Chosen, step.chosen)
+		}
+	}
+}

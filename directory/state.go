@@ -183,6 +183,8 @@ func (s *State) apply(c Change) *Refusal {
 		r = s.raiseLevel(c.RaiseLevel)
 	case opSitePut, opSiteRemove:
 		r = s.changeSite(c)
+	case opGroupChoose:
+		r = s.putChoice(c.ChooseNode)
 	case opRegionClose, opRegionOpen, opSpread:
 		r = s.changeRegions(c)
 	case opGossipPut, opSecretPut:

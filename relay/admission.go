@@ -34,6 +34,7 @@ type Admission struct {
 
 	mu         sync.Mutex
 	open       appBudget // in-flight sends
+	shedAbove  int       // see Shed
 	overStored uint64
 	// admitted and refused count sends, the latter by code.
 	admitted uint64
@@ -137,6 +138,20 @@ func (a *Admission) Stats() AdmissionStats {
 	return AdmissionStats{Open: a.open.held, Apps: len(a.open.by), Admitted: a.admitted, Refused: maps.Clone(a.refused), OverStored: a.overStored, Ended: a.ended, Acks: a.acks.Now()}
 }
 
+// Completed returns the number of admitted sends that have ended.
+func (a *Admission) Completed() uint64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.ended.Acked + a.ended.Refused + a.ended.Failed
+}
+
+// Shed refuses sends as overloaded while the given number is in flight. 0 ends that.
+func (a *Admission) Shed(inFlight int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.shedAbove = inFlight
+}
+
 // refuse counts a send that was not admitted.
 func (a *Admission) refuse(err error) {
 	if a == nil {
@@ -167,6 +182,9 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 	if a.open.full() {
 		return wire.Errorf(wire.CodeOverloaded, "too many sends in progress on this node: %d", a.open.held).After(overloadRetryDelay)
 	}
+	if a.sheds(id.App) {
+		return wire.Errorf(wire.CodeOverloaded, "this node is short of CPU, and has %d sends in progress", a.open.held).After(shedRetryDelay)
+	}
 	if a.open.over(id.App) {
 		return wire.Errorf(wire.CodeOverloaded, "your app has %d sends in progress on this node, which is the limit for one app", a.open.by[id.App]).After(overloadRetryDelay)
 	}
@@ -178,6 +196,11 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 	a.open.take(id.App)
 	a.admitted++
 	return nil
+}
+
+// sheds spares the apps that have less than an equal share in flight. a.mu is held.
+func (a *Admission) sheds(app string) bool {
+	return a.shedAbove > 0 && a.open.held >= a.shedAbove && a.open.by[app]*len(a.open.by) >= a.shedAbove
 }
 
 // Admit applies the account's quota and the node's limits to a send that does not come from a
@@ -237,3 +260,6 @@ func takeToken(l *rate.Limiter, now time.Time) time.Duration {
 
 // overloadRetryDelay is the retry_after of a request that exceeds an in-flight limit.
 const overloadRetryDelay = 50 * time.Millisecond
+
+// shedRetryDelay is the retry_after of a send that a node refuses for lack of CPU.
+const shedRetryDelay = 500 * time.Millisecond

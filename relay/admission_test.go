@@ -120,3 +120,23 @@ func TestAppsAreForgotten(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func TestSheddingSparesSmallApps(t *testing.T) {
+	a := NewAdmission(AdmissionConfig{RoomPerSecond: -1})
+	send := func(app string) error { return a.admit(room.ID{App: app, Room: "r"}, "ann", time.Now()) }
+	a.Shed(4)
+	for i := range 4 {
+		if err := send("large"); err != nil {
+			t.Fatalf("send %d: %v", i, err)
+		}
+	}
+	if err := send("large"); wire.Code(err) != wire.CodeOverloaded || wire.AsError(err).RetryAfterMs == 0 {
+		t.Errorf("got %v, want a refusal with a time to retry", err)
+	}
+	if err := send("small"); err != nil {
+		t.Errorf("an app without sends in flight: %v", err)
+	}
+	if a.Shed(0); send("large") != nil {
+		t.Error("a send is refused after the limit has ended")
+	}
+}

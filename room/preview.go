@@ -85,6 +85,9 @@ func (e *Event) Glimpse() Glimpse {
 	return Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User, Type: e.Type, Text: shortened(e.Content), Preview: Shorten(ReadableText(e), GlimpseBytes), Origin: e.Detail.origin()}
 }
 
+// ListPreview returns what a [Summary] shows of a decrypted message.
+func (e *Event) ListPreview() Glimpse { return (&fanout{extended: true}).previewOf(e) }
+
 // previewOf returns what inboxes show of a message.
 func (t *fanout) previewOf(e *Event) Glimpse {
 	g := Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User, Type: e.Type, Text: e.previewContent()}

@@ -8,6 +8,17 @@ import (
 // returns its progress with each. A repeat alerts nobody again. It needs feature level 4.
 var HandOverAlerts = define[HandOverAlertsArgs, []AlertProgress]("push.alerts.here")
 
+// DevicesGained tells a node of users who may have got their first device. It needs feature level 6.
+var DevicesGained = define[DevicesGainedArgs, struct{}]("push.devices.gained.here")
+
+// DevicesGainedArgs are the arguments of [DevicesGained].
+type DevicesGainedArgs struct {
+	App     string
+	Group   uint32
+	Version uint64   // as in AlertProgress
+	Users   []string `arg:"json"`
+}
+
 // HandOverAlertsArgs are the arguments of [HandOverAlerts].
 type HandOverAlertsArgs struct {
 	App       string
@@ -22,6 +33,12 @@ type Handover struct {
 	// The users' alerts are finished up to the room's event After, or up to their value in Behind.
 	After  uint64            `json:"after"`
 	Behind map[string]uint64 `json:"behind,omitempty"`
+	// Text, if set, is the stored event Notice.Head. It was the room's last when the call was made.
+	Text []byte `json:"text,omitzero"`
+	// AuthorName is the display name of its author, if that was read.
+	AuthorName *string `json:"author_name,omitzero"`
+	// Since, in a handover without users, asks for the gains after that AlertProgress.Version.
+	Since uint64 `json:"since,omitzero"`
 }
 
 // Notice is what a room's recent events mean for notifications. It has no message text.
@@ -66,4 +83,14 @@ type AlertProgress struct {
 	// long as the group answers with this version.
 	Version    uint64   `json:"version,omitzero"`
 	WithDevice []string `json:"with_device,omitempty"`
+	// If Version is Steps above Handover.Since, the only users who may have got a device between the two
+	// are those in Gains.
+	Steps uint32       `json:"steps,omitzero"`
+	Gains []DeviceGain `json:"gains,omitempty"`
+}
+
+// DeviceGain is a user who may have got a first device some time before an answer.
+type DeviceGain struct {
+	User  string `json:"user"`
+	AgeMs int64  `json:"age_ms"`
 }

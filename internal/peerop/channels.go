@@ -3,7 +3,7 @@ package peerop
 import "github.com/starling-im/starling/api/admin"
 
 var (
-	// Channels returns the next public channels of a group that the node leads.
+	// Channels returns the next public channels of a group that the node leads or, with Browse, holds.
 	Channels = admin.Define[ChannelsArgs, FoundChannels](admin.Spec{Name: "channels.here", Permission: admin.NodeOnly})
 	// IncomingChanged returns once the node has an app's latest incoming webhooks.
 	IncomingChanged = admin.Define[IncomingChangedArgs, []struct{}](admin.Spec{Name: "rooms.webhooks.changed.here", Permission: admin.NodeOnly})
@@ -19,6 +19,8 @@ type ChannelsArgs struct {
 	Cursor string
 	Limit  uint32
 	Exact  bool `arg:"flag=exact"`
+	// Browse accepts a replica that has recently heard from its leader. It needs feature level 6.
+	Browse bool `arg:"flag=browse"`
 }
 
 // FoundChannels is the result of Channels.

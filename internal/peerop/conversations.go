@@ -11,9 +11,9 @@ import (
 var (
 	// DeriveEntries brings inbox entries up to their rooms in a replica. It returns a result for each.
 	DeriveEntries = define[DeriveEntriesArgs, []DerivedEntry]("conversations.derive.here")
-	// AwaitChanges waits until rooms that a session watches have changed, and ends their watches. After
-	// a while it returns none. After an error, all watches of the session are lost.
-	AwaitChanges = define[AwaitChangesArgs, []room.ID]("conversations.changes.here")
+	// AwaitChanges is the feed of a session: it waits until rooms that the session watches have changed.
+	// After a while it returns none. After an error, all watches of the session are lost.
+	AwaitChanges = define[AwaitChangesArgs, []RoomChange]("conversations.changes.here")
 	// MemberStates returns what the inboxes in a replica store about rooms, for each membership.
 	MemberStates = define[MemberStatesArgs, []MemberState]("conversations.members.here")
 )
@@ -45,7 +45,7 @@ type DeriveEntriesArgs struct {
 	App     string
 	Group   uint32
 	Entries []*StoredEntry `arg:"json"`
-	// Session, if set, watches each room until its next change.
+	// Session, if set, watches each room. See StoredEntry.Lasting.
 	Session string `arg:"optional"`
 }
 
@@ -55,6 +55,9 @@ type StoredEntry struct {
 	Entry Entry  `json:"entry"`
 	// NoText omits the texts, which must not enter the caller's region.
 	NoText bool `json:"no_text,omitzero"`
+	// Lasting asks for a watch that reports ordinary changes and goes on. Any other ends with the room's
+	// next change. It needs feature level 6.
+	Lasting bool `json:"lasting,omitzero"`
 	// Blocked are the users whom User has blocked. nil repeats those of the user's previous entry.
 	Blocked room.Authors `json:"blocked,omitzero"`
 	// CatchUp asks for room.CatchUp, with the cutoff Old, if the room has at most that many members.
@@ -102,6 +105,26 @@ func (e *Entry) UnmarshalText(text []byte) error {
 
 // AwaitChangesArgs are the arguments of [AwaitChanges].
 type AwaitChangesArgs struct{ Session string }
+
+// RoomChange reports on a watched room. If it has only the ID, the room must be read again.
+type RoomChange struct {
+	room.ID
+	Messages    *NewMessages `json:"messages,omitzero"`
+	InboxEvents [][]byte     `json:"events,omitzero"` // as stored
+}
+
+// NewMessages sums up ordinary messages, which mention nobody.
+type NewMessages struct {
+	Room    Entry    `json:"room"`            // Head, Count and, if there are Authors, Last
+	Authors []Author `json:"by,omitzero"`     // of those that the room's timeline shows
+	Silent  bool     `json:"silent,omitzero"` // the last of these is
+}
+
+// Author names the sender of a message.
+type Author struct {
+	Seq  uint64 `json:"s"`
+	User string `json:"u"`
+}
 
 // MemberStatesArgs are the arguments of [MemberStates].
 type MemberStatesArgs struct {

@@ -109,7 +109,23 @@ type SearchInboxResult struct {
 	Limited bool `json:"limited,omitzero"`
 }
 
+// MentionedUsersArgs are the arguments of MentionedUsers.
+type MentionedUsersArgs struct {
+	App, Room    string
+	Group        uint32
+	Linearizable bool `arg:"flag=linearizable"`
+}
+
+// Mentioned is the result of MentionedUsers.
+type Mentioned struct {
+	Users []string `json:"users,omitempty"`
+	// Complete is false if the replica lacks the room, has not read all of it yet, or finds too many users.
+	Complete bool `json:"complete,omitzero"`
+}
+
 var (
+	// MentionedUsers lists the users whom a room's events mention. It needs feature level 6.
+	MentionedUsers = define[MentionedUsersArgs, Mentioned]("messages.search.mentioned")
 	// SearchGroup searches the receiving node's replica of a group.
 	SearchGroup = define[SearchGroupArgs, SearchResult]("messages.search.here")
 	// SearchInbox lists a user's conversations from the receiving node's replica of a group.

@@ -13,7 +13,7 @@
 //	messaging   messages, history, conversation lists, threads, streams, search, profiles, moderation
 //	operations  backup and restore, drain, growth, placement, room moves, metrics, doctor, latency
 //	privacy     erasure, retention, legal holds, encryption, residency
-//	push        push notifications, calls
+//	push        push notifications, calls, the cost of actions on many nodes
 //	sites       sites, uplinks, limited sites, homes, sends while offline
 //
 // To run the tests of one subject, with its slow ones:

@@ -70,7 +70,7 @@ var layers = map[int][]string{
 	layerComponent: {
 		"api", "backup", "client", "consensus", "edge", "files", "function", "hook", "keyset", "mesh", "pending", "relay",
 		"seal", "web",
-		"internal/wanem",
+		"internal/core/pressure", "internal/wanem",
 		"internal/feature/bot/toolset", "internal/feature/function/journal", "internal/feature/function/sandbox",
 		"internal/feature/push/provider", "internal/feature/retention/erase",
 	},
@@ -228,7 +228,7 @@ var importers = map[string][]string{
 	// thumbnails; avatars, also in the SDK
 	"golang.org/x/image": {"files", "internal/picture"},
 	// concurrency helpers
-	"golang.org/x/sync": {"files", "blob", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
+	"golang.org/x/sync": {"files", "blob", "internal/core/router", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
 	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
 	// each has its own rate limits

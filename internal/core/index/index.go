@@ -57,6 +57,8 @@ type Config struct {
 	Enabled func() bool
 	// DiskShort reports whether the index should stop growing.
 	DiskShort func() bool
+	// ShortOfCPU, if not nil, reports whether indexing should wait.
+	ShortOfCPU func() bool
 	// Delay replaces defaultDelay unless it is 0.
 	Delay time.Duration
 }

@@ -44,10 +44,12 @@ func (x *Index) pause(ctx context.Context, took time.Duration, roundStart time.T
 		took *= busyPause
 	}
 	backoff.Sleep(ctx, min(took, time.Second))
-	for ctx.Err() == nil && x.inBurst() && x.Backlog() < maxDeferredEvents {
+	for ctx.Err() == nil && x.mustYield() && x.Backlog() < maxDeferredEvents {
 		backoff.Sleep(ctx, burstWindow)
 	}
 }
+
+func (x *Index) mustYield() bool { return x.inBurst() || x.cfg.ShortOfCPU != nil && x.cfg.ShortOfCPU() }
 
 func (x *Index) isBusy() bool {
 	x.mu.Lock()

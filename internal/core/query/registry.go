@@ -37,6 +37,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -74,6 +76,7 @@ type entry struct {
 	typed           any // the Handler, for calls within this node
 	serve           func(context.Context, relay.Peer, *wire.Query) ([]byte, error)
 	request         func(fill func(args any)) (*wire.Query, error)
+	peerCalls       atomic.Uint64
 }
 
 // New returns an empty registry.
@@ -161,6 +164,10 @@ func (r *Registry) Serve(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 	if e == nil {
 		return nil, wire.Errorf(wire.CodeNotFound, "unknown query %q", q.What)
 	}
+	if p.Node != "" && p.Node != r.cfg.Cluster.Node {
+		e.peerCalls.Add(1)
+		tasks.GrowStack()
+	}
 	if p.Node == "" && e.Audit != admin.AuditNone {
 		defer func() { r.record(CallerName(p), q.What, auditedArgs(e.Audit, q.Args), err) }()
 	}
@@ -170,6 +177,17 @@ func (r *Registry) Serve(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 		}
 	}
 	return e.serve(ctx, p, q)
+}
+
+var metricPeerCalls = metric.New("peer_calls_total", "Operations that other nodes have called on this node.", "operation")
+
+// Collect reports the operations that other nodes have called at least once.
+func (r *Registry) Collect(sink metric.Sink) {
+	for name, e := range r.handlers {
+		if calls := e.peerCalls.Load(); calls > 0 {
+			sink.Counter(metricPeerCalls, calls, name)
+		}
+	}
 }
 
 // target returns what a query applies to: a room, an app, or the cluster (the

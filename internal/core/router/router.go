@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/peer"
@@ -50,6 +52,9 @@ type Config struct {
 // Router routes commands and reads to the groups of their rooms.
 type Router struct {
 	slowPages sync.Map // the *slowPage without a caller, by request
+
+	pings   singleflight.Group // by node
+	stalled sync.Map           // when each node last missed a ping
 
 	cfg     Config
 	pending *pending.Queue

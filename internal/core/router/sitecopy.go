@@ -63,20 +63,26 @@ func (rt *Router) awaitCut(ctx context.Context, group uint32) {
 
 // readNearest reads from the nearest replica. If that is at an offline site, it reads the copy.
 func (rt *Router) readNearest(ctx context.Context, id room.ID, group uint32, h *wire.History, maxBytes int) (*wire.Page, error) {
-	node, err := rt.cfg.Nearest(id, group)
-	if err != nil {
-		return nil, err
+	justChanged := h.Entries || h.Limit == 1 // a live list's inbox, or a notification's message
+	choice := ReplicaChoice{Room: id, Group: group, Costly: true, PreferLeader: justChanged}
+	read := func(ctx context.Context) (*wire.Page, error) {
+		return CallReplica(ctx, rt, choice, func(ctx context.Context, node string) (*wire.Page, error) {
+			if node == rt.cfg.Cluster.Node { // it has just got a replica
+				return rt.readLocal(id, group, h, maxBytes)
+			}
+			return rt.readRemote(ctx, node, group, id, h, maxBytes)
+		})
 	}
-	read := func(ctx context.Context) (*wire.Page, error) { return rt.readRemote(ctx, node, group, id, h, maxBytes) }
-	if !rt.cfg.Cluster.InSite(node) {
+	if _, ofSite := rt.cfg.Cluster.State().SiteOfGroup(group); !ofSite {
+		return read(ctx)
+	}
+	if node, err := rt.NearestReplica(choice); err != nil || !rt.cfg.Cluster.InSite(node) {
 		return read(ctx)
 	}
 	page, err := UnlessSiteOffline(ctx, rt, group, read)
-	if err != nil && rt.OfflineSite(group) != "" {
-		for _, node = range rt.cfg.Cluster.Replicas(group).Learners {
-			if node != rt.cfg.Cluster.Node && !rt.cfg.Cluster.InSite(node) && rt.Reaches(node) {
-				return read(ctx)
-			}
+	if choice.NoSites = true; err != nil && rt.OfflineSite(group) != "" {
+		if _, noCopy := rt.NearestReplica(choice); noCopy == nil {
+			return read(ctx)
 		}
 	}
 	return page, err

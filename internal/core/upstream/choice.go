@@ -106,11 +106,21 @@ func (u *Upstream) choose(c *choice, id room.ID, group uint32) (geo.Way, error) 
 	defer u.mu.Unlock()
 	hop.Carries = c.carriers
 	before := c.Way
-	c.Decision = geo.NextRelay(hop, c.Decision, time.Now())
+	c.Decision = geo.NextRelay(preferLeader(hop), c.Decision, time.Now())
 	if before.Role != geo.NoRole && before.To != c.To {
 		u.cfg.Log.Debug("upstream node changed", "app", id.App, "room", id.Room, "old", before.String(), "new", c.Way.String())
 	}
 	return c.Way, nil
+}
+
+// preferLeader makes a node without a replica subscribe at the leader, if that is in its region. A room
+// needs its leader anyway, whereas a follower could stall for seconds before its link ends.
+func preferLeader(hop geo.Hop) geo.Hop {
+	usable := slices.Contains(hop.Replicas, hop.Leader) && slices.Contains(hop.Alive, hop.Leader)
+	if usable && hop.Leader.Region == hop.Self.Region && !slices.Contains(hop.Replicas, hop.Self) {
+		hop.Replicas = []geo.Site{hop.Leader}
+	}
+	return hop
 }
 
 // Nearest returns the nearest node with a replica of a room's group.

@@ -132,12 +132,13 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	// and when a better alternative has lasted long enough to switch to.
 	watch := func(ended, gone <-chan struct{}) error {
 		for {
-			view, directoryChanged, statsChanged := cl.View(), cl.Changed(), u.stats.changed()
+			viewChanged, statsChanged := u.changesFor(way)
+			directoryChanged := cl.Changed()
 			if !stillBest() {
 				return nil
 			}
 			select {
-			case <-view.Next():
+			case <-viewChanged:
 			case <-statsChanged:
 			case <-u.reviewTimer(c):
 			case <-directoryChanged:

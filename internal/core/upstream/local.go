@@ -64,10 +64,11 @@ func (u *Upstream) nextReview(group uint32) context.Context {
 	return review
 }
 
-// reviews holds the results of nextReview.
+// reviews holds the results of nextReview and membersChanged.
 type reviews struct {
-	mu     sync.Mutex
-	groups map[uint32]context.Context
+	mu      sync.Mutex
+	groups  map[uint32]context.Context
+	members chan struct{}
 }
 
 // afterFirst calls fn once, when the first of the contexts ends.

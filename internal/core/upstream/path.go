@@ -90,7 +90,7 @@ func (u *Upstream) serveHop(ctx context.Context, _ relay.Peer, args peerop.PathA
 	subscribed = subscribed && c.duty >= args.Duty
 	d := c.Decision
 	if !subscribed {
-		d = geo.NextRelay(hop, geo.Decision{}, time.Now())
+		d = geo.NextRelay(preferLeader(hop), geo.Decision{}, time.Now())
 	}
 	info := admin.HopInfo{
 		Node: hop.Self.Node, Region: hop.Self.Region, Follows: d.To.Node, Role: string(d.Role),

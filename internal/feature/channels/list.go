@@ -13,10 +13,12 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -72,7 +74,7 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ChannelsArgs) 
 	return merge(pages, int(args.Limit)), nil
 }
 
-// askGroup returns an empty, incomplete page if the group's leader is unreachable.
+// askGroup returns an empty, incomplete page if no current replica is reachable.
 func (s *Service) askGroup(ctx context.Context, group uint32, args peerop.ChannelsArgs) peerop.FoundChannels {
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
@@ -82,13 +84,32 @@ func (s *Service) askGroup(ctx context.Context, group uint32, args peerop.Channe
 		if s.cfg.Router.NeededGroupCutOff(group) {
 			return nil
 		}
-		page, err := s.askReplica(ctx, args)
+		page, err := s.browse(ctx, args)
 		if err == nil {
 			found = page
 		}
 		return err
 	})
 	return found
+}
+
+// browse asks a near replica, unless the request needs the leader or involves a site.
+func (s *Service) browse(ctx context.Context, args peerop.ChannelsArgs) (peerop.FoundChannels, error) {
+	c := s.cfg.Cluster
+	_, ofSite := c.State().SiteOfGroup(args.Group)
+	involvesSite := ofSite || c.AtSite()
+	if args.Exact || involvesSite || !c.Supports(directory.LevelRelease06) {
+		return s.askReplica(ctx, args)
+	}
+	choice, browsing := router.ReplicaChoice{Room: room.ID{App: args.App}, Group: args.Group, PreferLeader: true, LeaderBeforeLocal: true}, args
+	browsing.Browse = true
+	found, err := router.CallReplica(ctx, s.cfg.Router, choice, func(ctx context.Context, node string) (peerop.FoundChannels, error) {
+		return query.Call(ctx, s.cfg.Registry, node, peerop.Channels, browsing)
+	})
+	if wire.Code(err) == wire.CodeNotLeader { // the near replicas lag
+		return s.askReplica(ctx, args)
+	}
+	return found, err
 }
 
 // merge returns the first channels of the groups' pages, up to the position that all groups have reached.

@@ -1,9 +1,9 @@
 // Package channels lists and finds public channels, and adds newcomers to an app's default ones.
 //
-// A public channel is a room that any user may read and join. The leader of each group keeps the names of
-// its channels in memory (catalogs.go). They only select candidates: each result is read from the store
-// after a Raft barrier, so a room that has just become private is never returned. The exception is a
-// search in the copy of a limited site, which can lag (limitedsites.go).
+// A public channel is a room that any user may read and join. A replica keeps the names of its group's
+// channels in memory (catalogs.go). They only select candidates: each result is read from the store. A
+// search for an exact name follows a Raft barrier. Browsing asks a near replica, which refuses if it is
+// more than two seconds behind. A search in the copy of a limited site can lag further (limitedsites.go).
 //
 // Its cluster tests are in test/mesh/messaging/channels_test.go.
 package channels
@@ -48,7 +48,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, catalogs: newCatalogs(cfg)}
 	query.Handle(cfg.Registry, admin.Channels, s.list)
-	query.Handle(cfg.Registry, peerop.Channels, s.listAtLeader)
+	query.Handle(cfg.Registry, peerop.Channels, s.listHere)
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
 
@@ -40,15 +41,14 @@ func (b blockList) current(r room.Reader, inbox room.ID) blockList {
 
 // attachBlocks adds block lists to a request to a node, and returns the number of blocked users. An entry
 // needs none if its user's previous entry has the same.
-func (s *Service) attachBlocks(node string, batch []*item) (total int) {
+func (s *Service) attachBlocks(node string, batch []*item, entries []peerop.StoredEntry) (total int) {
 	attached := map[string]uint64{} // versions by user
-	for _, it := range batch {
-		it.Blocked = nil
+	for i, it := range batch {
 		blocks := it.inbox.blocks
 		needed := it.CatchUp == 0 && blocks.version != attached[it.User]
 		if needed && s.mayLearnBlocks(node) {
-			it.Blocked, attached[it.User] = append(room.Authors{}, blocks.Authors...), blocks.version
-			total += len(it.Blocked)
+			entries[i].Blocked, attached[it.User] = append(room.Authors{}, blocks.Authors...), blocks.version
+			total += len(blocks.Authors)
 		}
 	}
 	return total

@@ -50,6 +50,7 @@ func (c *cache[K, V]) store(key K, v sized[V]) {
 	}
 	c.bytes += v.bytes - c.young[key].bytes
 	c.young[key] = v
+	delete(c.old, key)
 }
 
 func (c *cache[K, V]) age() {
@@ -58,10 +59,22 @@ func (c *cache[K, V]) age() {
 	c.young, c.old, c.bytes = nil, c.young, 0
 }
 
+func (c *cache[K, V]) delete(key K) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.bytes -= c.young[key].bytes
+	delete(c.young, key)
+	delete(c.old, key)
+}
+
 func (c *cache[K, V]) deleteIf(match func(K) bool) {
+	c.deleteFunc(func(key K, _ V) bool { return match(key) })
+}
+
+func (c *cache[K, V]) deleteFunc(match func(K, V) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, generation := range [...]map[K]sized[V]{c.young, c.old} {
-		maps.DeleteFunc(generation, func(key K, _ sized[V]) bool { return match(key) })
+		maps.DeleteFunc(generation, func(key K, v sized[V]) bool { return match(key, v.value) })
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -20,6 +22,7 @@ type item struct {
 	result peerop.DerivedEntry
 
 	watched *entry  // nil unless it belongs to a live list
+	tallied bool    // it belongs to a badge
 	source  *source // where the room is watched; nil = in a local replica
 	remote  bool
 	cutOff  bool // from the group's leader, so a replica that answers may be far behind
@@ -56,44 +59,87 @@ func takeItems(view *inboxView, page *wire.Page) (items []*item) {
 
 // derive sets the results of items, which must belong to one app.
 func (s *Service) derive(ctx context.Context, items []*item) {
+	items = slices.DeleteFunc(slices.Clone(items), s.fromMirror)
 	slices.SortFunc(items, func(a, b *item) int { return strings.Compare(a.id.Room, b.id.Room) }) // a replica loads each room once
 	scatter(ctx, s.cfg.Router, items, s.deriveBatch)
 }
 
+// follows reports whether the item's entry is derived again after each change of its room.
+func (it *item) follows() bool { return it.tallied || it.watched != nil && it.CatchUp == 0 }
+
 // maxRequestSeqs limits the seqs in the entries of one request, which must fit into a frame.
 const maxRequestSeqs = 20_000
+
+// derivation is one replica's answer for a batch.
+type derivation struct {
+	results []peerop.DerivedEntry
+	mirrors []*mirror // by item; nil if it has none
+	source  *source
+	remote  bool
+}
 
 func (s *Service) deriveBatch(ctx context.Context, group uint32, batch []*item) error {
 	cutOff := s.cfg.Router.NeededGroupCutOff(group)
 	for _, it := range batch {
 		it.cutOff = cutOff
 	}
-	node, err := s.nearReplica(&batch[0].target)
-	if err != nil {
-		return err
-	}
-	remote, seqs := node != s.cfg.Cluster.Node, blockedSeqs*s.attachBlocks(node, batch)
-	args := peerop.DeriveEntriesArgs{App: batch[0].id.App, Group: group, Entries: make([]*peerop.StoredEntry, len(batch))}
-	for i, it := range batch {
-		it.NoText = remote && !s.cfg.Cluster.AllowsTransit(it.id, group, s.cfg.Cluster.Region)
-		args.Entries[i], seqs = &it.StoredEntry, seqs+len(it.Entry.Own)+len(it.Entry.Mentions)+len(it.Entry.Hidden)
-	}
-	if remote && seqs > maxRequestSeqs {
-		return wire.TooLarge("a batch of conversations", uint64(seqs), maxRequestSeqs)
-	}
-	var from *source
-	if remote && batch[0].watched != nil {
-		from = s.sourceAt(node)
-		args.Session = from.session
-	}
-	results, err := call(ctx, s, node, peerop.DeriveEntries, args, len(batch))
+	// A watch at the leader does not depend on a follower, which could stall unnoticed.
+	choice := router.ReplicaChoice{Room: batch[0].id, Group: group, PreferLeader: batch[0].watched != nil || batch[0].tallied}
+	d, err := router.CallReplica(ctx, s.cfg.Router, choice, func(ctx context.Context, node string) (derivation, error) {
+		return s.deriveAt(ctx, node, group, batch)
+	})
 	if err != nil {
 		return err
 	}
 	for i, it := range batch {
-		it.result, it.found, it.source, it.remote = results[i], results[i].Found, from, remote
+		it.result, it.found, it.source, it.remote = d.results[i], d.results[i].Found, d.source, d.remote
+		if d.mirrors != nil && d.mirrors[i] != nil {
+			s.mirrors.remember(d.mirrors[i], it)
+		}
 	}
 	return nil
+}
+
+// deriveAt asks one node. It leaves the items unchanged, because another may be asked meanwhile.
+func (s *Service) deriveAt(ctx context.Context, node string, group uint32, batch []*item) (d derivation, err error) {
+	c := s.cfg.Cluster
+	d.remote = node != c.Node
+	args := peerop.DeriveEntriesArgs{App: batch[0].id.App, Group: group, Entries: make([]*peerop.StoredEntry, len(batch))}
+	entries, seqs := make([]peerop.StoredEntry, len(batch)), 0
+	for i, it := range batch {
+		entries[i], args.Entries[i] = it.StoredEntry, &entries[i]
+		entries[i].NoText = d.remote && !c.AllowsTransit(it.id, group, c.Region)
+		seqs += len(it.Entry.Own) + len(it.Entry.Mentions) + len(it.Entry.Hidden)
+	}
+	seqs += blockedSeqs * s.attachBlocks(node, batch, entries)
+	if d.remote && seqs > maxRequestSeqs {
+		return d, wire.TooLarge("a batch of conversations", uint64(seqs), maxRequestSeqs)
+	}
+	watches := batch[0].watched != nil || batch[0].tallied && !c.BeyondUplink(node) // an uplink must stay quiet
+	if d.remote && watches {
+		d.source = s.sourceAt(node)
+		args.Session, d.mirrors = d.source.session, s.openMirrors(origin{d.source, group, s.cfg.Keys.Ring()}, batch, entries)
+		if batch[0].tallied {
+			s.keepForBadges(d.source)
+		}
+	}
+	d.results, err = call(ctx, s, node, peerop.DeriveEntries, args, len(batch))
+	return d, err
+}
+
+// openMirrors asks for lasting watches in the entries of a request, and returns the mirrors of their rooms.
+func (s *Service) openMirrors(from origin, batch []*item, entries []peerop.StoredEntry) []*mirror {
+	if s.cfg.Cluster.BeyondUplink(from.source.node) || !s.cfg.Cluster.Supports(directory.LevelRelease06) {
+		return nil
+	}
+	opened := make([]*mirror, len(batch))
+	for i, it := range batch {
+		entries[i].Lasting = it.follows() && !entries[i].NoText
+		if entries[i].Lasting && it.id != it.inbox.id {
+			opened[i] = s.mirrors.open(it.id, from)
+		}
+	}
+	return opened
 }
 
 func (it *item) stale() bool { return !it.reached || it.result.Unreadable }
@@ -135,8 +181,7 @@ func (s *Service) lastKnownState(it *item) *room.Conversation {
 		return c
 	}
 	known := cached.Known().Marked(&room.Detail{Key: room.MarkRead, Conversation: c})
-	known.Delivered, known.Unread, known.Pinned, known.Archived = c.Delivered, c.Unread, c.Pinned, c.Archived
-	known.Muted, known.Hidden, known.Notify = c.Muted, c.Hidden, c.Notify
+	copyMarks(&known, c)
 	return &known
 }
 

@@ -36,7 +36,7 @@ func (s *Service) dispatch(ctx context.Context) {
 				})
 			}
 		}
-		if backoff.Sleep(ctx, batchInterval); !waiting {
+		if backoff.Sleep(ctx, s.cfg.Pressure.Stretch(batchInterval)); !waiting {
 			select {
 			case <-s.live.wake:
 			case <-ctx.Done():

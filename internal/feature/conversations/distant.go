@@ -71,7 +71,7 @@ func (s *Service) distantReplica(inbox room.ID, group uint32, linearizable bool)
 	if c.RemoteSite(group) != "" || !c.AllowsTransit(inbox, group, c.Region) {
 		return ""
 	}
-	node, err := s.nearReplica(&target{id: inbox, group: group})
+	node, err := s.cfg.Router.NearestReplica(router.ReplicaChoice{Room: inbox, Group: group})
 	if linearizable {
 		node, err = s.cfg.Router.Leader(group)
 	}

@@ -6,8 +6,11 @@
 // entries of the rooms near it.
 //
 // A live list ([Service.Watch]) is soft state on the user's node. The node watches each room once for
-// all its users: in a local replica through its commits, and otherwise through a one-time watch that
-// the read leaves at the other node. It derives the changed entries and sends them together.
+// all its users: in a local replica through its commits, and otherwise through a watch that the read
+// leaves at the other node (watchers.go). One feed per pair of nodes reports on these watches (feed.go).
+// It sums up ordinary messages, with which the node advances its members' entries by itself (mirror.go).
+// After any other change, and across an uplink, it has the entries derived again. Badges use the same
+// watches, except across an uplink.
 //
 // Clients that read an inbox by seq need its events. For them, the same watch writes the changes to
 // the inbox while they subscribe, and [Service.CatchUp] before they read.

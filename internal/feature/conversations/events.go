@@ -8,19 +8,20 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Read marks outnumber messages. A list whose inbox has a local replica therefore takes the new
-// entries from the committed events, and does not read the inbox.
+// Read marks outnumber messages. A list therefore takes the new entries from the inbox's committed
+// events, which a local replica or a feed reports, and does not read the inbox.
 
 // maxQueuedEvents limits the events that wait for a list.
 const maxQueuedEvents = 16
 
-// inboxChanged reports an event that holds an entry.
-func (l *liveLists) inboxChanged(inbox room.ID, event []byte) {
+// inboxChanged reports an event that holds an entry. from is nil for a local replica.
+func (l *liveLists) inboxChanged(from *source, inbox room.ID, event []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, w := range l.lists[inbox] {
 		events, complete := w.events, !w.self.dirty || w.events != nil
-		if l.mark(&w.self); complete && !w.self.absent && w.self.source == nil && len(events) < maxQueuedEvents {
+		watchedThere := !w.self.absent && w.self.source == from
+		if l.mark(&w.self); complete && watchedThere && len(events) < maxQueuedEvents {
 			w.events = append(events, event)
 		}
 	}

@@ -46,7 +46,7 @@ type list struct {
 	self        entry             // watches the inbox
 	entries     map[uint64]*entry // by key
 	dirty       []*entry
-	events      [][]byte  // of a local inbox, since it was last taken; nil if it must be read
+	events      [][]byte  // of the inbox, since it was last taken; nil if it must be read
 	due         time.Time // when the first dirty entry may be derived
 	refreshed   time.Time
 	running     bool

@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -37,32 +38,31 @@ func (s *Service) Members(ctx context.Context, q MemberQuery, memberships []peer
 		all[i].Membership, all[i].id, members[i] = m, room.ID{App: q.App, Room: room.InboxID(m.User)}, &all[i]
 	}
 	scatter(ctx, s.cfg.Router, members, func(ctx context.Context, group uint32, batch []*Member) error {
-		if q.AtLeader {
-			if leader, err := s.cfg.Router.Leader(group); err == nil {
-				return s.askMembers(ctx, leader, q, batch)
-			}
+		states, err := s.askMembers(ctx, group, q, batch)
+		for i := 0; err == nil && i < len(batch); i++ {
+			batch[i].MemberState, batch[i].found = states[i], !states[i].Absent
 		}
-		node, err := s.nearReplica(&batch[0].target)
-		if err != nil {
-			return err
-		}
-		return s.askMembers(ctx, node, q, batch)
+		return err
 	})
 	return members
 }
 
-func (s *Service) askMembers(ctx context.Context, node string, q MemberQuery, batch []*Member) error {
-	args := peerop.MemberStatesArgs{App: q.App, Group: batch[0].group, Members: make([]peerop.Membership, len(batch))}
+func (s *Service) askMembers(ctx context.Context, group uint32, q MemberQuery, batch []*Member) ([]peerop.MemberState, error) {
+	args := peerop.MemberStatesArgs{App: q.App, Group: group, Members: make([]peerop.Membership, len(batch))}
 	for i, m := range batch {
 		if args.Members[i] = m.Membership; i > 0 && m.Room == batch[i-1].Room {
 			args.Members[i].Room = ""
 		}
 	}
-	states, err := call(ctx, s, node, peerop.MemberStates, args, len(batch))
-	for i := 0; err == nil && i < len(batch); i++ {
-		batch[i].MemberState, batch[i].found = states[i], !states[i].Absent
+	ask := func(ctx context.Context, node string) ([]peerop.MemberState, error) {
+		return call(ctx, s, node, peerop.MemberStates, args, len(batch))
 	}
-	return err
+	if q.AtLeader {
+		if leader, err := s.cfg.Router.Leader(group); err == nil {
+			return ask(ctx, leader)
+		}
+	}
+	return router.CallReplica(ctx, s.cfg.Router, router.ReplicaChoice{Room: batch[0].id, Group: group}, ask)
 }
 
 // memberStatesHere handles peerop.MemberStates.

@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/seal"
@@ -35,8 +36,9 @@ func (s *Service) deriveHere(_ context.Context, p relay.Peer, a peerop.DeriveEnt
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid entries: at most %d are allowed, each with a valid room", maxBatch)
 	}
 	if a.Session != "" { // before the read, so that no change falls between the two
-		s.watchers.watch(sessionKey{p.Node, a.Session}, a.App, a.Entries)
+		s.watchers.watch(sessionKey{p.Node, a.Session}, a.App, a.Entries, !s.cfg.Cluster.BeyondUplink(p.Node))
 	}
+	tasks.GrowStack()
 	results := make([]peerop.DerivedEntry, len(a.Entries))
 	err := s.readReplica(a.Group, func(r consensus.Reader) {
 		groupEpoch := room.Epoch(r, room.ID{}) - 1 // a new room starts at 1

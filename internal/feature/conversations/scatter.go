@@ -127,14 +127,6 @@ func relocate[T interface{ where() *target }](ctx context.Context, rt *router.Ro
 	return moved
 }
 
-// nearReplica returns this node if it has a replica of a room's group, and else the nearest that has one.
-func (s *Service) nearReplica(t *target) (string, error) {
-	if s.cfg.Replicas.Has(t.group) {
-		return s.cfg.Cluster.Node, nil
-	}
-	return s.cfg.Nearest(t.id, t.group)
-}
-
 // call runs an operation that must return n results.
 func call[A, R any](ctx context.Context, s *Service, node string, op admin.Op[A, []R], args A, n int) ([]R, error) {
 	if node != s.cfg.Cluster.Node {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/pressure"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
-	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -27,11 +27,12 @@ type Config struct {
 	Keys     *replica.Keys
 	Router   *router.Router
 	Tasks    *tasks.Group
+	Pressure *pressure.Monitor
 
-	// Nearest returns the nearest node with a replica of a room's group.
-	Nearest func(id room.ID, group uint32) (string, error)
 	// Alerting reports whether an app sends notifications about messages.
 	Alerting func(app string) bool
+	// BadgeChanged is called when a prompt badge may have had wrong counts of distant or stalled rooms.
+	BadgeChanged func(group uint32, inbox room.ID)
 	// Annotate prepares the inbox updates of a room in a group for sending (inbox.Fanout.Annotate).
 	Annotate func(app string, group uint32, updates []room.Command)
 }
@@ -44,6 +45,7 @@ type Service struct {
 	leftovers cache[room.ID, leftovers] // by inbox
 	live      liveLists
 	watchers  remoteWatchers
+	mirrors   mirrors
 	badges    badges
 }
 
@@ -59,17 +61,17 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.summaries.maxBytes, s.lastKnown.maxBytes = maxSummaryBytes, maxLastKnownBytes
 	s.badges.inboxes.maxBytes, s.leftovers.maxBytes = maxBadgeBytes, maxLeftoverBytes
+	s.mirrors.rooms.maxBytes, s.badges.catchUps = maxMirrorBytes, make(chan struct{}, maxConcurrentCatchUps)
 	s.live.init()
 	query.Handle(cfg.Registry, peerop.DeriveEntries, s.deriveHere)
 	query.Handle(cfg.Registry, peerop.ReadList, s.readListHere)
 	query.Handle(cfg.Registry, peerop.MemberStates, s.memberStatesHere)
-	query.Handle(cfg.Registry, peerop.AwaitChanges, func(ctx context.Context, p relay.Peer, a peerop.AwaitChangesArgs) ([]room.ID, error) {
-		return s.watchers.await(ctx, p, a, s.pollTimeoutFor(p.Node))
-	})
+	query.Handle(cfg.Registry, peerop.AwaitChanges, s.serveFeed)
 	cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.changed, Reset: s.reset})
 	cfg.Cluster.OnAppEnded(func(app string) {
 		s.summaries.deleteIf(func(key summaryKey) bool { return key.id.App == app })
 		s.badges.inboxes.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
+		s.mirrors.dropIf(func(id room.ID, _ *mirror) bool { return id.App == app })
 		s.leftovers.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
 		s.lastKnown.deleteIf(func(key membership) bool { return key.id.App == app })
 	})
@@ -90,14 +92,18 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	s.cfg.Tasks.Go(func() { s.dispatch(ctx) })
 	summaries, lastKnown, cuts := time.Tick(summaryLifetime), time.Tick(lastKnownLifetime), time.Tick(retryDelay)
+	tallies, paused := time.Tick(badgeLifetime), map[uint32]bool{}
 	for placement := s.cfg.Cluster.PlacementChanged(); ; {
 		select {
 		case <-summaries:
 			s.summaries.age()
-			s.badges.inboxes.age()
 			s.watchers.expire()
+		case <-tallies:
+			s.badges.inboxes.age()
+			s.mirrors.rooms.age()
 		case <-cuts:
 			s.checkCuts()
+			paused = s.checkPauses(paused)
 		case <-lastKnown:
 			s.lastKnown.age()
 			s.leftovers.age()
@@ -108,6 +114,20 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// checkPauses sends watchers elsewhere when a replica stops applying entries for lack of disk space.
+func (s *Service) checkPauses(before map[uint32]bool) (paused map[uint32]bool) {
+	paused = map[uint32]bool{}
+	for _, g := range s.cfg.Cluster.State().Groups() {
+		if !s.cfg.Replicas.Assigned(g.ID) || s.cfg.Replicas.Has(g.ID) {
+			continue
+		}
+		if paused[g.ID] = true; !before[g.ID] {
+			s.reset(g.ID)
+		}
+	}
+	return paused
 }
 
 // checkCuts marks the watched entries of the groups whose cut has begun or ended.
@@ -140,17 +160,21 @@ func (s *Service) committed(group uint32, e room.Published) {
 	case room.React, room.Pin, room.Describe, room.FollowThread, room.Mute, room.Seen, room.Enter: // no list shows these
 	case room.Mark, room.News:
 		s.badges.counter(e.ID).Add(1)
-		s.live.inboxChanged(e.ID, e.Data)
-		s.watchers.changed(e.ID)
+		s.live.inboxChanged(nil, e.ID, e.Data)
+		s.watchers.changed(group, e.ID, e.Data)
+	case room.Message, room.Action:
+		s.badges.counter(e.ID).Add(1)
+		s.live.changed(e.ID)
+		s.watchers.changed(group, e.ID, e.Data)
 	default:
 		s.changed(group, e.ID)
 	}
 }
 
-func (s *Service) changed(_ uint32, id room.ID) {
+func (s *Service) changed(group uint32, id room.ID) {
 	s.badges.counter(id).Add(1)
 	s.live.changed(id)
-	s.watchers.changed(id)
+	s.watchers.changed(group, id, nil)
 }
 
 func (s *Service) reset(group uint32) {

@@ -179,13 +179,9 @@ func askGroup[A, R any](ctx context.Context, s *Service, inbox room.ID, group ui
 	if leader {
 		return query.CallLeader(ctx, s.cfg.Registry, group, op, args)
 	}
-	node := s.cfg.Cluster.Node
-	if !s.cfg.Replicas.Has(group) {
-		if node, err = s.cfg.Nearest(inbox, group); err != nil {
-			return result, err
-		}
-	}
-	return query.Call(ctx, s.cfg.Registry, node, op, args)
+	return router.CallReplica(ctx, s.cfg.Router, router.ReplicaChoice{Room: inbox, Group: group}, func(ctx context.Context, node string) (R, error) {
+		return query.Call(ctx, s.cfg.Registry, node, op, args)
+	})
 }
 
 // profilesHere handles peerop.Profiles.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/relay"
@@ -96,6 +97,14 @@ func (s *Service) Names(ctx context.Context, app string, users []string) map[str
 	return names
 }
 
+// KnowsNames reports whether Names has found out for each of the users whether they have a name.
+func (s *Service) KnowsNames(app string, users []string) bool {
+	return !slices.ContainsFunc(users, func(user string) bool {
+		_, cached := s.names.get(appUser{app, user})
+		return !cached && checkUser(user) == nil
+	})
+}
+
 // WithNames returns a text for people to read, with names in place of the IDs of mentioned users.
 func (s *Service) WithNames(ctx context.Context, app, text string, mentioned []string) string {
 	names := s.Names(ctx, app, mentioned)
@@ -146,3 +155,24 @@ func (s *Service) Matching(ctx context.Context, app string, users []string, quer
 
 // IsBot reports whether a user is one of an app's bots.
 func (s *Service) IsBot(app, user string) bool { return s.cfg.Bots.Has(app, user) }
+
+// NearName is like [Service.Name] for a name that will be passed to other regions. It gives up if the
+// user's inbox is bound to some regions, or not in this one.
+func (s *Service) NearName(ctx context.Context, app, user string) (name string, known bool) {
+	c, inbox := s.cfg.Cluster, inboxOf(app, user)
+	if _, located := s.cfg.Router.Known(inbox); !located && !c.HoldsAllRooms() {
+		return "", false
+	}
+	isBound := func(g directory.Group) bool { return len(g.Allow)+len(g.Forbid) > 0 }
+	if g, _ := c.State().Group(s.cfg.Router.LikelyGroup(inbox)); g.Region != c.Region || slices.ContainsFunc(c.State().Groups(), isBound) {
+		return "", false
+	}
+	if name, ok := s.localName(inbox); ok {
+		return name, true
+	}
+	found := s.lookup(ctx, app, []string{user}, false)[0]
+	if found.Profile != nil {
+		name = found.Profile.Name
+	}
+	return name, !found.Unavailable
+}

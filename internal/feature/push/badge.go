@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -37,9 +36,13 @@ type deletion struct {
 // noteRecount makes the devices that can get a silent push check their badge.
 func (st *inboxState) noteRecount(why recount) {
 	for _, d := range st.devices {
-		if r := d.recount; why.event != 0 && d.AcceptsClear() {
-			d.recount = recount{cmp.Or(r.event, why.event), time.Now(), r.counted || why.counted, r.raised || why.raised}
-		}
+		d.noteRecount(why)
+	}
+}
+
+func (d *deviceState) noteRecount(why recount) {
+	if r := d.recount; why.event != 0 && d.AcceptsClear() {
+		d.recount = recount{cmp.Or(r.event, why.event), time.Now(), r.counted || why.counted, r.raised || why.raised}
 	}
 }
 
@@ -51,7 +54,7 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, d *deviceState
 	case d.badge == nil:
 		wrong = r.counted || r.raised
 	case *d.badge > 0 || r.raised:
-		badge, stale, _ := s.badge(ctx, st.key, d.device, st.head, st.recent())
+		badge, stale, _ := s.badge(ctx, d.device, st.unreadQuery())
 		wrong = badge < *d.badge || r.raised && badge > *d.badge
 		if stale && len(st.deletions) > 0 {
 			return wrong
@@ -64,14 +67,18 @@ func (s *Service) wrongBadge(ctx context.Context, st *inboxState, d *deviceState
 }
 
 // badge returns a device's badge. The other values are as for conversations.Service.Unread.
-func (s *Service) badge(ctx context.Context, inbox consumer.Key, d device, head uint64, recent []conversations.Recent) (badge int, stale, allRead bool) {
-	unread, derived := s.cfg.Lists.Unread(ctx, inbox.Group, inbox.ID, head, recent)
+func (s *Service) badge(ctx context.Context, d device, q conversations.UnreadQuery) (badge int, stale, allRead bool) {
+	unread, derived := s.cfg.Lists.Unread(ctx, q)
 	if d.ThreadBadge {
-		_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // an unreadable group loses its leader
-			unread.Badge += room.ThreadBadge(r, replica.DecodeEvent, inbox.ID, s.cfg.Cluster.Now().UnixMilli())
+		_ = s.cfg.Replicas.Read(q.Group, func(r consensus.Reader) { // an unreadable group loses its leader
+			unread.Badge += room.ThreadBadge(r, replica.DecodeEvent, q.Inbox, s.cfg.Cluster.Now().UnixMilli())
 		})
 	}
 	return int(unread.Badge), unread.Stale, derived && len(unread.Rooms) == 0
+}
+
+func (st *inboxState) unreadQuery() conversations.UnreadQuery {
+	return conversations.UnreadQuery{Group: st.key.Group, Inbox: st.key.ID, Head: st.head, Recent: st.recent()}
 }
 
 // recent returns what the badge must count although this node's replicas may lack it.

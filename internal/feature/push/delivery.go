@@ -21,6 +21,8 @@ const (
 	maxQueueTime = 10 * time.Second
 	// maxCheckWait limits how long a delivery holds a request slot while its inbox waits for another node.
 	maxCheckWait = 500 * time.Millisecond
+	// pushCPU estimates the CPU time of a notification, so that a region that pushes much gets more groups.
+	pushCPU = 500 * time.Microsecond
 	// minDeviceBackoff and maxDeviceBackoff bound the pause after a device's request has failed.
 	minDeviceBackoff, maxDeviceBackoff = 10 * time.Second, 5 * time.Minute
 )
@@ -32,8 +34,7 @@ type delivery struct {
 	device   *deviceState
 	ticket   *ticket
 	messages []*message
-	head     uint64 // of the inbox
-	recent   []conversations.Recent
+	unread   conversations.UnreadQuery
 	badge    *int // nil until the first request
 	allRead  bool // nothing was unread then
 }
@@ -106,7 +107,8 @@ func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (resul
 	}
 	d, n := job.device.device, m.notification
 	if job.badge == nil {
-		badge, _, allRead := s.badge(ctx, job.inbox.key, d, job.head, job.recent)
+		job.unread.Prompt = !n.Clear
+		badge, _, allRead := s.badge(ctx, d, job.unread)
 		job.badge, job.allRead = &badge, allRead
 	}
 	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) || s.leaked(job.inbox.key.ID.App, d) {
@@ -119,6 +121,7 @@ func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (resul
 		}
 	}
 	n.Badge = *job.badge
+	s.cfg.Replicas.ChargeLeader(job.inbox.key.Group, pushCPU)
 	result = s.send(ctx, job.settings.Credentials, d, n)
 	s.origins.record(job.ticket, result.ServerDown, time.Now())
 	switch {

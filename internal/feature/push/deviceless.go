@@ -3,8 +3,8 @@ package push
 import (
 	"hash/maphash"
 	"math/rand/v2"
-	"strings"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -17,10 +17,12 @@ const maxDeviceless = 1 << 20
 
 // deviceless remembers which local inboxes have no device, so that their users cost push nothing.
 type deviceless struct {
-	mu      sync.Mutex
-	inboxes map[uint64]bool // true = it has none
-	changes uint64          // counts the events that may have added a device
-	version uint64          // as in peerop.AlertProgress; it is random, so that nodes differ
+	mu        sync.Mutex
+	inboxes   map[uint64]bool   // true = it has none
+	changes   uint64            // counts the events that may have added a device
+	version   uint64            // as in peerop.AlertProgress; it is random, so that nodes differ
+	gains     []gain            // the last steps of version
+	announced map[uint32]uint64 // by group, the last term with an announcement in this series
 }
 
 var devicelessSeed = maphash.MakeSeed()
@@ -71,12 +73,18 @@ func (s *Service) mayHaveDevice(inbox room.ID) bool {
 	return len(found.WithDevice)+len(unknown) > 0
 }
 
+// start begins a new series of versions if there is none, or the memory is full. d.mu is held.
+func (d *deviceless) start() {
+	if d.inboxes == nil || len(d.inboxes) >= maxDeviceless {
+		d.inboxes, d.version, d.gains = map[uint64]bool{}, 1+rand.Uint64N(1<<52), nil
+		d.announced = map[uint32]uint64{}
+	}
+}
+
 func (d *deviceless) lookup(group uint32, app string, users []string) (found peerop.AlertProgress, unknown []string, changes uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.inboxes == nil || len(d.inboxes) >= maxDeviceless {
-		d.inboxes, d.version = map[uint64]bool{}, 1+rand.Uint64N(1<<52)
-	}
+	d.start()
 	for _, user := range users {
 		if none, known := d.inboxes[hashInbox(group, app, user)]; !known {
 			unknown = append(unknown, user)
@@ -98,20 +106,18 @@ func (d *deviceless) add(changes, inbox uint64, none bool) bool {
 	return changes == d.changes
 }
 
-// changed notes that a room has a new record, or has moved.
-func (d *deviceless) changed(group uint32, id room.ID) {
-	user, isInbox := strings.CutPrefix(id.Room, room.InboxID(""))
-	if !isInbox {
-		return
-	}
-	inbox := hashInbox(group, id.App, user)
+// changed forgets what is known of an inbox, and reports whether it was without a device.
+func (d *deviceless) changed(group uint32, id room.ID) (gained bool) {
+	inbox := hashInbox(group, id.App, ownerOf(id))
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.inboxes[inbox] {
+	if gained = d.inboxes[inbox]; gained {
 		d.version++
+		d.gains = append(d.gains[max(0, len(d.gains)+1-maxGains):], gain{appGroup{id.App, group}, ownerOf(id), time.Now()})
 	}
 	d.changes++
 	delete(d.inboxes, inbox)
+	return gained
 }
 
 func (d *deviceless) reset() {

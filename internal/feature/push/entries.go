@@ -85,7 +85,7 @@ func (s *Service) applyEvents(ctx context.Context, st *inboxState, inbox *snapsh
 		t.merge(&entry, nil)
 	}
 	unreadRooms := sync.OnceValue(func() []string {
-		unread, _ := s.cfg.Lists.Unread(ctx, st.key.Group, st.key.ID, st.head, st.recent())
+		unread, _ := s.cfg.Lists.Unread(ctx, st.unreadQuery())
 		return unread.Rooms
 	})
 	for _, u := range inbox.updates {

@@ -33,7 +33,7 @@ type receipt struct {
 }
 
 // acceptNotices handles peerop.HandOverAlerts.
-func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOverAlertsArgs) ([]peerop.AlertProgress, error) {
+func (s *Service) acceptNotices(_ context.Context, p relay.Peer, a peerop.HandOverAlertsArgs) ([]peerop.AlertProgress, error) {
 	term, leads := s.cfg.Replicas.Led()[a.Group]
 	if !leads {
 		return nil, wire.Errorf(wire.CodeNotLeader, "node %q does not lead group %d", s.cfg.Cluster.Node, a.Group)
@@ -41,6 +41,10 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 	results := make([]peerop.AlertProgress, len(a.Handovers))
 	for i := range a.Handovers {
 		h, result := &a.Handovers[i], &results[i]
+		if h.Since != 0 {
+			*result = s.deviceless.gainsSince(appGroup{a.App, a.Group}, h.Since, !s.cfg.Cluster.BeyondUplink(p.Node))
+			continue
+		}
 		if isReceipt(h) {
 			s.acceptReceipt(consumer.Key{Group: a.Group, ID: inboxOf(a.App, h.Users[0])}, term, h)
 			continue
@@ -53,6 +57,9 @@ func (s *Service) acceptNotices(_ context.Context, _ relay.Peer, a peerop.HandOv
 			continue
 		}
 		n := &notice{Notice: h.Notice, text: sharedText{busy: make(chan struct{}, 1)}}
+		if !s.cfg.Cluster.BeyondUplink(p.Node) {
+			s.keepText(n, a.App, h)
+		}
 		result.Behind = map[string]uint64{}
 		for _, user := range result.WithDevice {
 			key := consumer.Key{Group: a.Group, ID: inboxOf(a.App, user)}
@@ -92,9 +99,15 @@ func (s *Service) receive(key consumer.Key, term uint64, n *notice, finished uin
 		}
 	}
 	st.receipts[n.Room] = receipt{notice: n, epoch: n.Epoch, head: n.Head, finished: finished, received: time.Now()}
+	urgent := slices.ContainsFunc(n.Messages, isCall) || len(n.Deleted) > 0 // a deletion also ends a ring
+	if urgent && n.Members <= announce.BulkMembers && s.cfg.Pressure.High() {
+		s.cfg.Tasks.Go(func() { s.revisit(st) }) // without waiting in line
+	}
 	s.wakeAt(st, st.resting, n.Members > announce.BulkMembers)
 	return finished
 }
+
+func isCall(m peerop.NoticeMessage) bool { return m.Call != "" }
 
 // ignores reports whether a user has kept a room's default of mentions, and so needs no visit.
 func (s *Service) ignores(inbox consumer.Key, n *notice) (ignores bool) {

@@ -37,6 +37,7 @@ type residence struct {
 	due      time.Time // of the timer; zero = it is not set
 	bulk     bool      // the timer serves only large rooms
 	resting  time.Time // no device can be notified earlier, so notices wait until then
+	signals  signals
 	// queued and queuedBulk report a visit that has yet to start.
 	queued, queuedBulk bool
 	// These are as of the last visit.

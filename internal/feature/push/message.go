@@ -217,6 +217,15 @@ func (s *Service) privacy(ctx context.Context, settings setup.Settings, inbox co
 	return admin.PushPrivacyText
 }
 
+// showsText reports whether the privacy level of an app's conversations can be that of texts.
+func (s *Service) showsText(app string) bool {
+	settings, _ := s.cfg.Setup.Settings(app)
+	if settings.Privacy != "" {
+		return settings.Privacy == admin.PushPrivacyText
+	}
+	return !s.cfg.Keys.Ring().Has(app, s.cfg.Cluster.Now())
+}
+
 func isRegionBound(g directory.Group) bool { return len(g.Allow)+len(g.Forbid) > 0 }
 
 // isBlocked reports whether the owner of an inbox has blocked a user, perhaps after the message came.

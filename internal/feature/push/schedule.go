@@ -27,7 +27,10 @@ func (s *Service) wake(st *inboxState, bulk bool) {
 	case st.queued || !s.memory.holds(st) || s.cfg.Tasks.Context().Err() != nil:
 	case !bulk:
 		st.queued = true
-		s.cfg.Tasks.Go(func() { s.revisit(st) })
+		s.cfg.Tasks.Go(func() {
+			s.cfg.Pressure.Wait(s.cfg.Tasks.Context())
+			s.revisit(st)
+		})
 	case !st.queuedBulk:
 		st.queuedBulk = true
 		s.lanes.Add(st.key.ID.App, st)
@@ -39,6 +42,7 @@ func (s *Service) runLane(_ string, waiting []*inboxState) {
 	var workers errgroup.Group
 	workers.SetLimit(laneWorkers)
 	for _, st := range waiting {
+		s.cfg.Pressure.Wait(s.cfg.Tasks.Context())
 		workers.Go(func() error {
 			if delivered := s.revisit(st); delivered != nil {
 				select {

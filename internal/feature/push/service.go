@@ -9,16 +9,17 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/core/pressure"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
+	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/feature/push/provider"
@@ -52,19 +53,19 @@ type Config struct {
 	Consumers   *consumers.Set
 	Sender      *provider.Sender
 	Tasks       *tasks.Group
+	Pressure    *pressure.Monitor
 	Failures    *failures.Tracker
 	Log         *slog.Logger
 
 	Setup    *setup.Service
 	Profiles *profile.Service
 	Lists    *conversations.Service
+	Online   *online.Service
 
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
 	CheckAddress func(ctx context.Context, url string) error
 	// SignedIn is signin.Service.MayNotify.
 	SignedIn func(app, user, id string) (bool, error)
-	// Whereabouts is locality.Service.Whereabouts.
-	Whereabouts func(ctx context.Context, app, user string) geo.Whereabouts
 	// AdmitSend is usage.Meter.AdmitSend.
 	AdmitSend func(id room.ID, user string) (done func(error), err error)
 }
@@ -72,7 +73,6 @@ type Config struct {
 // Service serves the operations on devices and sends notifications.
 type Service struct {
 	cfg        Config
-	presence   presence
 	origins    origins
 	memory     memory
 	paused     sync.Map                           // has the consumer.Key of each inbox that is about to move
@@ -83,6 +83,8 @@ type Service struct {
 	addresses  addressIndexes
 	releasing  atomic.Int64                 // exclusive registrations that are being retried
 	requests   map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
+
+	gains tasks.Batches[appGroup, string]
 }
 
 // New returns a Service, and registers its operations and its consumers.
@@ -93,8 +95,7 @@ func New(cfg Config) *Service {
 			s.requests[[2]string{name, string(outcome)}] = new(atomic.Uint64)
 		}
 	}
-	s.presence.queues.Go, s.presence.queues.Run = cfg.Tasks.Go, s.presence.answerAll
-	s.presence.connected = s.connectedUsers
+	s.gains.Go, s.gains.Run = cfg.Tasks.Go, s.announceGains
 	query.Handle(cfg.Registry, admin.RegisterPush, s.register)
 	query.Handle(cfg.Registry, admin.UnregisterPush, s.unregister)
 	query.Handle(cfg.Registry, admin.PushDevices, s.list)
@@ -117,7 +118,7 @@ func New(cfg Config) *Service {
 	cfg.Consumers.OnMove(s.pause)
 	announce.Register(announce.Config{
 		Cluster: cfg.Cluster, Registry: cfg.Registry, Replicas: cfg.Replicas, Keys: cfg.Keys, Consumers: cfg.Consumers, Lists: cfg.Lists,
-		Tasks: cfg.Tasks, Enabled: s.mayBeEnabled,
+		Tasks: cfg.Tasks, Pressure: cfg.Pressure, Enabled: s.mayBeEnabled, ShowsText: s.showsText, NearName: cfg.Profiles.NearName,
 	})
 	return s
 }
@@ -127,14 +128,14 @@ func (s *Service) observe() {
 	s.cfg.Replicas.Observe(replica.Observer{
 		Event: func(group uint32, e room.Published) {
 			switch kind := wire.EventKind(e.Data); {
-			case kind == wire.Kind_KIND_RECORD:
-				s.deviceless.changed(group, e.ID)
+			case kind == wire.Kind_KIND_RECORD && mayBeDeviceRecord(e.Data):
+				s.devicesChanged(group, e.ID)
 			case kind == wire.Kind_KIND_MARK && e.Consumers == "": // its sender may not have known of a new device
 				s.wakeIfRemembered(consumer.Key{Group: group, ID: e.ID})
 			}
 		},
 		Moved: func(group uint32, id room.ID) {
-			s.deviceless.changed(group, id)
+			s.devicesChanged(group, id)
 			s.memory.moved(consumer.Key{Group: group, ID: id})
 		},
 		Reset: func(uint32) { s.deviceless.reset() },
@@ -143,6 +144,11 @@ func (s *Service) observe() {
 		s.deviceless.reset()
 		s.memory.dropIf(func(st *inboxState) bool { return st.key.ID.App == app })
 	})
+}
+
+func mayBeDeviceRecord(event []byte) bool {
+	e, err := wire.DecodeEvent(event)
+	return err != nil || e.Detail.GetKey() == room.RecordDevices
 }
 
 // wants selects the marks that can end an alert or change the badge. Inbox updates do not pass here:

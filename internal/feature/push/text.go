@@ -10,8 +10,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// sharedText is the last event of a notice, as one recipient has read it. It serves the others while
-// no local replica has a new event of the room, and for at most the pace of a device.
+// sharedText is the last event of a notice, as its room has sent it or one recipient has read it.
 type sharedText struct {
 	busy    chan struct{} // a lock for the fields below
 	event   *wire.Event
@@ -19,8 +18,36 @@ type sharedText struct {
 	changes uint32 // conversations.Service.Changes before the read
 }
 
-// remoteTextLifetime limits the sharing if this node has no replica of the room, and so sees no deletion.
-const remoteTextLifetime = 100 * time.Millisecond
+// A text is shared for the pace of a device while a local replica or a feed shows its room unaltered.
+// Without either, nothing would show a deletion, so it is shared for unwatchedTextLifetime.
+const unwatchedTextLifetime = 100 * time.Millisecond
+
+// keepText stores the text and the name that came with a notice. A local replica of the room is newer.
+func (s *Service) keepText(n *notice, app string, h *peerop.Handover) {
+	id := room.ID{App: app, Room: n.Room}
+	if h.AuthorName != nil && len(n.Messages) > 0 {
+		n.names.Store(n.Messages[len(n.Messages)-1].User, sharedName{*h.AuthorName, time.Now()})
+	}
+	if h.Text == nil || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
+		return
+	}
+	plain, err := s.cfg.Keys.Decrypter(id).Encoded(h.Text)
+	if err != nil {
+		return
+	}
+	if e, err := wire.DecodeEvent(plain); err == nil {
+		n.text.event, n.text.read = e, time.Now()
+	}
+}
+
+// isCurrent reports whether a text, which is the event seq of a room, needs no new read.
+func (s *Service) isCurrent(t *sharedText, id room.ID, seq uint64) bool {
+	age := time.Since(t.read)
+	if s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
+		return age <= pace && t.changes == s.cfg.Lists.Changes(id)
+	}
+	return age <= unwatchedTextLifetime || age <= pace && s.cfg.Lists.Unaltered(id, seq)
+}
 
 // sharedName is a display name, as one recipient has read it.
 type sharedName struct {
@@ -70,11 +97,7 @@ func (s *Service) readShared(ctx context.Context, m *message, seq uint64) (*wire
 		return nil, ctx.Err()
 	}
 	var err error
-	changes, lifetime := s.cfg.Lists.Changes(id), pace
-	if !s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
-		lifetime = remoteTextLifetime
-	}
-	own := t.changes != changes || time.Since(t.read) > lifetime
+	changes, own := s.cfg.Lists.Changes(id), !s.isCurrent(t, id, seq)
 	if own {
 		t.event, err = s.readMessage(ctx, id, reader, seq, m.Head)
 		t.changes, t.read = changes, time.Now()

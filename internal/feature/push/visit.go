@@ -54,8 +54,9 @@ func (s *Service) advance(ctx context.Context, st *inboxState, minHead uint64) (
 	if err != nil {
 		return next, err
 	}
+	st.applySignals(s.memory.takeSignals(st))
 	if id, now := st.key.ID, time.Now(); st.needsPresence(now) && now.Sub(st.asked) >= pace {
-		online, err := s.presence.online(ctx, s.scopeOf(ctx, id.App, ownerOf(id)), ownerOf(id))
+		online, err := s.cfg.Online.Has(ctx, id.App, ownerOf(id))
 		if err != nil {
 			return next, err
 		}
@@ -112,7 +113,7 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 			d.notBefore = later
 			continue
 		}
-		job := &delivery{inbox: st, settings: settings, device: d, ticket: t, head: st.head, recent: st.recent()}
+		job := &delivery{inbox: st, settings: settings, device: d, ticket: t, unread: st.unreadQuery()}
 		if len(due) == 0 {
 			job.messages = append(job.messages, badgeMessage(st.key.ID, settings))
 		}

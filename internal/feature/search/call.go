@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -16,7 +15,7 @@ import (
 )
 
 const (
-	// maxAttempts limits the requests for one group, each of which may take attemptTimeout.
+	// maxAttempts limits the requests to a group's leader, each of which may take attemptTimeout.
 	maxAttempts    = 3
 	attemptTimeout = scan.MaxTime + time.Second
 	// barrierTimeout limits a leader's wait for its quorum.
@@ -47,64 +46,45 @@ func askOrCopy[A, R any](ctx context.Context, s *Service, to target, op admin.Op
 		fromCopy := !to.linearizable && !s.cfg.Cluster.AtSite() && s.cfg.Router.GroupCutOff(to.group)
 		return result, err == nil && fromCopy, err
 	}
-	to.linearizable = false
+	to.linearizable, to.copyOnly = false, true
 	result, err = ask(ctx)
 	return result, err == nil, err
 }
 
 // askReplica runs an operation at a replica, and after a failure at another one. local is its handler on this node.
 func askReplica[A, R any](ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args A) (result R, err error) {
-	var tried []string
-	for attempt := 0; attempt < maxAttempts; attempt++ {
-		if attempt > 0 && to.linearizable {
-			backoff.Sleep(ctx, electionDelay)
+	ask := func(ctx context.Context, node string) (result R, _ error) {
+		if node == s.cfg.Cluster.Node {
+			return local(ctx, relay.Peer{Node: node}, args)
 		}
-		var node string
-		if to.linearizable {
-			node, err = s.cfg.Router.Leader(to.group)
-		} else if node = s.nextReplica(to, tried); node == "" {
-			break
-		}
-		switch tried = append(tried, node); node {
-		case "":
-		case s.cfg.Cluster.Node:
-			result, err = local(ctx, relay.Peer{Node: node}, args)
-		default:
-			var answer []byte
-			if answer, err = s.askNode(ctx, node, to, op.Query(args)); err == nil {
-				result, err = op.Decode(answer)
-			}
-		}
-		if code := wire.Code(err); err == nil || code == wire.CodeOverloaded || code == wire.CodeBadRequest || ctx.Err() != nil || s.cfg.Peers.IsOffline(err) ||
-			to.linearizable && !wire.AsError(err).Retryable {
+		answer, err := s.askNode(ctx, node, to, op.Query(args))
+		if err != nil {
 			return result, err
 		}
+		return op.Decode(answer)
 	}
-	if err == nil && s.cfg.Peers.Offline() {
-		err = s.cfg.Peers.OfflineError(wire.CodeUnavailable)
-	} else if err == nil {
-		err = wire.Errorf(wire.CodeUnavailable, "no replica of group %d is reachable", to.group)
+	if !to.linearizable {
+		choice := router.ReplicaChoice{Room: room.ID{App: to.app}, Group: to.group, Costly: true, NoSites: to.copyOnly}
+		return router.CallReplica(ctx, s.cfg.Router, choice, ask)
 	}
-	return result, err
+	for attempt := 1; ; attempt++ {
+		var leader string
+		if leader, err = s.cfg.Router.Leader(to.group); err == nil {
+			result, err = ask(ctx, leader)
+		}
+		if attempt == maxAttempts || !s.leaderMayChange(ctx, err) {
+			return result, err
+		}
+		backoff.Sleep(ctx, electionDelay)
+	}
 }
 
-// nextReplica returns the best reachable replica that has not been tried, or "".
-func (s *Service) nextReplica(to target, tried []string) string {
-	cl := s.cfg.Cluster
-	if s.cfg.Replicas.Has(to.group) && !slices.Contains(tried, cl.Node) {
-		return cl.Node
+// leaderMayChange reports whether a request to a leader is worth repeating.
+func (s *Service) leaderMayChange(ctx context.Context, err error) bool {
+	if err == nil || ctx.Err() != nil || s.cfg.Peers.IsOffline(err) {
+		return false
 	}
-	nearest, _ := s.cfg.Nearest(room.ID{App: to.app}, to.group) // after an error the others are still worth trying
-	replicas := cl.Replicas(to.group)
-	for _, node := range slices.Concat([]string{nearest}, replicas.Voters, replicas.Learners) {
-		if to.copyOnly && cl.InSite(node) {
-			continue
-		}
-		if node != "" && node != cl.Node && !slices.Contains(tried, node) && cl.Reachable(node) && !s.cfg.Peers.SiteSilent(node) {
-			return node
-		}
-	}
-	return ""
+	return wire.AsError(err).Retryable && wire.Code(err) != wire.CodeOverloaded
 }
 
 // askNode sends a query as bulk traffic.

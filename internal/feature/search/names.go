@@ -6,12 +6,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/search/fulltext"
+	"github.com/starling-im/starling/internal/peerop"
 )
 
 const (
-	// namesTimeout limits each of the two ways to find the users whom a query names.
+	// namesTimeout limits each of the ways to find the users whom a query names.
 	namesTimeout = time.Second
 	// maxNamedBytes limits the JSON of their IDs, which goes to every searched group.
 	maxNamedBytes = 32 << 10
@@ -31,12 +34,10 @@ func (pg *page) resolveNames(ctx context.Context) {
 		return
 	}
 	profiles, app := pg.s.cfg.Profiles, pg.request.App
-	inApp, cancel := context.WithTimeout(ctx, namesTimeout)
-	defer cancel()
-	users, skipped, failed := profiles.Named(inApp, app, names, len(pg.named) == 0)
+	users, skipped, failed := pg.findNamed(ctx, names)
 	complete := !skipped && !failed
 
-	ctx, cancel = context.WithTimeout(ctx, namesTimeout)
+	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
 	defer cancel()
 	for i, name := range names {
 		if !complete || len(users[i]) == profile.MaxNamesakes {
@@ -69,6 +70,53 @@ func (pg *page) resolveNames(ctx context.Context) {
 			pg.unsureNames, pg.unsureWords = append(pg.unsureNames, part.Name), append(pg.unsureWords, part.Name)
 		}
 	}
+}
+
+// findNamed is profile.Service.Named, but asks every group only if it must.
+func (pg *page) findNamed(ctx context.Context, names []string) (users [][]string, skipped, failed bool) {
+	if users, ok := pg.mentionedNamed(ctx, names); ok {
+		return users, false, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
+	defer cancel()
+	return pg.s.cfg.Profiles.Named(ctx, pg.request.App, names, len(pg.named) == 0)
+}
+
+// mentionedNamed finds the names among the users whom the one searched room mentions, because a word
+// can match no others. It returns false if that does not apply or has failed.
+func (pg *page) mentionedNamed(ctx context.Context, names []string) (users [][]string, ok bool) {
+	s, rooms := pg.s, pg.searchable(pg.named)
+	filtersByName := slices.ContainsFunc(pg.query.Parts, func(p fulltext.Part) bool { return p.Name != "" && p.Filter != "" })
+	if len(rooms) != 1 || filtersByName || !s.asksOtherNodesForNames(pg.request.App) {
+		return nil, false
+	}
+	id := pg.id(rooms[0])
+	group := s.cfg.Router.LikelyGroup(id)
+	if !s.cfg.Cluster.Supports(directory.LevelRelease06) || s.cfg.Cluster.CheckTransit(id, group) != nil {
+		return nil, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
+	defer cancel()
+	to := target{app: id.App, group: group, linearizable: pg.request.Linearizable}
+	args := peerop.MentionedUsersArgs{App: id.App, Room: id.Room, Group: group, Linearizable: to.linearizable}
+	mentioned, err := askReplica(ctx, s, to, peerop.MentionedUsers, s.listMentioned, args)
+	if err != nil || !mentioned.Complete {
+		return nil, false
+	}
+	for _, name := range names {
+		users = append(users, s.cfg.Profiles.NamedAmong(ctx, id.App, name, mentioned.Users))
+	}
+	return users, s.cfg.Profiles.KnowsNames(id.App, mentioned.Users)
+}
+
+// asksOtherNodesForNames reports whether this node lacks a replica of some group of an app. It is false for
+// an app with sites, because looking up single users would use their uplinks.
+func (s *Service) asksOtherNodesForNames(app string) bool {
+	c := s.cfg.Cluster
+	groups := c.GroupsOf(app)
+	atSite := func(group uint32) bool { _, ok := c.State().SiteOfGroup(group); return ok }
+	isRemote := func(group uint32) bool { return !s.cfg.Replicas.Has(group) }
+	return !c.AtSite() && !slices.ContainsFunc(groups, atSite) && slices.ContainsFunc(groups, isRemote)
 }
 
 // membersNamed returns the members with a name, if the search covers a single room.

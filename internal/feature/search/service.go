@@ -38,7 +38,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// sweepInterval is how often unused rate limits are dropped.
+// sweepInterval is how often unused rate limits and lists of mentioned users are dropped.
 const sweepInterval = 5 * time.Minute
 
 // Config configures a Service.
@@ -54,8 +54,6 @@ type Config struct {
 	Profiles *profile.Service
 	// FindMembers is rooms.Service.FindMembers.
 	FindMembers func(ctx context.Context, id room.ID, name, reader string) ([]string, error)
-	// Nearest returns the nearest node with a replica of a room's group.
-	Nearest func(id room.ID, group uint32) (string, error)
 
 	Scan scan.Config
 	// NoRateLimits turns off the limits on pages per second.
@@ -79,7 +77,9 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.SearchMessages, s.search)
 	query.Handle(cfg.Registry, peerop.SearchGroup, s.searchGroup)
 	query.Handle(cfg.Registry, peerop.SearchInbox, s.listInbox)
+	query.Handle(cfg.Registry, peerop.MentionedUsers, s.listMentioned)
 	cfg.Cluster.OnAppEnded(s.limits.endApp)
+	cfg.Cluster.OnAppEnded(s.engine.EndApp)
 	cfg.Index.SetWords(scan.Words)
 	return s
 }
@@ -94,6 +94,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case now := <-tick.C:
 			s.limits.sweep(now)
+			s.engine.Sweep()
 		}
 	}
 }
@@ -132,6 +133,15 @@ func (s *Service) listInbox(ctx context.Context, _ relay.Peer, a peerop.SearchIn
 		return peerop.SearchInboxResult{}, err
 	}
 	return s.engine.Conversations(ctx, local, a.App, a.User)
+}
+
+// listMentioned handles peerop.MentionedUsers.
+func (s *Service) listMentioned(ctx context.Context, _ relay.Peer, a peerop.MentionedUsersArgs) (peerop.Mentioned, error) {
+	local, err := s.localReplica(ctx, a.Group, a.Linearizable)
+	if err != nil {
+		return peerop.Mentioned{}, err
+	}
+	return s.engine.Mentioned(ctx, local, room.ID{App: a.App, Room: a.Room})
 }
 
 // localReplica returns this node's replica of a group. If linearizable is set, it has all acknowledged events.

@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/function"
+	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
@@ -36,6 +37,7 @@ type Config struct {
 	Replicas  *replica.Replicas
 	Keys      *replica.Keys
 	Lists     *conversations.Service
+	Online    *online.Service
 	Router    *router.Router
 	Consumers *consumers.Set
 	Directory *dirsync.Directory

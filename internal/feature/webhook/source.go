@@ -6,8 +6,6 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -78,7 +76,7 @@ func (s source) Away(ctx context.Context, app string, users []string) map[string
 	for _, user := range users {
 		offline[user] = true
 	}
-	for _, user := range query.Gather(ctx, s.cfg.Registry, peerop.ConnectedUsers, peerop.ConnectedUsersArgs{App: app, Users: users}) {
+	for _, user := range s.cfg.Online.Confirmed(ctx, app, users) {
 		delete(offline, user)
 	}
 	return offline

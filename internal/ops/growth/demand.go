@@ -12,7 +12,7 @@ const (
 	// maxGroupBytes is the mean size at which a region's groups double. A new replica must copy all
 	// of a group.
 	maxGroupBytes = 8 << 30
-	// A group is busy if it spends maxApplyPercent of its time applying entries. Groups double when
+	// A group is busy if it spends maxApplyPercent of its time on entries and pushes. Groups double when
 	// one has been busy for busyIntervals in a row.
 	maxApplyPercent = 50
 	busyIntervals   = 2

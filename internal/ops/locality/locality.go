@@ -53,6 +53,8 @@ type Config struct {
 
 	// Restless is testhook.Hooks.RestlessRooms.
 	Restless bool
+	// ShortOfCPU reports whether moves should wait.
+	ShortOfCPU func() bool
 }
 
 // Service records where users connect, and moves the rooms that this node leads.

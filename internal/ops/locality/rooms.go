@@ -158,7 +158,7 @@ func awaitsFirstRecord(use geo.RoomUse) bool {
 // startMove starts a move, which ends the room's check, or returns when to try again.
 func (s *Service) startMove(ctx context.Context, key groupRoom, v verdict) (retryDelay time.Duration) {
 	to, err := s.cfg.Cluster.AllowedGroupIn(key.id, v.region)
-	if err != nil || !s.mayMove(key.id, to) {
+	if err != nil || !s.mayMove(key.id, to) || s.cfg.ShortOfCPU() {
 		return s.schedule.retryDelay(key, minRetryDelay, outageRetryDelay)
 	}
 	handling := s.cfg.Handling(consumer.Key{Group: key.group, ID: key.id})

@@ -51,6 +51,8 @@ type Config struct {
 	FastHoming bool
 	// DropArrival, if set, drops the last command of a move whenever it returns true, for tests.
 	DropArrival func() bool
+	// ShortOfCPU reports whether rooms should leave for new groups one at a time.
+	ShortOfCPU func() bool
 }
 
 // Service moves rooms between groups.

@@ -9,6 +9,8 @@
 // consensus.Host.AddLearner, Promote, Demote, Remove or Transfer. The result goes into the
 // directory, but only Raft's configuration is authoritative.
 //
+// The Balancer, on the directory's leader, asks for one change at a time that evens out a region.
+//
 // A group's policy is its directory.Class (failures to survive, permitted regions) or the
 // configured default. A rule may name a class, which restricts a room to that class's groups.
 // Changing the rules is an ordinary placement change.

@@ -56,7 +56,7 @@ func (r *Reconciler) explainGroup(ctx context.Context, from relay.Peer, a admin.
 }
 
 func (r *Reconciler) moveLeader(ctx context.Context, from relay.Peer, a admin.MoveLeaderArgs) (admin.GroupPlan, error) {
-	return atLeader(ctx, r, from, a.Group, admin.MoveLeader, a, func(p plan) (plan, error) {
+	result, err := atLeader(ctx, r, from, a.Group, admin.MoveLeader, a, func(p plan) (plan, error) {
 		if err := r.transferLeadership(ctx, p, a.Node); err != nil {
 			return p, err
 		}
@@ -68,6 +68,27 @@ func (r *Reconciler) moveLeader(ctx context.Context, from relay.Peer, a admin.Mo
 		}
 		return p, nil
 	})
+	if err == nil {
+		r.recordChoice(ctx, from, a.Group, a.Node)
+	}
+	return result, err
+}
+
+// recordChoice keeps the Balancer from undoing an operator's request. The request must not fail for lack
+// of the directory's quorum, because it may be part of a recovery.
+func (r *Reconciler) recordChoice(ctx context.Context, by relay.Peer, group uint32, node string) {
+	c := r.cfg.Cluster
+	g, _ := c.Group(group)
+	isBalanced := group != 0 && !c.State().IsSite(g.Region) && c.Supports(directory.LevelRelease06)
+	if by.Node != "" || !isBalanced || g.Chosen == node {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	defer cancel()
+	change := directory.Change{ChooseNode: directory.GroupChoice{ID: group, Node: node}}
+	if err := r.cfg.Directory.Change(ctx, rand.Text(), by.User, change); err != nil {
+		r.cfg.Log.Warn("cannot record an operator's choice, so balancing may undo it", "group", group, "chosen", node, "err", err)
+	}
 }
 
 // transferLeadership makes node the leader, and the preferred leader in the directory.
@@ -86,12 +107,16 @@ func (r *Reconciler) transferLeadership(ctx context.Context, p plan, node string
 }
 
 func (r *Reconciler) replaceReplica(ctx context.Context, from relay.Peer, a admin.ReplaceReplicaArgs) (admin.GroupPlan, error) {
-	return atLeader(ctx, r, from, a.Group, admin.ReplaceReplica, a, func(p plan) (plan, error) {
+	result, err := atLeader(ctx, r, from, a.Group, admin.ReplaceReplica, a, func(p plan) (plan, error) {
 		if err := r.startReplacement(p, a.Old, a.New); err != nil {
 			return p, err
 		}
 		return r.currentPlan(a.Group)
 	})
+	if err == nil {
+		r.recordChoice(ctx, from, a.Group, a.New)
+	}
+	return result, err
 }
 
 func (r *Reconciler) cancelReplacement(ctx context.Context, from relay.Peer, a admin.GroupPlanArgs) (admin.GroupPlan, error) {

@@ -130,7 +130,13 @@ func (r *Reconciler) reconcile(ctx context.Context) {
 	r.plans = plans
 	r.mu.Unlock()
 	// A replacement kept by a former leader would take effect long after it was requested.
-	r.replacements.retain(func(group uint32) bool { return host.Leader(group) == c.Node })
+	r.replacements.retain(func(group uint32, x replacement) bool {
+		if !x.mayFinish(nodes) {
+			r.cfg.Log.Warn("cancelled the replacement of a voter, because its new node is gone", "group", group, "old", x.from, "new", x.to)
+			return false
+		}
+		return host.Leader(group) == c.Node
+	})
 }
 
 // restoreOddVoters takes the next step at once if that of p has promoted a voter to an even number, with

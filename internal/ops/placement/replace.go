@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/geo"
@@ -14,7 +15,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// replacement is an operator's request to move a voter to another node.
+// replacement is a request of an operator or the Balancer to move a voter to another node.
 type replacement struct {
 	from, to string
 	// stranded means that the group's policy has no node for a voter, as after the loss of its home
@@ -55,11 +56,22 @@ func (s *replacements) cancel(group uint32) bool {
 	return ok
 }
 
-// retain deletes the replacements of all groups for which keep returns false.
-func (s *replacements) retain(keep func(group uint32) bool) {
+// retain deletes the replacements for which keep returns false.
+func (s *replacements) retain(keep func(group uint32, x replacement) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.byGroup, func(group uint32, _ replacement) bool { return !keep(group) })
+	maps.DeleteFunc(s.byGroup, func(group uint32, x replacement) bool { return !keep(group, x) })
+}
+
+// maxTargetAbsence is how long a replacement waits for its new node.
+const maxTargetAbsence = time.Minute
+
+// mayFinish is false if the new node of a replacement is leaving, or has been down for too long.
+func (x replacement) mayFinish(nodes []geo.NodeState) bool {
+	return slices.ContainsFunc(nodes, func(n geo.NodeState) bool {
+		mayReturn := n.State == geo.Draining || n.State == geo.Failed && n.FailedFor < maxTargetAbsence
+		return n.Node == x.to && (n.State == geo.Alive || mayReturn)
+	})
 }
 
 // apply adjusts want for a group's replacement. Until that is finished, it also returns

@@ -107,7 +107,13 @@ func InPushWorld(t *testing.T, regions []string, prepare func(*PushWorld), test 
 	})
 }
 
-var OnePushNode = []string{"iad"}
+var OnePushNode, SixPushNodes = []string{"iad"}, slices.Repeat([]string{"iad"}, 6)
+
+// WithOneReplica gives each node a group to itself, so that most reads need another node.
+func WithOneReplica(w *PushWorld) {
+	w.Survive = geo.SurviveNone
+	w.Before = func(n *NodeSetup) { n.Env.Transport, n.Config.GroupsPerRegion = w.Providers, len(w.Peers) }
+}
 
 // Connect opens a session that fails over to any node.
 func (w *PushWorld) Connect(user string) *client.Client {

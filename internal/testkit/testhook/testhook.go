@@ -56,6 +56,8 @@ type Hooks struct {
 	ScanSpeedup int
 	// IndexDelay is how long a changed room waits to be indexed. 0 means the default.
 	IndexDelay time.Duration
+	// SchedulingDelay replaces the measured wait for a processor, which is always 0 in virtual time.
+	SchedulingDelay func() time.Duration
 	// StoragePause lengthens the pause between two measurements of the apps' stored data.
 	StoragePause time.Duration
 	// SearchBlocks is how many blocks one page of a message search reads in a group. 0 means the default.

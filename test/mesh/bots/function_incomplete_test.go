@@ -15,7 +15,7 @@ import (
 func TestSilentNodeIsReported(t *testing.T) {
 	simcluster.InProduction(t, []string{"fra", "iad"}, func(t *testing.T, w *simcluster.FunctionWorld) {
 		alice := w.User("alice", 0)
-		w.Post(alice, client.Message{Room: "~fra/lobby", Content: "hello"})
+		w.Post(alice, client.Message{Room: "~fra/lobby", Content: "hello", Detail: &client.Detail{Mentions: []string{w.KeptIn("iad")}}})
 		botFaults["cut"](w.BotWorld, "", "iad-1")
 		_, err := admin.FunctionFailures.Call(t.Context(), w.Operator(), admin.FunctionFailuresArgs{App: "demo"})
 		expectFunctionError(t, err, wire.CodeUnavailable, "iad-1")
@@ -36,7 +36,7 @@ func TestUnreachableNodeIsReported(t *testing.T) {
 			ok(t, err)
 			failures, err := admin.FunctionFailures.Call(t.Context(), w.Operator(), admin.FunctionFailuresArgs{App: "demo"})
 			ok(t, err)
-			found, err := admin.SearchMessages.Call(t.Context(), w.ServerOf("demo"), admin.SearchMessagesArgs{Room: "~fra/lobby", Query: "rene"})
+			found, err := admin.SearchMessages.Call(t.Context(), w.ServerOf("demo"), admin.SearchMessagesArgs{Query: "rene"})
 			ok(t, err)
 			if strings.HasSuffix(logs.Warning, ": iad-1") != warns || (failures.Warning != "") != warns || (len(found.Warnings) > 0) != warns {
 				t.Errorf("the warnings are %q, %q and %+v", logs.Warning, failures.Warning, found.Warnings)

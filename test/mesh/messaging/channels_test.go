@@ -78,6 +78,7 @@ func TestChannelsAreOnlyPublicRooms(t *testing.T) {
 			{channelSetting("general", "needs.read", ""), "general ops* c1"},
 		} {
 			say(step.change)
+			time.Sleep(500 * time.Millisecond) // bob reads the copy in his region
 			expectChannels(t, bob, "", step.want)
 		}
 		for _, args := range []admin.ChannelsArgs{{Cursor: "!"}, {Cursor: "YQ"}, {Limit: 101}} {

@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/profile"
 	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
@@ -79,6 +80,34 @@ func TestNamesInSearches(t *testing.T) {
 		_, err := erase.User(t.Context(), simcluster.Operating{World: w.World}, "demo", simcluster.ReneID)
 		ok(t, err)
 		expectSearch(t, reader, "berg", "")
+	})
+}
+
+func TestSearchOfOneRoomAsksNoOtherGroup(t *testing.T) {
+	simcluster.InPushWorld(t, simcluster.SixPushNodes, simcluster.WithOneReplica, func(t *testing.T, w *simcluster.PushWorld) {
+		rename(w, simcluster.ReneID, "René Falk")
+		rename(w, simcluster.MingID, "王小明")
+		reader := w.Connect("reader")
+		expect := func(query, want string, asksAll bool) {
+			t.Helper()
+			calls := w.PeerCalls(func() { expectSearch(t, reader, query+" in:yard", want) })
+			if asked := calls[peerop.ScanUsers.Name] > 0; asked != asksAll {
+				t.Errorf("%q made the calls %v", query, calls)
+			}
+		}
+		asks, answers := withMention("yard", "@ please sign", simcluster.ReneID), withMention("yard", "done @", simcluster.MingID)
+		w.As("bob", asks)
+		expect("falk", asks.Content, false)
+		expect("sign -fal*", "", false)
+		expect("小明", "", false)
+		w.As(simcluster.ReneID, answers)
+		expect("小明", answers.Content, false)
+		expect("from:@rene", answers.Content, true)
+
+		for i := range 300 { // too many to look up
+			w.As("bob", withMention("yard", "hello @", fmt.Sprint("user", i)))
+		}
+		expect("falk", asks.Content, true)
 	})
 }
 

@@ -3,7 +3,7 @@
 // A consumer on the room's leader sums up new events in a notice, and hands that to the leaders of
 // the members' inboxes, which keep it in memory. It repeats the notice for the members who are not
 // finished, and its cursor stays before their alerts. So a new leader on either side loses none.
-// The answers say who has a device, and later notices go only to those members.
+// The answers say who has no device, and later notices of all rooms leave those members out (devices.go).
 //
 // Its tests run on clusters, in test/mesh/push/push_large_test.go.
 package announce
@@ -12,12 +12,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/core/pressure"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/conversations"
@@ -51,21 +53,29 @@ type Config struct {
 	Consumers *consumers.Set
 	Lists     *conversations.Service
 	Tasks     *tasks.Group
+	Pressure  *pressure.Monitor
 
 	// Enabled reports whether an app may have push.
 	Enabled func(directory.App) bool
+	// ShowsText reports whether an app's notifications may have the text of messages.
+	ShowsText func(app string) bool
+	// NearName is profile.Service.NearName.
+	NearName func(ctx context.Context, app, user string) (name string, known bool)
 }
 
 type announcer struct {
-	cfg       Config
-	queues    tasks.Batches[destination, *request]
-	audiences audiences
+	cfg        Config
+	queues     tasks.Batches[destination, *request]
+	audiences  audiences
+	deviceless deviceless
+	ticks      ticks
 }
 
 // progress is what a room's leader remembers between rounds.
 type progress struct {
 	notice   peerop.Notice
 	behind   map[string]uint64 // the unfinished members, as in peerop.Handover
+	skipped  []skipped
 	repeatAt time.Time
 	failures int // consecutive rounds that have missed a group
 }
@@ -75,7 +85,11 @@ func Register(cfg Config) {
 	a := &announcer{cfg: cfg}
 	a.queues.Go, a.queues.Run = cfg.Tasks.Go, a.sendAll
 	cfg.Replicas.Observe(replica.Observer{Event: a.audiences.committed, Moved: a.audiences.drop, Reset: func(uint32) { a.audiences.reset() }})
-	cfg.Cluster.OnAppEnded(func(string) { a.audiences.reset() })
+	cfg.Cluster.OnAppEnded(func(app string) {
+		a.audiences.reset()
+		a.deviceless.endApp(app)
+	})
+	query.Handle(cfg.Registry, peerop.DevicesGained, a.deviceless.announced)
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: consumerName, Wants: a.wants, Visit: a.visit, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentRooms, MaxRooms: maxRooms,
 		GroupCheckpoints: true,
@@ -99,32 +113,81 @@ func (a *announcer) visit(ctx context.Context, r consumer.Range, state *any) (co
 		return consumer.Result{}, err
 	}
 	var result consumer.Result
-	next := &round{announcer: a, key: r.Key, notice: notice, previous: p, behind: map[string]uint64{}, failed: map[uint32]error{}, versions: map[uint32]uint64{}}
-	switch last := lastEvent(notice); {
-	case last == 0: // nothing is worth a notification any longer
-		p.behind = nil
-	case last > p.notice.Head:
-		if err := next.toAudience(ctx); err != nil {
+	last := lastEvent(notice)
+	hasNews := last > p.notice.Head
+	if last == 0 { // nothing is worth a notification any longer
+		p.behind, p.skipped = nil, nil
+	} else if hasNews {
+		if err := a.announce(ctx, r.Key, notice, p); err != nil {
 			return result, err
 		}
-		p.record(next)
-		result.Pause = roundPause + time.Duration(notice.Members)*memberPause
-	case len(p.behind) > 0 && !time.Now().Before(p.repeatAt):
+		result.Pause = a.cfg.Pressure.Stretch(roundPause/2) + roundPause/2 + time.Duration(notice.Members)*memberPause
+	}
+	p.notice = notice
+	if err := a.settleSkipped(ctx, r.Key, p, hasNews); err != nil {
+		return result, err
+	}
+	if len(p.behind) > 0 && !time.Now().Before(p.repeatAt) {
+		next := a.newRound(r.Key, notice, p)
+		next.repeat = true
 		next.handOver(ctx, slices.Collect(maps.Keys(p.behind)))
 		p.record(next)
 	}
-	p.notice, result.Delivered = notice, notice.Head
+	result.Delivered = notice.Head
 	for _, finished := range p.behind {
 		result.Delivered, result.RetryAt = min(result.Delivered, finished), p.repeatAt
+	}
+	if len(p.skipped) > 0 {
+		if result.Delivered = min(result.Delivered, p.skipped[0].after); result.RetryAt.IsZero() {
+			result.RetryAt = a.ticks.next()
+		}
 	}
 	return result, nil
 }
 
-func (p *progress) record(r *round) {
-	p.behind, p.repeatAt = r.behind, time.Now().Add(confirmInterval)
-	if p.failures++; len(r.failed) == 0 {
-		p.failures = 0
-	} else {
-		p.repeatAt = time.Now().Add(consumer.RetryDelay(roundPause, maxRetryDelay, p.failures))
+// announce is the round for new events.
+func (a *announcer) announce(ctx context.Context, key consumer.Key, notice peerop.Notice, p *progress) error {
+	next, start := a.newRound(key, notice, p), time.Now()
+	next.text = a.readText(key, &notice)
+	handed, err := next.toAudience(ctx)
+	if err == nil {
+		p.record(next)
+		p.noteHanded(handed)
+		p.noteSkipped(skipped{handed, p.notice.Head, start})
 	}
+	return err
+}
+
+func (p *progress) record(r *round) {
+	p.behind = r.behind
+	if len(r.failed) > 0 {
+		p.failures++
+		p.repeatAt = time.Now().Add(consumer.RetryDelay(roundPause, maxRetryDelay, p.failures))
+		return
+	}
+	p.failures = 0
+	if len(p.behind) > 0 {
+		p.repeatAt = r.ticks.next()
+	}
+}
+
+// Rooms repeat their notices at the same moments, so that they share calls. After each tickRooms rooms,
+// the moment moves by tickStep, which keeps a busy node's work smooth.
+const tickRooms, tickStep = 256, 500 * time.Millisecond
+
+// ticks hands out those moments, which are confirmInterval apart.
+type ticks struct {
+	mu    sync.Mutex
+	at    time.Time
+	rooms int
+}
+
+func (t *ticks) next() time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Until(t.at) < roundPause {
+		t.at, t.rooms = time.Now().Add(confirmInterval), 0
+	}
+	t.rooms++
+	return t.at.Add(time.Duration(t.rooms/tickRooms) * tickStep % confirmInterval)
 }

@@ -14,11 +14,19 @@ import (
 // counts as roomNames.
 const maxAudienceNames, roomNames, audienceLifetime = 1 << 20, 8, time.Hour
 
-// audience is the members of a room who may have a device. It is complete while the groups of the
-// other members answer with these versions. It is immutable.
+// audience is the members of a room who may have a device. It is immutable.
 type audience struct {
-	users    []string
-	versions map[uint32]uint64 // nil = the members have yet to be read
+	users   []string      // sorted
+	groups  []*inboxGroup // of the other members
+	changes uint64        // deviceless.changes before it was made
+	read    bool          // false = the members have yet to be read
+}
+
+func (a *audience) isCurrent(changes uint64) bool { return a.read && a.changes == changes }
+
+func (a *audience) has(user string) bool {
+	_, found := slices.BinarySearch(a.users, user)
+	return found
 }
 
 // audiences holds the audience of each room until its members change. The zero value is ready to use.

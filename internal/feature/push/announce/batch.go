@@ -2,6 +2,7 @@ package announce
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/internal/backoff"
@@ -26,6 +27,8 @@ type destination struct {
 
 type request struct {
 	handover peerop.Handover
+	text     *text
+	patient  bool          // it waits for batchInterval, so that others can join its call
 	done     chan struct{} // closed when the fields below are set
 	progress peerop.AlertProgress
 	err      error
@@ -33,13 +36,13 @@ type request struct {
 
 func (r *request) names() int {
 	h := &r.handover
-	return 2 + len(h.Users) + len(h.Behind) + len(h.Notice.Messages) + len(h.Notice.Deleted)
+	return 2 + len(h.Users) + len(h.Behind) + len(h.Notice.Messages) + len(h.Notice.Deleted) + r.text.names()
 }
 
 // send hands a notice to the leader of a group.
-func (a *announcer) send(ctx context.Context, to destination, h peerop.Handover) (peerop.AlertProgress, error) {
-	r := &request{handover: h, done: make(chan struct{})}
-	if h.Notice.Members > BulkMembers || a.cfg.Replicas.Host().Leader(to.group) == a.cfg.Cluster.Node {
+func (a *announcer) send(ctx context.Context, to destination, r *request) (peerop.AlertProgress, error) {
+	r.done = make(chan struct{})
+	if r.handover.Notice.Members > BulkMembers || a.cfg.Replicas.Host().Leader(to.group) == a.cfg.Cluster.Node {
 		a.call(ctx, to, []*request{r}, r.names())
 	} else {
 		a.queues.Add(to, r)
@@ -51,6 +54,14 @@ func (a *announcer) send(ctx context.Context, to destination, h peerop.Handover)
 // sendAll lets the rooms of an app share their calls to a group.
 func (a *announcer) sendAll(to destination, waiting []*request) {
 	ctx := a.cfg.Tasks.Context()
+	defer backoff.Sleep(ctx, a.cfg.Pressure.Stretch(batchInterval))
+	if !slices.ContainsFunc(waiting, func(r *request) bool { return !r.patient }) {
+		for _, r := range waiting {
+			r.patient = false
+			a.queues.Add(to, r)
+		}
+		return
+	}
 	for len(waiting) > 0 {
 		n, names := 1, waiting[0].names()
 		for ; n < len(waiting) && names+waiting[n].names() <= maxBatchNames; n++ {
@@ -60,7 +71,6 @@ func (a *announcer) sendAll(to destination, waiting []*request) {
 		a.cfg.Tasks.Go(func() { a.call(ctx, to, batch, names) })
 		waiting = waiting[n:]
 	}
-	backoff.Sleep(ctx, batchInterval)
 }
 
 func (a *announcer) call(ctx context.Context, to destination, batch []*request, names int) {
@@ -68,7 +78,7 @@ func (a *announcer) call(ctx context.Context, to destination, batch []*request, 
 	defer cancel()
 	args := peerop.HandOverAlertsArgs{App: to.app, Group: to.group, Handovers: make([]peerop.Handover, len(batch))}
 	for i, r := range batch {
-		args.Handovers[i] = r.handover
+		args.Handovers[i] = a.withText(r)
 	}
 	results, err := query.CallLeader(ctx, a.cfg.Registry, to.group, peerop.HandOverAlerts, args)
 	if err == nil && len(results) != len(batch) {

@@ -2,9 +2,9 @@ package announce
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
@@ -18,60 +18,59 @@ type round struct {
 	*announcer
 	key      consumer.Key
 	notice   peerop.Notice
+	text     *text // nil if the notice comes without one
 	previous *progress
+	repeat   bool
 
 	mu     sync.Mutex
 	behind map[string]uint64
 	failed map[uint32]error // by group; later pages do not wait for it again
-	// candidates and versions become the room's audience.
-	candidates []string
-	versions   map[uint32]uint64
 }
 
-// toAudience hands the notice to the members who may have a device.
-func (r *round) toAudience(ctx context.Context) error {
-	if parties := room.Parties(r.key.ID.Room); parties != nil {
-		r.handOver(ctx, parties)
-		return nil
-	}
-	known := r.audiences.open(r.key)
-	if known.versions != nil && r.toKnown(ctx, known) {
-		return nil
-	}
-	r.candidates, r.versions = nil, map[uint32]uint64{}
-	err := r.toAll(ctx)
-	if err == nil {
-		slices.Sort(r.candidates)
-		r.audiences.replace(r.key, known, &audience{slices.Compact(r.candidates), r.versions})
-	}
-	return err
+func (a *announcer) newRound(key consumer.Key, notice peerop.Notice, previous *progress) *round {
+	return &round{announcer: a, key: key, notice: notice, previous: previous, behind: map[string]uint64{}, failed: map[uint32]error{}}
 }
 
-// toKnown hands the notice to an earlier audience, and reports whether that was still complete.
-func (r *round) toKnown(ctx context.Context, known *audience) bool {
-	r.handOver(ctx, slices.Clone(known.users))
-	answered := maps.Clone(r.versions)
-	var calls sync.WaitGroup
-	for group := range known.versions {
-		if answered[group] == 0 {
-			calls.Go(func() { _, _ = r.toGroup(ctx, group, nil) }) // after an error its version is missing
+// toAudience hands the notice to the members who may have a device, and returns them.
+func (r *round) toAudience(ctx context.Context) (audience, error) {
+	app, handed := r.key.ID.App, audience{changes: r.deviceless.changeCount()}
+	var known *audience
+	if room.Parties(r.key.ID.Room) == nil {
+		if known = r.audiences.open(r.key); known.isCurrent(handed.changes) {
+			r.handOver(ctx, known.users)
+			return *known, nil
 		}
 	}
-	calls.Wait()
-	return maps.Equal(known.versions, r.versions)
+	err := r.eachPage(ctx, r.key, func(users []string) {
+		users = r.deviceless.without(app, users, &handed.groups)
+		r.handOver(ctx, users)
+		handed.users = append(handed.users, users...)
+	})
+	slices.Sort(handed.users)
+	if known != nil && err == nil {
+		next := &audience{groups: slices.Clone(handed.groups), changes: handed.changes, read: true}
+		next.users = r.deviceless.without(app, handed.users, &next.groups)
+		r.audiences.replace(r.key, known, next)
+	}
+	return handed, err
 }
 
-func (r *round) toAll(ctx context.Context) error {
+// eachPage calls fn with all members of a room, in pages.
+func (a *announcer) eachPage(ctx context.Context, key consumer.Key, fn func(users []string)) error {
+	if parties := room.Parties(key.ID.Room); parties != nil {
+		fn(parties)
+		return nil
+	}
 	for after := ""; ctx.Err() == nil; {
 		var people []room.Person
-		err := r.cfg.Replicas.Read(r.key.Group, func(store consensus.Reader) { people = room.People(store, r.key.ID, after, pageSize) })
+		err := a.cfg.Replicas.Read(key.Group, func(store consensus.Reader) { people = room.People(store, key.ID, after, pageSize) })
 		users := make([]string, 0, len(people))
 		for _, p := range people {
 			if after = p.User; p.Role >= room.Member {
 				users = append(users, p.User)
 			}
 		}
-		if r.handOver(ctx, users); len(people) < pageSize {
+		if fn(users); len(people) < pageSize {
 			return err
 		}
 	}
@@ -79,25 +78,29 @@ func (r *round) toAll(ctx context.Context) error {
 }
 
 // finished returns the event up to which a member's alerts were finished before this round.
-func (r *round) finished(user string) uint64 {
-	if seq, ok := r.previous.behind[user]; ok {
-		return seq
-	}
-	return r.previous.notice.Head
-}
+func (r *round) finished(user string) uint64 { return r.previous.finished(user) }
 
 func (r *round) handOver(ctx context.Context, users []string) {
-	concerned := users[:0]
-	for _, user := range users {
-		if concerns(&r.notice, user, r.finished(user)) {
-			concerned = append(concerned, user)
-		} else {
-			r.candidates = append(r.candidates, user)
-		}
+	concerned := slices.DeleteFunc(slices.Clone(users), func(user string) bool { return !concerns(&r.notice, user, r.finished(user)) })
+	if len(concerned) > 1 {
+		r.addAuthor(ctx)
 	}
 	for _, user := range r.cfg.Lists.ByInboxGroup(ctx, r.key.ID.App, concerned, r.toGroup) {
-		r.behind[user], r.candidates = r.finished(user), append(r.candidates, user)
+		r.behind[user] = r.finished(user)
 	}
+}
+
+// handoverFor returns the part of the notice that some users have not finished.
+func (r *round) handoverFor(users []string) peerop.Handover {
+	h := peerop.Handover{Notice: r.notice, Users: users, After: r.previous.notice.Head, Behind: map[string]uint64{}}
+	oldest := h.After
+	for _, user := range users {
+		if seq := r.finished(user); seq != h.After {
+			h.Behind[user], oldest = seq, min(oldest, seq)
+		}
+	}
+	h.Notice.Messages = slices.DeleteFunc(slices.Clone(h.Notice.Messages), func(m peerop.NoticeMessage) bool { return m.Event <= oldest })
+	return h
 }
 
 func (r *round) toGroup(ctx context.Context, group uint32, users []string) (absent []string, _ error) {
@@ -107,13 +110,9 @@ func (r *round) toGroup(ctx context.Context, group uint32, users []string) (abse
 	if err != nil {
 		return nil, err
 	}
-	h := peerop.Handover{Notice: r.notice, Users: users, After: r.previous.notice.Head, Behind: map[string]uint64{}}
-	for _, user := range users {
-		if seq, ok := r.previous.behind[user]; ok {
-			h.Behind[user] = seq
-		}
-	}
-	answer, err := r.send(ctx, destination{r.key.ID.App, group}, h)
+	to, sent := destination{r.key.ID.App, group}, time.Now()
+	answer, err := r.send(ctx, to, &request{handover: r.handoverFor(users), text: r.textFor(group), patient: r.repeat})
+	r.deviceless.learn(to, sent, users, answer)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil && wire.Code(err) != wire.CodeTooLarge { // a smaller batch follows that
@@ -124,9 +123,5 @@ func (r *round) toGroup(ctx context.Context, group uint32, users []string) (abse
 			r.behind[user] = max(seq, r.finished(user))
 		}
 	}
-	if first := r.versions[group]; answer.Version != 0 && (first == 0 || first == answer.Version) {
-		r.versions[group], users = answer.Version, slices.Concat(answer.WithDevice, answer.Absent)
-	}
-	r.candidates = append(r.candidates, users...)
 	return answer.Absent, err
 }

@@ -64,7 +64,8 @@ type Engine struct {
 	cfg   Config
 	pacer *pacer
 
-	buffer blockBuffer // only for the holder of the pacer's turn
+	buffer   blockBuffer // only for the holder of the pacer's turn
+	mentions mentionCache
 
 	blocksRead, blocksSkipped atomic.Uint64
 }

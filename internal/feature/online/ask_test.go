@@ -1,4 +1,4 @@
-package push
+package online
 
 import (
 	"fmt"
@@ -13,11 +13,11 @@ import (
 	"github.com/starling-im/starling/hook"
 )
 
-func TestPresenceAsksForManyUsersAtOnce(t *testing.T) {
+func TestAsksForManyUsersAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var work sync.WaitGroup
 		var requests atomic.Int32
-		p := presence{connected: func(_ scope, users []string) []string {
+		p := asker{connected: func(_ scope, users []string) []string {
 			if requests.Add(1); len(users) > hook.UsersAsked {
 				t.Errorf("%d users in one request", len(users))
 			}

@@ -2,6 +2,7 @@ package channels
 
 import (
 	"context"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
@@ -15,17 +16,28 @@ import (
 // maxTopicBytes is how much of a topic a list shows.
 const maxTopicBytes = 256
 
-// listAtLeader handles peerop.Channels, also at the copy of a site's group.
-func (s *Service) listAtLeader(ctx context.Context, _ relay.Peer, a peerop.ChannelsArgs) (found peerop.FoundChannels, _ error) {
+// maxLag is how far a replica may be behind its leader to serve browsing. An idle one hears from it every 1.6 s.
+const maxLag = 2 * time.Second
+
+// checkCurrent returns an error unless the local replica is current or, for browsing, at most maxLag behind.
+func (s *Service) checkCurrent(ctx context.Context, a peerop.ChannelsArgs) error {
+	host, hasReplica := s.cfg.Replicas.Host(), s.cfg.Replicas.Has(a.Group)
+	isCopy := s.cfg.Cluster.RemoteSite(a.Group) != ""
+	isRecent := a.Browse && time.Since(host.Fresh(a.Group)) < maxLag
+	if hasReplica && (isCopy || isRecent) {
+		return nil
+	}
+	return host.Barrier(ctx, a.Group)
+}
+
+// listHere handles peerop.Channels, also at the copy of a site's group.
+func (s *Service) listHere(ctx context.Context, _ relay.Peer, a peerop.ChannelsArgs) (found peerop.FoundChannels, _ error) {
 	after, err := checkRequest(a)
 	if err != nil {
 		return found, err
 	}
-	isCopy := s.cfg.Cluster.RemoteSite(a.Group) != "" && s.cfg.Replicas.Has(a.Group)
-	if !isCopy {
-		if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
-			return found, err
-		}
+	if err := s.checkCurrent(ctx, a); err != nil {
+		return found, err
 	}
 	wanted := newFilter(a.Query, a.Exact)
 	matches := func(c admin.Channel) bool {
