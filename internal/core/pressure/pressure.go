@@ -25,12 +25,12 @@ const (
 	// busyRate is the number of sends and applied events per second from which a node is busy. A node below
 	// it is slowed by other programs, and would gain nothing by yielding.
 	busyRate = 25
-	// maxDelay is the wait for a processor from which the level rises.
-	maxDelay = 20 * time.Millisecond
+	// A sample is slow if its wait for a processor exceeds minDelay at level 0, and maxDelay at the highest.
+	minDelay, maxDelay = 3 * time.Millisecond, 22 * time.Millisecond
 	// The level goes from 0 to maxLevel. A slow sample adds rise, and a fast one takes away one.
 	maxLevel, rise = 100, 4
-	// maxStretch is the factor on intervals at the highest level.
-	maxStretch = 8
+	// maxStretch is the factor on intervals at the highest level, and batchStretch that on batches at highLevel.
+	maxStretch, batchStretch, highLevel = 8, 5, 25
 	// minTaskRate is how many tasks start per second and processor at the highest level.
 	minTaskRate = 5
 	// From sheddingLevel, the sends in flight are limited to minInFlight plus those of maxQueueTime.
@@ -65,12 +65,18 @@ func New(cfg Config) *Monitor {
 func (m *Monitor) Applied() { m.events.Add(1) }
 
 // High reports whether work that can wait for minutes should.
-func (m *Monitor) High() bool { return m.level.Load() >= maxLevel/4 }
+func (m *Monitor) High() bool { return m.level.Load() >= highLevel }
 
 // Stretch returns an interval of background work, which is longer under pressure.
 func (m *Monitor) Stretch(d time.Duration) time.Duration {
 	level := time.Duration(m.level.Load())
 	return d + d*(maxStretch-1)*level/maxLevel*level/maxLevel
+}
+
+// BatchInterval is like [Monitor.Stretch] for a short interval in which frames are collected. It grows
+// at once, because that delays little and saves much.
+func (m *Monitor) BatchInterval(d time.Duration) time.Duration {
+	return max(m.Stretch(d), d+d*(batchStretch-1)*time.Duration(min(m.level.Load(), highLevel))/highLevel)
 }
 
 // Wait returns when a small background task may start, or ctx has ended. Tasks start in order.
@@ -93,9 +99,11 @@ func (m *Monitor) Run(ctx context.Context) error {
 		delay := m.measureDelay(ctx, interval)
 		completed, now := m.cfg.Sends(), time.Now()
 		sendRate, busy := sends.update(completed, now), activity.update(completed+m.events.Load(), now) >= busyRate
-		level := max(0, m.level.Load()-1)
-		if busy && delay > maxDelay {
-			level = min(maxLevel, m.level.Load()+rise)
+		level := m.level.Load()
+		if busy && delay > minDelay+(maxDelay-minDelay)*time.Duration(level)/maxLevel {
+			level = min(maxLevel, level+rise)
+		} else {
+			level = max(0, level-1)
 		}
 		m.setLevel(level, sendRate)
 		if interval = idleInterval; busy || level > 0 {

@@ -31,7 +31,7 @@ func TestLevelFollowsTheDelayOfABusyNode(t *testing.T) {
 			yields    bool
 		}{
 			{"an idle node on a slow machine", time.Second, 4, false},
-			{"a busy node with enough CPU", maxDelay, 1000, false},
+			{"a busy node with enough CPU", minDelay, 1000, false},
 			{"an overloaded node", 2 * maxDelay, 1000, true},
 			{"afterwards", 0, 1000, false},
 		} {

@@ -70,7 +70,7 @@ func (s *Service) poll(ctx context.Context, node string, from *source) {
 			s.receiveChange(from, c)
 		}
 		if len(changed) < maxChangedRooms {
-			backoff.Sleep(ctx, s.cfg.Pressure.Stretch(batchInterval)-time.Since(start))
+			backoff.Sleep(ctx, s.cfg.Pressure.BatchInterval(batchInterval)-min(time.Since(start), batchInterval))
 		}
 		l.mu.Lock()
 		if ended = err != nil || from.entries == 0 && time.Now().After(from.needed); ended {

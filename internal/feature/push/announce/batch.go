@@ -54,7 +54,7 @@ func (a *announcer) send(ctx context.Context, to destination, r *request) (peero
 // sendAll lets the rooms of an app share their calls to a group.
 func (a *announcer) sendAll(to destination, waiting []*request) {
 	ctx := a.cfg.Tasks.Context()
-	defer backoff.Sleep(ctx, a.cfg.Pressure.Stretch(batchInterval))
+	defer backoff.Sleep(ctx, a.cfg.Pressure.BatchInterval(batchInterval))
 	if !slices.ContainsFunc(waiting, func(r *request) bool { return !r.patient }) {
 		for _, r := range waiting {
 			r.patient = false
