@@ -50,7 +50,9 @@ func operate(t *testing.T, page *document) {
 	look := run("look")
 	look.end(t)
 	look.wait(t, "fra-5")
-	for _, name := range []string{"drain", "leave", "revoke"} {
+	run("drain").end(t)
+	awaitOutput(t, `fra-2@\d`, func() *terminal { return run("look") }) // dev restarts it
+	for _, name := range []string{"leave", "revoke"} {
 		run(name).end(t)
 	}
 	mesh.interrupt(t)
