@@ -92,7 +92,8 @@ func (s *Service) Unread(ctx context.Context, q UnreadQuery) (unread Unread, der
 		}
 		t.busy <- struct{}{}
 		defer func() { <-t.busy }()
-		if unchanged := q.Head != 0 && q.Head == t.head && t.changes == s.Changes(q.Inbox); unchanged || s.loadTally(q.Group, q.Inbox, t) == nil {
+		unchanged := q.Head != 0 && q.Head == t.head && t.changes == s.Changes(q.Inbox)
+		if unchanged || s.loadTally(q.Group, q.Inbox, t) == nil {
 			return t.sum(q.Recent, s.recount(ctx, q, t), now), true
 		}
 	}

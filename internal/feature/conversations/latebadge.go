@@ -64,7 +64,8 @@ func (s *Service) catchUpTally(ctx context.Context, group uint32, inbox room.ID,
 			failures++
 		}
 		retries := len(unknown) > 0 && failures < maxTallyAttempts && !s.cfg.Cluster.AtSite()
-		again = (retries || t.lacks && len(unknown) == 0) && ctx.Err() == nil
+		changedMeanwhile := t.lacks && len(unknown) == 0
+		again = (retries || changedMeanwhile) && ctx.Err() == nil
 		t.catchingUp = again
 		<-t.busy
 		if changed {

@@ -38,7 +38,7 @@ type reporter struct {
 
 type connection struct {
 	sessions int
-	group    uint32 // the one that is told of them; 0 = none yet
+	group    uint32 // the one that receives their reports; 0 = none yet
 }
 
 type destination struct {

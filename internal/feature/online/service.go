@@ -1,4 +1,4 @@
-// Package online tells the leader of an inbox whether its user has a session.
+// Package online notifies the leader of an inbox whether its user has a session.
 //
 // Each node reports its users' first and last sessions to the leaders of their inboxes, in batches
 // (reporter.go). A leader keeps them in memory (table.go), and asks for all of them after a new term or

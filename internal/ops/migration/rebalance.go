@@ -60,7 +60,8 @@ func (s *Service) rebalanceRooms(ctx context.Context, _ relay.Peer, a peerop.Dis
 			moves, events = append(moves, mv), events+r.State.Head
 		}
 		full := len(moves) >= maxConcurrentRebalances || events >= maxRebalancedEvents
-		if yields := len(moves) > 0 && s.cfg.ShortOfCPU(); !full && !yields && i < len(rooms)-1 {
+		yields := len(moves) > 0 && s.cfg.ShortOfCPU()
+		if !full && !yields && i < len(rooms)-1 {
 			continue
 		}
 		failed, finished := awaitMoves(ctx, moves)

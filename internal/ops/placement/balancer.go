@@ -51,7 +51,8 @@ func (b *Balancer) Run(ctx context.Context) error {
 func (b *Balancer) mayAct(ctx context.Context) bool {
 	c := b.cfg.Cluster
 	leads := b.cfg.Replicas.Host().Leader(0) == c.Node
-	return ctx.Err() == nil && leads && !c.State().Paused() && c.Supports(directory.LevelRelease06)
+	enabled := !c.State().Paused() && c.Supports(directory.LevelRelease06)
+	return ctx.Err() == nil && leads && enabled
 }
 
 // steadyRegions returns the nodes of the ordinary regions in which none is coming or going.

@@ -103,7 +103,8 @@ type mentionList struct {
 func (l *mentionList) begin() {}
 
 func (l *mentionList) done(time.Duration) bool {
-	return !l.found || l.caughtUp || l.read >= maxMentionEvents || len(l.users) > maxMentioned
+	overLimit := l.read >= maxMentionEvents || len(l.users) > maxMentioned
+	return !l.found || l.caughtUp || overLimit
 }
 
 func (l *mentionList) step(r index.View) (err error) {
@@ -111,7 +112,8 @@ func (l *mentionList) step(r index.View) (err error) {
 	if l.found = found; !found {
 		return nil
 	}
-	sameHistory := l.epoch == state.Epoch && l.stay == state.Stay && l.upto <= state.Head && l.timeOfLast(r) == l.ts
+	sameGeneration := l.epoch == state.Epoch && l.stay == state.Stay
+	sameHistory := sameGeneration && l.upto <= state.Head && l.timeOfLast(r) == l.ts
 	if !sameHistory {
 		l.mentions = mentions{epoch: state.Epoch, stay: state.Stay}
 	}
