@@ -23,9 +23,9 @@ func followTutorial(t *testing.T, page *document) {
 	run("restrict").end(t)
 }
 
-// runInProduction follows production.md from one node to two regions.
+// runInProduction follows production.md from one node to three regions, and back to two.
 func runInProduction(t *testing.T, page *document) {
-	dir, ports, run := installed(t, page, 6)
+	dir, ports, run := installed(t, page, 7)
 	setup := run("setup")
 	setup.end(t)
 	setup.wait(t, "Trust the local CA")
@@ -66,6 +66,17 @@ func runInProduction(t *testing.T, page *document) {
 	}
 	retryUntil(t, regexp.MustCompile(`(?m)^2 .*iad-1@\d+ iad-2@\d+ iad-3@\d+`), func() *terminal { return run("groups") })
 	retryUntil(t, regexp.MustCompile(`iad-1`), func() *terminal { return run("verify") })
+
+	sin := run("sin")
+	sin.wait(t, "link up")
+	retryUntil(t, regexp.MustCompile(`(?m)^3 .*sin-1@\d+`), func() *terminal { return run("groups") })
+	run("close").end(t)
+	left := run("groups")
+	if left.end(t); strings.Contains(left.text(), "sin-1") {
+		t.Errorf("the closed region still has replicas:\n%s", left.text())
+	}
+	sin.end(t)
+
 	run("renew").end(t)
 	startIn(t, dir, "openssl verify -CAfile fra-1/web-ca.crt -purpose sslserver -verify_hostname localhost fra-1/web.crt").end(t)
 	for _, n := range nodes {
