@@ -141,29 +141,31 @@ function MemberRow({ room, user, role: loaded }: Member & { room: string }): Rea
   // Arrow keys change a closed menu's value, so a choice alone must not remove anyone.
   return (
     <li>
-      <div className="starling-inline">
-        <span className="starling-option">
+      <div className="starling-inline" style={{ flexWrap: 'wrap' }}>
+        <span className="starling-option" style={{ flex: '1 1 10em' }}>
           <Avatar user={user} />
           <Identity user={user} />
         </span>
-        <select
-          className="starling-input"
-          aria-label={say('Role of {}', name)}
-          disabled={role === 'outsider'}
-          value={chosen}
-          onChange={(event) => setChosen(event.target.value)}
-        >
-          {Object.entries(roles).map(([value, label]) => (
-            <option key={value} value={value}>
-              {say(label)}
-            </option>
-          ))}
-        </select>
-        {chosen !== role && (
-          <button className="starling-button" disabled={busy} onClick={apply}>
-            {say('Apply')}
-          </button>
-        )}
+        <span className="starling-inline" style={{ marginInlineStart: 'auto' }}>
+          <select
+            className="starling-input"
+            aria-label={say('Role of {}', name)}
+            disabled={role === 'outsider'}
+            value={chosen}
+            onChange={(event) => setChosen(event.target.value)}
+          >
+            {Object.entries(roles).map(([value, label]) => (
+              <option key={value} value={value}>
+                {say(label)}
+              </option>
+            ))}
+          </select>
+          {chosen !== role && (
+            <button className="starling-button" disabled={busy} onClick={apply}>
+              {say('Apply')}
+            </button>
+          )}
+        </span>
       </div>
       <Problem error={error} />
     </li>
