@@ -29,8 +29,10 @@ func (s *State) admitCommit(me *actor) *Refusal {
 		return r
 	case s.Encrypted:
 		return refuse(CodeExists, "room %s is already encrypted", me.ID.Room)
-	case s.Access != Direct || me.Detail == nil && s.hasHadMessages(me.facts):
+	case s.Access != Direct:
 		return refuse(CodeConflict, "room %s already exists without encryption, and cannot be converted", me.ID.Room)
+	case me.Detail == nil && s.hasHadMessages(me.facts):
+		return refuse(CodeConflict, "direct room %s already has unencrypted messages: convert it instead of creating it", me.ID.Room)
 	}
 	s.Encrypted = true
 	return nil

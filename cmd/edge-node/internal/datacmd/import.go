@@ -40,7 +40,7 @@ can import the output of "edge-node export --json", or a file like this:
 "ts" is a Unix time in seconds, milliseconds, microseconds or nanoseconds, or an RFC 3339
 date. "kind" defaults to "message". An event needs "seq" only if a later event refers to
 it; any string or number that is unique in the room works. Convert the exports of
-Telegram, Discord and WhatsApp first: see docs/guide/migration.md.
+other systems, such as Telegram or Discord, to this format: see docs/guide/migration.md.
 
 The command validates all lines before it sends any, and warns of unknown keys. Use
 --dry-run to see the warnings first, because an import cannot be corrected afterwards.

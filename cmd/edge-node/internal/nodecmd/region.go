@@ -46,8 +46,8 @@ func (a *app) clusterRegionCommand() *cobra.Command {
 is already a signer.
 
 Pass the root CA folder with --offline, and return the folder to offline storage
-afterwards. Then add nodes to the region with join tokens, and create its groups with
-"edge-node groups add".
+afterwards. Then add nodes to the region with join tokens. The region gets a group by
+itself; "edge-node regions list" shows it.
 
 Use --again to issue a new CA for an existing region. Do this to add a second signer, to
 replace a lost signer, or to renew the CA before it expires after five years.`,
