@@ -110,7 +110,10 @@ func (t *fanout) newRecipient(user string, is Standing) *recipient {
 		// Expired messages, and those from before the user joined, count as read.
 		start := s.readingStart(is.Joined, c.floor)
 		isNews := max(is.Joined, s.Cut) > t.since
-		if first := max(start, s.Cut); isNews || t.derived && first > 0 || s.Cut > start || erasedAt > 0 {
+		first := max(start, s.Cut)
+		derivedSkipsEvents := t.derived && first > 0
+		lostHistory := s.Cut > start || erasedAt > 0
+		if isNews || derivedSkipsEvents || lostHistory {
 			c.Read, c.ReadCount = first, t.counted(first)
 		}
 	}

@@ -125,7 +125,8 @@ func (s *Service) pageHasReferences(group uint32, id room.ID, after uint64) (fou
 		if state, ok := room.Load(r, id); ok && exists && !state.Deleted {
 			head = state.Head
 			room.Visit(r, id, after, wire.PageEvents, func(event []byte) {
-				if !found && unreadable == nil && mayBeIndexed(id, event) && !isPlainText(event) {
+				searching := !found && unreadable == nil
+				if searching && mayBeIndexed(id, event) && !isPlainText(event) {
 					e, err := decrypter.Decode(event)
 					found, unreadable = isIndexed(id, &e) && hasReferences(e), cmp.Or(err, decrypter.Err())
 				}
