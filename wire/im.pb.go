@@ -98,8 +98,9 @@ const (
 	// The user marks a thread as read. thread_state has room, thread and
 	// read_seq, where 0 means all replies that the inbox has.
 	Kind_KIND_READ_THREAD Kind = 27
-	// Changes the devices or keys of an end-to-end encrypted room. Without a
-	// detail, it creates a direct room as encrypted.
+	// Changes the devices or keys of an end-to-end encrypted room, or reports
+	// messages that a device cannot read. It also creates a direct room as
+	// encrypted, or converts one.
 	Kind_KIND_COMMIT Kind = 28
 )
 

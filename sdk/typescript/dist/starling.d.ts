@@ -181,8 +181,9 @@ declare enum Kind {
 	 */
 	READ_THREAD = 27,
 	/**
-	 * Changes the devices or keys of an end-to-end encrypted room. Without a
-	 * detail, it creates a direct room as encrypted.
+	 * Changes the devices or keys of an end-to-end encrypted room, or reports
+	 * messages that a device cannot read. It also creates a direct room as
+	 * encrypted, or converts one.
 	 *
 	 * @generated from enum value: KIND_COMMIT = 28;
 	 */

@@ -4586,8 +4586,9 @@ class Kind(Enum):
             KIND_READ_THREAD = 27
             ```
         COMMIT:
-            Changes the devices or keys of an end-to-end encrypted room. Without a
-            detail, it creates a direct room as encrypted.
+            Changes the devices or keys of an end-to-end encrypted room, or reports
+            messages that a device cannot read. It also creates a direct room as
+            encrypted, or converts one.
 
             ```proto
             KIND_COMMIT = 28
