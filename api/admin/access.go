@@ -6,7 +6,8 @@ type RoomOwners struct {
 	Appointed []RoomOwner `json:"appointed,omitempty"`
 	// Unlisted counts the further appointments that do not fit into the result.
 	Unlisted int `json:"unlisted,omitzero"`
-	// Ownerless lists the rooms that have active members, of whom none qualifies.
+	// Ownerless lists the rooms in which no member qualifies. It omits those without active members, except
+	// the public rooms of a suspended user.
 	Ownerless []string `json:"ownerless,omitempty"`
 	// Incomplete means that further rooms may lack an active owner. Repeat the operation.
 	Incomplete bool `json:"incomplete,omitzero"`

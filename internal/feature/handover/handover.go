@@ -146,7 +146,9 @@ func (s *Service) handOver(ctx context.Context, group uint32, id room.ID, from l
 			c = s.choose(r, id, &state, from)
 		}
 	})
-	if err != nil || !c.hasPeople || !c.hadOwner {
+	// Others can still join a public room, so a suspension reports it even if no active member remains.
+	staysInUse := c.hasPeople || from.suspended && from.user != "" && isPublic(&state)
+	if err != nil || !c.hadOwner || !staysInUse {
 		return err
 	}
 	if c.successor == "" {
@@ -182,10 +184,12 @@ func (s *Service) isPerson(app, user string) bool {
 	return !hasNoAccount && !room.OfMesh(user) && !s.cfg.IsBot(app, user)
 }
 
+func isPublic(state *room.State) bool { return state.Needs(room.Reading) <= room.Outsider }
+
 // choose finds the earliest active member with the highest role. After a suspension, which the app's
 // administrators can cause, it passes over them in a private room.
 func (s *Service) choose(r room.Reader, id room.ID, state *room.State, from leaver) (c choice) {
-	skipsAdmins := from.suspended && state.Needs(room.Reading) > room.Outsider
+	skipsAdmins := from.suspended && !isPublic(state)
 	best := room.Standing{Role: max(room.Member, state.Needs(room.Message)), Joined: math.MaxUint64}
 	for after, more := "", true; more; {
 		people := room.People(r, id, after, membersPageSize)

@@ -225,10 +225,13 @@ func TestAdministratorHandlesALeaver(t *testing.T) {
 				simcluster.Say(t, c, client.Message{Room: name, Kind: client.KindJoin})
 			}
 		}
+		for name, access := range map[string]client.Access{"solo": client.AccessMembers, "notes": client.AccessGroup} {
+			simcluster.Say(t, w.bob, client.Message{Room: name, Kind: client.KindCreate, Access: access})
+		}
 		for user, code := range map[string]string{"ann": wire.CodeForbidden, "di": wire.CodeForbidden, "nobody": wire.CodeNotFound, "webhook:a": wire.CodeBadRequest} {
 			expectAnswer(t, w.ann, code, "team.suspend "+user)
 		}
-		if got, want := expectAnswer(t, w.ann, "", "team.suspend bob"), `{"appointed":[{"room":"ops","user":"cy"}],"unlisted":2,"unlisted_ownerless":1}`; got != want {
+		if got, want := expectAnswer(t, w.ann, "", "team.suspend bob"), `{"appointed":[{"room":"ops","user":"cy"}],"unlisted":2,"ownerless":["solo"],"unlisted_ownerless":1}`; got != want {
 			t.Errorf("the handover is %s, want %s", got, want)
 		}
 		expectRoom(w.World, "board", "bob:owner cy:owner")
