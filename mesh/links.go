@@ -279,7 +279,7 @@ func (m *Mesh) serveLink(ctx context.Context, l *link) {
 	var app *quic.ApplicationError
 	m.table.linkDown(l, closedWith(l.conn, wire.CloseShuttingDown))
 	if errors.As(cause, &app) && app.Remote && app.ErrorCode == closeNotAdmitted {
-		m.log.Error("another node refuses this node's connections; check whether this node was revoked", "peer", l.node, "reason", app.ErrorMessage)
+		m.log.Error("another node refuses this node's connections; unless this node is leaving the cluster, check whether it was revoked", "peer", l.node, "reason", app.ErrorMessage)
 	}
 	if ctx.Err() == nil {
 		m.log.Info("link down", "peer", l.node, "reason", cause)
