@@ -92,7 +92,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	s.cfg.Tasks.Go(func() { s.dispatch(ctx) })
 	summaries, lastKnown, cuts := time.Tick(summaryLifetime), time.Tick(lastKnownLifetime), time.Tick(retryDelay)
-	tallies, paused := time.Tick(badgeLifetime), map[uint32]bool{}
+	tallies, directoryChanged := time.Tick(badgeLifetime), s.cfg.Cluster.Changed()
+	replicas := s.checkReplicas(nil)
 	for placement := s.cfg.Cluster.PlacementChanged(); ; {
 		select {
 		case <-summaries:
@@ -103,7 +104,10 @@ func (s *Service) Run(ctx context.Context) error {
 			s.mirrors.rooms.age()
 		case <-cuts:
 			s.checkCuts()
-			paused = s.checkPauses(paused)
+			replicas = s.checkReplicas(replicas)
+		case <-directoryChanged:
+			directoryChanged = s.cfg.Cluster.Changed()
+			replicas = s.checkReplicas(replicas)
 		case <-lastKnown:
 			s.lastKnown.age()
 			s.leftovers.age()
@@ -116,18 +120,19 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// checkPauses sends watchers elsewhere when a replica stops applying entries for lack of disk space.
-func (s *Service) checkPauses(before map[uint32]bool) (paused map[uint32]bool) {
-	paused = map[uint32]bool{}
+// checkReplicas returns the groups that have a current replica here. It sends watchers elsewhere when a
+// replica stops getting entries, because its group has removed it or the disk is full.
+func (s *Service) checkReplicas(before map[uint32]bool) (current map[uint32]bool) {
+	current = map[uint32]bool{}
 	for _, g := range s.cfg.Cluster.State().Groups() {
-		if !s.cfg.Replicas.Assigned(g.ID) || s.cfg.Replicas.Has(g.ID) {
-			continue
-		}
-		if paused[g.ID] = true; !before[g.ID] {
+		switch {
+		case s.cfg.Replicas.Has(g.ID):
+			current[g.ID] = true
+		case before[g.ID]:
 			s.reset(g.ID)
 		}
 	}
-	return paused
+	return current
 }
 
 // checkCuts marks the watched entries of the groups whose cut has begun or ended.

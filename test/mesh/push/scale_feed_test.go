@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
@@ -78,5 +79,37 @@ func TestFeedKeepsListsRight(t *testing.T) {
 			}
 			compare()
 		}
+	})
+}
+
+// A removed replica runs on for some seconds without new entries. Lists must not wait for it to stop.
+func TestListsLeaveARemovedReplica(t *testing.T) {
+	simcluster.InPushWorld(t, simcluster.SixPushNodes, simcluster.WithOneReplica, func(t *testing.T, w *simcluster.PushWorld) {
+		group(w, "team", "ann", "bob")
+		id, err := w.First().GroupOf("demo", "team")
+		ok(t, err)
+		old := w.PeerIndex(leaderOf(w, "team"))
+		from, to := w.Peers[old].ID, w.Peers[(old+1)%len(w.Peers)].ID
+		lists := map[string]*simcluster.ListView{
+			"the old replica's node": simcluster.WatchLive(t.Context(), connectAt(w, "ann", old), "ann"),
+			"another node":           simcluster.WatchLive(t.Context(), connectAt(w, "bob", old+2), "bob"),
+		}
+		expectNewMessage := func() {
+			t.Helper()
+			seq := post(w, "team", "hello")
+			time.Sleep(time.Second)
+			for node, list := range lists {
+				if got := list.Entries(); len(got) != 1 || got[0].Head != seq {
+					t.Errorf("the list on %s is %+v, want the head %d", node, got, seq)
+				}
+			}
+		}
+		expectNewMessage()
+		ok(t, w.Ask(from, "groups.replace", new(admin.GroupPlan), fmt.Sprint(id), from, to))
+		await(w, "the move", func() bool {
+			g, _ := w.First().Directory().Group(id)
+			return slices.Equal(g.Replicas().Voters, []string{to})
+		})
+		expectNewMessage()
 	})
 }
