@@ -74,10 +74,12 @@ test('a late reader without a subscription catches up, also if the stream has en
   await until('early')
   const room = (await join(t, 'carol')).room(from.name)
   const texts = []
+  let ended
   for await (const { text, state } of readStream(room, await stored(room, writer.seq))) {
     texts.push(`${state} ${text}`)
-    if (text === 'early') void writer.end({ text: 'final' })
+    if (text === 'early') ended = writer.end({ text: 'final' })
   }
+  assert.equal(await ended, 'done')
   assert.deepEqual(texts.slice(-2), ['open early', 'done final'])
   assert.equal(room.cursor, undefined)
   assert.equal((await readStream(room, message).done).text, 'final')
