@@ -95,7 +95,19 @@ func (p *tab) clickOn(selector string) {
 func (p *tab) typeIn(selector, keys string) {
 	p.t.Helper()
 	p.until("focuses "+selector, `(selector) => { const field = document.querySelector(selector); field?.focus(); return field && field === document.activeElement }`, selector)
+	p.awaitEffects()
 	p.keys(keys)
+}
+
+// awaitEffects waits for the effects of the last render, which Preact runs in a task after the next frame, or after
+// a timeout in a hidden tab. Until then a new field does not follow its draft, and drops what is typed.
+func (p *tab) awaitEffects() {
+	p.t.Helper()
+	p.script("runs its effects", `new Promise((done) => {
+		const inNextTask = () => setTimeout(done)
+		requestAnimationFrame(inNextTask)
+		setTimeout(inNextTask, 100)
+	})`)
 }
 
 // chooseFile sets the file of an input.
