@@ -101,12 +101,18 @@ func handleLeaver(n *productionNode, alice, bob, dana *tab, bobName string) {
 	alice.until("is not told the group's name", `() => !document.body.innerHTML.includes('salaries')`)
 	bob.until("is locked out", `() => /Your account is suspended|Your sign-in has expired/.test(document.body.innerText)`)
 
+	alice.script("watches the channel's form", `new MutationObserver((changes) => {
+		window.formRemoved ||= changes.some((change) => [...change.removedNodes].some((node) => node.tagName === 'FORM'))
+	}).observe(document.querySelector('dialog').parentNode, {childList: true, subtree: true})`)
 	alice.click("Manage: sales")
 	alice.waitFor("dialog form") // the settings behind the dialog have a field Name too
 	alice.fill("Name", "customers")
 	alice.fill("Topic", "Ask Dana")
 	alice.click("Save")
 	alice.shows("dialog h2", "#customers")
+	if evaluate[bool](alice, `!!window.formRemoved`) {
+		t.Error("the channel's form disappeared while its view was open")
+	}
 	alice.until("removes the leaver", `(label) => {
 		const menu = [...document.querySelectorAll('dialog select')].find((s) => s.ariaLabel === label)
 		if (!menu) return false

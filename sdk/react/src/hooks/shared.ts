@@ -1,6 +1,7 @@
 import { type Client, StarlingError } from '@starling-im/client'
 import { useMemo, useSyncExternalStore } from 'react'
 import type { Store } from '../core/store.js'
+import { useBeforePaint } from '../ui/effects.js'
 
 /** A running store, and the function that stops it. */
 type Opened<S> = [store: S, stop: () => void]
@@ -64,6 +65,8 @@ export function useSharedStore<S extends Store<object>, Key extends unknown[]>(
     },
     [stores, client, id],
   )
+  // Preact subscribes only after the paint. A running store whose other users unmount now would stop before that.
+  useBeforePaint(() => (stores.peek(client, ...key) ? subscribe(() => {}) : undefined), [subscribe])
   return useSyncExternalStore(
     subscribe,
     () => stores.peek(client, ...key)?.state ?? stores.initial,
