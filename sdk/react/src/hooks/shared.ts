@@ -1,7 +1,7 @@
 import { type Client, StarlingError } from '@starling-im/client'
 import { useMemo, useSyncExternalStore } from 'react'
 import type { Store } from '../core/store.js'
-import { useBeforePaint } from '../ui/effects.js'
+import { useBeforePaint } from './before-paint.js'
 
 /** A running store, and the function that stops it. */
 type Opened<S> = [store: S, stop: () => void]

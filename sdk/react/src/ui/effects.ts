@@ -1,7 +1,7 @@
-import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'react'
+import { useCallback, useEffect, useRef, useState } from 'react'
+import { useBeforePaint } from '../hooks/before-paint.js'
 
-/** `useLayoutEffect`, without the warning that React 18 prints on a server. */
-export const useBeforePaint = typeof document === 'undefined' ? useEffect : useLayoutEffect
+export { useBeforePaint }
 
 /** Returns a function of fixed identity that calls the latest `callback`. Do not call it while rendering. */
 export function useStable<Args extends unknown[]>(callback: ((...args: Args) => unknown) | undefined): (...args: Args) => void {
