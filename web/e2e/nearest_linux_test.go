@@ -87,7 +87,7 @@ func (p *traveler) works(after string, event func()) {
 	sent, received := "sent after "+after, "received after "+after
 	p.say(sent)
 	p.r.send(jose, teamRoom, received)
-	p.sees(received)
+	p.shows(".starling-room .starling-log", received) // the sidebar's preview can have it earlier
 	p.r.await("the room has: "+sent, func() bool { return p.stored(sent) > 0 })
 	p.shows("button.starling-file", "plan.txt")
 	p.script("opens the file", `window.opened = ''; window.open = (url) => { opened = url }; document.querySelector('button.starling-file').click()`)
