@@ -36,3 +36,15 @@ func TestARecallIsQuietOnlyForNotifiedDevices(t *testing.T) {
 		t.Errorf("quiet is %v for the healthy device and %v for the failing one; the wait ends at %v", c.quiet(healthy), c.quiet(failing), c.deadline)
 	}
 }
+
+func TestTheFirstUpdateAfterARestoreKeepsAnAlertThatTheRoomHasNamed(t *testing.T) {
+	var st inboxState
+	st.reset()
+	restored := room.Conversation{Room: "lobby", Role: room.Member, Epoch: 1, Alerts: []uint64{5, 6}}
+	topic, _ := st.topicOf(topicKey{room: "lobby"}, &restored, 2)
+	topic.merge(&restored, []uint64{5}) // the room has deleted 6
+	topic.merge(&room.Conversation{Room: "lobby", Role: room.Member, Epoch: 2, Own: []uint64{6}}, nil)
+	if got := lastOf(topic.alerts); got != 5 {
+		t.Errorf("the last alert is %d, want 5", got)
+	}
+}

@@ -74,7 +74,10 @@ func (t *topic) merge(entry *room.Conversation, more []uint64) (was uint64) {
 	if entry.Epoch == t.epoch {
 		all = append(all, entry.Alerts...)
 	}
-	stored := t.entry.Alerts
+	var stored []uint64
+	if t.entry.Epoch == t.epoch { // a new epoch drops the entry's alerts, but does not withdraw them
+		stored = t.entry.Alerts
+	}
 	t.entry = *entry
 	t.entry.Last, t.entry.Picture = room.Glimpse{Seq: entry.Last.Seq, User: entry.Last.User}, ""
 	t.alerts = newest(slices.DeleteFunc(all, func(seq uint64) bool {
