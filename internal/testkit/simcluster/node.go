@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/internal/testkit/egress"
 	"github.com/starling-im/starling/internal/testkit/oracle"
 	"github.com/starling-im/starling/internal/testkit/testhook"
@@ -94,12 +95,18 @@ func (n *TestNode) Store() *appstore.Store {
 	return n.Parts.Store
 }
 
+// ClientRetries repeats a call into a node after a temporary error, such as a change of leader, as the SDKs do.
+var ClientRetries = retry.Policy{Delay: 100 * time.Millisecond, Timeout: 30 * time.Second}
+
 // ContentsOf returns the decrypted contents that remain in a room, whoever may read it.
 func (n *TestNode) ContentsOf(t *testing.T, id room.ID) (contents []string) {
 	t.Helper()
 	for after, more := uint64(0), true; more; {
-		page, err := n.Parts.Router.Read(t.Context(), id, &wire.History{AfterSeq: after, Linearizable: true}, wire.PageBytes)
-		OK(t, err)
+		var page *wire.Page
+		OK(t, ClientRetries.Do(t.Context(), func() (err error) {
+			page, err = n.Parts.Router.Read(t.Context(), id, &wire.History{AfterSeq: after, Linearizable: true}, wire.PageBytes)
+			return err
+		}))
 		for _, e := range page.Events {
 			if after = e.Seq; e.Content != "" {
 				contents = append(contents, e.Content)

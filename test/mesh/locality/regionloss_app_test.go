@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -29,11 +30,10 @@ var appActions = []everydayAction{
 }
 
 func (v *townVisit) storeValues(ctx context.Context) error {
-	store := v.node.Store()
-	err := cmp.Or(
-		errorOf(store.Put(ctx, "demo", "test/round", []byte(v.round))),
-		errorOf(store.Put(ctx, directory.SystemApp, appstore.LoginSettings, fmt.Appendf(nil, `{"round":%q}`, v.round))),
-	)
+	put := func(app, name, value string) error {
+		return simcluster.ClientRetries.Do(ctx, func() error { return errorOf(v.node.Store().Put(ctx, app, name, []byte(value))) })
+	}
+	err := cmp.Or(put("demo", "test/round", v.round), put(directory.SystemApp, appstore.LoginSettings, fmt.Sprintf(`{"round":%q}`, v.round)))
 	if err != nil || v.round == "start" {
 		return err
 	}

@@ -161,6 +161,16 @@ func (l *lossTest) settleUsers() {
 		v.head = l.expectNeighbourLatency(v.user, v.direct(), l.pops)
 	}
 	(&world{World: l.World}).set("default_rooms=" + l.towns[0].channel + "," + l.towns[1].channel)
+	l.awaitDirectoryOf(l.First())
+}
+
+// awaitDirectoryOf waits until all nodes have the changes that one has. A node that restarts without
+// them serves its old settings until the directory has a leader.
+func (l *lossTest) awaitDirectoryOf(node *simcluster.TestNode) {
+	version := node.Directory().Version()
+	for id, r := range l.Nodes {
+		l.Await("the directory at "+id, time.Minute, func() bool { return r.Node.Directory().Version() >= version })
+	}
 }
 
 // lose stops a region, restarts all other nodes, and lets the users of those work.
@@ -194,10 +204,7 @@ func (l *lossTest) lose(lost simcluster.PoP) {
 		l.Start(node)
 	}
 	performAll(visits, []everydayAction{{"join the other default rooms", (*townVisit).awaitAllDefaults}})
-	version := last.node.Directory().Version()
-	for id, r := range l.Nodes {
-		l.Await("the directory at "+id, time.Minute, func() bool { return r.Node.Directory().Version() >= version })
-	}
+	l.awaitDirectoryOf(last.node)
 }
 
 func (l *lossTest) visits(lost simcluster.PoP, towns []*town) (visits []*townVisit) {
