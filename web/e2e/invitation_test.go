@@ -97,7 +97,9 @@ func TestInvitation(t *testing.T) {
 	}
 	p.click("Sign out")
 	p.sees("will be removed from this device")
+	p.script("marks the document", `window.beforeSignOut = true`)
 	p.click("Sign out")
+	p.until("reloads by itself", `() => !window.beforeSignOut`) // that would abort another navigation
 	p.sees("You are signed out")
 	c.await("myapp", "SignInService/ListSignIns", object{"user": zoe.id}, `!r.code && !r.signIns`)
 	p.goTo(page)
