@@ -57,14 +57,17 @@ async function show(pushed, { accept = isForOwner, notification }) {
   if (!await accept(pushed)) return;
   const { registration } = worker;
   const all = await registration.getNotifications();
-  for (const old of all) if (old.data?.ringsUntil < Date.now()) old.close();
   const shown = all.filter((n) => replaces(pushed, n));
+  for (const old of all) if (!shown.includes(old) && old.data?.ringsUntil < Date.now()) old.close();
   const before = shown[shown.length - 1]?.data.starling;
   const late = before && (before.seq > pushed.seq || before.seq === pushed.seq && before.call === "missed");
   const payload = late && !pushed.quiet && !pushed.clear ? before : pushed;
   if (payload === pushed) void navigator.setAppBadge?.(pushed.badge).catch(() => {
   });
-  for (const old of shown) old.close();
+  for (const old of shown) {
+    const replacedByTag = old.tag === pushed.tag && "renotify" in old;
+    if (!replacedByTag || payload.clear) old.close();
+  }
   if (payload.clear) return;
   const { title = payload.title || "New message", ...custom } = notification?.(payload) ?? {};
   const quiet = payload.quiet || await alertedByPage(payload);

@@ -119,14 +119,19 @@ async function show(pushed: PushPayload, { accept = isForOwner, notification }: 
   if (!await accept(pushed)) return
   const { registration } = worker
   const all = await registration.getNotifications()
-  for (const old of all) if (old.data?.ringsUntil < Date.now()) old.close() // the push that ends a ring can be lost
   const shown = all.filter((n) => replaces(pushed, n))
+  for (const old of all) if (!shown.includes(old) && old.data?.ringsUntil < Date.now()) old.close() // the push that ends a ring can be lost
   const before: PushPayload | undefined = shown[shown.length - 1]?.data.starling
   // Browsers penalize a push that shows nothing, so a late one shows the newer notification again, without an alert.
   const late = before && (before.seq > pushed.seq || (before.seq === pushed.seq && before.call === 'missed'))
   const payload = late && !pushed.quiet && !pushed.clear ? before : pushed
   if (payload === pushed) void navigator.setAppBadge?.(pushed.badge).catch(() => {})
-  for (const old of shown) old.close() // Safari on iOS does not replace a notification by its tag
+  // Safari on iOS does not replace a notification by its tag. Chromium, which has `renotify`, does, and when
+  // it is busy, a `close` can take effect after the next `showNotification` and remove the new notification.
+  for (const old of shown) {
+    const replacedByTag = old.tag === pushed.tag && 'renotify' in old
+    if (!replacedByTag || payload.clear) old.close()
+  }
   if (payload.clear) return
   const { title = payload.title || 'New message', ...custom } = notification?.(payload) ?? {}
   const quiet = payload.quiet || await alertedByPage(payload)

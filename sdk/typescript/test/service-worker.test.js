@@ -14,8 +14,9 @@ Object.assign(globalThis, {
     scope,
     getNotifications: async () => [...shown.values()],
     async showNotification(title, options) {
-      assert.ok(!shown.has(options.tag), 'Safari on iOS would show both notifications')
-      shown.set(options.tag, { ...options, close: () => shown.delete(options.tag) })
+      const { renotify: _, ...inSafari } = options
+      assert.ok(!shown.has(options.tag) || 'renotify' in shown.get(options.tag), 'Safari on iOS would show both notifications')
+      shown.set(options.tag, { ...inSafari, close: () => shown.delete(options.tag) })
       calls.push([options.renotify || !options.silent ? 'alert' : 'show', title, options.body])
     },
   },
@@ -41,6 +42,15 @@ test('only a newer message alerts, and a late push keeps the newer text and badg
   assert.deepEqual(await push({ seq: 6, title: '', body: '' }), [['badge', 6], ['alert', 'New message', '']])
   assert.deepEqual(await push({ seq: 5, quiet: true }), [['badge', 5], ['show', 'Bob', 'message 5']])
   assert.deepEqual([await push({ seq: 0, clear: true }), shown.size], [[['badge', 0]], 0])
+})
+
+test('in Chromium, a push closes the notification with its tag only to clear it', async (t) => {
+  await push({ seq: 1 })
+  const close = t.mock.method(Object.assign(shown.get('tag'), { renotify: true }), 'close')
+  assert.deepEqual([await push({ seq: 2 }), close.mock.callCount()], [[['badge', 2], ['alert', 'Bob', 'message 2']], 0])
+  shown.get('tag').renotify = true
+  await push({ seq: 0, clear: true })
+  assert.equal(shown.size, 0)
 })
 
 test("another user's push and a foreign one do nothing", async () => {

@@ -120,7 +120,8 @@ export class Notifier {
     if (!permitted || obsolete()) return
     const options = { body, icon, tag, silent, renotify: true, requireInteraction: isCall }
     if (!worker?.active) return this.#showInPage(alert, title, options)
-    for (const old of earlier) old.close()
+    // Chromium, which has `renotify`, replaces a notification by its tag. Closing that first could remove the new one.
+    for (const old of earlier) if (old.tag !== tag || !('renotify' in old)) old.close()
     const starling = { app, user, room, seq, thread, title, body, sender, tag }
     await worker.showNotification(title, { ...options, data: { starling, fromPage: true } })
     this.#remember(tag, alert, async () => {
