@@ -39,6 +39,8 @@ test('of two tabs one notifies, of what the user wants and does not see', async 
   await alice.room(selective.name).mark({ notify: 'mentions' }).committed
   const root = await alice.room(busy.name).send('my question').committed
   await busy.send('before the page opened').committed
+  // A join can take a second to reach the list. An entry that appears while the page is open alerts.
+  await until(async () => (await alice.conversations()).conversations.some((c) => c.room === busy.name && c.unread === 1))
 
   const page = await open(t, { user: alice.user, at: { room: room.name } })
   const [other] = await Promise.all([page.waitForEvent('popup'), page.evaluate(() => void window.open(location.href))])
