@@ -57,7 +57,9 @@ const (
 // of the room can be asked, the latest review decides.
 func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) error {
 	id := refOf(r).id()
-	if u, own := r.UploadedBy(user, 0); own && s.age(u.Since) < ownUploadTime || s.stillSent(r) {
+	u, own := r.UploadedBy(user, 0)
+	justUploaded := own && s.age(u.Since).Abs() < ownUploadTime // a clock that jumped may have dated it days ahead
+	if justUploaded || s.stillSent(r) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, downloadKey{}, true), useCheckTimeout)

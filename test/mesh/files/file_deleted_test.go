@@ -136,3 +136,17 @@ func TestDirectoryRecoveryKeepsFilesOfLostGroup(t *testing.T) {
 		w.AwaitHolders("restarted", "bucket")
 	})
 }
+
+func TestUploadDuringAClockJumpClosesAfterItsDeletion(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+		w.StartAll()
+		alice := w.Dial("alice", 0)
+		defer simcluster.CloseAll(alice)
+		w.SetClock("fra-1", 9*24*time.Hour)
+		file, seq := w.SendLabeled(alice, "lobby", "dated ahead")
+		w.SetClock("fra-1", 0)
+		simcluster.Say(t, alice, simcluster.Recalling("lobby", seq))
+		time.Sleep(70 * time.Second)
+		w.ExpectNoFile(alice, "lobby", file.ID, wire.CodeNotFound, "has no file")
+	})
+}
