@@ -95,15 +95,21 @@ func TestInvitation(t *testing.T) {
 	if list := app.cli("users", "devices", zoe.id, "--app", "myapp", "--end", invitation.ID); strings.Count(list, "Chrome") != 1 || strings.Contains(list, "invitation") {
 		t.Errorf("want one device, got\n%s", list)
 	}
+	p.signOutAndAwaitReload()
+	c.await("myapp", "SignInService/ListSignIns", object{"user": zoe.id}, `!r.code && !r.signIns`)
+	p.goTo(page)
+	p.stores(true, "s1.", false)
+}
+
+// signOutAndAwaitReload signs out in the open settings. The page then reloads, which would abort another navigation.
+func (p *tab) signOutAndAwaitReload() {
+	p.t.Helper()
 	p.click("Sign out")
 	p.sees("will be removed from this device")
 	p.script("marks the document", `window.beforeSignOut = true`)
 	p.click("Sign out")
-	p.until("reloads by itself", `() => !window.beforeSignOut`) // that would abort another navigation
+	p.until("reloads by itself", `() => !window.beforeSignOut`)
 	p.sees("You are signed out")
-	c.await("myapp", "SignInService/ListSignIns", object{"user": zoe.id}, `!r.code && !r.signIns`)
-	p.goTo(page)
-	p.stores(true, "s1.", false)
 }
 
 func TestInvitationAtRestartedOfflineSite(t *testing.T) {
