@@ -58,7 +58,7 @@ const (
 func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) error {
 	id := refOf(r).id()
 	u, own := r.UploadedBy(user, 0)
-	justUploaded := own && s.age(u.Since).Abs() < ownUploadTime // a clock that jumped may have dated it days ahead
+	justUploaded := own && s.age(u.Since).Abs() < ownUploadTime // the age is negative if the clock was ahead at the upload
 	if justUploaded || s.stillSent(r) {
 		return nil
 	}

@@ -37,7 +37,7 @@ func TestARecallIsQuietOnlyForNotifiedDevices(t *testing.T) {
 	}
 }
 
-func TestTheFirstUpdateAfterARestoreKeepsAnAlertThatTheRoomHasNamed(t *testing.T) {
+func TestADeletionAfterARestoreKeepsTheEarlierAlert(t *testing.T) {
 	var st inboxState
 	st.reset()
 	restored := room.Conversation{Room: "lobby", Role: room.Member, Epoch: 1, Alerts: []uint64{5, 6}}

@@ -137,7 +137,7 @@ func TestDirectoryRecoveryKeepsFilesOfLostGroup(t *testing.T) {
 	})
 }
 
-func TestUploadDuringAClockJumpClosesAfterItsDeletion(t *testing.T) {
+func TestDeletedFileIsRefusedAfterAClockJump(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		w.StartAll()
 		alice := w.Dial("alice", 0)

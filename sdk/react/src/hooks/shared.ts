@@ -65,7 +65,7 @@ export function useSharedStore<S extends Store<object>, Key extends unknown[]>(
     },
     [stores, client, id],
   )
-  // Preact subscribes only after the paint. A running store whose other users unmount now would stop before that.
+  // Holds a running store at once. Preact subscribes only after the paint, and by then other components may have released it.
   useBeforePaint(() => (stores.peek(client, ...key) ? subscribe(() => {}) : undefined), [subscribe])
   return useSyncExternalStore(
     subscribe,
