@@ -240,7 +240,15 @@ func (f *Files) track(ctx context.Context, r Record, u Upload) (_ Upload, sent b
 // expired reports whether an upload without a message has waited long enough for one.
 func (f *Files) expired(since int64, sent bool) bool {
 	age := f.cfg.Earliest().Sub(time.UnixMilli(since))
-	return age > UploadLife || sent && age > uploadGracePeriod
+	return age > UploadLife || sent && (age > uploadGracePeriod || f.datedAhead(since))
+}
+
+// datedAhead reports whether an upload was dated by a clock that has since proved to be ahead.
+// Waiting for that date could keep the file of a deleted message for years.
+func (f *Files) datedAhead(since int64) bool {
+	now := f.cfg.Now()
+	timeIsKnown := now.Sub(f.cfg.Earliest()) < uploadGracePeriod
+	return timeIsKnown && time.UnixMilli(since).Sub(now) > uploadGracePeriod
 }
 
 // uploadOf returns an upload for a message that refers to a file without having one.

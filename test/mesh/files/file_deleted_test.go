@@ -137,16 +137,23 @@ func TestDirectoryRecoveryKeepsFilesOfLostGroup(t *testing.T) {
 	})
 }
 
-func TestDeletedFileIsRefusedAfterAClockJump(t *testing.T) {
+func TestFileUploadedDuringAClockJumpIsDeleted(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		w.StartAll()
 		alice := w.Dial("alice", 0)
 		defer simcluster.CloseAll(alice)
 		w.SetClock("fra-1", 9*24*time.Hour)
-		file, seq := w.SendLabeled(alice, "lobby", "dated ahead")
+		deleted, seq := w.SendLabeled(alice, "lobby", "deleted")
+		kept, _ := w.SendLabeled(alice, "lobby", "kept")
+		unsent := uploadLabeled(w, alice, "lobby", "unsent")
 		w.SetClock("fra-1", 0)
 		simcluster.Say(t, alice, simcluster.Recalling("lobby", seq))
 		time.Sleep(70 * time.Second)
-		w.ExpectNoFile(alice, "lobby", file.ID, wire.CodeNotFound, "has no file")
+		w.ExpectNoFile(alice, "lobby", deleted.ID, wire.CodeNotFound, "has no file")
+		w.AwaitFileCleanup()
+		w.AwaitHolders("deleted")
+		w.ExpectFile(alice, "lobby", kept)
+		simcluster.Say(t, alice, unsent.Message("lobby"))
+		w.ExpectFile(alice, "lobby", unsent)
 	})
 }
