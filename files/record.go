@@ -240,7 +240,10 @@ func (f *Files) track(ctx context.Context, r Record, u Upload) (_ Upload, sent b
 // expired reports whether an upload without a message has waited long enough for one.
 func (f *Files) expired(since int64, sent bool) bool {
 	age := f.cfg.Earliest().Sub(time.UnixMilli(since))
-	return age > UploadLife || sent && (age > uploadGracePeriod || f.datedAhead(since))
+	if !sent {
+		return age > UploadLife
+	}
+	return age > uploadGracePeriod || f.datedAhead(since)
 }
 
 // datedAhead reports whether an upload was dated by a clock that has since proved to be ahead.
