@@ -10,11 +10,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
@@ -133,6 +136,8 @@ type assembly struct {
 	consumers   *consumers.Set
 	store       *appstore.Store
 	revocations *revocations.Mirror
+	access      *access.Service
+	audit       *audit.Log
 	index       *index.Index
 	streams     *streams.Service
 
@@ -309,12 +314,24 @@ func (a *assembly) buildCore() {
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Log: a.log,
 		DataDir: cfg.Data, Initial: cfg.firstDirectory, Stop: a.stop, BeforeChange: a.hooks.BeforeDirectoryChange,
 	}))
+	a.buildAccess()
+	a.store = add(a, appstore.New(appstore.Config{Cluster: a.cluster, Keys: a.keys, Router: a.router, Directory: a.directory, Log: a.log, DataDir: cfg.Data}))
+	a.buildStreams()
+}
+
+func (a *assembly) buildAccess() {
 	a.revocations = add(a, revocations.New(revocations.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Directory: a.directory, Log: a.log,
 		Throttle: func(app string) error { return a.usage.ThrottleChange(app) }, Stop: a.stop,
 	}))
-	a.store = add(a, appstore.New(appstore.Config{Cluster: a.cluster, Keys: a.keys, Router: a.router, Directory: a.directory, Log: a.log, DataDir: cfg.Data}))
-	a.buildStreams()
+	a.access = add(a, access.New(access.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Directory: a.directory,
+		Log: a.log, TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport,
+		LastIssued: func() time.Time { return a.door.LastIssued() },
+	}))
+	a.audit = audit.New(audit.Config{
+		Cluster: a.cluster, Registry: a.registry, Router: a.router, Tasks: &a.tasks, Log: a.log,
+	})
 }
 
 func (a *assembly) relayTo(node string) string {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
@@ -151,55 +151,50 @@ func (a *assembly) buildFeatures() error {
 	a.buildTeam()
 	a.buildSignIns()
 	a.buildCalls()
-	a.tenants = add(a, tenant.New(tenant.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push, SignIns: a.signIns,
-		TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport, SetTURN: a.calls.SetTURN,
+	a.tenants = tenant.New(tenant.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Log: a.log,
+		Access: a.access, SetTURN: a.calls.SetTURN,
 		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
 		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
-		LastIssued: func() time.Time { return a.door.LastIssued() },
 		Recheck:    func(app string) int { return a.door.Recheck(app) },
-	}))
+	})
+	a.opens = append(a.opens, a.tenants.Open)
 	a.sso = sso.New(sso.Config{
 		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Store: a.store, SignIns: a.signIns, Log: a.log,
-		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Reserved: a.isBotOrGuest, Suspended: a.revocations.Suspended,
+		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Access: a.access,
+	})
+	a.access.RegisterSources(access.Sources{
+		Bots: a.bots, Guests: a.usage.Users(), Admins: a.team, SingleSignOn: a.sso, SignIns: a.signIns,
 	})
 	a.buildConversations()
 	a.router.SetPreSend(a.wrapForTests(a.preSendSteps())...)
 	return nil
 }
 
-// signedIn is for the features that are built before the sign-ins.
-func (a *assembly) signedIn(app, user, id string) (bool, error) {
-	return a.signIns.SignedIn(app, user, id)
-}
-
 func (a *assembly) buildModeration() {
 	a.handover = add(a, handover.New(handover.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Index: a.index, Router: a.router, Log: a.log,
-		Suspended: a.revocations.Suspended, IsBot: func(app, user string) bool { return a.bots.Has(app, user) },
-		IsAdmin: func(app, user string) bool { return a.team.IsAdmin(app, user) },
+		Suspended: a.revocations.Suspended, Access: a.access,
 	}))
 	a.moderation = moderation.New(moderation.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		SignOut: func(ctx context.Context, app, user string) error { return a.signIns.SignOutUser(ctx, app, user) }, HandOver: a.handover.AllRooms,
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Log: a.log,
+		End: a.access.End, Record: a.audit.Record,
 	})
 }
 
 func (a *assembly) buildTeam() {
 	a.team = add(a, team.New(team.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,
-		Filter: a.webhooks.Filter, Record: a.moderation.Record, CheckUser: a.moderation.CheckUser, Known: a.profiles.Known, IsBotOrGuest: a.isBotOrGuest,
-		Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
-		HasSSO:  func(app string) bool { return a.sso.SettingsID(app) != "" }, Deactivate: a.moderation.Deactivate,
+		Filter: a.webhooks.Filter, Record: a.audit.Record, Access: a.access, Known: a.profiles.Known,
+		Deactivate: a.moderation.Deactivate,
 	}))
 }
 
 func (a *assembly) buildSignIns() {
 	a.signIns = add(a, signin.New(signin.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
-		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, CheckUser: a.moderation.CheckUser,
-		Users: a.usage.Users(), Filter: a.webhooks.Filter, Record: a.moderation.Record, E2EE: a.e2ee, CheckAdmin: a.team.CheckInviter,
-		Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
+		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, Access: a.access,
+		Users: a.usage.Users(), Filter: a.webhooks.Filter, Record: a.audit.Record, E2EE: a.e2ee,
 	}))
 }
 
@@ -210,36 +205,24 @@ func (a *assembly) buildE2EE() {
 			return err
 		},
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
-		Tasks: &a.tasks, Usage: a.usage, NoRateLimits: a.cfg.Limits == Bench,
-		SignedOutAt: func(app, user string) int64 { return a.signIns.SignedOutAt(app, user) },
-		IsBot:       func(app, user string) bool { return a.bots.Has(app, user) },
+		Tasks: &a.tasks, Usage: a.usage, NoRateLimits: a.cfg.Limits == Bench, Access: a.access,
 	})
 }
 
 func (a *assembly) buildCalls() {
 	a.calls = add(a, call.New(call.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Store: a.store, Tasks: &a.tasks, Log: a.log,
-		Usage: a.usage, Address: a.cfg.callAddress(), WatchSignIn: a.signIns.Watch,
-		OfflineError:   func() error { return a.peers.OfflineError(wire.CodeUnavailable) },
-		Revoked:        func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
-		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
+		Cluster: a.cluster, Access: a.access, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Store: a.store, Tasks: &a.tasks, Log: a.log,
+		Usage: a.usage, Address: a.cfg.callAddress(),
+		OfflineError: func() error { return a.peers.OfflineError(wire.CodeUnavailable) },
 	}))
 	add(a, a.calls.Relay())
-}
-
-func (a *assembly) isBotOrGuest(app, user string) (bool, error) {
-	_, guest := a.usage.Users().Account(user)
-	if !a.bots.Current(app) {
-		return false, wire.Errorf(wire.CodeUnavailable, "the bots of app %q have not reached this node yet", app)
-	}
-	return guest || a.bots.Has(app, user), nil
 }
 
 func (a *assembly) buildLimited() {
 	a.limited = limited.New(limited.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Homes: func() limited.Homes { return a.homes }, Nearest: a.upstream.Nearest,
-		Reserved: a.isBotOrGuest,
+		Reserved: a.access.IsBotOrGuest,
 		Claiming: func(app, user string) bool { return a.local.Get(localstore.HomeClaim.Key(app, user)) != "" },
 		Mark: func(c *room.Command) {
 			c.Owed = a.webhooks.Owed(c)
@@ -251,14 +234,12 @@ func (a *assembly) buildLimited() {
 
 func (a *assembly) buildAttachments() (err error) {
 	a.attachments, err = attachment.New(attachment.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
+		Cluster: a.cluster, Access: a.access, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
 		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Keyring: a.keyring, Space: a.space,
 		BucketRegion: a.cfg.FilesRegion, OpenBucket: a.hooks.OpenBucket, Site: a.siteOf, SiteAccess: a.limited.Access, CatchUp: a.directory.CatchUp,
-		Replicas: a.replicas, Index: a.index, Revoked: func(app, user string) time.Time { return a.tenants.Expelled(app, user) },
-		SignedIn:       a.signedIn,
-		GroupInfo:      a.e2ee.GroupInfo,
-		CheckIssuerKey: func(app directory.App, reference string) error { return a.tenants.CheckIssuerKey(app, reference) },
-		Closed:         func() error { return a.drain.Closed() },
+		Replicas: a.replicas, Index: a.index,
+		GroupInfo: a.e2ee.GroupInfo,
+		Closed:    func() error { return a.drain.Closed() },
 		ErasedAfter: func(ctx context.Context, app, user string, since time.Time) bool {
 			return a.retention.ErasedAfter(ctx, app, user, since)
 		},
@@ -332,10 +313,9 @@ func (a *assembly) buildPush() {
 		},
 	})
 	a.push = push.New(push.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
+		Cluster: a.cluster, Access: a.access, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress, Pressure: a.pressure, Online: a.online,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
-		SignedIn: func(app, user, id string) (bool, error) { return a.signIns.MayNotify(app, user, id) },
 	})
 	add(a, a.push)
 }
@@ -344,14 +324,14 @@ func (a *assembly) buildPush() {
 func (a *assembly) buildConversations() {
 	details := rooms.New(rooms.Config{
 		Cluster: a.cluster, Index: a.index, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage, Profiles: a.profiles,
-		IsAdmin: a.team.IsAdmin, AdminMayInvite: a.team.MayInvite,
+		IsAdmin: a.access.IsAdmin, AdminMayInvite: a.access.AdminMayInvite,
 	})
 	a.channels = add(a, channels.New(channels.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Index: a.index, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
 	}))
 	a.incoming = add(a, incoming.New(incoming.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,
-		ShowRoom: details.Show, Filter: a.webhooks.Filter, Revoked: a.tenants.Expelled, Signers: a.signIns.Signers,
+		ShowRoom: details.Show, Filter: a.webhooks.Filter, Access: a.access,
 	}))
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
@@ -362,14 +342,7 @@ func (a *assembly) buildConversations() {
 	a.retention = add(a, retention.New(retention.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
 		Index: a.index, Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Handover: a.handover, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
-		RevokeUser: func(ctx context.Context, app, user, by string) error {
-			a.sso.ForgetAccount(ctx, app, user)
-			a.team.Forget(ctx, app, user)
-			if err := a.e2ee.RevokeErased(ctx, app, user); err != nil {
-				return err
-			}
-			return a.tenants.RevokeErased(ctx, app, user, by)
-		},
+		EndAccess: a.access.End,
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
 	linkpreview.New(linkpreview.Config{

@@ -44,9 +44,9 @@ func (a *assembly) buildListeners() error {
 		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, AppSecrets: a.keyring.App, GuestSecret: a.keyring.Guests, Now: a.cluster.Clock.Latest, Log: a.log,
 		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(), Sockets: a.env.Files / 2,
 		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
-		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, CheckKeyUser: a.limited.CheckKeyUser, IssuerByClaims: a.tenants.IssuerByClaims, CheckUser: a.moderation.CheckUser,
-		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled, App: a.tenants.App, Fingerprint: directory.Fingerprint,
-		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,
+		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, CheckKeyUser: a.limited.CheckKeyUser, IssuerByClaims: a.tenants.IssuerByClaims, CheckUser: a.access.CheckUser,
+		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.access.RevokedAt, App: a.tenants.App, Fingerprint: directory.Fingerprint,
+		LongIssuerTokens: a.access.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,
 		Quota: a.usage.AdmitConnection, UserQuota: a.usage.AdmitUserConnection, GuestQuota: a.usage.AdmitGuestConnection, CheckBackend: a.revocations.Ready,
 		OnToken: a.retention.NoteToken,
 
@@ -87,7 +87,7 @@ func (a *assembly) buildListeners() error {
 func (a *assembly) buildConsole() http.Handler {
 	return console.New(console.Config{
 		Cluster: a.cluster, Registry: a.registry, SSO: a.sso, Secret: a.secret, Disabled: a.cfg.NoConsole, Networks: networks(a.cfg.ConsoleNetworks),
-		IdleTimeout: a.cfg.tokenLife(), Page: web.ConsoleHandler(), Caller: a.callers.Vouched, Revoked: a.tenants.Expelled, Record: a.moderation.Record,
+		IdleTimeout: a.cfg.tokenLife(), Page: web.ConsoleHandler(), Caller: a.callers.Vouched, Revoked: a.access.RevokedAt, Record: a.audit.Record,
 	})
 }
 

@@ -25,7 +25,7 @@ const (
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
-var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "index", "router", "consumers", "upstream", "dirsync", "revocations", "appstore", "streams"}
+var coreOrder = [...]string{"tracing", "keyring", "cluster", "space", "sitegate", "peer", "query", "replica", "index", "router", "consumers", "upstream", "dirsync", "revocations", "access", "audit", "appstore", "streams"}
 
 // belowAll is the pure package that the other pure packages may import, because refusals give advice.
 const belowAll = "internal/shellcmd"
@@ -53,7 +53,7 @@ var layers = map[int][]string{
 	},
 	layerFormat: {
 		"blob", "identity", "wire",
-		"internal/feature/accessend", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/connlimit/realip",
+		"internal/core/access/accessend", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/connlimit/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
 		"internal/feature/webhook/slacktext",

@@ -13,9 +13,10 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -70,20 +71,16 @@ func (s *Service) appID(name string) string {
 
 // grantOf returns the files.Signed.Grant for a peer's URLs.
 func (s *Service) grantOf(p relay.Peer, exempt bool) string {
-	g := urlGrant{Exempt: exempt, User: p.User, Backend: p.Reader() == "", Guest: p.Guest, Signer: p.Signer, IssuerKey: p.IssuerKey, SignIn: p.SignIn, Revoked: max(0, s.cfg.Revoked(p.App, p.User).UnixMilli())}
+	c := s.cfg.Access.TokenOf(p)
+	g := urlGrant{
+		Exempt: exempt, User: c.User, SignIn: c.SignIn, Revoked: c.Seen,
+		Backend: c.Token.Backend, Guest: c.Token.Guest, Signer: c.Token.Signer, IssuerKey: c.Token.IssuerKey,
+	}
 	if app, _ := s.cfg.Cluster.State().App(p.App); g.Signer == "" && !g.Guest {
-		g.Issuers = issuerFingerprints(app)
+		g.Issuers = access.IssuerFingerprints(app)
 	}
 	text, _ := json.Marshal(g) // strings and numbers cannot fail
 	return base64.RawURLEncoding.EncodeToString(grantCipher(s.cfg.Keyring.FileURLs(p.App)[0]).Seal(nil, nil, text, nil))
-}
-
-func issuerFingerprints(app directory.App) (all []string) {
-	for _, issuer := range app.Issuers {
-		text, _ := json.Marshal(issuer) // strings cannot fail
-		all = append(all, directory.Fingerprint(text))
-	}
-	return all
 }
 
 // errURLRevoked is retryable because the SDKs request a new URL after repeated retryable failures.
@@ -93,7 +90,7 @@ var errURLRevoked = &wire.Error{Code: wire.CodeTokenExpired, Retryable: true, Me
 // authorizeURL is files.Config.Authorize.
 func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool) error {
 	state := s.cfg.Cluster.State()
-	app, exists := state.App(l.App)
+	_, exists := state.App(l.App)
 	switch {
 	case state.Version() == 0:
 		return wire.Errorf(wire.CodeUnavailable, "the node is starting; retry later").After(time.Second)
@@ -103,21 +100,14 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 		return nil
 	}
 	g, ok := s.openGrant(l)
-	if !ok || !g.holds(withSiteKeys(state, app, g), upload) || s.cfg.Revoked(l.App, g.User).UnixMilli() > g.Revoked {
+	if !ok {
 		return errURLRevoked
 	}
-	if !g.Backend && s.cfg.Revocations.Suspended(l.App, g.User) {
+	token := g.credential(l.App, upload)
+	if err := s.cfg.Access.Check(token); access.Ended(err) || err == access.ErrSuspended {
 		return errURLRevoked
-	}
-	if err := s.cfg.Revocations.Ready(l.App); err != nil {
+	} else if err != nil {
 		return err
-	}
-	if g.IssuerKey != "" {
-		if err := s.cfg.CheckIssuerKey(app, g.IssuerKey); wire.Code(err) == wire.CodeOverloaded {
-			return err // the node is fetching the issuer's keys
-		} else if err != nil {
-			return errURLRevoked
-		}
 	}
 	id := room.ID{App: l.App, Room: l.Room}
 	if last, ok := ctx.Value(roomCheckKey{}).(*time.Time); ok && s.beyondUplink(id) && !s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
@@ -126,10 +116,8 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 		}
 		*last = time.Now()
 	}
-	if g.SignIn != "" {
-		if ok, err := s.cfg.SignedIn(l.App, g.User, g.SignIn); !ok && err == nil { // as in checkMayRead
-			return errURLRevoked
-		}
+	if g.SignIn != "" && access.Ended(s.cfg.Access.Confirm(token)) { // as in checkMayRead, a failed read refuses nobody
+		return errURLRevoked
 	}
 	switch {
 	case g.Backend:
@@ -176,26 +164,19 @@ func (s *Service) isExempt(l files.Signed) bool {
 	return ok && g.Exempt
 }
 
-// holds reports whether an app's keys and settings still support the grant.
-func (g urlGrant) holds(app directory.App, upload bool) bool {
-	if g.Guest {
-		return app.Guests
+// credential describes the token under which a URL was issued.
+func (g urlGrant) credential(app string, upload bool) access.Credential {
+	token := access.Token{
+		Backend: g.Backend, Guest: g.Guest, Signer: g.Signer, Needs: grant.Read,
+		IssuerKey: g.IssuerKey, Issuers: g.Issuers,
 	}
-	if g.Signer == "" {
-		current := issuerFingerprints(app)
-		return !slices.ContainsFunc(g.Issuers, func(issuer string) bool { return !slices.Contains(current, issuer) })
-	}
-	needs := grant.Read
 	if upload {
-		needs = grant.Send
+		token.Needs = grant.Send
 	}
-	if g.Backend && app.Name != directory.SystemApp {
-		needs |= grant.ActAs
+	return access.Credential{
+		Kind: accessend.Sessions, App: app, User: g.User, SignIn: g.SignIn,
+		Stamp: access.Stamp{Seen: g.Revoked}, Token: token,
 	}
-	return slices.ContainsFunc(app.Keys, func(k directory.Key) bool {
-		signed := slices.ContainsFunc(k.Secrets(), func(secret []byte) bool { return directory.Fingerprint(secret) == g.Signer })
-		return signed && grant.Lacking(k.Scopes)&needs == 0
-	})
 }
 
 // checkMaySend refuses a user who may not send to a room; "" is a backend. A local replica may lag,

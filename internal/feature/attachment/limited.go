@@ -7,7 +7,6 @@ import (
 	"path"
 	"strings"
 
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -76,12 +75,4 @@ func (s *Service) sharesURLKeys(node string) bool {
 	here, _ := state.Site(s.cfg.Cluster.Region)
 	there, _ := state.SiteOfNode(node)
 	return here.Name == there.Name || !here.Limited && !there.Limited
-}
-
-// withSiteKeys returns an app with the keys of its limited sites, unless a grant needs none of them.
-func withSiteKeys(state *directory.State, app directory.App, g urlGrant) directory.App {
-	if g.Signer != "" && !g.Backend && !app.HasSecret(g.Signer) {
-		app.Keys = state.SiteKeys(app.Name)
-	}
-	return app
 }

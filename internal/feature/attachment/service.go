@@ -13,15 +13,14 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -29,6 +28,7 @@ import (
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/tasks/keyed"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -46,13 +46,13 @@ type Config struct {
 	// GroupInfo is e2ee.Service.GroupInfo.
 	GroupInfo func(context.Context, room.ID) (file string, seq uint64, _ error)
 
-	Cluster     *cluster.Cluster
-	Revocations *revocations.Mirror
-	Registry    *query.Registry
-	Keys        *replica.Keys
-	Router      *router.Router
-	Tasks       *tasks.Group
-	Log         *slog.Logger
+	Cluster  *cluster.Cluster
+	Access   Access
+	Registry *query.Registry
+	Keys     *replica.Keys
+	Router   *router.Router
+	Tasks    *tasks.Group
+	Log      *slog.Logger
 
 	// DataDir is the node's data folder.
 	DataDir string
@@ -73,14 +73,8 @@ type Config struct {
 
 	Replicas *replica.Replicas
 	Index    *index.Index
-	// Revoked returns when a user's tokens were last revoked (edge.Config.Expelled).
-	Revoked func(app, user string) time.Time
 	// ErasedAfter is retention.Service.ErasedAfter.
 	ErasedAfter func(ctx context.Context, app, user string, since time.Time) bool
-	// SignedIn is signin.Service.SignedIn.
-	SignedIn func(app, user, id string) (bool, error)
-	// CheckIssuerKey is edge.CheckIssuerKey for the issuers of an app.
-	CheckIssuerKey func(app directory.App, reference string) error
 
 	// CatchUp is dirsync.Directory.CatchUp.
 	CatchUp func(context.Context) error
@@ -93,6 +87,13 @@ type Config struct {
 	BucketRegion string
 	// OpenBucket replaces blob.NewBucket if it is not nil.
 	OpenBucket func(address, endpoint string) (blob.Store, error)
+}
+
+// Access is the part of access.Service that decides whether the token behind a URL is still valid.
+type Access interface {
+	TokenOf(relay.Peer) access.Credential
+	Check(access.Credential) error
+	Confirm(access.Credential) error
 }
 
 // Service stores and serves attachments.

@@ -5,12 +5,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/feature/call/turnrelay"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -37,10 +38,21 @@ type leg struct {
 
 // credential describes the token of a request.
 type credential struct {
-	relay.Peer
-	revoked time.Time // lastRevocation before the request
+	access.Credential
+	// parties end when the sessions of either user are revoked. They are those of the leg's first request.
+	parties []access.Credential
 	used    time.Time
 }
+
+func (s *Service) credentialOf(p relay.Peer, id room.ID) credential {
+	by := credential{Credential: s.cfg.Access.TokenOf(p), used: time.Now()}
+	for _, user := range room.Parties(id.Room) {
+		by.parties = append(by.parties, s.cfg.Access.TokenOf(relay.Peer{App: id.App, User: user}))
+	}
+	return by
+}
+
+func (s *Service) hasEnded(c access.Credential) bool { return access.Ended(s.cfg.Access.Check(c)) }
 
 // renewLeg returns the relays of a request's leg, or nil if it has none.
 func (s *Service) renewLeg(a peerop.SyncCallArgs, by credential) []admin.CallRelay {
@@ -50,7 +62,7 @@ func (s *Service) renewLeg(a peerop.SyncCallArgs, by credential) []admin.CallRel
 	if l == nil {
 		return nil
 	}
-	by.revoked = l.by.Load().revoked
+	by.parties = l.by.Load().parties
 	l.by.Store(&by)
 	return l.relays
 }
@@ -116,16 +128,16 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 		by := l.by.Load()
 		if by.SignIn != "" && by.SignIn != signIn {
 			stop()
-			signIn, stop = by.SignIn, s.cfg.WatchSignIn(by.App, by.User, by.SignIn, func() { signedOut.Store(true) })
+			signIn, stop = by.SignIn, s.cfg.Access.WatchSignIn(by.Credential, func() { signedOut.Store(true) })
 		}
-		if signedOut.Load() || s.checkAllowed(id) != nil || s.lastRevocation(id).After(by.revoked) {
+		if signedOut.Load() || s.checkAllowed(id) != nil || slices.ContainsFunc(by.parties, s.hasEnded) {
 			return true
 		}
 		if relaysHere := l.relays[0].Node != ""; relaysHere && s.cfg.Usage.AdmitCallMedia(by.App, by.User) != nil {
 			return true
 		}
 		// A device that has left for another node may have a newer key there.
-		if time.Since(by.used) < idleTimeout && !s.hasKey(by.Peer) {
+		if time.Since(by.used) < idleTimeout && s.hasEnded(by.Credential) {
 			return true
 		}
 	}
@@ -136,27 +148,6 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 func untilNextCheck() time.Duration {
 	now := time.Now()
 	return checkInterval - now.Sub(now.Truncate(checkInterval))
-}
-
-// lastRevocation returns when the sessions of either user were last revoked.
-func (s *Service) lastRevocation(id room.ID) (last time.Time) {
-	for _, user := range room.Parties(id.Room) {
-		if at := s.cfg.Revoked(id.App, user); at.After(last) {
-			last = at
-		}
-	}
-	return last
-}
-
-// hasKey reports whether the app still has the key that signed a token.
-func (s *Service) hasKey(p relay.Peer) bool {
-	state := s.cfg.Cluster.State()
-	app, _ := state.App(p.App)
-	if p.IssuerKey != "" {
-		err := s.cfg.CheckIssuerKey(app, p.IssuerKey)
-		return err == nil || wire.Code(err) == wire.CodeOverloaded // the node is fetching the issuer's keys
-	}
-	return p.Signer == "" || app.HasSecret(p.Signer) || directory.App{Keys: state.SiteKeys(p.App)}.HasSecret(p.Signer)
 }
 
 // issueGrants returns new credentials of this node's relay for both users. s.mu is held.

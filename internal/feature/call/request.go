@@ -63,7 +63,7 @@ func (s *Service) sync(ctx context.Context, p relay.Peer, args admin.SyncCallArg
 		}
 		defer func() { settle(err) }()
 	}
-	by := credential{p, s.lastRevocation(roomOf(a)), time.Now()}
+	by := s.credentialOf(p, roomOf(a))
 	if a.Relay = s.renewLeg(a, by); a.Relay == nil && a.Request.Action == actionWait {
 		// A device that has just reconnected needs this node's relay without waiting for a change.
 		a.Request.Version = ""

@@ -20,17 +20,18 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/call/turnrelay"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -56,26 +57,29 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Cluster     *cluster.Cluster
-	Revocations *revocations.Mirror
-	Registry    *query.Registry
-	Replicas    *replica.Replicas
-	Keys        *replica.Keys
-	Router      *router.Router
-	Store       *appstore.Store
-	Tasks       *tasks.Group
-	Log         *slog.Logger
-	Usage       *usage.Meter
+	Cluster  *cluster.Cluster
+	Access   Access
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	Store    *appstore.Store
+	Tasks    *tasks.Group
+	Log      *slog.Logger
+	Usage    *usage.Meter
 
 	// Address is the host:port at which clients reach this node's relay.
 	Address string
-	// Revoked is tenant.Service.Expelled, and CheckIssuerKey is its method of that name.
-	Revoked        func(app, user string) time.Time
-	CheckIssuerKey func(app directory.App, reference string) error
-	// WatchSignIn is signin.Service.Watch.
-	WatchSignIn func(app, user, id string, ended func()) (stop func())
 	// OfflineError returns the error of a site whose uplink is cut.
 	OfflineError func() error
+}
+
+// Access is the part of access.Service that decides whether a call may begin and go on.
+type Access interface {
+	TokenOf(relay.Peer) access.Credential
+	Check(access.Credential) error
+	CheckUser(app, user string) error
+	WatchSignIn(c access.Credential, ended func()) (stop func())
 }
 
 // Service serves calls.
@@ -152,7 +156,8 @@ func (s *Service) checkAllowed(id room.ID) error {
 	if !s.enabled(id.App) {
 		return wire.Errorf(wire.CodeForbidden, "calls are turned off in app %q", id.App)
 	}
-	if slices.ContainsFunc(room.Parties(id.Room), func(user string) bool { return s.cfg.Revocations.Suspended(id.App, user) }) {
+	isSuspended := func(user string) bool { return s.cfg.Access.CheckUser(id.App, user) == access.ErrSuspended }
+	if slices.ContainsFunc(room.Parties(id.Room), isSuspended) {
 		return errBarred
 	}
 	return nil

@@ -29,7 +29,7 @@ func (s *Service) plainUse(c *room.Command) (id room.ID, what string) {
 		return c.ID, "calls"
 	case hasText(c):
 		return c.ID, "plain text: use a client with encryption"
-	case c.Kind == room.Invite && s.cfg.IsBot(c.ID.App, d.Subject), c.Kind == room.Join && s.cfg.IsBot(c.ID.App, c.User):
+	case c.Kind == room.Invite && s.cfg.Access.IsBot(c.ID.App, d.Subject), c.Kind == room.Join && s.cfg.Access.IsBot(c.ID.App, c.User):
 		return c.ID, "bots"
 	}
 	return c.ID, ""

@@ -70,7 +70,7 @@ func planCheck(c room.Command, check func(*room.Command) error) router.Plan {
 
 func (s *Service) checkCreation(c *room.Command) error {
 	id := c.ID
-	if slices.ContainsFunc(room.Parties(id.Room), func(user string) bool { return s.cfg.IsBot(id.App, user) }) {
+	if slices.ContainsFunc(room.Parties(id.Room), func(user string) bool { return s.cfg.Access.IsBot(id.App, user) }) {
 		return wire.Errorf(wire.CodeEncrypted, "a conversation with a bot cannot be end-to-end encrypted")
 	}
 	s.encrypted.drop(id)

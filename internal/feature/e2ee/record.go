@@ -40,7 +40,7 @@ type device struct {
 	Added       int64  `json:"added"`
 	Seen        int64  `json:"seen"`
 	SignIn      string `json:"sign_in,omitzero"`
-	// SignedOut is Config.SignedOutAt at the first registration. Any newer sign-out revokes the device.
+	// SignedOut is access.Stamp.Seen at the first registration. Any newer sign-out revokes the device.
 	SignedOut int64 `json:"signed_out,omitzero"`
 	Revoked   bool  `json:"revoked,omitzero"`
 	// Renewable means that the device was revoked with its sign-in, or to make way for another one.

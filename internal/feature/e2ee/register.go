@@ -82,7 +82,7 @@ func (s *Service) storeDevice(ctx context.Context, a account, r admin.E2EERegist
 		return err
 	}
 	now := s.cfg.Cluster.Now().UnixMilli()
-	old := device{id: r.ID, Key: r.Key, Added: now, SignedOut: s.cfg.SignedOutAt(a.app, a.user)}
+	old := device{id: r.ID, Key: r.Key, Added: now, SignedOut: s.cfg.Access.Stamp(a.app, a.user).Seen}
 	if i := slices.IndexFunc(all, func(d device) bool { return d.id == r.ID }); i >= 0 {
 		old = all[i]
 	}

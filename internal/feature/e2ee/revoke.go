@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -27,17 +29,20 @@ const (
 
 func errRevoked(id string) error { return wire.Errorf(wire.CodeForbidden, "device %s was revoked", id) }
 
-// isLogged reports whether this node's copy of the revocation log has a device.
-func (s *Service) isLogged(a account, id string) bool {
-	return s.cfg.Revocations.SignedOut(a.app, a.user, logPrefix+id)
+func (d device) credential(a account) access.Credential {
+	return access.Credential{
+		Kind: accessend.EncryptionDevices, App: a.app, User: a.user, ID: logPrefix + d.id, SignIn: d.SignIn,
+		Stamp: access.Stamp{Seen: d.SignedOut},
+	}
 }
 
-func (s *Service) isSignedOut(a account, d device) bool {
-	return d.SignedOut < s.cfg.SignedOutAt(a.app, a.user) || s.cfg.Revocations.SignedOut(a.app, a.user, d.SignIn)
+// isLogged reports whether this node's copy of the revocation log has a device.
+func (s *Service) isLogged(a account, id string) bool {
+	return s.cfg.Access.IsRemoved(device{id: id}.credential(a))
 }
 
 func (s *Service) isRevoked(a account, d device) bool {
-	return d.Revoked || s.isSignedOut(a, d) || s.isLogged(a, d.id)
+	return d.Revoked || access.Ended(s.cfg.Access.Check(d.credential(a)))
 }
 
 // isRenewable reports whether a device is revoked, but may get new keys without asking its user. One that
@@ -49,7 +54,7 @@ func (s *Service) isRenewable(a account, d device) bool {
 	case s.isLogged(a, d.id):
 		return s.isLogged(a, d.id+renewableSuffix)
 	}
-	return s.isSignedOut(a, d)
+	return s.isRevoked(a, d)
 }
 
 // revoke handles admin.E2EERevoke.
@@ -88,12 +93,12 @@ func (s *Service) RevokeUser(ctx context.Context, app, user string, at int64) er
 	return s.revokeIf(ctx, account{app, user}, func(d device) bool { return d.SignedOut < at }, true)
 }
 
-// RevokeErased keeps the devices of a user who is being erased from registering again, if the inbox is
+// revokeErased keeps the devices of a user who is being erased from registering again, if the inbox is
 // reachable. The erasure itself removes them from the inbox and the rooms.
-func (s *Service) RevokeErased(ctx context.Context, app, user string) error {
+func (s *Service) revokeErased(ctx context.Context, e *access.Ending) error {
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
-	a := account{app, user}
+	a := account{e.App, e.User}
 	all, _ := s.devices(ctx, a) // an erasure must not wait for one group
 	return s.log(ctx, a, idsOf(all, anyDevice))
 }
@@ -154,12 +159,11 @@ func (s *Service) log(ctx context.Context, a account, ids []string) error {
 	log, now := s.cfg.Revocations, s.cfg.Cluster.Clock.Latest()
 	for _, id := range ids {
 		if !s.isLogged(a, id) {
-			key := entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(a.user, logPrefix+id)}
 			until := now.AddDate(logYears, 0, 0)
 			if strings.HasSuffix(id, renewableSuffix) {
 				until = now.AddDate(1, 0, 0)
 			}
-			entries = append(entries, entry.Entry{Key: key, At: now.UnixMilli(), Until: until.UnixMilli()})
+			entries = append(entries, access.Removal(device{id: id}.credential(a), now, until))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)

@@ -22,6 +22,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/query"
@@ -56,6 +58,7 @@ var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, If:
 type Config struct {
 	Cluster      *cluster.Cluster
 	Revocations  *revocations.Mirror
+	Access       Access
 	Registry     *query.Registry
 	Replicas     *replica.Replicas
 	Router       *router.Router
@@ -63,11 +66,17 @@ type Config struct {
 	Tasks        *tasks.Group
 	Usage        *usage.Meter
 	NoRateLimits bool
-	// SignedOutAt is signin.Service.SignedOutAt.
-	SignedOutAt func(app, user string) int64
-	IsBot       func(app, user string) bool
 	// CheckFile returns an error unless a peer may download a room's file.
 	CheckFile func(ctx context.Context, p relay.Peer, room, file string) error
+}
+
+// Access is the part of access.Service that decides whether a device is valid.
+type Access interface {
+	Register(access.Column)
+	Stamp(app, user string, signers ...string) access.Stamp
+	Check(access.Credential) error
+	IsRemoved(access.Credential) bool
+	IsBot(app, user string) bool
 }
 
 // Service serves devices, key packages and the state of encrypted rooms.
@@ -97,6 +106,10 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.E2EEDeleteBackup, s.deleteBackup)
 	query.Handle(cfg.Registry, peerop.E2EERoom, s.roomAtLeader)
 	query.Handle(cfg.Registry, peerop.E2EEDevices, s.devicesAtLeader)
+	// After a disconnect or a suspension, package signin calls RevokeUser, because it can wait for the inbox.
+	cfg.Access.Register(access.Column{
+		Kind: accessend.EncryptionDevices, Unsalted: true, Steps: access.Steps{accessend.Erasure: s.revokeErased},
+	})
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: consumerName, Visit: s.visit, WaitsForRestore: true,
 		Wants: func(directory.App, *room.Command) bool { return false }, // putDevice marks its commands

@@ -19,6 +19,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/query"
@@ -31,7 +33,7 @@ import (
 )
 
 const (
-	// timeout limits one call of AllRooms.
+	// timeout limits one call of allRooms.
 	timeout = 5 * time.Second
 	// maxListed limits the rooms in one result, which must fit into a frame.
 	maxListed = 150
@@ -41,15 +43,21 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Cluster          *cluster.Cluster
-	Registry         *query.Registry
-	Replicas         *replica.Replicas
-	Index            *index.Index
-	Router           *router.Router
-	Log              *slog.Logger
-	Suspended, IsBot func(app, user string) bool
-	// IsAdmin is team.Service.IsAdmin.
-	IsAdmin func(app, user string) bool
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Index     *index.Index
+	Router    *router.Router
+	Log       *slog.Logger
+	Access    Access
+	Suspended func(app, user string) bool
+}
+
+// Access is the part of access.Service that says who may become an owner, and when one is needed.
+type Access interface {
+	Register(access.Column)
+	IsBot(app, user string) bool
+	IsAdmin(app, user string) bool
 }
 
 // Service hands rooms over.
@@ -63,12 +71,24 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, changed: changedRooms{groups: map[room.ID]uint32{}, added: make(chan struct{}, 1)}}
 	cfg.Replicas.Observe(replica.Observer{Event: s.changed.observe})
 	query.Handle(cfg.Registry, peerop.HandOverRooms, s.inGroup)
+	cfg.Access.Register(access.Column{
+		Kind: accessend.Ownership, Undated: true,
+		Steps: access.Steps{accessend.Suspension: s.suspended, accessend.Erasure: access.ByErasure},
+	})
 	return s
 }
 
-// AllRooms hands over the public rooms of a suspended user in all groups, and on request the private ones.
+// suspended is the access.Step that hands over a suspended user's rooms.
+func (s *Service) suspended(ctx context.Context, e *access.Ending) error {
+	if e.App != directory.SystemApp {
+		e.Owners = new(s.allRooms(ctx, e.App, e.User, e.PrivateRooms))
+	}
+	return nil
+}
+
+// allRooms hands over the public rooms of a suspended user in all groups, and on request the private ones.
 // It is idempotent.
-func (s *Service) AllRooms(ctx context.Context, app, user string, private bool) (all admin.RoomOwners) {
+func (s *Service) allRooms(ctx context.Context, app, user string, private bool) (all admin.RoomOwners) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	scope := peerop.HandOverPublic
@@ -202,7 +222,7 @@ var accountlessPrefixes = []string{"slack:", "mattermost:", admin.WebhookUserPre
 
 func (s *Service) isPerson(app, user string) bool {
 	hasNoAccount := slices.ContainsFunc(accountlessPrefixes, func(prefix string) bool { return strings.HasPrefix(user, prefix) })
-	return !hasNoAccount && !room.OfMesh(user) && !s.cfg.IsBot(app, user)
+	return !hasNoAccount && !room.OfMesh(user) && !s.cfg.Access.IsBot(app, user)
 }
 
 func isPublic(state *room.State) bool { return state.Needs(room.Reading) <= room.Outsider }
@@ -212,7 +232,7 @@ func isPublic(state *room.State) bool { return state.Needs(room.Reading) <= room
 func (s *Service) choose(r room.Reader, id room.ID, state *room.State, from leaver) choice {
 	c := s.scan(r, id, state, from.user, false)
 	gainsBySuspension := c.successor != "" && (from.suspended || c.overtakes)
-	if gainsBySuspension && !isPublic(state) && s.cfg.IsAdmin(id.App, c.successor) {
+	if gainsBySuspension && !isPublic(state) && s.cfg.Access.IsAdmin(id.App, c.successor) {
 		return s.scan(r, id, state, from.user, true)
 	}
 	return c
@@ -244,7 +264,7 @@ func (s *Service) scan(r room.Reader, id room.ID, state *room.State, leaving str
 				return choice{}
 			case s.isPerson(id.App, p.User):
 				c.hasPeople = true
-				isExcluded := p.Muted > now || skipsAdmins && s.cfg.IsAdmin(id.App, p.User)
+				isExcluded := p.Muted > now || skipsAdmins && s.cfg.Access.IsAdmin(id.App, p.User)
 				if ranksHigher && !isExcluded {
 					best, c.successor = p.Standing, p.User
 				}

@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
@@ -26,36 +27,27 @@ const (
 	sweepTimeout, sweepRetryDelay = time.Minute, time.Minute
 )
 
-func (s *Service) signedOutAt(app, user string) int64 {
-	if user == "" {
-		return 0
-	}
-	return max(s.cfg.Revocations.SignedOutAt(app, user), s.cfg.Revoked(app, user).UnixMilli())
-}
-
 // isDeleted reports whether a webhook was deleted or taken over, or its own user was revoked or erased.
 func (s *Service) isDeleted(app string, h webhook) bool {
-	return s.cfg.Revocations.SignedOut(app, h.user(), h.ID) || s.signedOutAt(app, h.user()) > 0
+	return s.cfg.Access.IsRemoved(h.credential(app))
 }
 
-// stopReason returns why a webhook's URL is revoked, or "".
+// stopReason returns why the URL of a webhook that is not deleted is revoked, or "".
 func (s *Service) stopReason(app string, h webhook) string {
-	state := s.cfg.Cluster.State()
-	salt := state.SignInSalt(app) // a restored cluster has none
-	leaked := slices.ContainsFunc(h.Signers, func(key string) bool { return state.Leaked(app, key) || state.Leaked(directory.SystemApp, key) })
-	switch {
-	case h.Stopped != "":
+	if h.Stopped != "" {
 		return h.Stopped
-	case leaked, salt != "" && salt != h.Salt:
+	}
+	switch s.cfg.Access.Check(h.credential(app)) {
+	case access.ErrExposed:
 		return admin.WebhookExposed
-	case s.signedOutAt(app, h.Creator) > h.Seen:
+	case access.ErrRevoked:
 		return admin.WebhookCreatorRevoked
 	}
 	return ""
 }
 
 func (s *Service) hasEnded(app string, h webhook) bool {
-	return s.isDeleted(app, h) || s.stopReason(app, h) != ""
+	return h.Stopped != "" || access.Ended(s.cfg.Access.Check(h.credential(app)))
 }
 
 func (s *Service) noteRevocations(app string, _ []entry.Entry) {

@@ -13,9 +13,9 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -127,10 +127,14 @@ func (s *Service) create(ctx context.Context, p relay.Peer, a admin.CreateIncomi
 	if strings.TrimSpace(a.Name) == "" && a.Replace == "" {
 		return none, wire.Errorf(wire.CodeBadRequest, "a webhook needs a name")
 	}
+	stamp, err := s.cfg.Access.StampFor(ctx, p)
+	if err != nil {
+		return none, err
+	}
 	secret := rand.Text()
 	h := webhook{
 		ID: rand.Text()[:idLength], Hash: hashOf(secret), Room: a.Room, Created: s.cfg.Cluster.Now().UnixMilli(),
-		Creator: p.Reader(), Seen: s.signedOutAt(p.App, p.Reader()), Salt: s.cfg.Cluster.State().SignInSalt(p.App),
+		Creator: p.Reader(), Stamp: stamp,
 	}
 	all, err := s.authorize(ctx, p, a.Room)
 	if err != nil {
@@ -144,9 +148,6 @@ func (s *Service) create(ctx context.Context, p relay.Peer, a admin.CreateIncomi
 		return none, err
 	}
 	if err := s.throttle(p); err != nil {
-		return none, err
-	}
-	if h.Signers, err = s.cfg.Signers(ctx, p); err != nil {
 		return none, err
 	}
 	profile, err := s.setProfile(ctx, p, h.user(), a)
@@ -256,7 +257,7 @@ func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.DeleteIncomi
 // logDeletion revokes a webhook's URL for good. offline means that only this site knows so far.
 func (s *Service) logDeletion(ctx context.Context, app string, h webhook) (offline bool, _ error) {
 	now := s.cfg.Cluster.Clock.Latest()
-	deletion := entry.Entry{Key: entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(h.user(), h.ID)}, At: now.UnixMilli(), Until: now.AddDate(deletionYears, 0, 0).UnixMilli()}
+	deletion := access.Removal(h.credential(app), now, now.AddDate(deletionYears, 0, 0))
 	err := s.cfg.Revocations.Append(ctx, app, deletion)
 	if err != nil && s.cfg.Cluster.AtSite() { // the cloud follows when the uplink is back
 		return true, s.cfg.Revocations.Remember(app, deletion)

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -38,6 +40,7 @@ const format = 1
 type Config struct {
 	Cluster     *cluster.Cluster
 	Revocations *revocations.Mirror
+	Access      Access
 	Registry    *query.Registry
 	Router      *router.Router
 	Store       *appstore.Store
@@ -47,10 +50,14 @@ type Config struct {
 	ShowRoom func(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error)
 	// Filter is webhook.Service.Filter.
 	Filter func(app, text string) (string, error)
-	// Signers is signin.Service.Signers.
-	Signers func(context.Context, relay.Peer) ([]string, error)
-	// Revoked is edge.Config.Expelled.
-	Revoked func(app, user string) time.Time
+}
+
+// Access is the part of access.Service that decides whether a webhook's URL is valid.
+type Access interface {
+	Register(access.Column)
+	StampFor(ctx context.Context, p relay.Peer) (access.Stamp, error)
+	Check(access.Credential) error
+	IsRemoved(access.Credential) bool
 }
 
 // Service manages incoming webhooks and serves their URLs.
@@ -76,12 +83,7 @@ type webhook struct {
 	Room    string `json:"room"`
 	Created int64  `json:"created"`
 	Creator string `json:"creator,omitzero"` // "" = the app's backend
-	// Seen is the time of the creator's last sign-out before its creation.
-	Seen int64 `json:"seen,omitzero"`
-	// Signers are the fingerprints of the keys by which its creator had access.
-	Signers []string `json:"signers,omitzero"`
-	// Salt is directory.State.SignInSalt at its creation, which changes when a site is stolen.
-	Salt string `json:"salt,omitzero"`
+	access.Stamp
 
 	// The remaining fields need feature level 6.
 
@@ -94,6 +96,12 @@ type webhook struct {
 }
 
 func (h webhook) user() string { return admin.WebhookUserPrefix + cmp.Or(h.FirstID, h.ID) }
+
+func (h webhook) credential(app string) access.Credential {
+	return access.Credential{
+		Kind: accessend.Webhooks, App: app, User: h.Creator, Actor: h.user(), ID: h.ID, Stamp: h.Stamp,
+	}
+}
 
 func hashOf(secret string) []byte {
 	sum := sha256.Sum256([]byte(secret))
@@ -116,6 +124,7 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.IncomingChanged, func(ctx context.Context, _ relay.Peer, a peerop.IncomingChangedArgs) ([]struct{}, error) {
 		return nil, s.stored.AwaitUpdate(ctx, a.App)
 	})
+	cfg.Access.Register(access.Column{Kind: accessend.Webhooks})
 	cfg.Revocations.OnChange(s.noteRevocations)
 	return s
 }

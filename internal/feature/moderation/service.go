@@ -1,11 +1,8 @@
-// Package moderation suspends users from an app, and keeps the app's audit log.
+// Package moderation suspends users from an app.
 //
 // Package revocations mirrors suspensions, so that each node enforces them without a request, also while
-// it is cut off. Package edge refuses the user's tokens ([Service.CheckUser]), package tenant ends open
-// sessions, and [Service.PreSend] refuses what others send in the user's name. File URLs, push and
-// scheduled messages ask revocations.Mirror.Suspended.
-//
-// The audit log is a room, [AuditRoom], so it is replicated, moved, backed up and deleted like any other.
+// it is cut off. Package access refuses the user's tokens and other credentials, package tenant ends open
+// sessions, and [Service.PreSend] refuses what others send in the user's name.
 package moderation
 
 import (
@@ -14,11 +11,12 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -30,19 +28,10 @@ type Config struct {
 	Revocations Revocations
 	Registry    *query.Registry
 	Directory   Directory
-	Router      Router
-	Tasks       *tasks.Group
 	Log         *slog.Logger
-	// SignOut ends the device secrets of a user.
-	SignOut func(ctx context.Context, app, user string) error
-	// HandOver is handover.Service.AllRooms.
-	HandOver func(ctx context.Context, app, user string, private bool) admin.RoomOwners
-}
-
-// Router is the part of router.Router that reads and writes the audit log.
-type Router interface {
-	Read(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
-	SendWait(ctx context.Context, c room.Command) (*wire.Ack, error)
+	// End is access.Service.End, and Record is audit.Log.Record.
+	End    func(ctx context.Context, e *access.Ending) error
+	Record func(app string, e admin.AuditEntry)
 }
 
 // Directory is the part of dirsync.Directory that changes the directory.
@@ -52,7 +41,6 @@ type Directory interface {
 
 // Revocations is the part of revocations.Mirror that records suspensions.
 type Revocations interface {
-	Ready(app string) error
 	Admit(p relay.Peer) error
 	Suspended(app, user string) bool
 	SuspendedByOperator(app, user string) bool
@@ -63,19 +51,17 @@ type Revocations interface {
 	Append(ctx context.Context, app string, entries ...entry.Entry) error
 }
 
-// Service serves the operations on suspensions and the audit log.
+// Service serves the operations on suspensions.
 type Service struct {
-	cfg     Config
-	pending chan struct{} // has an element for each audit entry that is being stored
+	cfg Config
 }
 
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, pending: make(chan struct{}, maxPendingAuditEntries)}
+	s := &Service{cfg: cfg}
 	query.Handle(cfg.Registry, admin.SuspendUser, s.suspend)
 	query.Handle(cfg.Registry, admin.Suspensions, s.suspensions)
 	query.Handle(cfg.Registry, admin.RestoreSuspensions, s.restore)
-	query.Handle(cfg.Registry, admin.AuditEntries, s.entries)
 	return s
 }
 
@@ -83,10 +69,10 @@ func New(cfg Config) *Service {
 func (s *Service) PreSend() router.Step {
 	return router.Step{Name: "moderation", Plan: func(c room.Command) (router.Plan, error) {
 		switch {
-		case c.ID.Room == AuditRoom:
+		case c.ID.Room == audit.Room:
 			return router.Plan{}, wire.Errorf(wire.CodeForbidden, "the audit log cannot be changed")
 		case s.cfg.Revocations.Suspended(c.ID.App, c.User) && isUserContent(&c):
-			return router.Plan{}, errSuspended
+			return router.Plan{}, access.ErrSuspended
 		}
 		return router.Plan{Command: c}, nil
 	}}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/core/revocations/entry"
@@ -25,18 +27,6 @@ const (
 	// logTimeout is how long a suspension waits for the app's log before it goes to the directory.
 	logTimeout = 4 * time.Second
 )
-
-// errSuspended has a code after which all released clients stop reconnecting. Keep its text:
-// the React kit of 0.4.0 matches it.
-var errSuspended = wire.Errorf(wire.CodeForbidden, "the user is suspended from this app").WithReason(wire.ReasonSuspended)
-
-// CheckUser is edge.Config.CheckUser.
-func (s *Service) CheckUser(app, user string) error {
-	if s.cfg.Revocations.Suspended(app, user) {
-		return errSuspended
-	}
-	return s.cfg.Revocations.Ready(app)
-}
 
 // isUserContent reports whether a command shows others something new from its user. The backend can
 // still manage a suspended user's memberships and data, import history, and end a streamed message.
@@ -95,15 +85,16 @@ func (s *Service) setSuspended(
 	}
 	if a.Undo {
 		audited.Fields["undo"] = "true"
-	} else if err := s.cfg.SignOut(ctx, a.App, a.User); err != nil { // the suspension refuses them meanwhile
-		s.cfg.Log.Warn("cannot remove the sign-ins of a suspended user", "app", a.App, "code", wire.Code(err))
 	}
-	s.Record(a.App, audited)
-	result := admin.Suspension{User: a.User, Since: s.cfg.Revocations.SuspendedSince(a.App, a.User)}
-	if !a.Undo && a.App != directory.SystemApp {
-		result.Owners = new(s.cfg.HandOver(ctx, a.App, a.User, a.HandOver))
+	s.cfg.Record(a.App, audited)
+	ending := access.Ending{Way: accessend.Suspension, App: a.App, User: a.User, By: p.User, PrivateRooms: a.HandOver}
+	if !a.Undo {
+		if err := s.cfg.End(ctx, &ending); err != nil { // the suspension refuses them meanwhile
+			s.cfg.Log.Warn("cannot remove the credentials of a suspended user", "app", a.App, "code", wire.Code(err))
+		}
 	}
-	return result, nil
+	since := s.cfg.Revocations.SuspendedSince(a.App, a.User)
+	return admin.Suspension{User: a.User, Since: since, Owners: ending.Owners}, nil
 }
 
 // newRecord returns a record that is later than all others of its user. Only a newer time ends sign-ins.

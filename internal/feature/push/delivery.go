@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/failures"
@@ -91,7 +92,12 @@ func (s *Service) sendAll(job *delivery) (done int, _ provider.Result) {
 
 // suspended reports whether the owner of an inbox is suspended. The devices stay registered.
 func (s *Service) suspended(inbox room.ID) bool {
-	return s.cfg.Revocations.Suspended(inbox.App, ownerOf(inbox))
+	return s.cfg.Access.Check(device{}.credential(inbox)) == access.ErrSuspended
+}
+
+// hasEnded is like revoked, but makes no request.
+func (s *Service) hasEnded(inbox room.ID, d device) bool {
+	return access.Ended(s.cfg.Access.Check(d.credential(inbox)))
 }
 
 // attempt makes one request, unless the origin is overloaded or paused, the message is outdated, or
@@ -111,7 +117,7 @@ func (s *Service) attempt(ctx context.Context, job *delivery, m *message) (resul
 		badge, _, allRead := s.badge(ctx, d, job.unread)
 		job.badge, job.allRead = &badge, allRead
 	}
-	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) || s.leaked(job.inbox.key.ID.App, d) {
+	if !s.finalCheck(ctx, job, m) || s.origins.paused(job.ticket) || s.hasEnded(job.inbox.key.ID, d) {
 		return result, false
 	}
 	if n.Clear && !d.AcceptsClear() { // a browser's notification stays until something replaces it

@@ -10,9 +10,10 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
@@ -212,26 +213,25 @@ func (s *Service) active(inbox room.ID, devices []device) []device {
 	})
 }
 
-// leaked reports whether the key that registered a device is marked as leaked. In the console, that is an operator key.
-func (s *Service) leaked(app string, d device) bool {
-	state := s.cfg.Cluster.State()
-	return state.Leaked(app, d.Signer) || state.Leaked(directory.SystemApp, d.Signer)
+func (d device) credential(inbox room.ID) access.Credential {
+	return access.Credential{
+		Kind: accessend.PushDevices, App: inbox.App, User: ownerOf(inbox), SignIn: d.SignIn,
+		Stamp: access.Stamp{Signers: []string{d.Signer}},
+	}
 }
 
-// revoked reports whether a device was registered with a leaked key, or by a sign-in that has ended.
+// revoked reports whether a device has ended for good. That of a suspended user has not.
 func (s *Service) revoked(inbox room.ID, d device) (bool, error) {
-	if s.leaked(inbox.App, d) {
-		return true, nil
+	err := s.cfg.Access.Confirm(d.credential(inbox))
+	if access.Ended(err) || err == access.ErrSuspended {
+		return access.Ended(err), nil
 	}
-	if d.SignIn == "" {
-		return false, nil
-	}
-	ok, err := s.cfg.SignedIn(inbox.App, ownerOf(inbox), d.SignIn)
-	return !ok && err == nil, err
+	return false, err
 }
 
-// RemoveDevices removes all devices of a user whose sessions are revoked.
-func (s *Service) RemoveDevices(ctx context.Context, app, user string) error {
+// removeDevices is the access.Step that removes all devices of a user whose sessions are revoked.
+func (s *Service) removeDevices(ctx context.Context, e *access.Ending) error {
+	app, user := e.App, e.User
 	settings, enabled, err := s.settings(ctx, app)
 	if !enabled {
 		return err

@@ -86,11 +86,14 @@ func describeResult(start time.Time, d device, n provider.Notification, r provid
 	return admin.PushResult{TimeMs: start.UnixMilli(), Device: d.name, Provider: d.Provider, Outcome: string(r.Outcome), Reason: r.Reason, Kind: kind}
 }
 
-// ForgetResults drops this node's results and delivery state for a user whose sessions are revoked.
-func (s *Service) ForgetResults(e directory.Expelled) {
-	user := recipient{e.App, e.User}
-	s.results.forget(user)
-	s.memory.dropIf(func(st *inboxState) bool { return st.owner == user })
+// forgetResults drops this node's results and delivery state for users whose sessions are revoked.
+func (s *Service) forgetResults(app string, revoked []directory.Expelled) (closed int) {
+	for _, e := range revoked {
+		user := recipient{app, e.User}
+		s.results.forget(user)
+		s.memory.dropIf(func(st *inboxState) bool { return st.owner == user })
+	}
+	return 0
 }
 
 // listResults handles admin.PushResults. It asks all nodes, because any node sends tests, and an
@@ -102,7 +105,7 @@ func (s *Service) listResults(ctx context.Context, p relay.Peer, a admin.PushRes
 	all := query.Gather(ctx, s.cfg.Registry, peerop.PushResults, peerop.PushResultsArgs{App: p.App, User: a.User})
 	// A node may have missed a revocation, or have been waiting for a provider at that time.
 	now := s.cfg.Cluster.Now().UnixMilli()
-	since := max(now-maxResultAge.Milliseconds(), s.cfg.Revocations.RevokedAt(p.App, a.User, now))
+	since := max(now-maxResultAge.Milliseconds(), s.cfg.Access.RevokedAt(p.App, a.User).UnixMilli())
 	all = slices.DeleteFunc(all, func(r admin.PushResult) bool { return r.TimeMs <= since })
 	slices.SortStableFunc(all, func(a, b admin.PushResult) int { return cmp.Compare(b.TimeMs, a.TimeMs) })
 	return append([]admin.PushResult{}, all[:min(len(all), maxUserResults)]...), nil

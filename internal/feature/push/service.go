@@ -6,16 +6,18 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/pressure"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
@@ -44,18 +46,18 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Cluster     *cluster.Cluster
-	Revocations *revocations.Mirror
-	Registry    *query.Registry
-	Replicas    *replica.Replicas
-	Keys        *replica.Keys
-	Router      *router.Router
-	Consumers   *consumers.Set
-	Sender      *provider.Sender
-	Tasks       *tasks.Group
-	Pressure    *pressure.Monitor
-	Failures    *failures.Tracker
-	Log         *slog.Logger
+	Cluster   *cluster.Cluster
+	Access    Access
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Consumers *consumers.Set
+	Sender    *provider.Sender
+	Tasks     *tasks.Group
+	Pressure  *pressure.Monitor
+	Failures  *failures.Tracker
+	Log       *slog.Logger
 
 	Setup    *setup.Service
 	Profiles *profile.Service
@@ -64,10 +66,16 @@ type Config struct {
 
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
 	CheckAddress func(ctx context.Context, url string) error
-	// SignedIn is signin.Service.MayNotify.
-	SignedIn func(app, user, id string) (bool, error)
 	// AdmitSend is usage.Meter.AdmitSend.
 	AdmitSend func(id room.ID, user string) (done func(error), err error)
+}
+
+// Access is the part of access.Service that decides whether a device may be notified.
+type Access interface {
+	Register(access.Column)
+	Check(access.Credential) error
+	Confirm(access.Credential) error
+	RevokedAt(app, user string) time.Time
 }
 
 // Service serves the operations on devices and sends notifications.
@@ -105,6 +113,10 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.PushResults, s.listResults)
 	query.Handle(cfg.Registry, peerop.PushResults, s.localResults)
 	query.Handle(cfg.Registry, peerop.ReleaseDevice, s.releaseInGroup)
+	cfg.Access.Register(access.Column{
+		Kind: accessend.PushDevices, Undated: true, Unsalted: true, Revoked: s.forgetResults,
+		Steps: access.Steps{accessend.Disconnect: s.removeDevices, accessend.Erasure: access.ByErasure},
+	})
 	cfg.Replicas.Observe(replica.Observer{Event: s.addresses.committed, Moved: s.addresses.changed})
 	cfg.Cluster.OnAppEnded(s.addresses.endApp)
 	cfg.Consumers.Add(consumers.Consumer{

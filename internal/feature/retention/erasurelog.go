@@ -6,6 +6,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -33,7 +35,8 @@ func (s *Service) recordErasure(ctx context.Context, p relay.Peer, a admin.Recor
 		return admin.ErasedUser{}, wire.Errorf(wire.CodeBadRequest, "invalid time %d of an earlier erasure: must be positive", a.Until)
 	case a.Until == 0:
 		record.Kind = erasurelog.Untracked
-		if err := s.cfg.RevokeUser(ctx, a.App, a.User, p.User); err != nil { // first, so that the user adds nothing
+		ending := access.Ending{Way: accessend.Erasure, App: a.App, User: a.User, By: p.User}
+		if err := s.cfg.EndAccess(ctx, &ending); err != nil { // first, so that the user adds nothing
 			return admin.ErasedUser{}, err
 		}
 		if s.cfg.Cluster.Supports(directory.LevelDerivedLists) {

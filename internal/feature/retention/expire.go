@@ -10,10 +10,10 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/room"
 )
 
@@ -128,8 +128,8 @@ func (s *Service) lastExpirable(r consensus.Reader, info room.Info, due bool) ui
 		return 0
 	}
 	seconds, messages := uint64(app.KeepS), uint64(app.KeepMessages)
-	if id.Room == moderation.AuditRoom { // an administrator must not clear it through the app's settings
-		seconds, messages, due = 0, moderation.MaxAuditEntries, state.Head-state.Cut > moderation.MaxAuditEntries
+	if id.Room == audit.Room { // an administrator must not clear it through the app's settings
+		seconds, messages, due = 0, audit.MaxEntries, state.Head-state.Cut > audit.MaxEntries
 	}
 	if state.Settings > 0 {
 		for name, limit := range map[string]*uint64{room.SettingKeep: &seconds, room.SettingMessages: &messages} {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
@@ -45,8 +46,8 @@ type Config struct {
 	Fanout *inbox.Fanout
 	// Rooms keeps open abuse reports from expiring.
 	Rooms *rooms.Service
-	// RevokeUser ends the sessions and tokens of a user who is being erased (tenant.Service.RevokeErased).
-	RevokeUser func(ctx context.Context, app, user, by string) error
+	// EndAccess is access.Service.End.
+	EndAccess func(ctx context.Context, e *access.Ending) error
 	// Handover gives new owners to the rooms of an erased user.
 	Handover *handover.Service
 	// Functions removes an erased user's content from the records of functions.

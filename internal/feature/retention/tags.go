@@ -4,9 +4,9 @@ import (
 	"math/bits"
 	"strconv"
 
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/feature/bot"
-	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/room"
 )
@@ -34,7 +34,7 @@ func tagForRetention(id room.ID, e *room.Event, add func(index.Tag)) {
 	switch {
 	case isCompanion, id.Room == rooms.ReportsRoom:
 		add(copiesTag)
-	case id.Room == moderation.AuditRoom:
+	case id.Room == audit.Room:
 		add(auditTag)
 	case e.Kind == room.Edit && bot.DropHistory(new(*e)):
 		add(copiesTag)

@@ -8,11 +8,11 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -60,7 +60,7 @@ func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs)
 }
 
 func isListed(info room.Info) bool {
-	return info.ID != cluster.DirectoryRoom && info.ID.Room != moderation.AuditRoom && !room.NodesOnly(info.ID.Room)
+	return info.ID != cluster.DirectoryRoom && info.ID.Room != audit.Room && !room.NodesOnly(info.ID.Room)
 }
 
 // firstListed returns up to limit wanted rooms that belong in a list.

@@ -29,7 +29,7 @@ type Config struct {
 	Profiles *profile.Service
 	// Usage limits sends. A report counts as one.
 	Usage *usage.Meter
-	// IsAdmin and AdminMayInvite are team.Service.IsAdmin and MayInvite.
+	// IsAdmin and AdminMayInvite are the methods of access.Service.
 	IsAdmin, AdminMayInvite func(app, user string) bool
 }
 

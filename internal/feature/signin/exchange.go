@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -29,8 +30,6 @@ const (
 
 // ErrEnded refuses a device for good.
 var ErrEnded = wire.Errorf(wire.CodeUnauthenticated, "this device was signed out: sign in again")
-
-var errSuspended = wire.Errorf(wire.CodeForbidden, "the user is suspended from this app").WithReason(wire.ReasonSuspended)
 
 // The refusals of an invitation. The page tells them apart by their codes.
 var (
@@ -120,11 +119,11 @@ func (s *Service) writeUse(ctx context.Context, rec record) error {
 
 // exchange returns a token for a device secret.
 func (s *Service) exchange(ctx context.Context, c code) (string, error) {
-	if s.cfg.Revocations.Suspended(c.app, c.user) {
+	if s.cfg.Access.CheckUser(c.app, c.user) == access.ErrSuspended {
 		if c.unverified { // anybody can make one up, and must not learn who is suspended
 			return "", ErrEnded
 		}
-		return "", errSuspended
+		return "", access.ErrSuspended
 	}
 	unlock, err := s.lock(ctx, c.ref)
 	if err != nil {
@@ -231,7 +230,7 @@ func (s *Service) mint(r record, p Provider) (string, error) {
 		claims.SignedIn = r.Created
 	}
 	// The sign-in is newer than the user's last revocation, so its token must be too, in whole seconds.
-	if after := s.cfg.Revoked(r.app, r.user).Add(time.Second); now.Before(after) {
+	if after := s.cfg.Access.RevokedAt(r.app, r.user).Add(time.Second); now.Before(after) {
 		now = after
 	}
 	return edge.MintAt(key, claims, now)

@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -41,7 +42,7 @@ var (
 // makes a device give up.
 var statuses = map[*wire.Error]int{
 	errBadRequest: http.StatusBadRequest, errNoAction: http.StatusNotFound, errTooOften: http.StatusTooManyRequests,
-	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized, errSuspended: http.StatusUnauthorized,
+	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized, access.ErrSuspended: http.StatusUnauthorized,
 	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
 	errLinkOfLogin: http.StatusForbidden, errNoInvites: http.StatusForbidden, errNoChatPage: http.StatusForbidden, errBadName: http.StatusBadRequest,
 	errTooManyNew: http.StatusTooManyRequests, errDailyLimit: http.StatusConflict, errFull: http.StatusConflict,

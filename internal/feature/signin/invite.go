@@ -106,8 +106,10 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 		cancel()
 	}
 	c := code{ref: ref{i.App, i.User, rand.Text()[:idLength]}, secret: rand.Text()}
+	stamp := s.cfg.Access.Stamp(i.App, i.User)
 	rec = record{
-		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Created: max(s.cfg.Cluster.Now().UnixMilli(), s.signedOutAt(c.ref)+1), Seen: s.signedOutAt(c.ref),
+		ref: c.ref, Hash: c.hash(), Signer: i.Signer, Seen: stamp.Seen, salt: stamp.Salt,
+		Created: max(s.cfg.Cluster.Now().UnixMilli(), stamp.Seen+1),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),
 		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
 	}
@@ -150,7 +152,7 @@ func (s *Service) checkInvitation(i Invitation) error {
 		return wire.Errorf(wire.CodeBadRequest, "an invitation can be valid for at most %d days", maxInvitationLife/(24*time.Hour))
 	}
 	_, err := s.signingKey(i.App)
-	return cmp.Or(checkUserID(i.User), err, s.cfg.CheckUser(i.App, i.User), s.cfg.Cluster.Require(directory.LevelDerivedLists, "inviting users"))
+	return cmp.Or(checkUserID(i.User), err, s.cfg.Access.CheckUser(i.App, i.User), s.cfg.Cluster.Require(directory.LevelDerivedLists, "inviting users"))
 }
 
 // setHome needs no uplink if the user has that home already.

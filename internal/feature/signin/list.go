@@ -67,14 +67,11 @@ func (s *Service) removeIf(ctx context.Context, r ref, match func(record) bool) 
 	return found, cmp.Or(err, cmp.Or(errs...))
 }
 
-// Signers returns the fingerprints of the keys that signed a client's token and, for a device, its invitation.
-func (s *Service) Signers(ctx context.Context, p relay.Peer) ([]string, error) {
-	if p.SignIn == "" {
-		return []string{p.Signer}, nil
-	}
-	rec, err := s.readOne(ctx, ref{p.App, p.User, p.SignIn}, true)
+// Signer implements access.SignIns.
+func (s *Service) Signer(ctx context.Context, app, user, id string) (string, error) {
+	rec, err := s.readOne(ctx, ref{app, user, id}, true)
 	if err == nil && !s.valid(rec) {
 		err = ErrEnded
 	}
-	return []string{p.Signer, rec.Signer}, err
+	return rec.Signer, err
 }

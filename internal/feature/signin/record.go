@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -29,7 +30,7 @@ type record struct {
 	Sponsor  string `json:"sponsor,omitzero"`  // of an open invitation; encrypted with code.sponsorKey
 	// Undated means that Created may be too early, because the node doubted its time.
 	Undated bool `json:"undated,omitzero"`
-	// Seen is the result of signedOutAt at its creation. Any newer sign-out ends it, whatever the clocks say.
+	// Seen is that of its access.Stamp.
 	Seen int64 `json:"seen,omitzero"`
 	// Epoch is that of the inbox. A recovery with data loss ends the sign-in, because it may have lost a
 	// sign-out or the use of an invitation. Durable exempts a device; see Service.isDurable.
@@ -38,6 +39,14 @@ type record struct {
 
 	ref
 	version uint64 // the seq of its event; 0 if it is not stored
+	// salt is that of its access.Stamp. It is not a field of the stored record but a part of its key, so a
+	// record that could be decrypted has the salt of that moment.
+	salt string
+}
+
+func (r record) credential() access.Credential {
+	stamp := access.Stamp{Seen: r.Seen, Signers: []string{r.Signer}, Salt: r.salt}
+	return access.Credential{Kind: accessend.Invitations, App: r.app, User: r.user, ID: r.id, Stamp: stamp}
 }
 
 // read returns the records that r selects, oldest first, and the epoch of their inbox.
@@ -76,12 +85,12 @@ func (s *Service) atRemovedSite(r ref) bool {
 
 // decode leaves a record of another key or epoch empty, which means that it has ended.
 func (s *Service) decode(r ref, e room.Event, epoch uint64) (record, error) {
-	rec := record{ref: ref{r.app, r.user, e.Detail.Subject}, version: e.Seq}
+	rec := record{ref: ref{r.app, r.user, e.Detail.Subject}, version: e.Seq, salt: s.salt(r.app)}
 	value, known := strings.CutPrefix(e.Content, recordVersion)
 	if !known && e.Content != "" {
 		return rec, wire.Errorf(wire.CodeNewerFormat, "a sign-in has the unknown format %.2q", e.Content)
 	}
-	if stored := rec; decrypt(s.recordKey(rec.ref), value, &stored) && (stored.Epoch == epoch || stored.isDurableDevice()) {
+	if stored := rec; decrypt(s.recordKey(rec.ref, rec.salt), value, &stored) && (stored.Epoch == epoch || stored.isDurableDevice()) {
 		stored.Epoch = epoch
 		return stored, nil
 	}
@@ -119,7 +128,7 @@ var errChanged = wire.Errorf(wire.CodeUnavailable, "the sign-in has just changed
 
 func (s *Service) write(ctx context.Context, rec record) error {
 	rec.Durable = s.isDurable(rec.ref)
-	value := recordVersion + encrypt(s.recordKey(rec.ref), rec)
+	value := recordVersion + encrypt(s.recordKey(rec.ref, s.salt(rec.app)), rec)
 	_, err := s.cfg.Router.SendWait(ctx, room.PutRecord(rec.app, rec.user, room.RecordSignIns, rec.id, value).IfVersion(rec.version))
 	if wire.Code(err) == wire.CodeConflict {
 		return errChanged
@@ -142,22 +151,9 @@ func (s *Service) remove(ctx context.Context, r ref) error {
 	return err
 }
 
-// SignedOutAt returns the time of a user's last sign-out in Unix milliseconds, or 0.
-func (s *Service) SignedOutAt(app, user string) int64 {
-	return s.signedOutAt(ref{app: app, user: user})
-}
-
-// signedOutAt returns the time of a user's last sign-out, which counts even if the records remain.
-func (s *Service) signedOutAt(r ref) int64 {
-	return max(s.cfg.Revocations.SignedOutAt(r.app, r.user), s.cfg.Revoked(r.app, r.user).UnixMilli(), s.queuedSignOut(r))
-}
-
 // revoked is also true for the zero record.
 func (s *Service) revoked(rec record) bool {
-	state := s.cfg.Cluster.State()
-	signedOut := rec.Seen < s.signedOutAt(rec.ref) || s.cfg.Revocations.SignedOut(rec.app, rec.user, rec.id)
-	leaked := state.Leaked(rec.app, rec.Signer) || state.Leaked(directory.SystemApp, rec.Signer)
-	return rec.Created == 0 || signedOut || leaked
+	return rec.Created == 0 || access.Ended(s.cfg.Access.Check(rec.credential()))
 }
 
 // valid reports whether a sign-in can be used. A clock that may have jumped ahead signs no device out.

@@ -37,7 +37,7 @@ func (s *Service) Export(inbox room.ID, e *room.Event) bool {
 	if err != nil || !rec.isDurableDevice() || s.revoked(rec) {
 		return false
 	}
-	plain, _ := json.Marshal(archivedRecord{rec, s.cfg.Cluster.State().SignInSalt(inbox.App)}) // strings and numbers
+	plain, _ := json.Marshal(archivedRecord{rec, rec.salt}) // strings and numbers
 	e.Keep(inbox)
 	_, digests, _ := room.Unmarked(e.Content)
 	e.Content = room.Marked(room.OpenedMark, digests, archivedVersion+string(plain))
@@ -77,9 +77,8 @@ func (s *Service) restorable(a admin.RestoreSignInsArgs, d admin.ArchivedSignIn)
 		return record{}, false
 	}
 	rec := archived.record
-	rec.ref = ref{a.App, d.User, d.ID}
-	stolen := archived.Salt != a.Salt || archived.Salt != cmp.Or(s.cfg.Cluster.State().SignInSalt(a.App), archived.Salt)
-	return rec, !stolen && s.valid(rec)
+	rec.ref, rec.salt = ref{a.App, d.User, d.ID}, archived.Salt
+	return rec, archived.Salt == a.Salt && s.valid(rec) // the archive may know of a theft that this cluster does not
 }
 
 // rewrite stores a record unless the inbox has one with its ID, or is full.

@@ -53,10 +53,10 @@ func (s *Service) key(r ref, purpose string) []byte {
 	return derive(s.cfg.Keyring.ObjectNames(), "starling sign-in", purpose, r.app, app.ID, r.user, r.id)
 }
 
-// recordKey changes when a site of the app is stolen.
-func (s *Service) recordKey(r ref) []byte {
-	return s.key(r, "record"+s.cfg.Cluster.State().SignInSalt(r.app))
-}
+// salt changes when a site of the app is stolen, and with it the key of every record.
+func (s *Service) salt(app string) string { return s.cfg.Cluster.State().SignInSalt(app) }
+
+func (s *Service) recordKey(r ref, salt string) []byte { return s.key(r, "record"+salt) }
 
 // checkReady returns an error until the results of key are right.
 func (s *Service) checkReady() error {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/keyring"
@@ -46,6 +48,7 @@ var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, If:
 type Config struct {
 	Cluster     *cluster.Cluster
 	Revocations *revocations.Mirror
+	Access      Access
 	Registry    *query.Registry
 	Directory   *dirsync.Directory
 	Router      *router.Router
@@ -58,16 +61,22 @@ type Config struct {
 	Log         *slog.Logger
 	TokenLife   time.Duration
 	Users       *usage.Users
-	// Filter is webhook.Service.Filter, and Record is moderation.Service.Record.
+	// Filter is webhook.Service.Filter, and Record is audit.Log.Record.
 	Filter func(app, text string) (string, error)
 	Record func(app string, e admin.AuditEntry)
-	// CheckAdmin is team.Service.CheckInviter.
-	CheckAdmin func(ctx context.Context, app, user string) error
 	// ClaimLimited makes this node's limited site the home of new users.
 	ClaimLimited func(ctx context.Context, app string, users []string) error
-	// Revoked is edge.Config.Expelled, and CheckUser is edge.Config.CheckUser.
-	Revoked   func(app, user string) time.Time
-	CheckUser func(app, user string) error
+}
+
+// Access is the part of access.Service that decides who may invite, and whether a sign-in is valid.
+type Access interface {
+	Register(access.Column)
+	Stamp(app, user string, signers ...string) access.Stamp
+	Check(access.Credential) error
+	CheckUser(app, user string) error
+	CheckAdminMayInvite(ctx context.Context, app, user string) error
+	RevokedAt(app, user string) time.Time
+	SignedOutAt(app, user string) int64
 }
 
 // Service serves invitations and device secrets.
@@ -95,6 +104,14 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.SignIns, s.list)
 	query.Handle(cfg.Registry, admin.EndSignIn, s.end)
 	query.Handle(cfg.Registry, admin.RestoreSignIns, s.restore)
+	cfg.Access.Register(access.Column{
+		Kind: accessend.Invitations, Life: s.revocationLife, Unfinished: s.queuedSignOut,
+		Steps: access.Steps{
+			accessend.Disconnect: s.signOutUser,
+			accessend.Suspension: s.signOutUser,
+			accessend.Erasure:    access.ByErasure,
+		},
+	})
 	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
 	return s
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/core/revocations/entry"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/wire"
 )
@@ -20,7 +20,7 @@ import (
 const (
 	// signOutTimeout limits one attempt to remove a user's records.
 	signOutTimeout = 2 * time.Second
-	// lookupTimeout limits the time by which RevocationLife delays a revocation.
+	// lookupTimeout limits the time by which revocationLife delays a revocation.
 	lookupTimeout = 250 * time.Millisecond
 	// signOutLife outlasts any sign-in that is not used again.
 	signOutLife = deviceIdleLife + maxInvitationLife
@@ -28,13 +28,14 @@ const (
 	signOutRetryDelay = 5 * time.Second
 )
 
-// SignOutUser ends all devices and invitations of a user, now or when the inbox is reachable.
-func (s *Service) SignOutUser(ctx context.Context, app, user string) error {
+// signOutUser is the access.Step that removes a user's devices and invitations, now or when the inbox is reachable.
+func (s *Service) signOutUser(ctx context.Context, e *access.Ending) error {
+	app, user := e.App, e.User
 	if app == directory.SystemApp || !s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
 		return nil
 	}
 	r := ref{app: app, user: user}
-	at := cmp.Or(s.signedOutAt(r), s.cfg.Cluster.Now().UnixMilli())
+	at := cmp.Or(s.cfg.Access.SignedOutAt(app, user), s.cfg.Cluster.Now().UnixMilli())
 	if err := s.removeUpTo(ctx, r, math.MaxInt64); err == nil || err == errNotOwnUser {
 		return err
 	}
@@ -52,7 +53,7 @@ func (s *Service) SignOutUser(ctx context.Context, app, user string) error {
 func (s *Service) endSignIn(ctx context.Context, rec record) error {
 	if log := s.cfg.Revocations; log.Enabled() && !s.revoked(rec) {
 		now := s.cfg.Cluster.Clock.Latest()
-		e := entry.Entry{Key: entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(rec.user, rec.id)}, At: now.UnixMilli(), Until: now.Add(signOutLife).UnixMilli()}
+		e := access.Removal(rec.credential(), now, now.Add(signOutLife))
 		attempt, cancel := context.WithTimeout(ctx, signOutTimeout)
 		defer cancel()
 		if !log.Reachable(rec.app) || log.Append(attempt, rec.app, e) != nil {
@@ -64,9 +65,9 @@ func (s *Service) endSignIn(ctx context.Context, rec record) error {
 	return s.remove(ctx, rec.ref)
 }
 
-// RevocationLife returns how long the directory must keep a user's revocation for the sake of sign-ins.
+// revocationLife returns how long the directory must keep a user's revocation for the sake of sign-ins.
 // If the user may have any, it outlasts them, because the removal of their records can fail.
-func (s *Service) RevocationLife(ctx context.Context, app, user string) time.Duration {
+func (s *Service) revocationLife(ctx context.Context, app, user string) time.Duration {
 	c, r := s.cfg.Cluster, ref{app: app, user: user}
 	if app == directory.SystemApp || !c.Supports(directory.LevelDerivedLists) {
 		return 0
@@ -92,8 +93,8 @@ func (s *Service) removeUpTo(ctx context.Context, r ref, at int64) error {
 }
 
 // queuedSignOut returns the time of a user's waiting sign-out, or 0.
-func (s *Service) queuedSignOut(r ref) int64 {
-	at, _ := strconv.ParseInt(s.cfg.Local.Get(localstore.SignOut.Key(r.app, r.user)), 10, 64)
+func (s *Service) queuedSignOut(app, user string) int64 {
+	at, _ := strconv.ParseInt(s.cfg.Local.Get(localstore.SignOut.Key(app, user)), 10, 64)
 	return at
 }
 
@@ -116,7 +117,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 func (s *Service) completeSignOut(ctx context.Context, k localstore.Key) {
 	r := ref{app: k.App, user: k.User}
-	at := s.queuedSignOut(r)
+	at := s.queuedSignOut(k.App, k.User)
 	err := s.removeUpTo(ctx, r, at)
 	if err == nil || wire.Code(err) == wire.CodeForbidden { // a limited site has no say over other users
 		err = s.cfg.Local.Update(k, func(current string) (string, error) {

@@ -95,7 +95,7 @@ func (s *Service) checkInviter(ctx context.Context, name, user string, refusal e
 	if app, _ := s.cfg.Cluster.State().App(name); app.UserInvites {
 		return nil
 	}
-	err := s.cfg.CheckAdmin(ctx, name, user)
+	err := s.cfg.Access.CheckAdminMayInvite(ctx, name, user)
 	if wire.Code(err) == wire.CodeForbidden {
 		return refusal
 	}

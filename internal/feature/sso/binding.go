@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/room"
@@ -134,14 +135,16 @@ func (s *Service) dropPointer(ctx context.Context, app, user string, a account) 
 	}
 }
 
-// ForgetAccount removes the pointer to a user who is about to be erased.
-func (s *Service) ForgetAccount(ctx context.Context, app, user string) {
+// forgetAccount removes the pointer to a user who is about to be erased.
+func (s *Service) forgetAccount(ctx context.Context, e *access.Ending) error {
+	app, user := e.App, e.User
 	if _, hadLogin := s.providers.Get(app); !hadLogin || !s.binds() {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, bindingTimeout)
 	defer cancel()
 	if b, err := s.bindingOf(ctx, app, user); err == nil {
 		s.dropPointer(ctx, app, user, b.account)
 	}
+	return nil
 }

@@ -113,7 +113,7 @@ func (s *Service) checkUser(app, user string) error {
 	if (room.ID{App: user, Room: "-"}).Validate() != nil {
 		return refused("invalid user ID %.140q: must be 1 to %d bytes of NFC text without control characters", user, room.NameBytes)
 	}
-	reserved, err := s.cfg.Reserved(app, user)
+	reserved, err := s.cfg.Access.IsBotOrGuest(app, user)
 	if reserved || room.OfMesh(user) || user == directory.SystemApp ||
 		slices.ContainsFunc(reservedPrefixes, func(prefix string) bool { return strings.HasPrefix(user, prefix) }) {
 		return refused("the user ID %q is reserved for a bot, a guest or the system", user)

@@ -18,6 +18,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
@@ -34,6 +36,7 @@ import (
 // Config is what a Service needs.
 type Config struct {
 	Cluster   *cluster.Cluster
+	Access    Access
 	Registry  *query.Registry
 	Router    *router.Router
 	Directory *dirsync.Directory
@@ -45,10 +48,14 @@ type Config struct {
 	Transport, Outbound http.RoundTripper
 	// Secret is the same at all ordinary nodes, and sites lack it.
 	Secret []byte
-	// Reserved reports whether a user ID belongs to a bot or a guest.
-	Reserved func(app, user string) (bool, error)
-	// Suspended reports whether a user is suspended from an app.
-	Suspended func(app, user string) bool
+}
+
+// Access is the part of access.Service that decides who may log in, and whether the settings are valid.
+type Access interface {
+	AddStep(accessend.Way, accessend.Kind, access.Step)
+	Check(access.Credential) error
+	CheckUser(app, user string) error
+	IsBotOrGuest(app, user string) (bool, error)
 }
 
 // Service serves logins and their settings.
@@ -85,6 +92,7 @@ func New(cfg Config) *Service {
 	})
 	query.Handle(cfg.Registry, peerop.FinishLogin, s.finishChatLogin)
 	query.Handle(cfg.Registry, peerop.RefreshLogin, s.refreshOnce)
+	cfg.Access.AddStep(accessend.Erasure, accessend.Sessions, s.forgetAccount)
 	cfg.SignIns.ConfirmWith(s.confirm)
 	return s
 }

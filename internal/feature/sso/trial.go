@@ -15,6 +15,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -92,7 +93,7 @@ func (s *Service) verdict(ctx context.Context, app string, p *provider, c claims
 	if err != nil {
 		return "refused: " + wire.AsError(err).Message
 	}
-	if s.cfg.Suspended(app, login.User) {
+	if s.cfg.Access.CheckUser(app, login.User) == access.ErrSuspended {
 		return fmt.Sprintf("refused: the user %q is suspended", login.User)
 	}
 	return fmt.Sprintf("signs in as %q", login.User)

@@ -5,7 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 )
 
 // A site that is not limited can write its apps' stores, so stored settings may not be an operator's.
@@ -26,10 +27,10 @@ func (s *Service) approvedIssuer(app string, d *settings) string {
 }
 
 // validID returns the ID of settings, or "" if the key that stored them has leaked or a site of the app
-// was stolen since. A restored app may have no salt.
+// was stolen since. They create invitations, and end as one that belongs to no user.
 func (s *Service) validID(app string, d *settings) string {
-	state := s.cfg.Cluster.State()
-	if salt := state.SignInSalt(app); salt != "" && salt != d.Salt || state.Leaked(directory.SystemApp, d.Signer) {
+	stamp := access.Stamp{Signers: []string{d.Signer}, Salt: d.Salt}
+	if access.Ended(s.cfg.Access.Check(access.Credential{Kind: accessend.Invitations, App: app, Stamp: stamp})) {
 		return ""
 	}
 	return d.ID

@@ -9,8 +9,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -23,25 +23,15 @@ const (
 	removalYears = 100
 )
 
-func (s *Service) signedOutAt(app, user string) int64 {
-	return max(s.cfg.Revocations.SignedOutAt(app, user), s.cfg.Revoked(app, user).UnixMilli())
-}
-
-// isValid reports whether a grant is still in force.
-func (s *Service) isValid(app string, r record) bool {
-	state := s.cfg.Cluster.State()
-	salt := state.SignInSalt(app) // a restored cluster has none
-	keyLeaked := state.Leaked(app, r.Signer) || state.Leaked(directory.SystemApp, r.Signer)
-	siteStolen := salt != "" && salt != r.Salt
-	revoked := s.cfg.Revocations.SignedOut(app, r.User, r.ID) || s.signedOutAt(app, r.User) > r.Seen
-	return !keyLeaked && !siteStolen && !revoked
+func (s *Service) hasEnded(app string, r record) bool {
+	return access.Ended(s.cfg.Access.Check(r.credential(app)))
 }
 
 // find returns a user's valid grant in this node's copy.
 func (s *Service) find(app, user string) (record, bool) {
 	all, _ := s.stored.Get(app)
 	for _, r := range all {
-		if r.User == user && s.isValid(app, r) {
+		if r.User == user && !s.hasEnded(app, r) {
 			return r, true
 		}
 	}
@@ -72,7 +62,7 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]ad
 	all, _ := s.stored.Get(a.App)
 	list := []admin.Administrator{}
 	for _, r := range all {
-		if s.isValid(a.App, r) {
+		if !s.hasEnded(a.App, r) {
 			list = append(list, admin.Administrator{User: r.User, Since: r.Created})
 		}
 	}
@@ -84,7 +74,7 @@ func (s *Service) checkPerson(app, user string) error {
 	if (room.ID{App: user, Room: user}).Validate() != nil {
 		return wire.Errorf(wire.CodeBadRequest, "invalid user ID %.40q: must have 1 to %d bytes and no control characters", user, room.NameBytes)
 	}
-	reserved, err := s.cfg.IsBotOrGuest(app, user)
+	reserved, err := s.cfg.Access.IsBotOrGuest(app, user)
 	if reserved || room.OfMesh(user) || strings.HasPrefix(user, admin.WebhookUserPrefix) {
 		return wire.Errorf(wire.CodeBadRequest, "the user ID %q belongs to a bot, a webhook, a guest or the system", user)
 	}
@@ -99,7 +89,7 @@ func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AdministratorAr
 	if err := s.prepare(ctx, a.App); err != nil {
 		return result, err
 	}
-	if err := cmp.Or(s.checkPerson(a.App, a.User), s.cfg.CheckUser(a.App, a.User)); err != nil {
+	if err := cmp.Or(s.checkPerson(a.App, a.User), s.cfg.Access.CheckUser(a.App, a.User)); err != nil {
 		return result, err
 	}
 	result.User = a.User
@@ -111,9 +101,10 @@ func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AdministratorAr
 			return result, err
 		}
 	}
+	stamp := s.cfg.Access.Stamp(a.App, a.User)
 	grant := record{
 		ID: rand.Text(), User: a.User, Created: s.cfg.Cluster.Now().UnixMilli(),
-		Seen: s.signedOutAt(a.App, a.User), Signer: p.Signer, Salt: s.cfg.Cluster.State().SignInSalt(a.App),
+		Seen: stamp.Seen, Signer: p.Signer, Salt: stamp.Salt,
 	}
 	if err := s.replace(ctx, a.App, a.User, grant); err != nil {
 		return result, err
@@ -132,17 +123,23 @@ func (s *Service) remove(ctx context.Context, p relay.Peer, a admin.Administrato
 		return false, nil
 	}
 	now := s.cfg.Cluster.Clock.Latest()
-	removal := entry.Entry{Key: entry.Key{Kind: entry.SignOut, ID: entry.DeviceID(r.User, r.ID)}, At: now.UnixMilli(), Until: now.AddDate(removalYears, 0, 0).UnixMilli()}
+	removal := access.Removal(r.credential(a.App), now, now.AddDate(removalYears, 0, 0))
 	if err := s.cfg.Revocations.Append(ctx, a.App, removal); err != nil {
 		return false, err
 	}
 	s.cfg.Record(a.App, admin.AuditEntry{By: p.User, Action: "RemoveAdministrator", Fields: map[string]string{"user": a.User}})
-	s.Forget(ctx, a.App, a.User)
+	s.forget(ctx, a.App, a.User)
 	return true, nil
 }
 
-// Forget deletes the record of a user whose role a removal or an erasure ends. If that fails, the next change deletes it.
-func (s *Service) Forget(ctx context.Context, app, user string) {
+// erased is the access.Step that removes an erased user's ID from the document.
+func (s *Service) erased(ctx context.Context, e *access.Ending) error {
+	s.forget(ctx, e.App, e.User)
+	return nil
+}
+
+// forget deletes the record of a user whose role has ended. If that fails, the next change deletes it.
+func (s *Service) forget(ctx context.Context, app, user string) {
 	all, _ := s.stored.Get(app)
 	if !slices.ContainsFunc(all, func(r record) bool { return r.User == user }) {
 		return
@@ -157,7 +154,7 @@ func (s *Service) Forget(ctx context.Context, app, user string) {
 // replace stores the grants in place of a user's records, and drops all records that have ended.
 func (s *Service) replace(ctx context.Context, app, user string, grants ...record) error {
 	return s.stored.Update(ctx, app, func(d *document) error {
-		others := slices.DeleteFunc(d.Admins, func(r record) bool { return r.User == user || !s.isValid(app, r) })
+		others := slices.DeleteFunc(d.Admins, func(r record) bool { return r.User == user || s.hasEnded(app, r) })
 		if len(others)+len(grants) > maxAdmins {
 			return wire.Errorf(wire.CodeTooMany, "app %q has %d administrators, which is the limit: remove one first", app, maxAdmins)
 		}

@@ -16,6 +16,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
@@ -42,24 +44,29 @@ const (
 type Config struct {
 	Cluster     *cluster.Cluster
 	Revocations *revocations.Mirror
+	Access      Access
 	Registry    *query.Registry
 	Directory   *dirsync.Directory
 	Router      *router.Router
 	Store       *appstore.Store
 	Usage       *usage.Meter
 	Log         *slog.Logger
-	// Filter is webhook.Service.Filter, and Record is moderation.Service.Record.
+	// Filter is webhook.Service.Filter, and Record is audit.Log.Record.
 	Filter func(app, text string) (string, error)
 	Record func(app string, e admin.AuditEntry)
-	// Revoked is edge.Config.Expelled, and CheckUser is edge.Config.CheckUser.
-	Revoked   func(app, user string) time.Time
-	CheckUser func(app, user string) error
 	// Deactivate is moderation.Service.Deactivate.
 	Deactivate func(ctx context.Context, p relay.Peer, a admin.TeamSuspendArgs) (admin.Suspension, error)
 	// Known is profile.Service.Known.
-	Known        func(ctx context.Context, app, user string) (bool, error)
-	IsBotOrGuest func(app, user string) (bool, error)
-	HasSSO       func(app string) bool
+	Known func(ctx context.Context, app, user string) (bool, error)
+}
+
+// Access is the part of access.Service that decides who can be an administrator, and who still is.
+type Access interface {
+	Register(access.Column)
+	Stamp(app, user string, signers ...string) access.Stamp
+	Check(access.Credential) error
+	CheckUser(app, user string) error
+	IsBotOrGuest(app, user string) (bool, error)
 }
 
 // Service serves the operations on administrators, and those of administrators.
@@ -75,17 +82,20 @@ type document struct {
 	Admins []record `json:"admins"`
 }
 
-// record is one grant of the role. It may have ended: see Service.isValid.
+// record is one grant of the role. It may have ended: see Service.hasEnded.
 type record struct {
 	ID      string `json:"id"`
 	User    string `json:"user"`
 	Created int64  `json:"created"`
-	// Seen is the time of the user's last sign-out before the grant.
-	Seen int64 `json:"seen,omitzero"`
-	// Signer is the fingerprint of the key that authorized the grant.
+	// Seen, Signer and Salt are the access.Stamp of the grant.
+	Seen   int64  `json:"seen,omitzero"`
 	Signer string `json:"signer,omitzero"`
-	// Salt is directory.State.SignInSalt at the grant, which changes when a site is stolen.
-	Salt string `json:"salt,omitzero"`
+	Salt   string `json:"salt,omitzero"`
+}
+
+func (r record) credential(app string) access.Credential {
+	stamp := access.Stamp{Seen: r.Seen, Signers: []string{r.Signer}, Salt: r.Salt}
+	return access.Credential{Kind: accessend.AdminRole, App: app, User: r.User, ID: r.ID, Stamp: stamp}
 }
 
 // New returns a Service and registers its operations.
@@ -102,13 +112,14 @@ func New(cfg Config) *Service {
 	handle(s, admin.TeamSetChannel, s.setChannel)
 	handle(s, admin.TeamSetRole, s.setRole)
 	handle(s, admin.TeamDeleteChannel, s.deleteChannel)
+	cfg.Access.Register(access.Column{Kind: accessend.AdminRole, Steps: access.Steps{accessend.Erasure: s.erased}})
 	return s
 }
 
 // handle registers an operation that only administrators may call.
 func handle[A, R any](s *Service, op admin.Op[A, R], serve query.Handler[A, R]) {
 	query.Handle(s.cfg.Registry, op, func(ctx context.Context, p relay.Peer, a A) (none R, _ error) {
-		if err := s.authorize(ctx, p.App, p.User); err != nil {
+		if err := s.Authorize(ctx, p.App, p.User); err != nil {
 			return none, err
 		}
 		return serve(ctx, p, a)
@@ -136,21 +147,9 @@ func (s *Service) honorsRole() bool {
 	return !site.Limited && s.cfg.Cluster.Supports(directory.LevelRelease06)
 }
 
-// MayInvite is like IsAdmin, for inviting colleagues. Their links would bypass an app's single sign-on.
-func (s *Service) MayInvite(app, user string) bool { return s.IsAdmin(app, user) && !s.cfg.HasSSO(app) }
-
-// CheckInviter returns forbidden unless the user's role allows inviting colleagues now.
-func (s *Service) CheckInviter(ctx context.Context, app, user string) error {
-	err := s.authorize(ctx, app, user)
-	if err == nil && !s.MayInvite(app, user) {
-		return errNotAdmin
-	}
-	return err
-}
-
-// authorize confirms the role with the leaders, so a removal takes effect at once, and a node that is
+// Authorize confirms the role with the leaders, so a removal takes effect at once, and a node that is
 // cut off refuses. Other users cause no such request.
-func (s *Service) authorize(ctx context.Context, app, user string) error {
+func (s *Service) Authorize(ctx context.Context, app, user string) error {
 	if !s.honorsRole() {
 		return errNotAdmin
 	}

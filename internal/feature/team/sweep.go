@@ -37,7 +37,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 // sweep does nothing unless this node is the app's coordinator.
 func (s *Service) sweep(ctx context.Context, app string, all []record) {
-	hasEnded := slices.ContainsFunc(all, func(r record) bool { return !s.isValid(app, r) })
+	hasEnded := slices.ContainsFunc(all, func(r record) bool { return s.hasEnded(app, r) })
 	if !hasEnded || s.cfg.Cluster.State().Restoring(app) {
 		return
 	}

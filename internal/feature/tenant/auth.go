@@ -1,9 +1,6 @@
 package tenant
 
 import (
-	"crypto"
-	"time"
-
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
@@ -43,27 +40,9 @@ func (s *Service) App(name string) (edge.App, bool) {
 func (s *Service) IssuerByClaims(iss string, claim func(name string) []string) (issuer edge.Issuer, ok, ready bool) {
 	state := s.cfg.Cluster.State()
 	found, ok := state.IssuerByClaims(iss, claim)
-	issuer = s.issuerOf(found.KeySet)
+	issuer = s.cfg.Access.IssuerOf(found.KeySet)
 	issuer.App, issuer.AudienceClaim = found.App, found.AudienceClaim
 	return issuer, ok, state.Version() > 0
-}
-
-// CheckIssuerKey is edge.CheckIssuerKey for the issuers of an app.
-func (s *Service) CheckIssuerKey(app directory.App, reference string) error {
-	var issuers []edge.Issuer
-	for _, i := range app.Issuers {
-		issuers = append(issuers, s.issuerOf(i.KeySet))
-	}
-	return edge.CheckIssuerKey(reference, issuers)
-}
-
-// issuerOf returns an issuer that looks its keys up in the key set at a URL.
-func (s *Service) issuerOf(keySet string) edge.Issuer {
-	return edge.Issuer{
-		KeySet: keySet,
-		KeyFor: func(kid, alg string) (crypto.PublicKey, error) { return s.keySets.KeyFor(keySet, kid, alg) },
-		Cached: func(kid, alg string) (crypto.PublicKey, bool) { return s.keySets.Cached(keySet, kid, alg) },
-	}
 }
 
 // Guests reports whether an app accepts guests.
@@ -77,16 +56,4 @@ func (s *Service) Guests(app string) (ok, ready bool) {
 func (s *Service) Takes(app, origin string) bool {
 	a, _ := s.cfg.Cluster.State().App(app)
 	return a.Takes(origin)
-}
-
-// Expelled returns when a user's sessions were last revoked. It returns the zero
-// time if no token from before a revocation can still be valid.
-func (s *Service) Expelled(app, user string) time.Time {
-	now := s.cfg.Cluster.Now().UnixMilli()
-	stored := s.cfg.Revocations.RevokedAt(app, user, now)
-	at := max(stored, s.pending.latest(app, user, now))
-	if at == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(at)
 }

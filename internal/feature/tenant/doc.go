@@ -1,5 +1,4 @@
-// Package tenant manages apps: their settings, signing keys and token issuers,
-// and the revocation of their users' sessions. It also gives the client listener
-// the lookups that authenticate a client, and has it recheck an app's sessions
-// when their results change (docs/adr/0036-recheck-authority.md).
+// Package tenant manages apps: their settings, signing keys and token issuers. It
+// also gives the client listener the lookups that authenticate a client, and has it
+// recheck an app's sessions when their results change (docs/adr/0036-recheck-authority.md).
 package tenant

@@ -16,7 +16,7 @@ func (s *Service) listIssuers(_ context.Context, _ relay.Peer, a admin.IssuersAr
 	if err != nil {
 		return nil, err
 	}
-	stats := s.keySets.Stats()
+	stats := s.cfg.Access.KeySets().Stats()
 	infos := []admin.IssuerInfo{}
 	for _, issuer := range app.Issuers {
 		info := admin.IssuerInfo{App: a.App, Issuer: issuer.URL, KeySet: issuer.KeySet, Audiences: issuer.Audiences, AudienceClaim: issuer.AudienceClaim}

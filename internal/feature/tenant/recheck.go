@@ -6,16 +6,13 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/revocations/entry"
 )
 
 // directoryChanged ends the sessions and calls that have lost their authority. It compares states
 // instead of reading the change, because a new epoch replaces the whole directory. It finishes
 // before the next change is applied, so no session sees its app's successor.
 func (s *Service) directoryChanged(a dirsync.Applied) {
-	s.trackKeySets(a.New)
-	if revoked := a.Change.Expel; revoked.App != "" {
-		s.revocationStored(revoked)
-	}
 	epoch := s.cfg.Cluster.Copy().Epoch
 	replaced := epoch != s.epoch // any app may have new revocations
 	s.epoch = epoch
@@ -30,10 +27,22 @@ func (s *Service) directoryChanged(a dirsync.Applied) {
 		if deleted || replaced || lostSiteKey || a.Change.Suspend.App == was.Name || mayRevoke(was, now) {
 			s.recheck(was.Name)
 		}
-		if deleted {
-			s.pending.removeApp(was.Name)
-			s.limiters.Delete(was.Name)
-		}
+	}
+}
+
+// closeSessions closes this node's sessions of revoked users, and returns their number.
+func (s *Service) closeSessions(app string, revoked []directory.Expelled) int {
+	hashes := make(map[string]bool, len(revoked))
+	for _, r := range revoked {
+		hashes[r.User] = true
+	}
+	return s.cfg.Disconnect(app, func(user string) bool { return hashes[directory.Expel(app, user, 0, 0).User] })
+}
+
+// logChanged ends the sessions of users whom an app's revocation log has suspended.
+func (s *Service) logChanged(app string, added []entry.Entry) {
+	if slices.ContainsFunc(added, func(e entry.Entry) bool { return e.Kind.Suspends() }) {
+		s.recheck(app)
 	}
 }
 

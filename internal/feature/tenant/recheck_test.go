@@ -7,7 +7,6 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
-	"github.com/starling-im/starling/keyset"
 )
 
 // The states are unrelated and come without a change, as when a node gets a whole new directory.
@@ -38,7 +37,7 @@ func TestOnlyAffectedAppsAreRechecked(t *testing.T) {
 		"new epoch":     {change: same, epoch: 2, want: "other shop"},
 	} {
 		var rechecked []string
-		s := &Service{keySets: new(keyset.Cache), cfg: Config{
+		s := &Service{cfg: Config{
 			Cluster: cluster.New(cluster.Config{}), Recheck: func(app string) int { rechecked = append(rechecked, app); return 0 },
 		}}
 		s.cfg.Cluster.SetCopy(cluster.Copy{Epoch: c.epoch, State: state(c.change)})

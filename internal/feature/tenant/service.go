@@ -2,21 +2,17 @@ package tenant
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"net/http"
-	"sync"
-	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/revocations"
-	"github.com/starling-im/starling/internal/feature/push"
-	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/keyset"
 )
@@ -25,17 +21,10 @@ import (
 type Config struct {
 	Cluster     *cluster.Cluster
 	Revocations *revocations.Mirror
+	Access      Access
 	Registry    *query.Registry
-	Replicas    *replica.Replicas
 	Directory   *dirsync.Directory
 	Log         *slog.Logger
-
-	// TokenLife is the longest lifetime of a token that the node accepts.
-	TokenLife time.Duration
-	// KeySetLife is how long a fetched key set stays valid.
-	KeySetLife time.Duration
-	// Transport fetches key sets; nil = the default of net/http.
-	Transport http.RoundTripper
 
 	// Sessions counts a user's sessions on this node (edge.Door.SessionsOf).
 	Sessions func(app, user string) int
@@ -45,23 +34,21 @@ type Config struct {
 	// Recheck ends the sessions and calls of an app that have lost their authority, and
 	// returns their number (edge.Door.Recheck).
 	Recheck func(app string) int
-	// LastIssued is edge.Door.LastIssued.
-	LastIssued func() time.Time
-	// Push removes the devices and results of a user whose sessions are revoked.
-	Push *push.Service
-	// SignIns ends the device secrets of such a user.
-	SignIns *signin.Service
 	// SetTURN is call.Service.SetTURN.
 	SetTURN func(ctx context.Context, app, urls string, secret *string) error
 }
 
+// Access is the part of access.Service that authenticates tokens and revokes sessions.
+type Access interface {
+	Register(access.Column)
+	IssuerOf(keySet string) edge.Issuer
+	KeySets() *keyset.Cache
+}
+
 // Service serves the operations on apps and authenticates their clients.
 type Service struct {
-	cfg      Config
-	keySets  *keyset.Cache // set by Open
-	pending  pendingRevocations
-	epoch    uint64   // of the directory at its last change
-	limiters sync.Map // see limiterOf
+	cfg   Config
+	epoch uint64 // of the directory at its last change
 }
 
 // New returns a Service, and registers its operations and its directory watcher.
@@ -81,34 +68,18 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.UserOnline, s.countSessions)
 	query.Handle(reg, peerop.UserOnline, s.countLocalSessions)
 	query.Handle(reg, peerop.ConnectedUsers, s.connectedUsers)
-	query.Handle(reg, admin.DisconnectUser, s.disconnect)
-	query.Handle(reg, peerop.DisconnectUser, s.disconnectLocal)
+	// A stolen site's tokens end when the operator replaces its keys.
+	cfg.Access.Register(access.Column{Kind: accessend.Sessions, Unsalted: true, Revoked: s.closeSessions})
 	cfg.Cluster.OnAppEnded(s.recheck) // a replaced directory can have the next app before its watchers run
 	cfg.Revocations.OnChange(s.logChanged)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
 	return s
 }
 
-// Open loads the key sets that this node has fetched before.
-func (s *Service) Open() (err error) {
-	s.keySets, err = keyset.Open(keyset.Config{
-		Store: keySetStore{s.cfg.Replicas.Host()}, Life: s.cfg.KeySetLife, Transport: s.cfg.Transport, Log: s.cfg.Log,
-	})
-	if err != nil {
-		return fmt.Errorf("reading key sets from the data folder: %w", err)
-	}
-	s.keySets.OnChange(s.keySetChanged)
+// Open notes the directory's epoch, and follows the key sets.
+func (s *Service) Open() error {
+	s.cfg.Access.KeySets().OnChange(s.keySetChanged)
 	s.epoch = s.cfg.Cluster.Copy().Epoch
-	s.trackKeySets(s.cfg.Cluster.State())
-	return nil
-}
-
-// Run refreshes key sets and retries pending revocations until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
-	var wg sync.WaitGroup
-	wg.Go(func() { s.keySets.Run(ctx) })
-	s.retryRevocations(ctx)
-	wg.Wait()
 	return nil
 }
 

@@ -25,7 +25,7 @@ type session = peerop.ConsoleSession
 
 const (
 	cookieName = "__Secure-starling-console"
-	// sessionLifetime ends a session however often it is used. Package tenant keeps revocations as long.
+	// sessionLifetime ends a session however often it is used. Package access keeps revocations as long.
 	sessionLifetime = 12 * time.Hour
 	// renewInterval is the age at which a request replaces the cookie.
 	renewInterval = time.Minute

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/feature/accessend"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/pushtest"
 	"github.com/starling-im/starling/internal/feature/retention/erase"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/feature/moderation"
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
@@ -76,13 +76,13 @@ func TestModeratorActsAndIsRecorded(t *testing.T) {
 		mo.call(403, "MessageService/ListMessages", `{"room":"\u0069nbox/odo"}`)
 		mo.call(200, "RoomService/BanMember", `{"room":"r1","user":"troll"}`)
 		for _, region := range []string{"iad", "fra"} {
-			w.MoveDemoRoom(moderation.AuditRoom, region)
+			w.MoveDemoRoom(audit.Room, region)
 		}
 		mo.call(403, "ModerationService/SuspendUser", `{"user":"troll","handOver":true}`)
 		mo.call(403, "ModerationService/SuspendUser", `{"user":"troll","hand_over":true}`)
 		mo.call(200, "ModerationService/SuspendUser", `{"user":"troll","reason":"threats"}`)
-		ana.call(403, "MessageService/RecallMessage", fmt.Sprintf(`{"room":%q,"seq":1}`, moderation.AuditRoom))
-		ana.call(403, "RoomService/DeleteRoom", fmt.Sprintf(`{"room":%q}`, moderation.AuditRoom))
+		ana.call(403, "MessageService/RecallMessage", fmt.Sprintf(`{"room":%q,"seq":1}`, audit.Room))
+		ana.call(403, "RoomService/DeleteRoom", fmt.Sprintf(`{"room":%q}`, audit.Room))
 
 		var page struct {
 			Entries []struct {

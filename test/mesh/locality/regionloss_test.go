@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/core/appstore"
-	"github.com/starling-im/starling/internal/feature/moderation"
+	"github.com/starling-im/starling/internal/core/audit"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
@@ -134,7 +134,7 @@ func (l *lossTest) growWhileSettingsChange() {
 	if value, _, err := store.Get("demo", "test/tally"); err != nil || int64(len(value)) != acknowledged.Load() {
 		l.T.Errorf("after %d writes the value is %q, %v", acknowledged.Load(), value, err)
 	}
-	l.awaitRooms(directory.GlobalRegion, room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, moderation.AuditRoom, rooms.ReportsRoom)
+	l.awaitRooms(directory.GlobalRegion, room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, audit.Room, rooms.ReportsRoom)
 	if got := l.RegionsHolding(directory.SystemApp, room.StoreRoom); !slices.Equal(got, []string{directory.GlobalRegion}) {
 		l.T.Errorf("the system app's store is in %v", got)
 	}

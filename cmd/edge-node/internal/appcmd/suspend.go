@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/feature/accessend"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 )
 
 func (a *app) suspensionCommands() []*cobra.Command {

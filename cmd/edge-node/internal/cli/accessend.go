@@ -8,7 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/feature/accessend"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/wire"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/feature/accessend"
+	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )

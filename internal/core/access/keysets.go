@@ -1,12 +1,17 @@
-package tenant
+package access
 
 import (
+	"crypto"
+	"fmt"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/keyset"
+	"github.com/starling-im/starling/wire"
 )
 
 // keySetNotePrefix is the first byte of the keys of stored key sets.
@@ -23,6 +28,45 @@ func (s keySetStore) Keep(url string, record []byte) error {
 // Each implements keyset.Store.
 func (s keySetStore) Each(fn func(url string, record []byte) error) error {
 	return s.host.Notes([]byte{keySetNotePrefix}, func(n consensus.Note) error { return fn(string(n.Key[1:]), n.Value) })
+}
+
+func (s *Service) openKeySets() (err error) {
+	s.keySets, err = keyset.Open(keyset.Config{
+		Store: keySetStore{s.cfg.Replicas.Host()}, Life: s.cfg.KeySetLife, Transport: s.cfg.Transport, Log: s.cfg.Log,
+	})
+	if err != nil {
+		return fmt.Errorf("reading key sets from the data folder: %w", err)
+	}
+	s.trackKeySets(s.cfg.Cluster.State())
+	return nil
+}
+
+// KeySets returns the keys of the apps' identity providers. It is nil before Open.
+func (s *Service) KeySets() *keyset.Cache { return s.keySets }
+
+// IssuerOf returns an issuer that looks its keys up in the key set at a URL.
+func (s *Service) IssuerOf(keySet string) edge.Issuer {
+	return edge.Issuer{
+		KeySet: keySet,
+		KeyFor: func(kid, alg string) (crypto.PublicKey, error) { return s.keySets.KeyFor(keySet, kid, alg) },
+		Cached: func(kid, alg string) (crypto.PublicKey, bool) { return s.keySets.Cached(keySet, kid, alg) },
+	}
+}
+
+// checkIssuerKey returns ErrRevoked if no issuer of an app has the key that a Token.IssuerKey refers to.
+func (s *Service) checkIssuerKey(app directory.App, reference string) error {
+	if reference == "" {
+		return nil
+	}
+	var issuers []edge.Issuer
+	for _, i := range app.Issuers {
+		issuers = append(issuers, s.IssuerOf(i.KeySet))
+	}
+	err := edge.CheckIssuerKey(reference, issuers)
+	if err == nil || wire.Code(err) == wire.CodeOverloaded { // the node is fetching the issuer's keys
+		return err
+	}
+	return ErrRevoked
 }
 
 // trackKeySets makes the cache hold the key sets that the directory names. A node

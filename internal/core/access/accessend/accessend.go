@@ -1,7 +1,7 @@
 // Package accessend has the table of what each way of ending access ends.
 //
-// Commands print their rows, docs/guide/revocation.md has [Markdown], and test/mesh/access checks every
-// cell on a node. A new kind of credential needs a column.
+// Package access follows it, commands print their rows, docs/guide/revocation.md has [Markdown], and
+// test/mesh/access checks every cell on a node. A new kind of credential needs a column.
 package accessend
 
 import (

@@ -10,6 +10,8 @@ import (
 	"testing"
 )
 
+const root = "../../../../"
+
 // notACredential marks stored data that gives no access, or that belongs to the app and not to a user.
 const notACredential Kind = "none"
 
@@ -27,8 +29,8 @@ var columns = map[string]Kind{
 func TestEveryStoredCredentialHasAColumn(t *testing.T) {
 	declaration := regexp.MustCompile(`(?m)^\s*(Record\w+)\s*= "|appstore\.DocumentConfig\[.*\{\s*Name: .*Title: "([^"]+)"`)
 	found := 0
-	for _, folder := range []string{"../../../room", "..", "../../ops", "../../core", "../../gateway"} {
-		err := filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
+	for _, folder := range []string{"room", "internal/feature", "internal/ops", "internal/core", "internal/gateway"} {
+		err := filepath.WalkDir(root+folder, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}
@@ -58,7 +60,7 @@ func TestTableIsCompleteAndInTheManual(t *testing.T) {
 			}
 		}
 	}
-	guide, err := os.ReadFile("../../../docs/guide/revocation.md")
+	guide, err := os.ReadFile(root + "docs/guide/revocation.md")
 	if err != nil || !strings.Contains(string(guide), Markdown()) {
 		t.Errorf("the guide lacks this table (%v):\n%s", err, Markdown())
 	}

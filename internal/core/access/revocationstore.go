@@ -1,9 +1,8 @@
-package tenant
+package access
 
 import (
 	"context"
 	"crypto/rand"
-	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -21,29 +20,24 @@ import (
 // pending here, they are closed already, and any open ones have newer tokens.
 func (s *Service) revocationStored(e directory.Expelled) {
 	if !s.pending.remove(e) {
-		s.cfg.Push.ForgetResults(e)
-		s.cfg.Disconnect(e.App, e.Is)
+		s.announce(e.App, e)
 	}
 }
 
-// logChanged is revocationStored for the entries of a revocation log, and also enforces suspensions.
+// logChanged is revocationStored for the entries of a revocation log.
 func (s *Service) logChanged(app string, added []entry.Entry) {
-	revoked := map[entry.ID]bool{}
+	var revoked []directory.Expelled
 	for _, e := range added {
 		if e.Kind != entry.Revocation && e.Kind != entry.Erasure {
 			continue
 		}
 		// An expired one has arrived late, or comes from a backup.
 		if r := e.Expelled(app); !s.pending.remove(r) && r.Until >= s.cfg.Cluster.Now().UnixMilli() {
-			s.cfg.Push.ForgetResults(r)
-			revoked[e.ID] = true
+			revoked = append(revoked, r)
 		}
 	}
 	if len(revoked) > 0 {
-		s.cfg.Disconnect(app, func(user string) bool { return revoked[entry.UserID(user)] })
-	}
-	if slices.ContainsFunc(added, func(e entry.Entry) bool { return e.Kind.Suspends() }) {
-		s.recheck(app)
+		s.announce(app, revoked...)
 	}
 }
 

@@ -1,9 +1,13 @@
-package moderation
+// Package audit keeps each app's audit log.
+//
+// The log is a room, [Room], so it is replicated, moved, backed up and deleted like any other.
+package audit
 
 import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -12,6 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/retry"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -22,44 +27,72 @@ const (
 	// entryType is the message type of an entry, with the version of its format.
 	entryType = "audit.1"
 
-	// MaxAuditEntries is the number of an app's entries that retention keeps.
-	MaxAuditEntries = 100_000
-	// maxPendingAuditEntries limits the entries on one node that wait for an unreachable room.
-	maxPendingAuditEntries = 1000
+	// MaxEntries is the number of an app's entries that retention keeps.
+	MaxEntries = 100_000
+	// maxPendingEntries limits the entries on one node that wait for an unreachable room.
+	maxPendingEntries = 1000
 	// recordWait is how long an action waits for its entry.
 	recordWait = 2 * time.Second
 	// entriesPageSize limits the entries in one response.
 	entriesPageSize = 50
 )
 
-// AuditRoom holds an app's audit log, one message for each entry.
-var AuditRoom = room.DirectID(auditUser, auditUser)
+// Room holds an app's audit log, one message for each entry.
+var Room = room.DirectID(auditUser, auditUser)
 
 var recordRetries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: 30 * time.Second, Timeout: 24 * time.Hour}
 
+// Config configures a Log.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Router   Router
+	Tasks    *tasks.Group
+	Log      *slog.Logger
+}
+
+// Router is the part of router.Router that reads and writes the audit log.
+type Router interface {
+	Read(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
+	SendWait(ctx context.Context, c room.Command) (*wire.Ack, error)
+}
+
+// Log writes and reads the audit logs.
+type Log struct {
+	cfg     Config
+	pending chan struct{} // has an element for each entry that is being stored
+}
+
+// New returns a Log and registers its operation.
+func New(cfg Config) *Log {
+	l := &Log{cfg: cfg, pending: make(chan struct{}, maxPendingEntries)}
+	query.Handle(cfg.Registry, admin.AuditEntries, l.entries)
+	return l
+}
+
 // Record adds an action that has succeeded to an app's audit log. If the log is unreachable, it keeps
 // trying in the background: moderation must not stop with it. Below feature level 4 it does nothing.
-func (s *Service) Record(app string, e admin.AuditEntry) {
-	if !s.cfg.Cluster.Supports(directory.LevelDerivedLists) {
+func (l *Log) Record(app string, e admin.AuditEntry) {
+	if !l.cfg.Cluster.Supports(directory.LevelDerivedLists) {
 		return
 	}
 	lost := func(why any) {
-		s.cfg.Log.Warn("cannot add an action to the app's audit log", "app", app, "by", e.By, "action", e.Action, "err", why)
+		l.cfg.Log.Warn("cannot add an action to the app's audit log", "app", app, "by", e.By, "action", e.Action, "err", why)
 	}
 	select {
-	case s.pending <- struct{}{}:
+	case l.pending <- struct{}{}:
 	default:
 		lost("too many entries are waiting")
 		return
 	}
-	e.TS = s.cfg.Cluster.Now().UnixMilli()
-	ctx, done := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), app)
-	s.cfg.Tasks.Go(func() {
+	e.TS = l.cfg.Cluster.Now().UnixMilli()
+	ctx, done := l.cfg.Cluster.WithApp(l.cfg.Tasks.Context(), app)
+	l.cfg.Tasks.Go(func() {
 		defer done()
-		if err := s.store(ctx, app, e); err != nil {
+		if err := l.store(ctx, app, e); err != nil {
 			lost(err)
 		}
-		<-s.pending
+		<-l.pending
 	})
 	select {
 	case <-ctx.Done():
@@ -68,10 +101,10 @@ func (s *Service) Record(app string, e admin.AuditEntry) {
 }
 
 // store bypasses the pre-send chain, so no filter, hook or function sees the entry.
-func (s *Service) store(ctx context.Context, app string, e admin.AuditEntry) error {
+func (l *Log) store(ctx context.Context, app string, e admin.AuditEntry) error {
 	content, _ := json.Marshal(e) // strings and numbers
 	c := room.Command{
-		ID: room.ID{App: app, Room: AuditRoom}, User: auditUser, ClientMsgID: rand.Text(), Rank: room.Owner,
+		ID: room.ID{App: app, Room: Room}, User: auditUser, ClientMsgID: rand.Text(), Rank: room.Owner,
 		Kind: room.Message, Type: entryType, Content: string(content), Detail: &room.Detail{Silent: true},
 	}
 	if e.Reason != "" { // text about a user is erased with that user
@@ -80,15 +113,15 @@ func (s *Service) store(ctx context.Context, app string, e admin.AuditEntry) err
 	return recordRetries.Do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 		defer cancel()
-		_, err := s.cfg.Router.SendWait(ctx, c)
+		_, err := l.cfg.Router.SendWait(ctx, c)
 		return err
 	})
 }
 
 // entries handles admin.AuditEntries.
-func (s *Service) entries(ctx context.Context, p relay.Peer, a admin.AuditEntriesArgs) (result admin.AuditPage, _ error) {
+func (l *Log) entries(ctx context.Context, p relay.Peer, a admin.AuditEntriesArgs) (result admin.AuditPage, _ error) {
 	h := &wire.History{Folded: true, Newest: true, BeforeSeq: a.Before, Limit: entriesPageSize, Linearizable: true}
-	page, err := s.cfg.Router.Read(ctx, room.ID{App: p.App, Room: AuditRoom}, h, query.MaxListBytes/2)
+	page, err := l.cfg.Router.Read(ctx, room.ID{App: p.App, Room: Room}, h, query.MaxListBytes/2)
 	if err != nil {
 		return result, err
 	}
