@@ -3,9 +3,7 @@
 package compat
 
 import (
-	"crypto/tls"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -110,17 +108,11 @@ func (c *cluster) checkDisconnectAtSite() {
 	c.t.Helper()
 	send := "messages send plant/new hi --as eve --app works --data plant-1 --token " + c.do("token eve --app works")
 	c.retry(send)
-	req, err := http.NewRequest(http.MethodPost, "https://"+c.nodes["fra-1"].addr+"/starling.api.v1.UserService/DisconnectUser", strings.NewReader(`{"user":"eve"}`))
-	must(c.t, err)
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(c.do("token backend --act-as-any --app works")))
-	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
-	resp, err := (&http.Client{Transport: transport, Timeout: waitTimeout}).Do(req)
-	must(c.t, err)
-	defer resp.Body.Close()
+	backend := strings.TrimSpace(c.do("token backend --act-as-any --app works"))
+	status, _ := c.post("/starling.api.v1.UserService/DisconnectUser", backend, map[string]string{"user": "eve"})
 	// For the first 30 seconds the released node closes such a connection without giving a reason.
 	if _, err := c.try(send); err == nil {
-		c.t.Errorf("a send succeeds after the disconnect (%s)", resp.Status)
+		c.t.Errorf("a send succeeds after the disconnect (status %d)", status)
 	}
 	c.do("messages send plant/new hi --as pia --app works --data plant-1")
 }
