@@ -38,7 +38,7 @@ e2e-compose: ## test the Dockerfile and Compose: upgrade, faults, new volumes, r
 race: ## run the concurrent packages and some cluster tests with the race detector
 	.ci/run race
 
-mutants: ## run mutation tests on room, directory, geo and relay topics (up to 1 h)
+mutants: ## run mutation tests on room, directory, geo, relay topics and the access check (up to 1 h)
 	.ci/mutants
 
 soak: ## simulate 100 hours of chat under faults (up to 1 h; resumable)

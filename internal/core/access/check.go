@@ -44,7 +44,7 @@ func (s *Service) Check(c Credential) error {
 		return ErrRevoked
 	case !c.Token.isAccepted(state, app):
 		return ErrRevoked
-	case s.isSuspended(c):
+	case !c.Token.Backend && s.cfg.Revocations.Suspended(c.App, c.User):
 		return ErrSuspended
 	}
 	return cmp.Or(s.checkIssuerKey(app, c.Token.IssuerKey), s.cfg.Revocations.Ready(c.App))
@@ -99,11 +99,6 @@ func (s *Service) predatesSignOut(c Credential) bool {
 func (s *Service) isDeviceSignedOut(c Credential) bool {
 	endsWithDevice := c.SignIn != "" && accessend.SignOut.Effect(c.Kind) == accessend.EndedForDevice
 	return endsWithDevice && s.cfg.Revocations.SignedOut(c.App, c.User, c.SignIn)
-}
-
-func (s *Service) isSuspended(c Credential) bool {
-	spared := c.Token.Backend || accessend.Suspension.Effect(c.Kind) == accessend.Kept
-	return !spared && s.cfg.Revocations.Suspended(c.App, c.User)
 }
 
 // isAccepted reports whether an app's keys and settings still support a token. It is true for the zero Token.

@@ -50,6 +50,11 @@ func TestRowsThatShareAClauseAgree(t *testing.T) {
 		if accessend.Transfer.Effect(kind) != effect {
 			t.Errorf("a transfer is a disconnect, but the table differs for %s", kind)
 		}
+		if suspension := accessend.Suspension.Effect(kind); suspension == accessend.Kept {
+			t.Errorf("Check refuses everything of a suspended user, but the table spares %s", kind)
+		} else if suspension == accessend.Ended && effect != accessend.Ended {
+			t.Errorf("a suspension ends only what a disconnect ends, but the table differs for %s", kind)
+		}
 		if effect == accessend.Ended && accessend.Erasure.Effect(kind) != effect {
 			t.Errorf("an erasure revokes like a disconnect, but the table spares %s", kind)
 		}
