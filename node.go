@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/ops/catchup"
+	"github.com/starling-im/starling/internal/ops/confine"
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/growth"
 	"github.com/starling-im/starling/internal/ops/health"
@@ -252,6 +253,10 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 		Move: a.moves.Move, HomeRegion: a.homes.RegionOf, Streaming: a.streams.Streaming, IsBot: a.bots.Has, Restless: a.hooks.RestlessRooms,
 		Handling: a.consumers.Handling, Directory: a.directory, ShortOfCPU: a.pressure.High,
 	}))
+	confine.Serve(confine.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory,
+		AddGroups: reconciler.AddGroups,
+	})
 	add(a, placement.NewBalancer(reconciler))
 	add(a, growth.NewRegions(growth.RegionsConfig{
 		Cluster: a.cluster, Replicas: a.replicas, Log: a.log, AddGroups: reconciler.Grow, GroupsPerRegion: a.cfg.GroupsPerRegion,

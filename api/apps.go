@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
@@ -37,7 +38,24 @@ func (service) CreateApp(ctx context.Context, r *apiv1.CreateAppRequest) (*apiv1
 			return nil, err
 		}
 	}
-	return &apiv1.CreateAppResponse{App: appOf(app), KeyId: key.ID, Secret: string(key.Secret)}, nil
+	response := &apiv1.CreateAppResponse{App: appOf(app), KeyId: key.ID, Secret: string(key.Secret)}
+	if len(r.Homes) > 0 {
+		response.Notes = confineNewApp(ctx, r.App)
+	}
+	return response, nil
+}
+
+// confineNewApp keeps an app's rooms off the lenders outside its homes. The app exists and its caller needs the
+// key, so a failure is only a note. The doctor reports it too.
+func confineNewApp(ctx context.Context, app string) (notes []string) {
+	plan, err := query(ctx, admin.Confine, admin.ConfineArgs{App: app, New: true})
+	if err != nil {
+		return []string{"the app's rooms can have copies outside its homes: " + wire.AsError(err).Message}
+	}
+	for _, note := range plan.Notes {
+		notes = append(notes, strings.Join(append([]string{note.Text}, note.Commands...), " "))
+	}
+	return notes
 }
 
 // homesOf has an app that names no homes live in all regions, and refuses those that there

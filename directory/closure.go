@@ -96,6 +96,8 @@ func (s *State) changeRegions(c Change) *Refusal {
 	switch {
 	case s.level < LevelRelease06:
 		return refuse(CodeBadRequest, "%s needs feature level %d", c.op(), LevelRelease06)
+	case c.SetLenders.Region != "":
+		return s.setLenders(c.SetLenders)
 	case c.Spread:
 		s.spread = true
 		return nil
@@ -184,7 +186,7 @@ func (s *State) setClosure(region string, c Closure) {
 	}
 }
 
-// checkRegions validates what feature level 6 has added.
+// checkRegions validates what feature levels 6 and 7 have added.
 func (s *State) checkRegions() *Refusal {
 	inUse := s.spread || len(s.closures) > 0 || slices.ContainsFunc(s.Groups(), Group.needsLevel6)
 	switch {
@@ -203,7 +205,7 @@ func (s *State) checkRegions() *Refusal {
 			return r
 		}
 	}
-	return nil
+	return s.checkLenders()
 }
 
 // checkLiftedClass refuses a rule that would place rooms in a group that has lost its restriction.

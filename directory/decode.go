@@ -99,6 +99,8 @@ func (d document) change() (Change, *Refusal) {
 		c.PutSite, c.RemoveSite = d.Site, d.SiteRemoval
 	case opRegionClose, opRegionOpen, opSpread, opGroupChoose:
 		c.CloseRegion, c.OpenRegion, c.Spread, c.ChooseNode = d.Closure, d.Reopening, d.Op == opSpread, d.Choice
+	case opLendersSet:
+		c.SetLenders = d.Lenders
 	default:
 		return Change{}, refuse(CodeBadRequest, "unknown op %q", d.Op)
 	}

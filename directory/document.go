@@ -86,6 +86,9 @@ type Change struct {
 	OpenRegion  Reopening
 	Spread      bool
 	ChooseNode  GroupChoice
+
+	// SetLenders replaces the choice of a region's lenders. It needs feature level 7.
+	SetLenders Lenders
 }
 
 // The values of Change.Reconcile.
@@ -155,6 +158,9 @@ const (
 	opRegionOpen  = "region.open"
 	opSpread      = "spread"
 	opGroupChoose = "group.choose"
+
+	// Since feature level 7.
+	opLendersSet = "lenders.set"
 )
 
 // op returns the operation of c, or "" unless exactly one field is set.
@@ -176,6 +182,7 @@ func (c Change) op() string {
 		{opSecretPut, c.PutSecret}, {opSitePut, c.PutSite}, {opSiteRemove, c.RemoveSite},
 		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend}, {opRecoveryConfirm, c.ConfirmRecovery},
 		{opRegionClose, c.CloseRegion}, {opRegionOpen, c.OpenRegion}, {opSpread, c.Spread}, {opGroupChoose, c.ChooseNode},
+		{opLendersSet, c.SetLenders},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -238,6 +245,8 @@ type document struct {
 	Closure   Closure     `json:"closure,omitzero"`
 	Reopening Reopening   `json:"reopening,omitzero"`
 	Choice    GroupChoice `json:"choice,omitzero"`
+
+	Lenders Lenders `json:"lenders,omitzero"`
 }
 
 // Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
@@ -287,8 +296,8 @@ func documentOf(c Change) document {
 		d.V, d.Deletion, d.Released = 8, c.EndApp, c.ReleaseApps
 	case opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
 		d.V, d.Homes, d.Delegation, d.Suspensions, d.Recovery = 8, c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery
-	case opRegionClose, opRegionOpen, opSpread, opGroupChoose:
-		d.V, d.Closure, d.Reopening, d.Choice = 8, c.CloseRegion, c.OpenRegion, c.ChooseNode
+	case opRegionClose, opRegionOpen, opSpread, opGroupChoose, opLendersSet:
+		d.V, d.Closure, d.Reopening, d.Choice, d.Lenders = 8, c.CloseRegion, c.OpenRegion, c.ChooseNode, c.SetLenders
 	case opSitePut, opSiteRemove:
 		d.V, d.Site, d.SiteRemoval = 8, c.PutSite, c.RemoveSite
 	case opSecretPut:

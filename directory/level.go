@@ -47,6 +47,8 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
+	case d.Op == opLendersSet:
+		return LevelRelease07
 	case d.Op == opRegionClose, d.Op == opRegionOpen, d.Op == opSpread, d.Op == opGroupChoose, slices.ContainsFunc(c.AddGroups, Group.needsLevel6):
 		return LevelRelease06
 	case c.SetApp.needsLevel5(), c.PutApp.needsLevel5(), c.ReplaceApp.App.needsLevel5(), d.Op == opRecoveryConfirm:

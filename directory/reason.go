@@ -37,3 +37,6 @@ func (s *State) Class(app, room string) Class {
 	_, class := s.apps[app].homes(room)
 	return class
 }
+
+// Rule returns the first of an app's rules that matches a room.
+func (s *State) Rule(app, room string) (Rule, bool) { return s.apps[app].rule(room) }

@@ -116,3 +116,34 @@ func TestChoiceLastsWhileItsNodeVotes(t *testing.T) {
 		}
 	}
 }
+
+func TestChosenLenders(t *testing.T) {
+	choose := func(region string, from ...string) Change {
+		return Change{SetLenders: Lenders{Region: region, From: from, At: 1}}
+	}
+	s := atLevel6(t)
+	wantRefusal(t, s, choose("fra", "iad"), CodeBadRequest)
+	s = mustApply(t, s, Change{RaiseLevel: LevelRaise{To: choose("fra").Level(), Version: s.Version()}})
+	wantRefusal(t, s, choose("fra", "gru"), CodeNotFound)
+	wantRefusal(t, s, choose("gru", "fra"), CodeNotFound)
+	wantRefusal(t, s, choose("fra", "fra"), CodeBadRequest)
+	wantRefusal(t, s, choose("fra", "sin", "iad"), CodeBadRequest)
+
+	change, err := Decode(Encode(choose("fra", "iad", "sin")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	snapshot, _ := mustApply(t, s, change, choose("sin")).Snapshot()
+	if s, err = Restore(snapshot, rank); err != nil {
+		t.Fatal(err)
+	}
+	if l, _ := s.Lenders("fra"); !slices.Equal(l.From, []string{"iad", "sin"}) {
+		t.Errorf("fra has the lenders %v", l.From)
+	}
+	s = mustApply(t, s, Change{SetLenders: Lenders{Region: "fra"}})
+	for region, want := range map[string]bool{"fra": false, "sin": true} {
+		if _, chosen := s.Lenders(region); chosen != want {
+			t.Errorf("%s has a choice: %t", region, chosen)
+		}
+	}
+}

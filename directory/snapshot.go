@@ -45,6 +45,8 @@ type snapshot struct {
 	// Since feature level 6.
 	Closures []Closure `json:"closures,omitempty"`
 	Spread   bool      `json:"spread,omitzero"`
+
+	Lenders map[string]Lenders `json:"lenders,omitempty"` // since feature level 7
 }
 
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
@@ -53,7 +55,7 @@ func (s *State) Snapshot() ([]byte, error) {
 	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.directoryReplicas, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level, Secret: s.secret}
 	d.Deletions, d.Released, d.Sites = s.deletions, s.released, s.Sites()
 	d.Homes, d.Suspensions, d.Recoveries = s.homes, s.suspensions, s.recoveries
-	d.Closures, d.Spread = s.Closures(), s.spread
+	d.Closures, d.Spread, d.Lenders = s.Closures(), s.spread, s.lenders
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -146,6 +148,9 @@ func Restore(b []byte, rank Rank) (*State, error) {
 	}
 	for _, c := range d.Closures {
 		s.setClosure(c.Region, c)
+	}
+	for _, l := range d.Lenders {
+		s.storeLenders(l)
 	}
 	for _, site := range d.Sites {
 		s.loadSite(site)

@@ -37,6 +37,7 @@ type State struct {
 	suspensions       map[string]appSuspensions // by app
 	recoveries        map[uint32]uint64         // see ConfirmedEpoch
 	closures          map[string]Closure        // by region
+	lenders           map[string]Lenders        // by region
 	spread            bool                      // see Spread
 
 	// Indexes derived from the fields above.
@@ -185,7 +186,7 @@ func (s *State) apply(c Change) *Refusal {
 		r = s.changeSite(c)
 	case opGroupChoose:
 		r = s.putChoice(c.ChooseNode)
-	case opRegionClose, opRegionOpen, opSpread:
+	case opRegionClose, opRegionOpen, opSpread, opLendersSet:
 		r = s.changeRegions(c)
 	case opGossipPut, opSecretPut:
 		r = s.changeKeys(c)
@@ -277,7 +278,8 @@ func (s *State) same(t *State) bool {
 		s.level == t.level && s.secret == t.secret && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.directoryReplicas, t.directoryReplicas) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&
 		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.revocations, t.revocations) &&
-		reflect.DeepEqual(s.suspensions, t.suspensions) && maps.Equal(s.recoveries, t.recoveries) && reflect.DeepEqual(s.closures, t.closures) && s.spread == t.spread
+		reflect.DeepEqual(s.suspensions, t.suspensions) && maps.Equal(s.recoveries, t.recoveries) && reflect.DeepEqual(s.closures, t.closures) && s.spread == t.spread &&
+		reflect.DeepEqual(s.lenders, t.lenders)
 }
 
 // putApp stores a copy of a. Empty lists become nil, as they are after a snapshot.

@@ -2,10 +2,20 @@ package geo
 
 import "slices"
 
+// The ranks of candidates are ordered by the cost of making the node a voter, so a range of them is a
+// kind of node:
+//
+//	currentLeader..failedVoter  already a voter, and up or expected back: it costs no copy
+//	currentLeader..idle         also a learner, or a node without a replica that has disk space
+//	currentLeader..idleNoSpace  any node that can vote now or soon, whatever its disk
+//	lostVoter                   a voter that is down for good, and stays only if nothing can replace it
+//	currentLeader..lostVoter    any node that can be in the result
+
 // borrow completes the voters with nodes of the policy's lenders. It takes one from each region before a
 // second one, so that the group survives the loss of any of them. It does nothing unless the group gets
 // all its voters that way, or has none at home: two voters fail twice as often as one.
 func (c *planner) borrow(want int) {
+	// A lost voter at home gives way to a lender's node, and returns below if there is none.
 	voters := difference(c.taken, c.ranked(lostVoter, lostVoter, c.policy.Home))
 	if len(voters) == want || len(c.policy.Lenders) == 0 {
 		return
@@ -60,6 +70,7 @@ func (c *planner) ranked(best, worst int, region string) (nodes []string) {
 // wait for the nearest voter, so a clearly nearer region comes before all. Only a leader at home has
 // measured the distances well enough for that.
 func (c *planner) lenders() (ordered []string) {
+	// Each pass admits the regions whose best node costs more. c.regions has the nearest first.
 	for _, worst := range []int{failedVoter, idle, idleLowSpace, idleNoSpace} {
 		for _, region := range c.regions {
 			lends := region != c.policy.Home && slices.Contains(c.policy.Lenders, region)

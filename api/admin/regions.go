@@ -11,6 +11,11 @@ var (
 	OpenRegion = Define[OpenRegionArgs, RegionPlan](Spec{Name: "regions.open", Permission: OperatorManage, Audit: AuditAllArgs, Bulk: true})
 	// SpreadRegions lets an upgraded cluster create global groups and borrow voters. It cannot be undone.
 	SpreadRegions = Define[SpreadRegionsArgs, RegionPlan](Spec{Name: "regions.spread", Permission: OperatorManage, Audit: AuditAllArgs, Bulk: true})
+	// SetLenders limits the regions that store the other replicas of a region's groups, unless the result
+	// has blockers. It needs feature level 7.
+	SetLenders = Define[SetLendersArgs, RegionPlan](Spec{
+		Name: "regions.lenders", Permission: OperatorManage, Audit: AuditAllArgs, Bulk: true,
+	})
 )
 
 // RegionInfo is one row of the result of [Regions].
@@ -25,6 +30,9 @@ type RegionInfo struct {
 	Rooms  int `json:"rooms"`
 	// BorrowsFrom lists the other regions that have voters of those groups.
 	BorrowsFrom []string `json:"borrows_from,omitempty"`
+	// LendersChosen reports that an operator has limited those regions, to Lenders.
+	LendersChosen bool     `json:"lenders_chosen,omitzero"`
+	Lenders       []string `json:"lenders,omitempty"`
 	// Why says why the region holds no rooms, or gets no further ones.
 	Why string `json:"why,omitempty"`
 }
@@ -45,6 +53,18 @@ type OpenRegionArgs struct {
 // SpreadRegionsArgs are the arguments of [SpreadRegions].
 type SpreadRegionsArgs struct {
 	DryRun bool `arg:"flag=dry-run"`
+}
+
+// SetLendersArgs are the arguments of [SetLenders].
+type SetLendersArgs struct {
+	Region string
+	// From lists the lenders. Without any, and without Automatic, all replicas stay in Region.
+	From []string `arg:"key=from"`
+	// Automatic lets the cluster choose again.
+	Automatic bool `arg:"flag=auto"`
+	// FewerCopies accepts that groups no longer survive the failure of a node.
+	FewerCopies bool `arg:"flag=fewer-copies"`
+	DryRun      bool `arg:"flag=dry-run"`
 }
 
 // RegionPlan describes a change of the regions that store data.

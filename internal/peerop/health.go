@@ -21,6 +21,8 @@ type HealthReport struct {
 	Uplink []admin.SiteTraffic `json:"uplink,omitempty"`
 	// UnconfirmedTime is the time that the node uses while it doubts Clock.
 	UnconfirmedTime time.Time `json:"unconfirmed_time,omitzero"`
+	// NearerLenders is set if much nearer regions could lend voters to this node's region.
+	NearerLenders LenderAdvice `json:"nearer_lenders,omitzero"`
 	// Signs lists the regions whose certificates the node signs.
 	Signs []string `json:"signs,omitempty"`
 	// NoCallAddress is set if clients reach the node through a proxy, and it has no call_address.
@@ -158,12 +160,9 @@ var (
 	AvoidLeader = define[AvoidLeaderArgs, struct{}]("leaders.avoid.here")
 )
 
-// ResidencyCheck is the result of a finished check of an app's rooms in one group.
-type ResidencyCheck struct {
-	App       string   `json:"app"`
-	Group     uint32   `json:"group"`
-	Misplaced []string `json:"misplaced,omitempty"`
+// LenderAdvice proposes to replace lenders with much nearer ones.
+type LenderAdvice struct {
+	// Now and Nearer have the round trip to each present and each proposed new lender.
+	Now    map[string]time.Duration `json:"now"`
+	Nearer map[string]time.Duration `json:"nearer"`
 }
-
-// MisplacedRooms returns the rooms in a node's replicas that have regional IDs and break their residency rules.
-var MisplacedRooms = define[admin.NoArgs, []ResidencyCheck]("rooms.misplaced.here")

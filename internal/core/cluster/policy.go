@@ -42,7 +42,27 @@ func (c *Cluster) Policy(g directory.Group) geo.Policy {
 		p.Home = successor
 	}
 	p.Lenders = c.lenders(g, p)
+	if choice, chosen := c.ChosenLenders(g); chosen {
+		excluded := func(region string) bool { return !g.Allows(region) }
+		// Allow, and not only Lenders: the learner is a full copy too, and present voters must leave.
+		p.Allow = append(slices.DeleteFunc(slices.Clone(choice.From), excluded), g.Region)
+		p.Lenders = slices.DeleteFunc(slices.Clone(choice.From), c.behindNAT)
+	}
 	return p
+}
+
+// ChosenLenders returns an operator's choice of lenders, if one applies to a group. Groups that span regions
+// by their policy borrow nothing. The groups of a closed region follow the choice of its successor.
+func (c *Cluster) ChosenLenders(g directory.Group) (directory.Lenders, bool) {
+	choice, chosen := c.State().Lenders(g.Region)
+	_, closed := c.State().Closure(g.Region)
+	return choice, chosen && !closed && c.mayBorrow(g)
+}
+
+// mayBorrow reports whether a group would have all its voters in its region, if that had enough nodes.
+func (c *Cluster) mayBorrow(g directory.Group) bool {
+	isRegional := g.ID != 0 && g.Region != directory.GlobalRegion && !c.State().IsSite(g.Region)
+	return isRegional && geo.Survive(cmp.Or(g.Survive, c.cfg.Survive)) == geo.SurviveNode && !c.behindNAT(g.Region)
 }
 
 // lenders returns the regions that may supply the voters that a group's policy cannot find

@@ -9889,7 +9889,8 @@ type CreateAppRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	// The home regions of the app's rooms. Empty means all regions, including
-	// those that are added later.
+	// those that are added later. If a home may borrow voters from outside
+	// them, the app gets a last rule "*" that allows only its homes.
 	Homes []string `protobuf:"bytes,2,rep,name=homes,proto3" json:"homes,omitempty"`
 	// Creates rooms automatically on the first message.
 	Open          bool   `protobuf:"varint,3,opt,name=open,proto3" json:"open,omitempty"`
@@ -9964,7 +9965,10 @@ type CreateAppResponse struct {
 	// The kid header of tokens.
 	KeyId string `protobuf:"bytes,2,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
 	// The HS256 signing secret. Use it as a raw string, not base64-decoded.
-	Secret        string `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"`
+	Secret string `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"`
+	// What homes means for the copies of the app's rooms, for the operator to
+	// read: for example, that only one copy will exist.
+	Notes         []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10018,6 +10022,13 @@ func (x *CreateAppResponse) GetSecret() string {
 		return x.Secret
 	}
 	return ""
+}
+
+func (x *CreateAppResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
 }
 
 // App is a tenant of the cluster.
@@ -13956,11 +13967,12 @@ const file_api_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x14\n" +
 	"\x05homes\x18\x02 \x03(\tR\x05homes\x12\x12\n" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\"\n" +
-	"\rclient_msg_id\x18\x04 \x01(\tR\vclientMsgId\"j\n" +
+	"\rclient_msg_id\x18\x04 \x01(\tR\vclientMsgId\"\x80\x01\n" +
 	"\x11CreateAppResponse\x12&\n" +
 	"\x03app\x18\x01 \x01(\v2\x14.starling.api.v1.AppR\x03app\x12\x15\n" +
 	"\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x16\n" +
-	"\x06secret\x18\x03 \x01(\tR\x06secret\"\xc2\x01\n" +
+	"\x06secret\x18\x03 \x01(\tR\x06secret\x12\x14\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notes\"\xc2\x01\n" +
 	"\x03App\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x14\n" +
 	"\x05homes\x18\x02 \x03(\tR\x05homes\x12\x12\n" +

@@ -50,6 +50,7 @@ var catalog = []kind{
 	{"call_address_missing", guide + "calls-do-not-connect", false},
 	{"restore_unfinished", guide + "unfinished-restores", false},
 	{"residency_broken", guide + "rooms-that-break-a-residency-rule", false},
+	{"homes_exceeded", guide + "rooms-that-break-a-residency-rule", false},
 	{"residency_unchecked", guide + "rooms-that-break-a-residency-rule", false},
 	{"content_key_missing", guide + "missing-content-keys", false},
 	{"memory_low", runbooks + "StarlingMemoryShort.md", false},
@@ -60,6 +61,7 @@ var catalog = []kind{
 	{"udp_blocked", guide + "blocked-udp", false},
 	{"link_drifting", runbooks + "StarlingLinksDrifting.md", false},
 	{"replica_not_gaining", runbooks + "StarlingReplicaNotGaining.md", false},
+	{"lenders_gone", guide + "lenders", false},
 	{"under_replicated", runbooks + "StarlingLacksReplicas.md", false},
 	{"files_lost", runbooks + "StarlingFilesLost.md", false},
 	{"bucket_unreachable", runbooks + "StarlingBucketUnreachable.md", false},
@@ -78,6 +80,7 @@ var catalog = []kind{
 	{"placement_unsettled", guide + "dependence-on-one-region", false},
 	{"spread_off", guide + "dependence-on-one-region", false},
 	{"root_key_needed", guide + "regions-with-one-signer", false},
+	{"lenders_far", guide + "lenders", false},
 	{"locality_off", guide + "rooms-far-from-their-users", false},
 	{"default_limits_off", guide + "limits-that-refuse-clients", false},
 	{"index_building", guide + "building-the-index", false},
@@ -95,7 +98,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	lostMessages, duplicateNodes, reachedLimits, defaultLimitsOff,
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency, uncheckedResidency,
-	unspreadRegions, unsettledPlacement, regionsNeedingRootKey,
+	unspreadRegions, unsettledPlacement, regionsNeedingRootKey, exceededHomes, goneLenders, farLenders,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

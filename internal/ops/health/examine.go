@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/ops/confine"
 	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
@@ -27,9 +28,8 @@ type snapshot struct {
 	regions regions.Health
 	// previews has the apps without locality.
 	previews []admin.LocalityPreview
-	// misplaced and unchecked are the results of findMisplaced.
-	misplaced map[string]map[string]misplacedRoom
-	unchecked map[string][]uncheckedGroup
+	// residency has the apps whose rooms break, or may break, their rules or homes.
+	residency []confine.Report
 
 	sites []admin.SiteInfo
 	// atSite is set if self belongs to a site. The snapshot then has only that site.
@@ -109,7 +109,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	}
 	if withSites {
 		calls.Go(func() { c.previews = s.cfg.LocalityPreviews(ctx) })
-		calls.Go(func() { c.misplaced, c.unchecked = s.findMisplaced(ctx) })
+		calls.Go(func() { c.residency = confine.Examine(ctx, cluster, s.cfg.Registry) })
 		c.sites, c.regions = s.cfg.Sites(ctx, ""), s.cfg.Regions()
 	}
 	calls.Wait()

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/space/budget"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 )
@@ -65,6 +66,7 @@ func (s *Service) report() peerop.HealthReport {
 	for _, t := range traffic {
 		r.Uplink = append(r.Uplink, admin.SiteTraffic(t))
 	}
+	r.NearerLenders = placement.NearerLenders(s.cfg.Cluster)
 	r.Avoids, _ = s.cfg.Avoided()
 	for _, status := range s.cfg.Replicas.Host().Status() {
 		r.Disk.Stalled = r.Disk.Stalled || status.State == "stalled"

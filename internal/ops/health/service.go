@@ -84,7 +84,6 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, history: newHistory()}
 	query.Handle(cfg.Registry, admin.Doctor, s.doctor)
-	query.Handle(cfg.Registry, peerop.MisplacedRooms, s.localMisplaced)
 	query.Handle(cfg.Registry, peerop.Health, func(context.Context, relay.Peer, admin.NoArgs) (peerop.HealthReport, error) {
 		return s.report(), nil
 	})

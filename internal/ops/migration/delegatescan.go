@@ -88,8 +88,11 @@ func (s *Service) observeDelegations(a dirsync.Applied) {
 }
 
 // checkMove refuses a move that the directory could not record, or that a round would undo.
-func (s *Service) checkMove(id room.ID, to uint32, region string) error {
+func (s *Service) checkMove(id room.ID, from, to uint32, region string) error {
 	dir := s.cfg.Cluster.State()
+	if joinsItsRule(dir, id, from, to) {
+		return nil
+	}
 	if !dir.MayFollowHome(id.App, id.Room) && !s.cfg.Cluster.HasLocality(id.App) {
 		_, err := locationChange(dir, id, to)
 		return err

@@ -95,7 +95,7 @@ func (s *Service) moveLocalRoom(ctx context.Context, id room.ID, group uint32, r
 			return progress, nil
 		}
 	}
-	if err := s.checkMove(id, progress.To, region); err != nil {
+	if err := s.checkMove(id, group, progress.To, region); err != nil {
 		return progress, err
 	}
 	mv := s.migrator.start(id, group, progress.To)

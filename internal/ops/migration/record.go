@@ -33,6 +33,9 @@ func (m *migrator) recordMove(ctx context.Context, mv *move, at router.Location)
 	ctx, cancel := context.WithTimeout(ctx, directoryTimeout)
 	defer cancel()
 	if !c.HasLocality(id.App) && !c.State().IsGlobal(id.App) {
+		if joinsItsRule(c.State(), id, mv.from, at.Group) {
+			return nil
+		}
 		return m.recordInDirectory(ctx, id, at.Group)
 	}
 	if !at.Unconfirmed {
@@ -88,6 +91,14 @@ func (m *migrator) recordInDirectory(ctx context.Context, id room.ID, group uint
 		return nil
 	}
 	return pin(ctx, m.cfg, id, group)
+}
+
+// joinsItsRule reports whether a move takes a room from a group that breaks its residency rule to the one that
+// the rule assigns. Lookups ask that group first, and the directory could not list every older room of a rule.
+func joinsItsRule(dir *directory.State, id room.ID, from, to uint32) bool {
+	source, _ := dir.Group(from)
+	assigned, _ := dir.Locate(id.App, id.Room)
+	return assigned == to && !isPinned(dir, id) && !cluster.RegionsWithin(source.Class, dir.Class(id.App, id.Room))
 }
 
 func isPinned(dir *directory.State, id room.ID) bool {

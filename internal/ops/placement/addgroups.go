@@ -23,8 +23,8 @@ const (
 	joinTimeout = 3 * time.Second
 )
 
-// addGroups adds groups to a region and places their first replicas on the nodes that are alive now.
-func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.AddGroupsArgs) ([]admin.AddedInfo, error) {
+// AddGroups adds groups to a region and places their first replicas on the nodes that are alive now.
+func (r *Reconciler) AddGroups(ctx context.Context, from relay.Peer, a admin.AddGroupsArgs) ([]admin.AddedInfo, error) {
 	class, err := r.class(a.Survive, a.Allow, a.Forbid)
 	if err != nil {
 		return nil, err

@@ -64,7 +64,7 @@ func New(cfg Config) *Reconciler {
 	query.Handle(reg, admin.ReplaceReplica, r.replaceReplica)
 	query.Handle(reg, admin.CancelReplacement, r.cancelReplacement)
 	query.Handle(reg, admin.Reconcile, r.pauseOrResume)
-	query.Handle(reg, admin.AddGroups, r.addGroups)
+	query.Handle(reg, admin.AddGroups, r.AddGroups)
 	query.Handle(reg, admin.Rules, r.listRules)
 	query.Handle(reg, admin.PutRule, r.putRule)
 	query.Handle(reg, admin.DeleteRule, r.deleteRule)

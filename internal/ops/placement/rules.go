@@ -42,7 +42,39 @@ func (r *Reconciler) putRule(ctx context.Context, from relay.Peer, a admin.PutRu
 	if err := checkReturned(r.cfg.Cluster.State(), rule.Rule.Class); err != nil {
 		return nil, err
 	}
-	return r.changeRules(ctx, from, a.ID, a.App, directory.Change{PutRule: rule})
+	change := directory.Change{PutRule: rule}
+	if app, _ := r.cfg.Cluster.State().App(a.App); followsHomesRule(app, rule) {
+		if change, err = r.beforeLastRule(ctx, change); err != nil {
+			return nil, err
+		}
+		a.ID += "/insert" // a retry finds the rule, and is then an ordinary PutRule
+	}
+	return r.changeRules(ctx, from, a.ID, a.App, change)
+}
+
+// followsHomesRule reports whether a rule would be appended to the cluster.HomesRule of its app, and so never
+// match. The operator did not write that catch-all, and cannot be expected to allow for it.
+func followsHomesRule(app directory.App, rule directory.AppRule) bool {
+	isReplaced := func(r directory.Rule) bool { return r.Pattern == rule.Rule.Pattern }
+	return !rule.First && cluster.EndsWithHomesRule(app) && !slices.ContainsFunc(app.Rules, isReplaced)
+}
+
+// beforeLastRule turns the addition of a rule into a change that makes it the last but one.
+func (r *Reconciler) beforeLastRule(ctx context.Context, put directory.Change) (directory.Change, error) {
+	if err := r.cfg.Directory.CatchUp(ctx); err != nil {
+		return put, err
+	}
+	state := r.cfg.Cluster.State()
+	was, _ := state.App(put.PutRule.App)
+	if !followsHomesRule(was, put.PutRule) {
+		return put, nil
+	}
+	if _, err := state.Apply(put); err != nil {
+		return put, cluster.WireError(err)
+	}
+	app := was
+	app.Rules = slices.Insert(slices.Clone(was.Rules), len(was.Rules)-1, put.PutRule.Rule)
+	return directory.Change{ReplaceApp: directory.AppReplacement{App: app, Was: was.Digest()}}, nil
 }
 
 // checkReturned refuses a policy while a group that has regained it is on its way back to a reopened region.

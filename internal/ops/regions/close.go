@@ -85,6 +85,7 @@ func placementBlockers(p closure) (blockers []admin.RegionNote) {
 				with(shellcmd.Format("edge-node regions close %s", home)))
 		}
 	}
+	blockers = append(blockers, lenderBlockers(p)...)
 	if weak := weakened(p.moves); len(weak) > 0 && spreadingKeepsVoters(p) {
 		blockers = append(blockers, notef("groups %s keep three voters only if further regions may store them", list(weak)).
 			with("edge-node regions spread"))

@@ -55,7 +55,9 @@ func describeRegion(c *cluster.Cluster, region string, replicas survey) admin.Re
 	for _, g := range groupsIn(state, region) {
 		info.Groups, info.Rooms, voters = info.Groups+1, info.Rooms+replicas.rooms(g.ID), append(voters, g.Replicas().Voters...)
 	}
-	info.BorrowsFrom = slices.DeleteFunc(distinct(regionsOf(state, voters)), func(other string) bool { return other == region })
+	info.BorrowsFrom = c.LendersOf(region, voters)
+	choice, chosen := state.Lenders(region)
+	info.LendersChosen, info.Lenders = chosen, choice.From
 	if info.Rooms == 0 && info.Why == "" {
 		info.Why = "rooms move there once that shortens their users' waits"
 	}
@@ -96,7 +98,7 @@ func whyNoRooms(c *cluster.Cluster, region string) string {
 	}
 	policy := c.Policy(directory.Group{ID: 1, Region: region}) // any ID but that of the directory
 	if geo.Place(policy, c.Nodes(), geo.Config{}, c.Distances()).UnderReplicated != "" {
-		return whyTooFewVoters(c)
+		return whyTooFewVoters(c, region)
 	}
 	return fmt.Sprintf("it gets a group once its nodes have been up for %v", cluster.StableUptime)
 }
@@ -130,12 +132,15 @@ func whyGroupsRefuse(c *cluster.Cluster, groups []directory.Group) string {
 	case !slices.ContainsFunc(groups, func(g directory.Group) bool { return c.HasSpaceForRooms(g.ID) }):
 		return "a voter of each of its groups is short of disk space"
 	case !slices.ContainsFunc(groups, tolerant) && slices.ContainsFunc(c.OrdinaryGroups(), tolerant):
-		return whyTooFewVoters(c)
+		return whyTooFewVoters(c, groups[0].Region)
 	}
 	return ""
 }
 
-func whyTooFewVoters(c *cluster.Cluster) string {
+func whyTooFewVoters(c *cluster.Cluster, region string) string {
+	if _, chosen := c.State().Lenders(region); chosen {
+		return "it and its chosen lenders have too few nodes for three voters (see edge-node regions lenders)"
+	}
 	const lacks = "it has too few nodes for three voters, and borrows none "
 	switch why := whyNoGlobalGroups(c); {
 	case why != "" && !c.HasGlobalGroups():
@@ -154,6 +159,8 @@ type Health struct {
 	Reasons []string
 	// Unspread lists the apps that admin.SpreadRegions would protect from the loss of a region.
 	Unspread []string
+	// ShortOfLenders has the chosen lenders that are closed or without nodes, by the region that now lacks voters.
+	ShortOfLenders map[string][]string
 	// UnsettledFor is how long this node has seen directory.State.GlobalSettled be false.
 	UnsettledFor time.Duration
 }
@@ -164,7 +171,7 @@ func (s *Service) Health() (h Health) {
 	if c.AtSite() {
 		return h
 	}
-	h.Reasons = Reasons(c)
+	h.Reasons, h.ShortOfLenders = Reasons(c), shortOfLenders(c)
 	protected, ruled := splitByCatchAll(c.State())
 	if c.Supports(directory.LevelRelease06) && !c.State().Spread() && whyNoGlobalGroups(c) == "" {
 		h.Unspread = protected

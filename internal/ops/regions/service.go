@@ -1,4 +1,4 @@
-// Package regions closes and opens regions, and explains why one holds no rooms
+// Package regions closes and opens regions, sets their lenders, and explains why one holds no rooms
 // (docs/adr/0066-no-central-region.md).
 //
 // Each operation is one change of the directory, after which package placement moves the replicas. A plan
@@ -63,6 +63,7 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.CloseRegion, s.closeRegion)
 	query.Handle(cfg.Registry, admin.OpenRegion, s.openRegion)
 	query.Handle(cfg.Registry, admin.SpreadRegions, s.spread)
+	query.Handle(cfg.Registry, admin.SetLenders, s.setLenders)
 	query.Handle(cfg.Registry, peerop.GroupContent, s.localContent)
 	return s
 }

@@ -117,7 +117,8 @@ func TestMisplacedRoomsKeepWorking(t *testing.T) {
 		}
 		restrict(w, "allow=fra")
 		w.SendThrough("fra-1", "~iad/kept", "after the rule")
-		wantMisplaced(w, "~iad/deleted", "~iad/kept", "~iad/moved")
+		wantMisplaced(w, "plain", "~iad/deleted", "~iad/kept", "~iad/moved")
+		w.MoveDemoRoom("plain", "fra")
 
 		const secret = "b25seSBpbiBmcmFua2Z1cnQ"
 		_, err := w.Backend(w.Key, simcluster.Server, 0).DeleteRoom(t.Context(), &apiv1.DeleteRoomRequest{Room: "~iad/deleted"})
@@ -176,7 +177,7 @@ func TestDoctorNamesMisplacedFunctionState(t *testing.T) {
 }
 
 func TestDoctorReportsUncheckedResidency(t *testing.T) {
-	for pattern, want := range map[string][]string{"*": {"unchecked: warning"}, "eu/*": nil} {
+	for _, pattern := range []string{"*", "eu/*"} {
 		t.Run(pattern, func(t *testing.T) {
 			inTwoRegions(t, func(t *testing.T, w *simcluster.World) {
 				w.Add("iad", "allow=iad")
@@ -185,7 +186,7 @@ func TestDoctorReportsUncheckedResidency(t *testing.T) {
 				time.Sleep(3 * time.Second) // until all nodes have the rule
 				wantMisplaced(w)
 				w.Stop("iad-1")
-				wantMisplaced(w, want...)
+				wantMisplaced(w, "unchecked: warning")
 			})
 		})
 	}

@@ -40,6 +40,7 @@ default.`,
 	}
 	rules.AddCommand(a.rulesListCommand(), a.rulesShowCommand(), a.rulesPutCommand(), a.rulesDeleteCommand())
 	cmd.AddCommand(a.appsListCommand(), a.appsCreateCommand(), a.appsShowCommand(), a.appsSetCommand(), a.appsLocalityCommand(), a.appsQuotaCommand(), a.appsUsageCommand(), a.appsDeleteCommand(), a.appsDeletionsCommand(), a.appsSealCommand(), a.contentKeyCommand(), rules, a.issuersCommand(), a.filtersCommand(), a.keysOfAppCommand(), a.inviteCommand(), a.adminsCommand(), a.chatLinkCommand())
+	cmd.AddCommand(a.appsConfineCommand())
 	return cmd
 }
 
@@ -51,7 +52,8 @@ home regions.`,
 		Example: "  edge-node apps rules list demo\n  edge-node apps rules list demo --json",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.rules(cmd.Context(), admin.Rules.Query(admin.RulesArgs{App: args[0]}))
+			_, err := a.rules(cmd.Context(), admin.Rules.Query(admin.RulesArgs{App: args[0]}))
+			return err
 		},
 	}
 }
@@ -62,8 +64,9 @@ func (a *app) rulesPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "put APP PATTERN REGION[,REGION…]", Short: "Add or replace a placement rule",
 		Long: `Add a rule at the end of the list, or replace the rule with the same pattern. The rule
-applies to new rooms almost immediately. Existing rooms keep their group and policy. A rule
-change never creates two rooms with the same ID.
+applies to new rooms almost immediately. Existing rooms keep their group and policy: the command
+names those that break --allow or --forbid, and "edge-node apps confine" moves them. A rule
+change never creates two rooms with the same ID. The rule of "apps confine --homes" stays last.
 
 --survive, --allow and --forbid select groups with that placement policy. Each region in the rule needs a group with that policy.
 If a region has none, the command fails and shows the "edge-node groups add" command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
@@ -80,10 +83,13 @@ Nodes in regions that may not store a room refuse its clients with the error "re
 			if err := class.Check(); err != nil {
 				return err
 			}
-			return a.rules(cmd.Context(), admin.PutRule.Query(admin.PutRuleArgs{
+			rules, err := a.rules(cmd.Context(), admin.PutRule.Query(admin.PutRuleArgs{
 				ID: rand.Text(), App: args[0], Pattern: args[1], Homes: args[2],
 				First: first, Transit: transit, Survive: class.Survive, Allow: class.Allow, Forbid: class.Forbid,
 			}))
+			a.warnOfException(args[1], rules)
+			a.warnOfOlderRooms(cmd.Context(), args[0], rules)
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&first, "first", false, "insert a new rule at the start of the list")
@@ -99,18 +105,25 @@ func (a *app) rulesDeleteCommand() *cobra.Command {
 		Example: "  edge-node apps rules delete demo 'eu/*'",
 		Args:    cli.RequireArgs("APP", "PATTERN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.rules(cmd.Context(), admin.DeleteRule.Query(admin.DeleteRuleArgs{ID: rand.Text(), App: args[0], Pattern: args[1]}))
+			request := admin.DeleteRuleArgs{ID: rand.Text(), App: args[0], Pattern: args[1]}
+			rules, err := a.rules(cmd.Context(), admin.DeleteRule.Query(request))
+			a.warnOfOlderRooms(cmd.Context(), args[0], rules) // a later rule may now match the rooms
+			return err
 		},
 	}
 }
 
 // rules sends a query that returns an app's rules, and prints them.
-func (a *app) rules(ctx context.Context, q *wire.Query) error {
+func (a *app) rules(ctx context.Context, q *wire.Query) ([]admin.RuleInfo, error) {
 	answer, err := a.Query(ctx, q)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return cli.ShowTable(a.App, answer, "PATTERN HOMES SURVIVES", func(r admin.RuleInfo) []any {
+	rules, err := admin.Rules.Decode(answer)
+	if err != nil {
+		return nil, err
+	}
+	return rules, cli.ShowTable(a.App, answer, "PATTERN HOMES SURVIVES", func(r admin.RuleInfo) []any {
 		pattern := r.Pattern
 		if pattern == "" {
 			pattern = "(all others)"

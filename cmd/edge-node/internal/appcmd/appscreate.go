@@ -28,7 +28,9 @@ By default, a user or the backend must create a room before its first message. W
 --open, the first message creates the room.
 
 The app's rooms move to the home regions where their users connect; see
-"edge-node apps locality".`,
+"edge-node apps locality". If one of --homes may borrow voters from outside them, the
+app gets the rule of "edge-node apps confine --homes", and a warning says if its rooms
+then have fewer copies.`,
 		Example: "  edge-node apps create shop --homes fra,iad\n  edge-node rooms create team --app shop --as alice\n  edge-node apps keys create shop backend\n  edge-node apps quota shop --sends 100",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,7 +52,10 @@ func (a *app) createApp(ctx context.Context, made directory.App) error {
 		return err
 	case info.Present:
 		return fmt.Errorf("app %q already exists", made.Name)
-	case a.JSON:
+	case len(made.Homes) > 0:
+		a.confineNewApp(ctx, made.Name)
+	}
+	if a.JSON {
 		return a.PrintJSON(info)
 	}
 	_, err = fmt.Fprintf(a.Stdout, "created app %s (home regions: %s)\n", made.Name, strings.Join(info.Homes, ", "))

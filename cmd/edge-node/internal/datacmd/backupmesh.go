@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -64,9 +65,18 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 	if err != nil {
 		return nil, err
 	}
+	var apps []directory.App
+	isRestricted := func(g admin.GroupInfo) bool { return len(g.Allow)+len(g.Forbid) > 0 }
+	if m.region == "" && slices.ContainsFunc(groups, isRestricted) {
+		if apps, err = m.Apps(ctx); err != nil {
+			return nil, err
+		}
+	}
 	for _, g := range groups {
 		switch {
 		case g.ID == 0:
+		case cluster.OnlyForHomes(apps, directory.Class{Allow: g.Allow, Forbid: g.Forbid}):
+			ids = append(ids, g.ID) // creating an app with homes must not stop the scheduled backups of all apps
 		case m.region == "" && len(g.Allow)+len(g.Forbid) > 0:
 			return nil, cli.Usagef("the rooms of group %d are restricted to certain regions%s: set --region to the archive's region", g.ID, cli.PolicyText("", g.Allow, g.Forbid))
 		case !known && len(g.Allow)+len(g.Forbid) > 0, !(directory.Class{Allow: g.Allow, Forbid: g.Forbid}).Allows(m.region):

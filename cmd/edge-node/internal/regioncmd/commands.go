@@ -1,4 +1,4 @@
-// Package regioncmd implements the commands that list, close, open and spread regions.
+// Package regioncmd implements the commands that list, close, open and spread regions, and choose their lenders.
 package regioncmd
 
 import (
@@ -29,7 +29,7 @@ func Commands(shared *cli.App) []*cobra.Command {
 		Args:    cli.NoSubcommand, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	a.regions = cmd
-	cmd.AddCommand(a.listCommand(), a.closeCommand(), a.openCommand(), a.spreadCommand())
+	cmd.AddCommand(a.listCommand(), a.closeCommand(), a.openCommand(), a.spreadCommand(), a.lendersCommand())
 	return []*cobra.Command{cmd}
 }
 
@@ -46,7 +46,12 @@ other regions that have voters of those groups. Sites and global groups are left
 				return err
 			}
 			return cli.ShowTable(a.App, answer, "REGION STATE NODES GROUPS ROOMS BORROWS NOTE", func(r admin.RegionInfo) []any {
-				return []any{r.Region, r.State, r.Nodes, r.Groups, r.Rooms, joined(r.BorrowsFrom), cmp.Or(r.Why, "-")}
+				note := r.Why
+				if r.LendersChosen {
+					chosen := cmp.Or(strings.Join(r.Lenders, ","), "none")
+					note = strings.TrimSuffix("chosen lenders: "+chosen+"; "+r.Why, "; ")
+				}
+				return []any{r.Region, r.State, r.Nodes, r.Groups, r.Rooms, joined(r.BorrowsFrom), cmp.Or(note, "-")}
 			})
 		},
 	}

@@ -1246,7 +1246,7 @@ export interface ReplayHookResponse {
 /** CreateAppRequest describes a new app. */
 export interface CreateAppRequest {
     app: string;
-    /** The home regions of the app's rooms. Empty means all regions, including those that are added later. */
+    /** The home regions of the app's rooms. Empty means all regions, including those that are added later. If a home may borrow voters from outside them, the app gets a last rule "*" that allows only its homes. */
     homes: string[];
     /** Creates rooms automatically on the first message. */
     open: boolean;
@@ -1259,6 +1259,8 @@ export interface CreateAppResponse {
     keyId: string;
     /** The HS256 signing secret. Use it as a raw string, not base64-decoded. */
     secret: string;
+    /** What homes means for the copies of the app's rooms, for the operator to read: for example, that only one copy will exist. */
+    notes: string[];
 }
 /** App is a tenant of the cluster. */
 export interface App {

@@ -1281,7 +1281,8 @@ class AppService:
 
         Args:
             homes: The home regions of the app's rooms. Empty means all regions, including those that are added
-                later.
+                later. If a home may borrow voters from outside them, the app gets a last rule \"*\" that allows
+                only its homes.
             open: Creates rooms automatically on the first message.
         """
         return self._transport.call(Method("starling.api.v1.AppService/CreateApp", pb.CreateAppResponse, "keyed"), _build(pb.CreateAppRequest, app=app, homes=homes, open=open, client_msg_id=client_msg_id))
@@ -4378,7 +4379,8 @@ class AsyncAppService:
 
         Args:
             homes: The home regions of the app's rooms. Empty means all regions, including those that are added
-                later.
+                later. If a home may borrow voters from outside them, the app gets a last rule \"*\" that allows
+                only its homes.
             open: Creates rooms automatically on the first message.
         """
         return await self._transport.call(Method("starling.api.v1.AppService/CreateApp", pb.CreateAppResponse, "keyed"), _build(pb.CreateAppRequest, app=app, homes=homes, open=open, client_msg_id=client_msg_id))
