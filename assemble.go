@@ -43,6 +43,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/channels"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/e2ee"
+	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
@@ -89,7 +90,8 @@ import (
 )
 
 // assembly holds the components that others refer to. A component that needs
-// one built later gets a closure, which it does not call before the node runs.
+// one built later gets a closure, which it does not call before the node runs. Between
+// features, test/repo refuses that.
 type assembly struct {
 	cfg    Config
 	env    Env
@@ -150,6 +152,7 @@ type assembly struct {
 	channels    *channels.Service
 	incoming    *incoming.Service
 	moderation  *moderation.Service
+	filters     *filter.Service
 	webhooks    *webhook.Service
 	bots        *catalog.Service
 	functions   *function.Service

@@ -3,7 +3,6 @@ package starling
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/geo"
@@ -19,6 +18,8 @@ import (
 	"github.com/starling-im/starling/internal/feature/channels"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/e2ee"
+	"github.com/starling-im/starling/internal/feature/e2eebackup"
+	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
@@ -62,7 +63,7 @@ func (a *assembly) preSendSteps() []router.Step {
 		{Name: "space", Plan: func(c room.Command) (router.Plan, error) {
 			return router.Plan{Command: c}, a.space.AdmitSend(&c, a.router.LikelyGroup)
 		}},
-		a.usage.Users().PreSend(a.router, a.functions.Runs),
+		a.usage.Users().PreSend(a.router),
 		// Plain text for an encrypted room must not reach the steps that pass it on.
 		a.e2ee.PreSend(),
 		// Imported history waits for the erasure of its author.
@@ -99,55 +100,44 @@ func (a *assembly) countFanOut(id room.ID, event []byte, clients int) {
 	a.usage.CountFanOut(id, event, clients)
 }
 
-// buildFeatures builds each feature after those that it uses.
+// buildFeatures builds the features in the order that ARCHITECTURE.md shows. Each uses only earlier ones.
 func (a *assembly) buildFeatures() error {
 	a.usage = add(a, usage.New(usage.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Admission: a.admission, Log: a.log,
 		Keyring: a.keyring, NoUserDefaults: a.cfg.Limits == Bench, StoragePause: a.hooks.StoragePause,
 		Connections: func() map[string]int { return a.door.Apps() },
-		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
 	a.buildModeration()
+	a.local = add(a, localstore.New(localstore.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router}))
+	a.homes = add(a, home.New(home.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
+		Local: a.local, Log: a.log,
+	}))
 	a.buildLimited()
 	a.buildE2EE()
 	if err := a.buildAttachments(); err != nil {
 		return err
 	}
+	e2eebackup.Register(e2eebackup.Config{
+		Cluster: a.cluster, Registry: a.registry, Router: a.router, Usage: a.usage, Encryption: a.e2ee, Files: a.attachments,
+	})
+	a.buildFunctions()
+	a.filters = filter.New(filter.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Functions: a.functions})
+	a.profiles = add(a, profile.New(profile.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Files: a.attachments, Bots: a.access, Filters: a.filters, Usage: a.usage, Directory: a.directory, Local: a.local,
+		Keyring: a.keyring, NoRateLimits: a.cfg.Limits == Bench,
+	}))
+	a.buildBots()
 	a.lists = add(a, conversations.New(conversations.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks,
-		Pressure: a.pressure, BadgeChanged: func(group uint32, inbox room.ID) { a.push.BadgeChanged(group, inbox) },
+		Pressure: a.pressure,
 		Alerting: func(app string) bool { return a.fanout.Alerting(app) },
 		Annotate: func(app string, group uint32, updates []room.Command) { a.fanout.Annotate(app, group, updates) },
 	}))
 	a.buildOnline()
-	a.buildFunctions()
-	a.buildBots()
-	a.webhooks = add(a, webhook.New(webhook.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage, Lists: a.lists,
-		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport, Consumers: a.consumers, Online: a.online,
-		// An import would be a cycle: push uses profiles, which use the filters.
-		Devices: func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
-		Quiet:   func(group uint32, id room.ID) (func(time.Time) bool, error) { return a.push.QuietHours(group, id) },
-		WithNames: func(ctx context.Context, app, text string, mentioned []string) string {
-			return a.profiles.WithNames(ctx, app, text, mentioned)
-		},
-		KnownUser: func(ctx context.Context, app, user string) (bool, error) { return a.profiles.Known(ctx, app, user) },
-	}))
-	a.local = add(a, localstore.New(localstore.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router}))
-	a.homes = add(a, home.New(home.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
-		Local: a.local, Log: a.log, ClaimLimited: a.limited.Claim,
-	}))
-	a.profiles = add(a, profile.New(profile.Config{
-		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage, Directory: a.directory, Local: a.local,
-		Keyring: a.keyring, NoRateLimits: a.cfg.Limits == Bench,
-		RemoveErasedInbox: func(ctx context.Context, app, user string) error {
-			return a.retention.RemoveErasedInbox(ctx, app, user)
-		},
-	}))
 	a.buildPush()
+	a.buildWebhooks()
 	a.buildTeam()
 	a.buildSignIns()
 	a.buildCalls()
@@ -185,7 +175,7 @@ func (a *assembly) buildModeration() {
 func (a *assembly) buildTeam() {
 	a.team = add(a, team.New(team.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,
-		Filter: a.webhooks.Filter, Record: a.audit.Record, Access: a.access, Known: a.profiles.Known,
+		Filter: a.filters.Text, Record: a.audit.Record, Access: a.access, Known: a.profiles.Known,
 		Deactivate: a.moderation.Deactivate,
 	}))
 }
@@ -193,17 +183,13 @@ func (a *assembly) buildTeam() {
 func (a *assembly) buildSignIns() {
 	a.signIns = add(a, signin.New(signin.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
-		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.limited.Claim, Access: a.access,
-		Users: a.usage.Users(), Filter: a.webhooks.Filter, Record: a.audit.Record, E2EE: a.e2ee,
+		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.homes.ClaimLimited, Access: a.access,
+		Users: a.usage.Users(), Filter: a.filters.Text, Record: a.audit.Record, E2EE: a.e2ee,
 	}))
 }
 
 func (a *assembly) buildE2EE() {
 	a.e2ee = e2ee.New(e2ee.Config{
-		CheckFile: func(ctx context.Context, p relay.Peer, room, file string) error {
-			_, err := a.attachments.Find(ctx, p, room, file)
-			return err
-		},
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Usage: a.usage, NoRateLimits: a.cfg.Limits == Bench, Access: a.access,
 	})
@@ -221,13 +207,8 @@ func (a *assembly) buildCalls() {
 func (a *assembly) buildLimited() {
 	a.limited = limited.New(limited.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		Homes: func() limited.Homes { return a.homes }, Nearest: a.upstream.Nearest,
+		Homes: a.homes, Nearest: a.upstream.Nearest,
 		Reserved: a.access.IsBotOrGuest,
-		Claiming: func(app, user string) bool { return a.local.Get(localstore.HomeClaim.Key(app, user)) != "" },
-		Mark: func(c *room.Command) {
-			c.Owed = a.webhooks.Owed(c)
-			a.consumers.Mark(c)
-		},
 	})
 	a.gate.SetUsers(a.limited)
 }
@@ -240,9 +221,6 @@ func (a *assembly) buildAttachments() (err error) {
 		Replicas: a.replicas, Index: a.index,
 		GroupInfo: a.e2ee.GroupInfo,
 		Closed:    func() error { return a.drain.Closed() },
-		ErasedAfter: func(ctx context.Context, app, user string, since time.Time) bool {
-			return a.retention.ErasedAfter(ctx, app, user, since)
-		},
 		OpenStream: func(ctx context.Context, node string) (consensus.Stream, error) {
 			if err := a.peers.CheckUplink(node); err != nil {
 				return nil, err
@@ -283,10 +261,7 @@ func (a *assembly) buildBots() {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Streams: a.streams, Failures: &a.failures, Log: a.log, HTTP: a.outbound, ToolHTTP: a.botToolClient(),
 		Catalog: a.bots, Functions: a.functions, Knowledge: bases, Usage: a.usage,
-		Attachments: a.attachments, Worker: a.env.FunctionWorker,
-		Names: func(ctx context.Context, app string, users []string) map[string]string {
-			return a.profiles.Names(ctx, app, users)
-		},
+		Attachments: a.attachments, Worker: a.env.FunctionWorker, Names: a.profiles.Names,
 	})
 	a.collectors = append(a.collectors, answers.Collect)
 	a.bots.SetInspector(answers)
@@ -298,7 +273,6 @@ func (a *assembly) buildOnline() {
 		Whereabouts: func(ctx context.Context, app, user string) geo.Whereabouts {
 			return a.locality.Whereabouts(ctx, app, user)
 		},
-		OnLeft: func(group uint32, inbox room.ID) { a.push.SessionEnded(group, inbox) },
 	}))
 }
 
@@ -320,6 +294,16 @@ func (a *assembly) buildPush() {
 	add(a, a.push)
 }
 
+func (a *assembly) buildWebhooks() {
+	a.webhooks = add(a, webhook.New(webhook.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router,
+		Directory: a.directory, Consumers: a.consumers, Tasks: &a.tasks, Failures: &a.failures, Log: a.log,
+		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport,
+		Usage: a.usage, Filters: a.filters, Functions: a.functions, Profiles: a.profiles,
+		Lists: a.lists, Online: a.online, Push: a.push,
+	}))
+}
+
 // buildConversations builds the features that work on rooms and inboxes.
 func (a *assembly) buildConversations() {
 	details := rooms.New(rooms.Config{
@@ -331,18 +315,18 @@ func (a *assembly) buildConversations() {
 	}))
 	a.incoming = add(a, incoming.New(incoming.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,
-		ShowRoom: details.Show, Filter: a.webhooks.Filter, Access: a.access,
+		ShowRoom: details.Show, Filter: a.filters.Text, Access: a.access,
 	}))
 	a.inbox = add(a, inbox.New(inbox.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
-		FilterPending: a.webhooks.FilterPending, OnScheduled: func(c *room.Command, at int64) { a.retention.NoteAuthorized(c, at) },
+		FilterPending: a.filters.Pending,
 	}))
 	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
 	a.retention = add(a, retention.New(retention.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
 		Index: a.index, Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Handover: a.handover, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
-		EndAccess: a.access.End,
+		EndAccess: a.access.End, Scheduler: a.inbox, Profiles: a.profiles,
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
 	linkpreview.New(linkpreview.Config{

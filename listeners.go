@@ -30,7 +30,7 @@ import (
 func (a *assembly) buildListeners() error {
 	cfg := a.cfg
 	a.signals = relay.NewSignals(relay.SignalsConfig{
-		Self: cfg.Node, Parent: a.upstream.SignalParent, Clean: a.webhooks.Filter, Seen: a.inbox.LastSeen, MaySee: a.blocks.MaySee, Sent: a.hooks.OnAggregate,
+		Self: cfg.Node, Parent: a.upstream.SignalParent, Clean: a.filters.Text, Seen: a.inbox.LastSeen, MaySee: a.blocks.MaySee, Sent: a.hooks.OnAggregate,
 		Place: a.upstream.InboxPlace, ParentAt: a.upstream.PresenceParent,
 		BatchRenewals: func() bool { return a.cluster.Supports(directory.LevelRelease05) },
 		Send: func(node string, f *wire.Frame, below int) bool {

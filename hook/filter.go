@@ -2,7 +2,7 @@ package hook
 
 import (
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
+	"github.com/starling-im/starling/internal/feature/filter/wordfilter"
 )
 
 // Filter rejects or masks the words and links that an app lists. Its cost is

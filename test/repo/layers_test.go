@@ -55,7 +55,7 @@ var layers = map[int][]string{
 		"blob", "identity", "wire",
 		"internal/core/access/accessend", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/connlimit/realip",
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
-		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/webhook/wordfilter",
+		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/filter/wordfilter",
 		"internal/feature/webhook/slacktext",
 		"internal/core/dirsync/delta", "internal/core/space/budget", "internal/gateway/adminsocket", "internal/gateway/apiv1",
 		"examples/functions", // the templates of "functions init"
@@ -227,13 +227,13 @@ var importers = map[string][]string{
 	// its client and its server
 	"github.com/modelcontextprotocol/go-sdk": {"internal/feature/bot/toolset", "internal/gateway/mcpserver"},
 	// NFC names; accent folding; imported names; search terms; character sets; collation
-	"golang.org/x/text": {"room", "internal/feature/webhook/wordfilter", "internal/feature/tenant", "internal/feature/bot", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext", "internal/feature/function/sandbox"},
+	"golang.org/x/text": {"room", "internal/feature/filter/wordfilter", "internal/feature/tenant", "internal/feature/bot", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext", "internal/feature/function/sandbox"},
 	// thumbnails; avatars, also in the SDK
 	"golang.org/x/image": {"files", "internal/picture"},
 	// concurrency helpers
-	"golang.org/x/sync": {"files", "blob", "internal/core/router", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/incoming", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
+	"golang.org/x/sync": {"files", "blob", "internal/core/router", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/e2eebackup", "internal/feature/incoming", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
-	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
+	"golang.org/x/net": {"mesh", "internal/feature/filter/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
 	// each has its own rate limits
 	"golang.org/x/time": {"mesh", "relay", "edge", "internal/*/*"},
 	// the latter serves /metrics

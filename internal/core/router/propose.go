@@ -129,12 +129,18 @@ func (rt *Router) ProposeWait(ctx context.Context, group uint32, c room.Command)
 // must receive its event. It must be called before the node runs.
 func (rt *Router) MarkWith(mark func(*room.Command)) { rt.markers = append(rt.markers, mark) }
 
+// Mark names the webhooks and consumers that must receive the event of a command that does not pass
+// the pre-send steps here.
+func (rt *Router) Mark(c *room.Command) {
+	for _, mark := range rt.markers {
+		mark(c)
+	}
+}
+
 // ProposeNotify is [Router.ProposeWait] for a command of the cluster's own whose
 // event consumers must receive, such as the removal of an expired message.
 func (rt *Router) ProposeNotify(ctx context.Context, group uint32, c room.Command) (*wire.Ack, error) {
-	for _, mark := range rt.markers {
-		mark(&c)
-	}
+	rt.Mark(&c)
 	rt.deriveLists(&c)
 	return rt.ProposeWait(ctx, group, c)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
+	"github.com/starling-im/starling/internal/feature/filter/wordfilter"
 )
 
 func TestWriteByOffset(t *testing.T) {

@@ -95,5 +95,5 @@ func (s *Service) eraseInStore(ctx context.Context, st *store, a admin.EraseFile
 func (s *Service) erased(ctx context.Context, app, user string, uploaded int64) bool {
 	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
 	defer cancel()
-	return uploaded > 0 && s.cfg.ErasedAfter(ctx, app, user, time.UnixMilli(uploaded))
+	return uploaded > 0 && s.erasures.ErasedAfter(ctx, app, user, time.UnixMilli(uploaded))
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/space"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/usage/keylimit"
 	"github.com/starling-im/starling/internal/peerop"
@@ -73,8 +74,6 @@ type Config struct {
 
 	Replicas *replica.Replicas
 	Index    *index.Index
-	// ErasedAfter is retention.Service.ErasedAfter.
-	ErasedAfter func(ctx context.Context, app, user string, since time.Time) bool
 
 	// CatchUp is dirsync.Directory.CatchUp.
 	CatchUp func(context.Context) error
@@ -108,6 +107,7 @@ type Service struct {
 	handedOff     map[handoffKey]bool
 	purges        chan appIdentity
 	bucketProbe   bucketProbe
+	erasures      *erasurelog.Reader
 	created       atomic.Int64 // of the cluster; see clusterCreated
 
 	bucketState    bucketState
@@ -140,6 +140,7 @@ type Service struct {
 // streams of kind mesh.StreamFiles to HandleStream.
 func New(cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, handedOff: map[handoffKey]bool{}, exemptUploads: keylimit.New(exemptInterval, exemptBurst)}
+	s.erasures = erasurelog.NewReader(cfg.Router, cfg.Cluster.PageBytes)
 	var err error
 	if s.cache, err = blob.NewCache(filepath.Join(cfg.DataDir, "files.cache"), fileCache, fileCacheLife); err != nil {
 		return nil, err
@@ -164,6 +165,9 @@ func New(cfg Config) (*Service, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	for _, st := range s.stores {
+		cfg.Usage.AddFileStore(st.files.Stored)
 	}
 	s.registerCopies()
 	cfg.Space.OnChange(s.adaptToSpace)
@@ -236,17 +240,6 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Refuse writes an error as an HTTP response.
 func (s *Service) Refuse(w http.ResponseWriter, err error) { s.files.Refuse(w, err) }
-
-// StoredBytes returns the size of the files that this node accounts for, by app.
-func (s *Service) StoredBytes() map[string]int64 {
-	total := map[string]int64{}
-	for _, st := range s.stores {
-		for app, n := range st.files.Stored() {
-			total[app] += n
-		}
-	}
-	return total
-}
 
 // HandleStream serves a stream that another node has opened, until it closes.
 func (s *Service) HandleStream(ctx context.Context, node string, stream consensus.Stream) {

@@ -10,7 +10,7 @@ import (
 )
 
 // A notification does not wait for the counts of distant or stalled rooms. They are read afterwards, and
-// Config.BadgeChanged reports a difference.
+// OnBadgeChanged reports a difference.
 
 // maxTallyAttempts limits the reads of rooms that do not answer, with pauses that grow by badgeRetryDelay.
 const maxTallyAttempts, maxConcurrentCatchUps = 8, 256
@@ -69,7 +69,7 @@ func (s *Service) catchUpTally(ctx context.Context, group uint32, inbox room.ID,
 		t.catchingUp = again
 		<-t.busy
 		if changed {
-			s.cfg.BadgeChanged(group, inbox)
+			s.badgeChanged(group, inbox)
 		}
 	}
 }
@@ -88,4 +88,16 @@ func (s *Service) deriveOutdated(ctx context.Context, inbox room.ID, t *tally) [
 	}
 	s.derive(ctx, items)
 	return rooms
+}
+
+// OnBadgeChanged registers a function that is called when a prompt badge may have had wrong counts of
+// distant or stalled rooms. It must be called before the node runs.
+func (s *Service) OnBadgeChanged(observe func(group uint32, inbox room.ID)) {
+	s.onBadge = append(s.onBadge, observe)
+}
+
+func (s *Service) badgeChanged(group uint32, inbox room.ID) {
+	for _, observe := range s.onBadge {
+		observe(group, inbox)
+	}
 }

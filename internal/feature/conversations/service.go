@@ -31,8 +31,6 @@ type Config struct {
 
 	// Alerting reports whether an app sends notifications about messages.
 	Alerting func(app string) bool
-	// BadgeChanged is called when a prompt badge may have had wrong counts of distant or stalled rooms.
-	BadgeChanged func(group uint32, inbox room.ID)
 	// Annotate prepares the inbox updates of a room in a group for sending (inbox.Fanout.Annotate).
 	Annotate func(app string, group uint32, updates []room.Command)
 }
@@ -45,6 +43,7 @@ type Service struct {
 	leftovers cache[room.ID, leftovers] // by inbox
 	live      liveLists
 	watchers  remoteWatchers
+	onBadge   []func(group uint32, inbox room.ID)
 	mirrors   mirrors
 	badges    badges
 }

@@ -85,7 +85,7 @@ func (s *Service) poll(ctx context.Context, node string, from *source) {
 	s.mirrors.dropIf(func(_ room.ID, m *mirror) bool { return m.source == from })
 	l.invalidate(func(e *entry) bool { return e.source == from })
 	for inbox, group := range from.badges { // an ended source gets no more
-		s.cfg.BadgeChanged(group, inbox)
+		s.badgeChanged(group, inbox)
 	}
 }
 

@@ -21,9 +21,9 @@ func (s *Service) PreSend() router.Step { return router.Step{Name: "e2ee", Plan:
 func (s *Service) plan(c room.Command) (router.Plan, error) {
 	switch d := c.Detail; {
 	case c.UsesE2EE() && !s.cfg.Cluster.Supports(directory.LevelRelease05): // the router's refusal would be retried
-		return router.Plan{Command: c}, s.checkEnabled(c.ID.App)
+		return router.Plan{Command: c}, s.CheckEnabled(c.ID.App)
 	case router.UsesLevel6E2EE(c.Kind, d) && !s.cfg.Cluster.Supports(directory.LevelRelease06):
-		return router.Plan{Command: c}, s.requireLevel6("encrypting an existing room or reporting unreadable messages")
+		return router.Plan{Command: c}, s.RequireLevel6("encrypting an existing room or reporting unreadable messages")
 	case c.Kind == room.Commit && d != nil && d.Encrypted:
 		return planCheck(c, s.checkConversion), nil
 	case c.Kind == room.Commit && d != nil && d.MLS == nil: // a report
@@ -74,7 +74,7 @@ func (s *Service) checkCreation(c *room.Command) error {
 		return wire.Errorf(wire.CodeEncrypted, "a conversation with a bot cannot be end-to-end encrypted")
 	}
 	s.encrypted.drop(id)
-	return s.checkEnabled(id.App)
+	return s.CheckEnabled(id.App)
 }
 
 // checkConversion refuses to encrypt an existing conversation while one of its users has no device.

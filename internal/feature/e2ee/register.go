@@ -113,7 +113,7 @@ func (s *Service) storeDevice(ctx context.Context, a account, r admin.E2EERegist
 
 // admitDevice checks a new device. At the limit, it replaces the one that has been unused for longest.
 func (s *Service) admitDevice(ctx context.Context, a account, others []device) error {
-	if err := s.checkEnabled(a.app); err != nil {
+	if err := s.CheckEnabled(a.app); err != nil {
 		return err
 	}
 	others = slices.DeleteFunc(others, func(d device) bool { return s.isRevoked(a, d) })

@@ -1,7 +1,7 @@
 // Package e2ee is the nodes' part of end-to-end encrypted rooms. It parses no MLS.
 //
 // A device and its key packages are two records in its user's inbox. Package room orders the commits,
-// and package attachment keeps their GroupInfo files and the users' backups.
+// and package attachment keeps their GroupInfo files. Package e2eebackup has the users' backups.
 //
 // A revocation marks the device's record. A consumer then enters it in the app's revocation log, which
 // outlasts a restore, notifies the rooms in the inbox, and deletes the record. An inbox may lack a room,
@@ -36,7 +36,6 @@ import (
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/internal/tasks"
-	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -66,8 +65,6 @@ type Config struct {
 	Tasks        *tasks.Group
 	Usage        *usage.Meter
 	NoRateLimits bool
-	// CheckFile returns an error unless a peer may download a room's file.
-	CheckFile func(ctx context.Context, p relay.Peer, room, file string) error
 }
 
 // Access is the part of access.Service that decides whether a device is valid.
@@ -100,10 +97,6 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.E2EERoom, s.showRoom)
 	query.Handle(cfg.Registry, admin.E2EEMissing, s.missing)
 	query.Handle(cfg.Registry, admin.E2EEClaim, s.claim)
-	query.Handle(cfg.Registry, admin.E2EEBackup, s.showBackup)
-	query.Handle(cfg.Registry, admin.E2EECreateBackup, s.createBackup)
-	query.Handle(cfg.Registry, admin.E2EEUpdateBackup, s.updateBackup)
-	query.Handle(cfg.Registry, admin.E2EEDeleteBackup, s.deleteBackup)
 	query.Handle(cfg.Registry, peerop.E2EERoom, s.roomAtLeader)
 	query.Handle(cfg.Registry, peerop.E2EEDevices, s.devicesAtLeader)
 	// After a disconnect or a suspension, package signin calls RevokeUser, because it can wait for the inbox.
@@ -127,7 +120,8 @@ func (s *Service) inUse(name string) bool {
 	return app.E2EEUsed
 }
 
-func (s *Service) checkEnabled(name string) error {
+// CheckEnabled returns an error unless an app has enabled end-to-end encryption.
+func (s *Service) CheckEnabled(name string) error {
 	if app, _ := s.cfg.Cluster.State().App(name); !app.E2EE {
 		return wire.Errorf(wire.CodeForbidden, "app %q has not enabled end-to-end encryption: use %s", name,
 			shellcmd.Format("edge-node apps set %s --e2ee", name))
@@ -135,8 +129,8 @@ func (s *Service) checkEnabled(name string) error {
 	return nil
 }
 
-// requireLevel6 returns an error that clients do not retry, since that would hold back their later sends.
-func (s *Service) requireLevel6(feature string) error {
+// RequireLevel6 returns an error that clients do not retry, since that would hold back their later sends.
+func (s *Service) RequireLevel6(feature string) error {
 	if err := s.cfg.Cluster.Require(directory.LevelRelease06, feature); err != nil {
 		return wire.Errorf(wire.CodeForbidden, "%s", wire.AsError(err).Message)
 	}

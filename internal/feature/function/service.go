@@ -88,6 +88,7 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.FunctionFailures, s.localFailures)
 	query.Handle(cfg.Registry, admin.ReplayFunction, s.replay)
 	query.Handle(cfg.Registry, peerop.ReplayFunction, s.replayAtLeader)
+	cfg.Usage.Users().AddFunctionTrigger(s.Runs)
 	return s
 }
 

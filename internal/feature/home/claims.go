@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
@@ -62,6 +63,22 @@ func (s *Service) TakeClaim(id edge.Identity, home string, issued time.Time) {
 	case s.claimed <- struct{}{}:
 	default:
 	}
+}
+
+// Claiming reports whether a token's claim of a home waits on this node.
+func (s *Service) Claiming(app, user string) bool {
+	return s.cfg.Local.Get(localstore.HomeClaim.Key(app, user)) != ""
+}
+
+// ClaimLimited asks an ordinary node to make this node's limited site the home of users. Such a site
+// cannot change the directory.
+func (s *Service) ClaimLimited(ctx context.Context, app string, users []string) error {
+	args := peerop.ClaimUsersArgs{App: app, Users: users}
+	refused, err := query.Call(ctx, s.cfg.Registry, s.cfg.Cluster.Coordinators()[0], peerop.ClaimUsers, args)
+	if len(refused) > 0 {
+		s.cfg.Log.Warn("this limited site cannot claim users who are known elsewhere; set their home through an ordinary node", "app", app, "users", len(refused))
+	}
+	return err
 }
 
 // Run applies the waiting claims until ctx ends.
@@ -124,7 +141,7 @@ func (s *Service) storeClaims(ctx context.Context, app string, keys []localstore
 		}
 	}
 	if len(limited) > 0 {
-		if err := s.cfg.ClaimLimited(ctx, app, limited); err != nil {
+		if err := s.ClaimLimited(ctx, app, limited); err != nil {
 			return 0, err
 		}
 	}

@@ -41,8 +41,6 @@ type Config struct {
 	Consumers   *consumers.Set
 	Local       *localstore.Store
 	Log         *slog.Logger
-	// ClaimLimited takes the place of a change of the directory at a limited site.
-	ClaimLimited func(ctx context.Context, app string, users []string) error
 }
 
 // Service serves the operations on homes, and stores the home claims of tokens.

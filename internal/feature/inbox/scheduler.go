@@ -47,6 +47,8 @@ type scheduler struct {
 	mu       sync.Mutex
 	cursors  map[uint32][]byte    // by group: where the next scan starts
 	deferred map[dueKey]time.Time // messages in progress or awaiting a retry, and until when
+
+	onDue []func(*room.Command, int64) // see Service.OnDue
 }
 
 // dueKey identifies a due message.
@@ -156,7 +158,9 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 	if s.cfg.Cluster.Reserved(c.ID) {
 		c.Access = room.Members // so that the send creates no room
 	}
-	s.cfg.OnScheduled(&c, d.Event.TS)
+	for _, observe := range s.onDue {
+		observe(&c, d.Event.TS)
+	}
 	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(c, rt.Generation(), done) })
 	late := s.cfg.Cluster.Now().Sub(time.UnixMilli(int64(d.Event.Detail.Until)))
 	if err != nil && (shouldDropScheduled(wire.AsError(err), late) || s.refusesSender(ctx, c.ID, err)) {
@@ -204,4 +208,10 @@ func (s *scheduler) endApp(app string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.deferred, func(key dueKey, _ time.Time) bool { return key.room.App == app })
+}
+
+// OnDue registers a function that receives each due message before it is sent, and when it was
+// scheduled, in Unix milliseconds. It must be called before the node runs.
+func (s *Service) OnDue(observe func(c *room.Command, scheduled int64)) {
+	s.scheduler.onDue = append(s.scheduler.onDue, observe)
 }

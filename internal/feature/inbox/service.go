@@ -40,9 +40,7 @@ type Config struct {
 	// RefreshPresence makes the node read a user's last-seen state again
 	// (relay.Signals.Look). It may block.
 	RefreshPresence func(relay.Subject)
-	// OnScheduled receives a due message before it is sent, and when it was scheduled, in Unix ms.
-	OnScheduled func(c *room.Command, at int64)
-	// FilterPending applies an app's filters to pending sends (webhook.Service.FilterPending).
+	// FilterPending applies an app's filters to pending sends (filter.Service.Pending).
 	FilterPending func(app string, p *wire.Pending) *wire.Pending
 }
 

@@ -48,7 +48,7 @@ type Config struct {
 	Log         *slog.Logger
 	// ShowRoom is rooms.Service.Show.
 	ShowRoom func(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error)
-	// Filter is webhook.Service.Filter.
+	// Filter is filter.Service.Text.
 	Filter func(app, text string) (string, error)
 }
 

@@ -23,7 +23,7 @@ func (s *Service) MayClaim(ctx context.Context, name, app, user string) (bool, e
 	if (room.ID{App: app, Room: user}).Validate() != nil || room.OfMesh(user) {
 		return false, nil
 	}
-	if home, err := s.cfg.Homes().Latest(ctx, app, user); home.Region != "" || err != nil {
+	if home, err := s.cfg.Homes.Latest(ctx, app, user); home.Region != "" || err != nil {
 		return err == nil && home.Region == name, err
 	}
 	if reserved, err := s.cfg.Reserved(app, user); reserved || err != nil {
@@ -47,21 +47,12 @@ func (s *Service) MayClaim(ctx context.Context, name, app, user string) (bool, e
 	return true, nil
 }
 
-// Claim asks an ordinary node to make this node's limited site the home of users.
-func (s *Service) Claim(ctx context.Context, app string, users []string) error {
-	refused, err := query.Call(ctx, s.cfg.Registry, s.cfg.Cluster.Coordinators()[0], peerop.ClaimUsers, peerop.ClaimUsersArgs{App: app, Users: users})
-	if len(refused) > 0 {
-		s.cfg.Log.Warn("this limited site cannot claim users who are known elsewhere; set their home through an ordinary node", "app", app, "users", len(refused))
-	}
-	return err
-}
-
 // checkPending ends the pending send of a user who is not this limited site's and has made no claim.
 // The cloud would wait for that claim for ever, and with it the room's later sends.
 func (s *Service) checkPending(c room.Command, _ time.Time) error {
 	cl, app := s.cfg.Cluster, c.ID.App
 	site, _ := cl.State().Site(cl.Region)
-	if !site.Limited || room.OfMesh(c.User) || s.cfg.Claiming(app, c.User) || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(c.ID)) {
+	if !site.Limited || room.OfMesh(c.User) || s.cfg.Homes.Claiming(app, c.User) || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(c.ID)) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), cluster.RequestTimeout)
@@ -88,7 +79,7 @@ func (s *Service) claim(ctx context.Context, p relay.Peer, a peerop.ClaimUsersAr
 	}
 	change := peerop.StoreHomesArgs{App: a.App}
 	for _, user := range a.Users {
-		latest, err := s.cfg.Homes().Latest(ctx, a.App, user)
+		latest, err := s.cfg.Homes.Latest(ctx, a.App, user)
 		may := false
 		if err == nil && latest.Region == "" {
 			may, err = s.MayClaim(ctx, site.Name, a.App, user)
@@ -102,7 +93,7 @@ func (s *Service) claim(ctx context.Context, p relay.Peer, a peerop.ClaimUsersAr
 			refused = append(refused, user)
 		}
 	}
-	unreachable, err := s.cfg.Homes().Store(ctx, change)
+	unreachable, err := s.cfg.Homes.Store(ctx, change)
 	if err == nil && len(unreachable) > 0 {
 		err = wire.Errorf(wire.CodeUnavailable, "the inboxes of %d users are unreachable", len(unreachable)).After(cluster.RetryDelay)
 	}

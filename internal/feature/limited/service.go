@@ -28,6 +28,7 @@ type Homes interface {
 	HomeOf(ctx context.Context, app, user string) (region string, err error)
 	Latest(ctx context.Context, app, user string) (peerop.HomeChoice, error)
 	Store(ctx context.Context, a peerop.StoreHomesArgs) (unreachable []string, err error)
+	Claiming(app, user string) bool
 }
 
 // Config configures a Service.
@@ -39,24 +40,20 @@ type Config struct {
 	Tasks    *tasks.Group
 	Log      *slog.Logger
 
-	// Homes is called only once the node runs, because the homes are built later.
-	Homes func() Homes
+	Homes Homes
 	// Nearest returns the nearest node with a replica of a group.
 	Nearest func(id room.ID, group uint32) (string, error)
 	// Reserved reports whether a user ID is in use although it needs no inbox, as that of a bot or a guest.
 	Reserved func(app, user string) (bool, error)
-	// Claiming reports whether a token's claim of a home waits on this node.
-	Claiming func(app, user string) bool
-	// Mark names the webhooks and consumers that must receive a command's event.
-	Mark func(*room.Command)
 }
 
-// Router is the part of router.Router that locates and reads rooms, and checks pending sends.
+// Router is the part of router.Router that locates and reads rooms, marks commands and checks pending sends.
 type Router interface {
 	Find(ctx context.Context, id room.ID) (router.Location, error)
 	LikelyGroup(id room.ID) uint32
 	Read(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
 	Waits(id room.ID) bool
+	Mark(c *room.Command)
 	CheckPendingWith(check func(c room.Command, accepted time.Time) error)
 }
 
@@ -81,10 +78,10 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.SiteAccess, s.accessHere)
 	query.Handle(cfg.Registry, peerop.HomeOfUser, func(ctx context.Context, _ relay.Peer, a peerop.HomeOfUserArgs) (string, error) {
 		if a.Latest {
-			home, err := cfg.Homes().Latest(ctx, a.App, a.User)
+			home, err := cfg.Homes.Latest(ctx, a.App, a.User)
 			return home.Region, err
 		}
-		return cfg.Homes().HomeOf(ctx, a.App, a.User)
+		return cfg.Homes.HomeOf(ctx, a.App, a.User)
 	})
 	cfg.Router.CheckPendingWith(s.checkPending)
 	return s
@@ -96,7 +93,7 @@ func (s *Service) Owns(ctx context.Context, site, app, user string) (bool, error
 		return false, nil
 	}
 	c := s.cfg.Cluster
-	home, err := s.cfg.Homes().HomeOf(ctx, app, user)
+	home, err := s.cfg.Homes.HomeOf(ctx, app, user)
 	if c.AtSite() && site != c.Region && home != c.Region {
 		home, err = query.Call(ctx, s.cfg.Registry, c.Coordinators()[0], peerop.HomeOfUser, peerop.HomeOfUserArgs{App: app, User: user})
 	}
@@ -104,7 +101,7 @@ func (s *Service) Owns(ctx context.Context, site, app, user string) (bool, error
 }
 
 // Mark implements sitegate.Users.
-func (s *Service) Mark(c *room.Command) { s.cfg.Mark(c) }
+func (s *Service) Mark(c *room.Command) { s.cfg.Router.Mark(c) }
 
 // CheckKeyUser is edge.Config.CheckKeyUser.
 func (s *Service) CheckKeyUser(key edge.Key, user string) error {
@@ -113,7 +110,7 @@ func (s *Service) CheckKeyUser(key edge.Key, user string) error {
 	owns, err := s.Owns(ctx, key.Site, key.App, user)
 	if !owns && !s.cfg.Cluster.AtSite() { // the nearest replica may lag
 		var latest peerop.HomeChoice
-		latest, err = s.cfg.Homes().Latest(ctx, key.App, user)
+		latest, err = s.cfg.Homes.Latest(ctx, key.App, user)
 		owns = latest.Region == key.Site
 	}
 	switch {

@@ -47,7 +47,9 @@ func (s *Service) acceptReport(_ context.Context, p relay.Peer, a peerop.ReportS
 
 func (s *Service) notifyLeft(left []departure) {
 	for _, d := range left {
-		s.cfg.OnLeft(d.group, d.inbox())
+		for _, observe := range s.onLeft {
+			observe(d.group, d.inbox())
+		}
 	}
 }
 

@@ -39,8 +39,6 @@ type Config struct {
 
 	// Whereabouts is locality.Service.Whereabouts.
 	Whereabouts func(ctx context.Context, app, user string) geo.Whereabouts
-	// OnLeft is called at the leader of an inbox when a node has lost the user's last session there.
-	OnLeft func(group uint32, inbox room.ID)
 }
 
 // Service reports this node's sessions, and knows those of the inboxes that it leads.
@@ -49,6 +47,7 @@ type Service struct {
 	reporter reporter
 	table    table
 	asker    asker
+	onLeft   []func(group uint32, inbox room.ID)
 	moves    tasks.Batches[appNode, string] // users whose inboxes have left
 }
 
@@ -119,4 +118,10 @@ func (s *Service) nodesOf(u appUser) (nodes []string, complete bool) {
 	}
 	nodes, complete = s.table.lookup(u, s.cfg.Replicas.Led())
 	return slices.DeleteFunc(nodes, func(node string) bool { return !s.cfg.Cluster.Reachable(node) }), complete
+}
+
+// OnLeft registers a function that is called at the leader of an inbox when a node has lost the user's
+// last session there. It must be called before the node runs.
+func (s *Service) OnLeft(observe func(group uint32, inbox room.ID)) {
+	s.onLeft = append(s.onLeft, observe)
 }

@@ -116,7 +116,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		h.Set("Cache-Control", "no-store")
-		s.cfg.Attachments.Refuse(w, err)
+		s.cfg.Files.Refuse(w, err)
 		return
 	}
 	etag := `"` + image + `"`

@@ -111,7 +111,7 @@ func (s *Service) lookupStored(ctx context.Context, app string, users []string, 
 				page, err := s.cfg.Router.Read(ctx, inboxOf(app, x.user), &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
 				x.answer.Unavailable = err != nil || page.HeadSeq > 0
 			})
-		case !x.answer.Unavailable && s.cfg.Bots.Has(app, x.user):
+		case !x.answer.Unavailable && s.cfg.Bots.IsBot(app, x.user):
 			x.answer.Profile = &admin.Profile{User: x.user}
 		}
 	}

@@ -157,7 +157,7 @@ func (s *Service) Matching(ctx context.Context, app string, users []string, quer
 }
 
 // IsBot reports whether a user is one of an app's bots.
-func (s *Service) IsBot(app, user string) bool { return s.cfg.Bots.Has(app, user) }
+func (s *Service) IsBot(app, user string) bool { return s.cfg.Bots.IsBot(app, user) }
 
 // NearName is like [Service.Name] for a name that will be passed to other regions. It gives up if the
 // user's inbox is bound to some regions, or not in this one.

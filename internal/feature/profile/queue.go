@@ -153,6 +153,12 @@ func (s *Service) applyQueues(ctx context.Context) {
 	}
 }
 
+// BeforeWaitingChanges registers work on a user's inbox that must precede the changes that have waited
+// for it. After an error, they go on waiting. It must be called before the node runs.
+func (s *Service) BeforeWaitingChanges(prepare func(ctx context.Context, app, user string) error) {
+	s.beforeWaiting = append(s.beforeWaiting, prepare)
+}
+
 // applyQueue applies one user's changes in order. It first learns of the erasures, leaked keys and
 // deleted apps that the node has missed.
 func (s *Service) applyQueue(ctx context.Context, app, user string) error {
@@ -164,8 +170,10 @@ func (s *Service) applyQueue(ctx context.Context, app, user string) error {
 	if err := s.cfg.Local.ApplyErasures(ctx, app); err != nil {
 		return err
 	}
-	if err := s.cfg.RemoveErasedInbox(ctx, app, user); err != nil {
-		return err
+	for _, prepare := range s.beforeWaiting {
+		if err := prepare(ctx, app, user); err != nil {
+			return err
+		}
 	}
 	for _, c := range s.queued(app, user) {
 		err := s.cfg.Cluster.CheckSigner(app, c.Signer)

@@ -3,6 +3,7 @@ package profile
 import (
 	"context"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -13,11 +14,8 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/feature/attachment"
-	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/usage"
-	"github.com/starling-im/starling/internal/feature/webhook"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
@@ -39,22 +37,36 @@ type Config struct {
 	// NoRateLimits lifts the limits on how often a user may edit and search.
 	NoRateLimits bool
 
-	// RemoveErasedInbox is retention.Service.RemoveErasedInbox.
-	RemoveErasedInbox func(ctx context.Context, app, user string) error
 	// Nearest is upstream.Upstream.Nearest.
 	Nearest func(id room.ID, group uint32) (node string, err error)
 
-	Attachments *attachment.Service
-	Bots        *catalog.Service // bots are users without an inbox
-	Webhooks    *webhook.Service // filters the text that users set themselves
-	Usage       *usage.Meter
-	Directory   *dirsync.Directory
-	Local       *localstore.Store // for copies and waiting changes
+	Files     Files
+	Bots      Bots
+	Filters   Filters
+	Usage     *usage.Meter
+	Directory *dirsync.Directory
+	Local     *localstore.Store // for copies and waiting changes
+}
+
+// Bots is the part of access.Service that knows the users without an inbox.
+type Bots interface {
+	IsBot(app, user string) bool
+}
+
+// Filters is the part of filter.Service that checks the text that users set themselves.
+type Filters interface {
+	Text(app, text string) (string, error)
+}
+
+// Files is the part of attachment.Service that makes avatars fail as files do.
+type Files interface {
+	Refuse(w http.ResponseWriter, err error)
 }
 
 // Service serves the profile operations and uploaded avatars.
 type Service struct {
-	cfg Config
+	cfg           Config
+	beforeWaiting []func(ctx context.Context, app, user string) error
 
 	edits, searches userLimiter
 	decoding, scans slots

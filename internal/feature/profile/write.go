@@ -71,7 +71,7 @@ func (s *Service) mayEdit(p relay.Peer, user string) error {
 // of masking it, which would name another field.
 func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 	if u.Name != nil {
-		if *u.Name, err = s.cfg.Webhooks.Filter(app, *u.Name); err != nil {
+		if *u.Name, err = s.cfg.Filters.Text(app, *u.Name); err != nil {
 			return err
 		}
 	}
@@ -79,12 +79,12 @@ func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 		if value == "" || key == statusUntil { // any field can be removed, and a time is no text
 			continue
 		}
-		if masked, err := s.cfg.Webhooks.Filter(app, key); err != nil {
+		if masked, err := s.cfg.Filters.Text(app, key); err != nil {
 			return err
 		} else if masked != key {
 			return wire.Errorf(wire.CodeRejected, "the profile field name %q contains a word or link that the app's filter blocks", key)
 		}
-		if u.Fields[key], err = s.cfg.Webhooks.Filter(app, value); err != nil {
+		if u.Fields[key], err = s.cfg.Filters.Text(app, value); err != nil {
 			return err
 		}
 	}

@@ -127,6 +127,8 @@ func New(cfg Config) *Service {
 	s.memory.inboxes, s.lanes.Go, s.lanes.Run = map[consumer.Key]*inboxState{}, cfg.Tasks.Go, s.runLane
 	query.Handle(cfg.Registry, peerop.HandOverAlerts, s.acceptNotices)
 	s.observe()
+	cfg.Lists.OnBadgeChanged(s.badgeChanged)
+	cfg.Online.OnLeft(s.sessionEnded)
 	cfg.Consumers.OnMove(s.pause)
 	announce.Register(announce.Config{
 		Cluster: cfg.Cluster, Registry: cfg.Registry, Replicas: cfg.Replicas, Keys: cfg.Keys, Consumers: cfg.Consumers, Lists: cfg.Lists,

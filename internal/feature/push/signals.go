@@ -10,13 +10,13 @@ import (
 // signals are reasons for a visit that come from other features.
 type signals struct{ sessionEnded, badgeChanged bool }
 
-// SessionEnded makes an inbox check whether its notifications still wait for a connected user.
-func (s *Service) SessionEnded(group uint32, inbox room.ID) {
+// sessionEnded makes an inbox check whether its notifications still wait for a connected user.
+func (s *Service) sessionEnded(group uint32, inbox room.ID) {
 	s.signal(consumer.Key{Group: group, ID: inbox}, func(pending *signals) { pending.sessionEnded = true })
 }
 
-// BadgeChanged makes an inbox correct the badges that lacked a distant or stalled room.
-func (s *Service) BadgeChanged(group uint32, inbox room.ID) {
+// badgeChanged makes an inbox correct the badges that lacked a distant or stalled room.
+func (s *Service) badgeChanged(group uint32, inbox room.ID) {
 	s.signal(consumer.Key{Group: group, ID: inbox}, func(pending *signals) { pending.badgeChanged = true })
 }
 

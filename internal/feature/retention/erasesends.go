@@ -120,7 +120,7 @@ func (s *Service) eraseLateSends(ctx context.Context, sends []*siteSend) error {
 	defer cancel()
 	ctx, cancel = context.WithTimeout(ctx, finishStepTimeout)
 	defer cancel()
-	erased, err := s.erasedSince(ctx, oldest.ID.App, time.UnixMilli(oldest.Issued))
+	erased, err := s.log.Since(ctx, oldest.ID.App, time.UnixMilli(oldest.Issued))
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (s *Service) eraseLateSends(ctx context.Context, sends []*siteSend) error {
 // and the user's membership.
 func (s *Service) eraseSends(ctx context.Context, sender sendID, ids map[string]bool, after int64) error {
 	id, seqs, last := sender.room(), map[uint64]bool{}, int64(0)
-	err := s.eachEventSince(ctx, id, after+1, func(e *room.Event) error {
+	err := s.log.EachEventSince(ctx, id, after+1, func(e *room.Event) error {
 		d := cmp.Or(e.Detail, new(room.Detail))
 		if e.User == sender.User && ids[e.ClientMsgID] {
 			seqs[e.Seq], last = true, e.TS

@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -37,7 +38,7 @@ func (o *openErasures) until(user string) (until int64, recent bool) {
 	if job := o.log.users[user]; job != nil {
 		until = job.until
 	}
-	return until, time.Since(o.asOf) < erasureLogLife
+	return until, time.Since(o.asOf) < erasurelog.ReadLife
 }
 
 // refresh reads the new records, unless the view is newer than since. After an error, the next call continues.

@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/handover"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -52,9 +53,21 @@ type Config struct {
 	Handover *handover.Service
 	// Functions removes an erased user's content from the records of functions.
 	Functions *function.Service
+	Scheduler Scheduler
+	Profiles  Profiles
 
 	// ScanSpeedup divides the expiry interval and the scrub delay, for tests. Zero means 1.
 	ScanSpeedup int
+}
+
+// Scheduler is the part of inbox.Service that reports scheduled messages, whose authors may be erased.
+type Scheduler interface {
+	OnDue(func(c *room.Command, scheduled int64))
+}
+
+// Profiles is the part of profile.Service that lets an erasure precede the changes that have waited.
+type Profiles interface {
+	BeforeWaitingChanges(func(ctx context.Context, app, user string) error)
 }
 
 // Service expires, erases, purges and re-encrypts the data on one node.
@@ -62,7 +75,7 @@ type Service struct {
 	cfg        Config
 	forgetting forgetJobs
 	recent     recentErasures
-	uploaders  recentErasures // see ErasedAfter
+	log        *erasurelog.Reader
 	arrived    arrivals
 	site       siteSends
 	open       sync.Map // *openErasures by app
@@ -74,7 +87,7 @@ type Service struct {
 
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg}
+	s := &Service{cfg: cfg, log: erasurelog.NewReader(cfg.Router, cfg.Cluster.PageBytes)}
 	s.site.tokens, s.site.apps = map[appUser]newestToken{}, map[string]*appSends{}
 	s.reencrypting.apps = map[string]*reencryptJob{}
 	reg := cfg.Registry
@@ -105,6 +118,8 @@ func New(cfg Config) *Service {
 	cfg.Replicas.Observe(replica.Observer{Moved: s.arrived.add})
 	cfg.Index.AddTagger(tagForRetention)
 	cfg.Router.CheckPendingWith(s.checkPending)
+	cfg.Scheduler.OnDue(s.NoteAuthorized)
+	cfg.Profiles.BeforeWaitingChanges(s.RemoveErasedInbox)
 	cfg.Cluster.OnAppEnded(s.forgetting.endApp)
 	cfg.Cluster.OnAppEnded(func(app string) { s.open.Delete(app) })
 	cfg.Cluster.OnAppPurge(s.purgeSiteSends)

@@ -61,7 +61,7 @@ type Config struct {
 	Log         *slog.Logger
 	TokenLife   time.Duration
 	Users       *usage.Users
-	// Filter is webhook.Service.Filter, and Record is audit.Log.Record.
+	// Filter is filter.Service.Text, and Record is audit.Log.Record.
 	Filter func(app, text string) (string, error)
 	Record func(app string, e admin.AuditEntry)
 	// ClaimLimited makes this node's limited site the home of new users.

@@ -51,7 +51,7 @@ type Config struct {
 	Store       *appstore.Store
 	Usage       *usage.Meter
 	Log         *slog.Logger
-	// Filter is webhook.Service.Filter, and Record is audit.Log.Record.
+	// Filter is filter.Service.Text, and Record is audit.Log.Record.
 	Filter func(app, text string) (string, error)
 	Record func(app string, e admin.AuditEntry)
 	// Deactivate is moderation.Service.Deactivate.

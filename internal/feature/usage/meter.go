@@ -45,9 +45,6 @@ type Config struct {
 
 	// Connections returns the open client connections by app (edge.Door.Apps).
 	Connections func() map[string]int
-	// FileBytes returns the size of the attachments that this node accounts for,
-	// by app (attachment.Service.StoredBytes).
-	FileBytes func() map[string]int64
 
 	// Keyring has the key of guest IDs.
 	Keyring *keyring.Ring
@@ -59,6 +56,8 @@ type Config struct {
 
 // Meter counts the usage of apps on this node and enforces their quotas.
 type Meter struct {
+	fileStores []func() map[string]int64 // see AddFileStore
+
 	cfg      Config
 	quotas   quotaState
 	reported siteReport

@@ -9,7 +9,7 @@ import (
 // PreSend returns the step that limits a user's events and invitations, and the commands that run functions.
 // The latter are refused here because a function can neither skip one user's stored events nor
 // wait for that user without delaying the whole room.
-func (u *Users) PreSend(rt *router.Router, runsFunctions func(directory.App, room.Command) bool) router.Step {
+func (u *Users) PreSend(rt *router.Router) router.Step {
 	return router.Step{Name: "usage", Plan: func(c room.Command) (router.Plan, error) {
 		app, _ := u.meter.cfg.Cluster.State().App(c.ID.App)
 		hasStore := app.StoreVersion != "" // bots and functions are kept there
@@ -19,7 +19,7 @@ func (u *Users) PreSend(rt *router.Router, runsFunctions func(directory.App, roo
 			}
 			return router.Plan{Command: c}, nil
 		}
-		if hasStore && runsFunctions(app, c) {
+		if hasStore && u.runsFunctions(app, c) {
 			if err := u.check(app.Name, c.User, &app.Quota, limitFactor(&c), functionResources...); err != nil {
 				return rt.Reject(c, err)
 			}
@@ -35,6 +35,21 @@ func (u *Users) PreSend(rt *router.Router, runsFunctions func(directory.App, roo
 		}
 		return router.Plan{Command: c, MapError: refund}, nil
 	}}
+}
+
+// AddFunctionTrigger registers a test for the commands that need their user's budget for functions.
+// It must be called before the node runs.
+func (u *Users) AddFunctionTrigger(triggers func(directory.App, room.Command) bool) {
+	u.functionTriggers = append(u.functionTriggers, triggers)
+}
+
+func (u *Users) runsFunctions(app directory.App, c room.Command) bool {
+	for _, triggers := range u.functionTriggers {
+		if triggers(app, c) {
+			return true
+		}
+	}
+	return false
 }
 
 // managesRoom reports whether a user who is out of storage may still send this kind, to moderate

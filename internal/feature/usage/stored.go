@@ -86,10 +86,18 @@ func (m *Meter) storedLocked() map[string]storedSize {
 			total[app] = storedSize{events: total[app].events + s.events, bytes: total[app].bytes + s.bytes, authors: addRates(total[app].authors, s.authors, 1)}
 		}
 	}
-	for app, n := range m.cfg.FileBytes() {
-		s := total[app]
-		s.fileBytes = uint64(max(0, n))
-		total[app] = s
+	for _, stored := range m.fileStores {
+		for app, n := range stored() {
+			s := total[app]
+			s.fileBytes += uint64(max(0, n))
+			total[app] = s
+		}
 	}
 	return total
+}
+
+// AddFileStore counts a store of files towards the apps' storage. stored returns the bytes that this
+// node accounts for, by app. It must be called before the node runs.
+func (m *Meter) AddFileStore(stored func() map[string]int64) {
+	m.fileStores = append(m.fileStores, stored)
 }

@@ -84,6 +84,8 @@ type Users struct {
 	guests   atomic.Pointer[guestid.Codec]
 	ledger   *ledger
 	refusals atomic.Uint64
+
+	functionTriggers []func(directory.App, room.Command) bool
 }
 
 func newUsers(m *Meter) *Users {

@@ -10,5 +10,5 @@
 // hooks (hook.Asker). It marks a command that a webhook wants, so that the group records a backlog
 // for hook.Courier (docs/adr/0017-webhook-backlog.md).
 //
-// The subpackage wordfilter finds listed words and links.
+// Package filter compiles and applies the filters.
 package webhook

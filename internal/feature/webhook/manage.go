@@ -36,7 +36,7 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]ad
 		h.Secrets = nil
 		info := admin.HookInfo{Hook: h}
 		if h.Kind == directory.Filter {
-			s.describeFilter(a.App, &info)
+			s.cfg.Filters.Describe(a.App, &info)
 		}
 		for _, stat := range stats {
 			if stat.Hook == h.Name {
@@ -75,7 +75,7 @@ func (s *Service) update(ctx context.Context, p relay.Peer, id, appName string, 
 	if err := s.cfg.Directory.Change(ctx, id, query.CallerName(p), change); err != nil {
 		return nil, err
 	}
-	if err := s.deleteUnusedList(ctx, appName, h.Name); err != nil {
+	if err := s.cfg.Filters.DeleteUnusedList(ctx, appName, h.Name); err != nil {
 		return nil, err
 	}
 	return s.list(ctx, p, admin.AppArgs{App: appName})
@@ -85,7 +85,7 @@ func (s *Service) update(ctx context.Context, p relay.Peer, id, appName string, 
 func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([]admin.HookInfo, error) {
 	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) {
 		if a.Hook.Kind == directory.Filter {
-			return s.placeFilter(ctx, app, a.Hook)
+			return s.cfg.Filters.Place(ctx, app, a.Hook, s.tryHook)
 		}
 		h, err := prepareHook(app, a.Hook, s.cfg.Cluster.Now())
 		if err == nil && h.URL != "" && !p.Grants(grant.Read, "") {
@@ -175,4 +175,16 @@ func (s *Service) endpoint(appName, name string) (directory.Hook, error) {
 		return h, wire.Errorf(wire.CodeNotFound, "app %q has no webhook %q", appName, name)
 	}
 	return h, nil
+}
+
+// tryHook returns the error with which a hook would be refused now.
+func (s *Service) tryHook(app directory.App, h directory.Hook) error {
+	_, err := prepareHook(app, h, s.cfg.Cluster.Now())
+	if err != nil {
+		return err
+	}
+	if _, err = s.cfg.Cluster.State().Apply(directory.Change{PutHook: directory.AppHook{App: app.Name, Hook: h}}); err != nil {
+		return cluster.WireError(err)
+	}
+	return nil
 }

@@ -6,12 +6,11 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"sync"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
-	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
@@ -20,9 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
-	"github.com/starling-im/starling/internal/feature/conversations"
-	"github.com/starling-im/starling/internal/feature/function"
-	"github.com/starling-im/starling/internal/feature/online"
+	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
@@ -36,12 +33,9 @@ type Config struct {
 	Registry  *query.Registry
 	Replicas  *replica.Replicas
 	Keys      *replica.Keys
-	Lists     *conversations.Service
-	Online    *online.Service
 	Router    *router.Router
 	Consumers *consumers.Set
 	Directory *dirsync.Directory
-	Store     *appstore.Store
 	Tasks     *tasks.Group
 	Log       *slog.Logger
 
@@ -52,18 +46,43 @@ type Config struct {
 	// Transport replaces the one that calls hooks; nil = the default.
 	Transport http.RoundTripper
 
-	Functions *function.Service
 	Usage     *usage.Meter
-	// Devices returns the devices that offline events list (push.Service.OtherDevices); may be nil.
-	Devices hook.DevicesFunc
-	// Quiet is push.Service.QuietHours.
-	Quiet hook.QuietFunc
-	// WithNames is profile.Service.WithNames.
-	WithNames func(ctx context.Context, app, text string, mentioned []string) string
-	// KnownUser is profile.Service.Known.
-	KnownUser func(ctx context.Context, app, user string) (bool, error)
+	Filters   *filter.Service
+	Functions Functions
+	Profiles  Profiles
+	Lists     Lists
+	Online    Online
+	Push      Push
 	// Failures learns the outcome of each request; may be nil.
 	Failures *failures.Tracker
+}
+
+// Functions is the part of function.Service that checks messages.
+type Functions interface {
+	filter.Functions
+	BeforeSend(ctx context.Context, c room.Command) (room.Command, error)
+}
+
+// Profiles is the part of profile.Service that knows users and their names.
+type Profiles interface {
+	Known(ctx context.Context, app, user string) (bool, error)
+	WithNames(ctx context.Context, app, text string, mentioned []string) string
+}
+
+// Lists is the part of conversations.Service that counts the badge of an offline event.
+type Lists interface {
+	Badge(ctx context.Context, group uint32, inbox room.ID) uint64
+}
+
+// Online is the part of online.Service that knows who needs no offline event.
+type Online interface {
+	Confirmed(ctx context.Context, app string, users []string) []string
+}
+
+// Push is the part of push.Service that reads a user's devices and quiet hours for offline events.
+type Push interface {
+	OtherDevices(group uint32, inbox room.ID) ([]hook.Device, error)
+	QuietHours(group uint32, inbox room.ID) (func(time.Time) bool, error)
 }
 
 // Service delivers webhooks, runs pre-send checks and serves the hook operations.
@@ -72,9 +91,6 @@ type Service struct {
 	caller     *hook.Caller
 	dispatcher *hook.Courier
 	asker      *hook.Asker
-	policies   policyCache
-	lists      listCache
-	compiling  sync.Mutex // held while a stored list is compiled
 }
 
 // New returns a Service. It registers its operations and a commit observer.
@@ -85,13 +101,12 @@ func New(cfg Config) *Service {
 	s.caller.OnOutcome(func(app, name, failure string) { cfg.Failures.Record(failures.Webhook, app, name, failure) })
 	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)
 	s.dispatcher.OnGone(s.disable)
-	s.dispatcher.ListDevices(cfg.Devices)
-	s.dispatcher.ObeyQuietHours(cfg.Quiet)
+	s.dispatcher.ListDevices(cfg.Push.OtherDevices)
+	s.dispatcher.ObeyQuietHours(cfg.Push.QuietHours)
 	s.asker = hook.NewAsker(s.caller, cfg.Log)
 
 	cfg.Cluster.OnAppEnded(s.endApp)
-	cfg.Store.OnChange(s.storeChanged)
-	cfg.Router.MarkWith(func(c *room.Command) { c.Owed = subscribed(s.hooks(c.ID.App), c.Kind) })
+	cfg.Router.MarkWith(func(c *room.Command) { c.Owed = owed(s.hooks(c.ID.App), c) })
 	cfg.Replicas.Observe(replica.Observer{
 		Event: func(group uint32, e room.Published) {
 			if e.Owed {
@@ -107,7 +122,6 @@ func New(cfg Config) *Service {
 	reg := cfg.Registry
 	query.Handle(reg, admin.Hooks, s.list)
 	query.Handle(reg, peerop.HookStats, s.localStats)
-	query.Handle(reg, admin.FilterEntries, s.filterEntries)
 	query.Handle(reg, admin.PutHook, s.putAndCheck)
 	query.Handle(reg, peerop.HookChanged, s.hookChanged)
 	query.Handle(reg, admin.DeleteHook, s.delete)
@@ -125,22 +139,14 @@ func (s *Service) Run(ctx context.Context) error {
 	return nil
 }
 
-// endApp forgets the state of a deleted app's hooks. Its stored lists go with the app store.
+// endApp forgets the state of a deleted app's hooks.
 func (s *Service) endApp(app string) {
 	s.dispatcher.EndApp(app)
 	s.asker.EndApp(app)
-	s.policies.mu.Lock()
-	defer s.policies.mu.Unlock()
-	delete(s.policies.apps, app)
 }
 
 // CheckDelivery verifies the invariants of webhook delivery.
 func (s *Service) CheckDelivery() error { return s.dispatcher.Check() }
-
-// hasFunctions reports whether functions check, or may have to check, an app's messages.
-func (s *Service) hasFunctions(app string) bool {
-	return s.cfg.Functions.Loading(app) || s.cfg.Functions.HasBeforeSend(app)
-}
 
 func (s *Service) hooks(app string) []directory.Hook { return source{&s.cfg}.Hooks(app) }
 

@@ -59,5 +59,5 @@ func (s source) NamedPreview(ctx context.Context, app, preview string) string {
 	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
 	preview = mention.TrimCut(preview)
-	return s.cfg.WithNames(ctx, app, preview, mention.Guess(preview))
+	return s.cfg.Profiles.WithNames(ctx, app, preview, mention.Guess(preview))
 }

@@ -13,12 +13,14 @@ import (
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/keyring"
 	queries "github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -40,6 +42,7 @@ func TestMessagesCountWhileBotsAndFunctionsLoad(t *testing.T) {
 		}
 		functions := function.New(function.Config{
 			Cluster: view, Registry: registry, Replicas: replicas, Store: store,
+			Usage:     usage.New(usage.Config{Cluster: view, Registry: registry, Keyring: keyring.New(nil, "", view.State)}),
 			Consumers: consumers.New(consumers.Config{Cluster: view, Replicas: replicas, Router: new(router.Router)}),
 			Deployed:  deploy.New(deploy.Config{Cluster: view, Registry: registry, Store: store}),
 		})

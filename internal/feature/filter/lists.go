@@ -1,9 +1,9 @@
-package webhook
+package filter
 
 import (
 	"sync"
 
-	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
+	"github.com/starling-im/starling/internal/feature/filter/wordfilter"
 )
 
 // listCache holds the compiled lists of stored filters. The zero value is ready to use.

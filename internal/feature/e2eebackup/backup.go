@@ -1,4 +1,4 @@
-package e2ee
+package e2eebackup
 
 import (
 	"cmp"
@@ -13,9 +13,6 @@ import (
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
-
-// A user's backup consists of records in their inbox. One has the ID of the key, and each other one names
-// a segment: a file of that inbox, which package attachment keeps for as long as the record.
 
 const (
 	keyRecord = "key"
@@ -41,8 +38,8 @@ type backup struct {
 	orphans  []string // the segments of an earlier key, whose deletion was interrupted
 }
 
-func (s *Service) loadBackup(ctx context.Context, a account) (b backup, _ error) {
-	if !s.inUse(a.app) || !s.cfg.Cluster.Supports(directory.LevelRelease06) {
+func (s *service) loadBackup(ctx context.Context, a account) (b backup, _ error) {
+	if app, _ := s.cfg.Cluster.State().App(a.app); !app.E2EEUsed || !s.cfg.Cluster.Supports(directory.LevelRelease06) {
 		return b, nil
 	}
 	events, err := s.cfg.Router.Records(ctx, a.app, a.user, room.RecordE2EEBackup, "", true)
@@ -70,7 +67,7 @@ func (s *Service) loadBackup(ctx context.Context, a account) (b backup, _ error)
 }
 
 // putBackupRecord fails with conflict if the record exists.
-func (s *Service) putBackupRecord(ctx context.Context, a account, r backupRecord) error {
+func (s *service) putBackupRecord(ctx context.Context, a account, r backupRecord) error {
 	r.Version = backupVersion
 	value, _ := json.Marshal(r) // it has only plain fields
 	c := room.PutRecord(a.app, a.user, room.RecordE2EEBackup, cmp.Or(r.File, keyRecord), string(value)).IfVersion(0)
@@ -82,8 +79,8 @@ func (s *Service) putBackupRecord(ctx context.Context, a account, r backupRecord
 }
 
 // showBackup handles admin.E2EEBackup.
-func (s *Service) showBackup(ctx context.Context, p relay.Peer, _ admin.NoArgs) (admin.E2EEBackupInfo, error) {
-	a, err := accountOf(p, "")
+func (s *service) showBackup(ctx context.Context, p relay.Peer, _ admin.NoArgs) (admin.E2EEBackupInfo, error) {
+	a, err := accountOf(p)
 	if err != nil {
 		return admin.E2EEBackupInfo{}, err
 	}
@@ -92,18 +89,18 @@ func (s *Service) showBackup(ctx context.Context, p relay.Peer, _ admin.NoArgs) 
 }
 
 // changeBackup runs a change of the caller's backup, and counts it as a send.
-func (s *Service) changeBackup(ctx context.Context, p relay.Peer, change func(account, backup) error) (none struct{}, _ error) {
-	a, err := accountOf(p, "")
-	if err = cmp.Or(err, s.requireLevel6("a backup of encrypted messages")); err != nil {
+func (s *service) changeBackup(ctx context.Context, p relay.Peer, change func(account, backup) error) (none struct{}, _ error) {
+	a, err := accountOf(p)
+	if err = cmp.Or(err, s.cfg.Encryption.RequireLevel6("a backup of encrypted messages")); err != nil {
 		return none, err
 	}
 	settle, err := s.cfg.Usage.AdmitSend(a.inbox(), a.user)
 	if err != nil {
 		return none, err
 	}
-	err = retryConflicts(ctx, func() error {
+	err = retryConflicts.Do(ctx, func() error {
 		b, err := s.loadBackup(ctx, a)
-		if err = cmp.Or(err, s.deleteRecords(ctx, a, room.RecordE2EEBackup, b.orphans)); err != nil {
+		if err = cmp.Or(err, s.deleteRecords(ctx, a, b.orphans)); err != nil {
 			return err
 		}
 		return change(a, b)
@@ -113,7 +110,7 @@ func (s *Service) changeBackup(ctx context.Context, p relay.Peer, change func(ac
 }
 
 // createBackup handles admin.E2EECreateBackup.
-func (s *Service) createBackup(ctx context.Context, p relay.Peer, args admin.E2EECreateBackupArgs) (struct{}, error) {
+func (s *service) createBackup(ctx context.Context, p relay.Peer, args admin.E2EECreateBackupArgs) (struct{}, error) {
 	return s.changeBackup(ctx, p, func(a account, b backup) error {
 		switch {
 		case !keyID.MatchString(args.Key):
@@ -123,7 +120,7 @@ func (s *Service) createBackup(ctx context.Context, p relay.Peer, args admin.E2E
 		case b.key != "":
 			return wire.Errorf(wire.CodeExists, "%s already has a backup: restore from it, or delete it first", a.user)
 		}
-		if err := s.checkEnabled(a.app); err != nil {
+		if err := s.cfg.Encryption.CheckEnabled(a.app); err != nil {
 			return err
 		}
 		return s.putBackupRecord(ctx, a, backupRecord{Key: args.Key})
@@ -131,7 +128,7 @@ func (s *Service) createBackup(ctx context.Context, p relay.Peer, args admin.E2E
 }
 
 // updateBackup handles admin.E2EEUpdateBackup. The new segment comes first, so that a failure loses nothing.
-func (s *Service) updateBackup(ctx context.Context, p relay.Peer, args admin.E2EEUpdateBackupArgs) (struct{}, error) {
+func (s *service) updateBackup(ctx context.Context, p relay.Peer, args admin.E2EEUpdateBackupArgs) (struct{}, error) {
 	return s.changeBackup(ctx, p, func(a account, b backup) error {
 		if b.key == "" || b.key != args.Key {
 			return wire.Errorf(wire.CodeDeleted, "%s has no backup with the key ID %.40q", a.user, args.Key)
@@ -145,30 +142,31 @@ func (s *Service) updateBackup(ctx context.Context, p relay.Peer, args admin.E2E
 				return err
 			}
 		}
-		return s.deleteRecords(ctx, a, room.RecordE2EEBackup, removed)
+		return s.deleteRecords(ctx, a, removed)
 	})
 }
 
-func (s *Service) checkSegment(ctx context.Context, p relay.Peer, file string, others int) error {
+func (s *service) checkSegment(ctx context.Context, p relay.Peer, file string, others int) error {
 	switch {
 	case !fileID.MatchString(file):
 		return wire.Errorf(wire.CodeBadRequest, "invalid segment %.70q: must be the ID of a file", file)
 	case others >= maxSegments:
 		return wire.Errorf(wire.CodeTooMany, "the backup of %s has %d segments, which is the limit", p.User, maxSegments)
 	}
-	return s.cfg.CheckFile(ctx, p, room.InboxID(p.User), file)
+	_, err := s.cfg.Files.Find(ctx, p, room.InboxID(p.User), file)
+	return err
 }
 
 // deleteBackup handles admin.E2EEDeleteBackup. The key goes first, so that devices stop adding segments.
-func (s *Service) deleteBackup(ctx context.Context, p relay.Peer, _ admin.NoArgs) (struct{}, error) {
+func (s *service) deleteBackup(ctx context.Context, p relay.Peer, _ admin.NoArgs) (struct{}, error) {
 	return s.changeBackup(ctx, p, func(a account, b backup) error {
 		if b.key == "" {
 			return nil
 		}
-		if err := s.deleteRecords(ctx, a, room.RecordE2EEBackup, []string{keyRecord}); err != nil {
+		if err := s.deleteRecords(ctx, a, []string{keyRecord}); err != nil {
 			return err
 		}
 		b, err := s.loadBackup(ctx, a)
-		return cmp.Or(err, s.deleteRecords(ctx, a, room.RecordE2EEBackup, b.orphans))
+		return cmp.Or(err, s.deleteRecords(ctx, a, b.orphans))
 	})
 }

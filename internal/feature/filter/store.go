@@ -1,4 +1,4 @@
-package webhook
+package filter
 
 import (
 	"context"
@@ -7,9 +7,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
+	"github.com/starling-im/starling/internal/feature/filter/wordfilter"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
@@ -33,9 +32,11 @@ type filterList struct {
 	Domains []string `json:"domains,omitempty"`
 }
 
-// placeFilter validates a filter and, if its list is large, stores that. It
-// returns the hook for the directory.
-func (s *Service) placeFilter(ctx context.Context, app directory.App, h directory.Hook) (directory.Hook, error) {
+// Place validates a filter and, if its list is large, stores that. It returns the hook for the
+// directory. try returns the error with which the directory would refuse a hook now.
+func (s *Service) Place(
+	ctx context.Context, app directory.App, h directory.Hook, try func(directory.App, directory.Hook) error,
+) (directory.Hook, error) {
 	list, _ := json.Marshal(filterList{listFormat, h.Words, h.Domains}) // only strings
 	total := len(list)
 	for _, other := range app.Hooks {
@@ -51,7 +52,7 @@ func (s *Service) placeFilter(ctx context.Context, app directory.App, h director
 		return h, wire.Errorf(wire.CodeBadRequest, "invalid filter %q: %v", h.Name, err)
 	}
 	h.Stored = false
-	inlineErr, levelErr := s.tryHook(app, h), s.cfg.Store.Require()
+	inlineErr, levelErr := try(app, h), s.cfg.Store.Require()
 	switch {
 	case inlineErr == nil && (len(list) <= inlineFilterBytes || levelErr != nil):
 		return h, nil
@@ -61,27 +62,15 @@ func (s *Service) placeFilter(ctx context.Context, app directory.App, h director
 		return h, wire.Errorf(wire.CodeTooMany, "%s; %s", wire.AsError(inlineErr).Message, wire.AsError(levelErr).Message)
 	}
 	h.Words, h.Domains, h.Stored = nil, nil, true
-	if err := s.tryHook(app, h); err != nil {
+	if err := try(app, h); err != nil {
 		return h, err
 	}
 	_, err := s.cfg.Store.Put(ctx, app.Name, listPrefix+h.Name, list)
 	return h, err
 }
 
-// tryHook returns the error with which a hook would be refused now.
-func (s *Service) tryHook(app directory.App, h directory.Hook) error {
-	_, err := prepareHook(app, h, s.cfg.Cluster.Now())
-	if err != nil {
-		return err
-	}
-	if _, err = s.cfg.Cluster.State().Apply(directory.Change{PutHook: directory.AppHook{App: app.Name, Hook: h}}); err != nil {
-		return cluster.WireError(err)
-	}
-	return nil
-}
-
-// deleteUnusedList deletes the list of a filter that was deleted or has become small.
-func (s *Service) deleteUnusedList(ctx context.Context, appName, name string) error {
+// DeleteUnusedList deletes the list of a filter that was deleted or has become small.
+func (s *Service) DeleteUnusedList(ctx context.Context, appName, name string) error {
 	app, _ := s.cfg.Cluster.State().App(appName)
 	if h, _ := app.Hook(name); h.Stored {
 		return nil
@@ -112,8 +101,8 @@ func listError(app, name string, err error) error {
 	return err
 }
 
-// describeFilter adds the size of a stored list, or why this node cannot read it.
-func (s *Service) describeFilter(app string, info *admin.HookInfo) {
+// Describe adds the size of a stored list, or why this node cannot read it.
+func (s *Service) Describe(app string, info *admin.HookInfo) {
 	if !info.Stored {
 		return
 	}

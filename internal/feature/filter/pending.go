@@ -1,35 +1,32 @@
-package webhook
+package filter
 
 import (
-	"slices"
-
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
-// FilterPending applies an app's filters to sends that local subscribers see before their room is
+// Pending applies an app's filters to sends that local subscribers see before their room is
 // reachable. It leaves out those that a filter rejects, and all of them if a pre-send hook has
 // the last word.
-func (s *Service) FilterPending(app string, p *wire.Pending) *wire.Pending {
-	hooks, functions := s.hooks(app), s.hasFunctions(app)
-	if len(hooks) == 0 && !functions {
+func (s *Service) Pending(app string, p *wire.Pending) *wire.Pending {
+	policy, withheld := s.Of(app), s.DecidedElsewhere(app)
+	if policy.Empty() && !withheld {
 		return p
 	}
 	filtered := &wire.Pending{Follow: p.Follow, Ended: p.Ended}
-	if functions || slices.ContainsFunc(hooks, func(h directory.Hook) bool { return h.Kind == directory.BeforeSend }) {
+	if withheld {
 		return filtered
 	}
 	for _, e := range p.Events {
-		text, err := s.Filter(app, e.Content)
+		text, err := policy.Text(e.Content)
 		if err != nil {
 			continue
 		}
 		before := e.Detail.Room()
-		if s.filterNames(s.policies.get(app, hooks), &room.Command{ID: room.ID{App: app}, Kind: room.Kind(e.Kind), Type: e.Type, Detail: before}) != nil {
+		if policy.CheckNames(&room.Command{ID: room.ID{App: app}, Kind: room.Kind(e.Kind), Type: e.Type, Detail: before}) != nil {
 			continue
 		}
-		detail, err := s.filterExtras(app, s.policies.get(app, hooks), before)
+		detail, err := policy.Extras(before)
 		if err != nil {
 			continue
 		}
