@@ -91,6 +91,9 @@ func (f *Files) eraseUploads(ctx context.Context, app, user, name string) (Recor
 		if err == nil {
 			err = f.update(ctx, r, next)
 		}
+		if err == nil && next.Leaving {
+			err = f.confirmErasure(ctx, next, user)
+		}
 		if err == nil {
 			return next, nil
 		}
@@ -101,6 +104,16 @@ func (f *Files) eraseUploads(ctx context.Context, app, user, name string) (Recor
 	return Record{}, errChanged
 }
 
+// confirmErasure repeats the search after the mark, because another user's send may have found the file
+// just before. Unless the file is still unneeded, it removes the mark and returns an error.
+func (f *Files) confirmErasure(ctx context.Context, marked Record, user string) error {
+	again, err := f.without(ctx, marked, user)
+	if err == nil && again.Leaving {
+		return nil
+	}
+	return cmp.Or(f.Reinstate(ctx, marked), err, errChanged)
+}
+
 // without returns a record without the uploads of an erased user. It is Leaving if
 // no message refers to the file and no other user is about to send it.
 func (f *Files) without(ctx context.Context, r Record, user string) (Record, error) {
@@ -109,6 +122,7 @@ func (f *Files) without(ctx context.Context, r Record, user string) (Record, err
 		r.Leaving = errors.Is(err, fs.ErrNotExist)
 		return r, ignoreNotExist(err)
 	}
+	r.Leaving = false
 	var kept []Upload
 	for _, u := range r.uploads() {
 		u, sent, waits, err := f.trackWaiting(ctx, r, u, func(u Upload) bool { return u.User != user })

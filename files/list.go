@@ -100,7 +100,7 @@ func (f *Files) DeleteUnused(ctx context.Context, id room.ID, file string) (bool
 	if err := f.update(ctx, r, marked); err != nil {
 		return false, ignoreNotExist(err)
 	}
-	if unused, err := f.Unused(ctx, r); !unused { // a message may have arrived before the mark
+	if unused, err := f.Unused(ctx, marked); !unused { // a send may have found the file before the mark
 		if !r.Leaving {
 			err = cmp.Or(err, f.Reinstate(ctx, r))
 		}

@@ -24,6 +24,8 @@ type Plan struct {
 	Wait WaitFunc
 	// MapError, if not nil, replaces an error of Wait, of a later step or of the room.
 	MapError func(error) error
+	// Finished, if not nil, receives the outcome of the command before its sender does.
+	Finished func(error)
 }
 
 // A WaitFunc returns the command to pass on, or the error for its sender. It runs in a goroutine of
@@ -41,14 +43,17 @@ func (rt *Router) buildChain(steps []Step, send SendFunc) {
 // CheckPreSend verifies the invariants of the senders' queues.
 func (rt *Router) CheckPreSend() error { return rt.chain.check() }
 
-// wrap returns done with the plan's MapError applied.
+// wrap returns done with the plan's MapError and Finished applied.
 func (p *Plan) wrap(done Done) Done {
-	mapError := p.MapError
-	if mapError == nil {
+	mapError, finished := p.MapError, p.Finished
+	if mapError == nil && finished == nil {
 		return done
 	}
 	return func(ack *wire.Ack, err error) {
-		if err != nil {
+		if finished != nil {
+			finished(err)
+		}
+		if err != nil && mapError != nil {
 			err = mapError(err)
 		}
 		done(ack, err)

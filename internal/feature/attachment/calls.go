@@ -22,6 +22,7 @@ const (
 	digestPath  = "/copies/v1/digest"
 	noticePath  = "/copies/v1/notice"
 	waitingPath = "/copies/v1/waiting"
+	sendingPath = "/copies/v1/sending"
 	// maxCallBytes limits a request and its response.
 	maxCallBytes = 4 << 20
 )
@@ -52,6 +53,7 @@ func (s *Service) peerMux() http.Handler {
 	handleCall(mux, digestPath, s.answerDigest)
 	handleCall(mux, noticePath, s.takeNotice)
 	handleCall(mux, waitingPath, s.answerWaiting)
+	handleCall(mux, sendingPath, s.sending.await)
 	return mux
 }
 

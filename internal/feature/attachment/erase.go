@@ -79,6 +79,9 @@ func (s *Service) eraseInStore(ctx context.Context, st *store, a admin.EraseFile
 	ctx, cancel := context.WithTimeout(ctx, eraseTimeout)
 	defer cancel()
 	more, err := st.files.EraseUser(ctx, a.App, a.User, time.Now().Add(eraseStep))
+	if errors.Is(err, errBeingSent) { // the next step knows whether the message needs the file
+		return admin.ErasedFilesInfo{More: true}, nil
+	}
 	if err != nil {
 		s.cfg.Log.Warn("cannot delete all files of an erased user; the regular cleanup retries", "app", a.App, "err", err)
 		if errors.Is(err, context.DeadlineExceeded) {

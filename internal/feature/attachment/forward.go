@@ -39,7 +39,6 @@ const (
 func (s *Service) PreSend() router.Step { return router.Step{Name: "attachment", Plan: s.plan} }
 
 func (s *Service) plan(c room.Command) (router.Plan, error) {
-	var link router.WaitFunc
 	c.Detail = s.withTags(&c)
 	if sender := senderOf(&c); sender.Peer != nil && destination(&c).Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
@@ -49,10 +48,10 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 			refs = slices.DeleteFunc(refs, func(r reference) bool { return !r.explicit })
 		}
 		if len(refs) > 0 {
-			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(sender, c, refs) }
+			return s.planLinks(sender, c, refs), nil
 		}
 	}
-	return router.Plan{Command: c, Wait: link}, nil
+	return router.Plan{Command: c}, nil
 }
 
 // destination returns the room in which a command's message appears.

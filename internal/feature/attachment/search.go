@@ -30,7 +30,13 @@ func (s *Service) newSearch(r files.Record) *search {
 }
 
 // findReference searches a room for a message that refers to a file. It is files.Config.Find.
+// The search for a marked file is the last before its deletion, so it includes the sends in flight.
 func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
+	if r.Leaving {
+		if err := s.awaitSends(ctx, refOf(r)); err != nil {
+			return files.Found{}, err
+		}
+	}
 	q := s.newSearch(r)
 	err := q.run(ctx)
 	if err == nil && q.found.Seq == 0 && ctx.Value(reviewKey{}) != nil {

@@ -127,6 +127,7 @@ type Service struct {
 	outages        outages
 	waiting        sync.Map // the fileRefs for which a review has lately found a waiting message
 	stalls         stalls
+	sending        sendsInFlight
 	exemptUploads  *keylimit.Limiter
 	report         atomic.Pointer[auditReport]
 

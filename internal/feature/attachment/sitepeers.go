@@ -79,6 +79,7 @@ func (s *Service) confineSites(trusted http.Handler) http.Handler {
 	handleCall(mux, verifyPath, ofOwnApp(s, s.verifyNow))
 	handleCall(mux, noticePath, ofOwnApp(s, s.takeNotice))
 	handleCall(mux, waitingPath, ofOwnApp(s, s.answerWaiting))
+	handleCall(mux, sendingPath, ofOwnApp(s, s.sending.await))
 	handleCall(mux, digestPath, s.answerDigest) // it checks the group
 	handleCall(mux, surveyPath, func(ctx context.Context, questions []question) (surveyAnswer, error) {
 		if slices.ContainsFunc(questions, func(q question) bool { return s.checkSender(ctx, q.App) != nil }) {

@@ -128,6 +128,7 @@ func useWatchedBucket(w *simcluster.World, before func(region, method string)) {
 	}
 }
 
+// A send protects the file of its own room only, so the original of a copy can go while it is linked.
 func TestFilePrunedDuringSendIsRefused(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		var doomed atomic.Pointer[client.File]
@@ -142,11 +143,9 @@ func TestFilePrunedDuringSendIsRefused(t *testing.T) {
 		alice, bob := w.Dial("alice", 0), w.Dial("bob", 0)
 		defer simcluster.CloseAll(alice, bob)
 		simcluster.Say(t, alice, client.Message{Room: "lobby", Content: "hello"})
-		for _, room := range []string{"lobby", "den"} {
-			f := uploadLabeled(w, alice, "lobby", room)
-			doomed.Store(&f)
-			expectRefusedFile(w, bob, room, f)
-		}
+		f := uploadLabeled(w, alice, "lobby", "den")
+		doomed.Store(&f)
+		expectRefusedFile(w, bob, "den", f)
 	})
 }
 
