@@ -59,7 +59,9 @@ func TestUnchangedFilesAreNotSentAgain(t *testing.T) {
 
 // The first load is the page, its service worker and the files that the worker stores at once.
 func TestFirstLoadSize(t *testing.T) {
-	const limit = 150_280*12/10 + 2100 + 200 // 1.2 times the first load at commit ef4d8f3a, the search for the nearest node, and a team's sidebar
+	// 1.2 times the first load at commit ef4d8f3a, the search for the nearest node, a team's sidebar,
+	// and the renewal of push subscriptions, which a service worker cannot load on demand.
+	const limit = 150_280*12/10 + 2100 + 200 + 700
 	chat := Handler()
 	core := regexp.MustCompile(`core:\["([^\]]*"app.js[^\]]*)"\]`).FindStringSubmatch(get(chat, "/sw.js").Body.String())
 	if core == nil {

@@ -197,6 +197,9 @@ type PushDeviceList struct {
 	Devices []PushDevice `json:"devices"` // sorted by name; never null
 	// ReportsKeys means that the node sets PushDevice.KeyKnown. Releases up to 0.5.0 do not.
 	ReportsKeys bool `json:"reports_keys,omitzero"`
+	// Gone has the browsers whose subscription has ended. They get no notifications, but can still
+	// register a new subscription without a token, until they are unregistered.
+	Gone []PushDevice `json:"gone,omitempty"`
 }
 
 // TestPushArgs are the arguments of TestPush.

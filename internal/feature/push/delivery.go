@@ -167,7 +167,7 @@ func (s *Service) finalCheck(ctx context.Context, job *delivery, m *message) boo
 	}
 }
 
-// send makes one request and counts it. It removes a device that is gone.
+// send makes one request and counts it. It retires a device that is gone.
 func (s *Service) send(ctx context.Context, credentials provider.Credentials, d device, n provider.Notification) provider.Result {
 	start := s.cfg.Cluster.Now()
 	result := s.cfg.Sender.Send(ctx, credentials, d.Device, n)
@@ -183,7 +183,7 @@ func (s *Service) send(ctx context.Context, credentials provider.Credentials, d 
 		s.cfg.Failures.Record(failures.Push, n.App, d.Provider, "")
 		return result
 	case provider.Gone:
-		s.removeGone(ctx, n.App, n.User, d)
+		s.retire(ctx, n.App, n.User, d)
 	}
 	s.cfg.Log.Debug("a push notification was not accepted", "app", n.App, "provider", d.Provider, "outcome", result.Outcome, "reason", result.Reason)
 	return result

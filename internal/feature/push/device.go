@@ -23,8 +23,8 @@ const recordFormat = "1."
 // tagBytes makes a tag of 32 characters, the most that all providers accept.
 const tagBytes = 24
 
-// device is a registered device. Its Provider is empty if the record cannot be decrypted, as after
-// an inbox was restored into an app with another key.
+// device is a registered device. Its Provider is empty if it is gone, or if the record cannot be
+// decrypted, as after an inbox was restored into an app with another key.
 type device struct {
 	provider.Device
 	name    string
@@ -103,7 +103,7 @@ func usable(devices []device) []device {
 }
 
 // displaced returns the devices to remove before d is stored: those with its address under another
-// name and, at the limit, the one whose registration is oldest.
+// name and, at the limit, one that is gone or else the one whose registration is oldest.
 func displaced(devices []device, d device) (remove []device) {
 	var others []device
 	for _, old := range devices {
@@ -117,7 +117,7 @@ func displaced(devices []device, d device) (remove []device) {
 	}
 	if len(others) >= room.MaxDevices {
 		remove = append(remove, slices.MinFunc(others, func(a, b device) int {
-			return cmp.Or(a.Registered.Compare(b.Registered), cmp.Compare(a.version, b.version))
+			return cmp.Or(b.Gone.Compare(a.Gone), a.Registered.Compare(b.Registered), cmp.Compare(a.version, b.version))
 		}))
 	}
 	return remove

@@ -2,8 +2,10 @@ package push
 
 import (
 	"bytes"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
@@ -47,5 +49,24 @@ func TestAnAddressIsUsedOnce(t *testing.T) {
 	})
 	if len(got) != 2 || got[0].name != "new" || got[1].name != "backend" {
 		t.Errorf("usable devices: %+v", got)
+	}
+}
+
+func TestGoneBrowserYieldsAndExpires(t *testing.T) {
+	now := time.Now()
+	gone := device{Device: provider.Device{Registered: now, Gone: now}, name: "gone"}
+	devices := []device{gone}
+	for i := range room.MaxDevices {
+		older := provider.Device{Provider: provider.FCM, Address: strconv.Itoa(i), Registered: now.Add(-time.Hour)}
+		devices = append(devices, device{Device: older, name: older.Address})
+	}
+	if got := displaced(devices[:room.MaxDevices], devices[room.MaxDevices]); len(got) != 1 || got[0] != gone {
+		t.Errorf("at the limit, a new device displaces %+v", got)
+	}
+	if gone.expired(now.Add(goneLife)) || !gone.expired(now.Add(goneLife+time.Second)) {
+		t.Errorf("a gone browser does not expire after %v", goneLife)
+	}
+	if devices[1].expired(now.Add(2 * goneLife)) {
+		t.Error("a device that is not gone has expired")
 	}
 }

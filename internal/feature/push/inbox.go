@@ -40,6 +40,7 @@ type inboxState struct {
 type records struct {
 	key         deviceKey
 	devices     []device
+	gone        []device // browsers that may still renew their subscription
 	preferences preferences
 	blocks      uint64 // the version of the user's blocks; 0 = there are none
 }
@@ -162,11 +163,15 @@ func (s *Service) readNotices(r room.Reader, decode replica.Decoder, st *inboxSt
 }
 
 func readRecords(r room.Reader, decode replica.Decoder, inbox room.ID, key deviceKey) records {
-	return records{key, localDevices(r, decode, inbox, key), localPreferences(r, decode, inbox), room.RecordsVersion(r, inbox, room.RecordBlocks)}
+	all := storedDevices(r, decode, inbox, key)
+	devices := usable(all)
+	gone := slices.DeleteFunc(all, func(d device) bool { return d.Gone.IsZero() })
+	return records{key, devices, gone, localPreferences(r, decode, inbox), room.RecordsVersion(r, inbox, room.RecordBlocks)}
 }
 
 // selectDevices follows the user's registrations and the app's providers.
 func (s *Service) selectDevices(st *inboxState, credentials provider.Credentials) {
+	s.removeExpired(st)
 	known := st.devices
 	st.devices = nil
 	for _, d := range st.records.devices {

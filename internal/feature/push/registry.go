@@ -128,14 +128,23 @@ func (s *Service) store(ctx context.Context, p relay.Peer, user string, key devi
 	if err := s.checkEndpoint(ctx, d); err != nil {
 		return err
 	}
+	if err := s.remove(ctx, p.App, user, remove...); err != nil {
+		return err
+	}
+	return s.write(ctx, p.App, user, key, d)
+}
+
+// write stores a device's record. For one that was read, it fails with conflict if that has changed.
+func (s *Service) write(ctx context.Context, app, user string, key deviceKey, d device) error {
 	value, err := key.encode(user, d)
 	if err != nil {
 		return err
 	}
-	if err := s.remove(ctx, p.App, user, remove...); err != nil {
-		return err
+	c := room.PutRecord(app, user, room.RecordDevices, d.name, value)
+	if d.version != 0 {
+		c = c.IfVersion(d.version)
 	}
-	_, err = s.cfg.Router.SendWait(ctx, room.PutRecord(p.App, user, room.RecordDevices, d.name, value))
+	_, err = s.cfg.Router.SendWait(ctx, c)
 	return err
 }
 
@@ -202,6 +211,12 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.PushDevicesArg
 	for _, d := range s.active(inboxOf(p.App, user), devices) {
 		list.Devices = append(list.Devices, d.Describe(d.name))
 	}
+	for _, d := range devices {
+		if !d.Gone.IsZero() && s.checkRenewable(inboxOf(p.App, user), d) != errNotRenewable {
+			d.Provider = provider.WebPush
+			list.Gone = append(list.Gone, d.Describe(d.name))
+		}
+	}
 	return list, err
 }
 
@@ -237,10 +252,21 @@ func (s *Service) removeDevices(ctx context.Context, e *access.Ending) error {
 		return err
 	}
 	devices, err := s.devices(ctx, app, user, settings.DeviceKey)
-	if err != nil {
-		return err
+	for err == nil && len(devices) > 0 {
+		if err := s.remove(ctx, app, user, devices...); err != nil {
+			return err
+		}
+		// A renewal changes a record's version without a token, so it must not save the device.
+		removed := devices
+		devices, err = s.devices(ctx, app, user, settings.DeviceKey)
+		devices = slices.DeleteFunc(devices, func(d device) bool { return !slices.ContainsFunc(removed, d.descendsFrom) })
 	}
-	return s.remove(ctx, app, user, devices...)
+	return err
+}
+
+// descendsFrom reports whether a record is a later version of the same registration.
+func (d device) descendsFrom(old device) bool {
+	return d.name == old.name && d.version != old.version && d.Registered.Equal(old.Registered)
 }
 
 // OtherDevices returns the devices of the provider other in a local inbox. It is a hook.DevicesFunc.
@@ -264,9 +290,14 @@ func (s *Service) OtherDevices(group uint32, inbox room.ID) (others []hook.Devic
 
 // localDevices returns the usable devices in a local inbox.
 func localDevices(r room.Reader, decode func([]byte) (room.Event, error), inbox room.ID, key deviceKey) []device {
+	return usable(storedDevices(r, decode, inbox, key))
+}
+
+// storedDevices is localDevices with those that are gone or unreadable.
+func storedDevices(r room.Reader, decode func([]byte) (room.Event, error), inbox room.ID, key deviceKey) []device {
 	records := room.Records(r, decode, inbox, room.RecordDevices, "", room.MaxDevices)
 	if len(records) == 0 {
 		return nil
 	}
-	return usable(key.decode(ownerOf(inbox), records))
+	return key.decode(ownerOf(inbox), records)
 }

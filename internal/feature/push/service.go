@@ -26,6 +26,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/push/announce"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
+	"github.com/starling-im/starling/internal/feature/usage/keylimit"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -92,7 +93,8 @@ type Service struct {
 	releasing  atomic.Int64                 // exclusive registrations that are being retried
 	requests   map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
 
-	gains tasks.Batches[appGroup, string]
+	gains    tasks.Batches[appGroup, string]
+	renewals *keylimit.Limiter // by address
 }
 
 // New returns a Service, and registers its operations and its consumers.
@@ -103,6 +105,7 @@ func New(cfg Config) *Service {
 			s.requests[[2]string{name, string(outcome)}] = new(atomic.Uint64)
 		}
 	}
+	s.renewals = keylimit.New(renewalInterval, renewalBurst)
 	s.gains.Go, s.gains.Run = cfg.Tasks.Go, s.announceGains
 	query.Handle(cfg.Registry, admin.RegisterPush, s.register)
 	query.Handle(cfg.Registry, admin.UnregisterPush, s.unregister)

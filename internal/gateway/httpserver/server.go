@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/function/inbound"
 	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/ops/nearest"
 	"github.com/starling-im/starling/internal/ops/status"
@@ -89,6 +90,8 @@ type Config struct {
 	Functions http.Handler
 	// SignIn serves devices under signin.Pattern.
 	SignIn http.Handler
+	// RenewPush serves service workers under push.RenewPattern.
+	RenewPush http.HandlerFunc
 	// Incoming serves incoming webhooks under incoming.Pattern.
 	Incoming http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
@@ -174,6 +177,7 @@ func (s *Server) Open() error {
 	mux.Handle("GET "+profile.AvatarPath, s.cfg.Avatars)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle(signin.Pattern, allowAnyOrigin(s.cfg.SignIn))
+	mux.Handle(push.RenewPattern, allowAnyOrigin(s.cfg.RenewPush))
 	mux.Handle(incoming.Pattern, s.cfg.Incoming)
 	mux.HandleFunc("GET /{$}", s.serveBareAddress)
 	mux.Handle(inbound.Pattern, s.cfg.Functions)

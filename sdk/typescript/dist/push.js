@@ -82,13 +82,16 @@ async function subscribe(client, registration, signal, options) {
   if (existing && String(new Uint8Array(existing.options.applicationServerKey ?? new ArrayBuffer(0))) !== String(key)) await existing.unsubscribe();
   const { endpoint = "", keys = {} } = (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key })).toJSON();
   const device = options?.device ?? (owns(client, before) ? before.device : `web-${crypto.randomUUID()}`);
-  await writeOwner(scope, { app: client.app, user: client.user, device });
+  const owner = { app: client.app, user: client.user, device };
+  await writeOwner(scope, { ...owns(client, before) && before, ...owner });
   try {
     await registerDevice(client, { ...options, device, provider: "webpush", address: endpoint, p256dh: keys.p256dh, auth: keys.auth }, signal);
   } catch (e) {
     if (!owns(client, before)) await forget(registration);
     throw e;
   }
+  const registered = { endpoint, auth: keys.auth ?? "", key: [...key], origins: client.origins ?? [] };
+  if (owns(client, await readOwner(scope))) await writeOwner(scope, { ...owner, registered });
 }
 async function forget(registration) {
   await writeOwner(registration.scope, void 0);

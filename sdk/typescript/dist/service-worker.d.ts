@@ -43,6 +43,7 @@ export interface PushHandlerOptions {
 }
 /**
  * Shows pushes as notifications, one per room, and sets the app's badge. A click focuses an open page and tells its
- * `onNotificationClick`, or opens a new page. Call it once, at the top level of a service worker.
+ * `onNotificationClick`, or opens a new page. If the browser replaces a subscription of `subscribeBrowser`, it registers
+ * the new one. Call it once, at the top level of a service worker.
  */
 export declare function handlePush(options?: PushHandlerOptions): void;

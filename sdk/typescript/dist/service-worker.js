@@ -8,6 +8,41 @@ var keyOf = (scope) => new URL("starling-push-owner", scope).href;
 async function readOwner(scope) {
   return (await caches.match(keyOf(scope), { cacheName }))?.json();
 }
+async function writeOwner(scope, owner) {
+  const cache = await caches.open(cacheName);
+  await (owner ? cache.put(keyOf(scope), new Response(JSON.stringify(owner))) : cache.delete(keyOf(scope)));
+}
+
+// src/push/renew.ts
+var pauses = [0, 2e3, 1e4];
+var requestTimeout = 5e3;
+async function renewSubscription({ scope, pushManager }) {
+  for (const pause of pauses) {
+    if (pause) await new Promise((resolve) => setTimeout(resolve, pause));
+    const owner = await readOwner(scope);
+    const old = owner?.registered;
+    if (!old || Notification.permission !== "granted") return;
+    const subscribe = () => pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: new Uint8Array(old.key) });
+    const subscription = (await pushManager.getSubscription() ?? await subscribe().catch(() => void 0))?.toJSON();
+    if (!subscription) continue;
+    const { endpoint = "", keys: { auth = "" } = {} } = subscription;
+    if (endpoint === old.endpoint && auth === old.auth) return;
+    const accepted = await request(owner, old, subscription);
+    if (accepted === void 0) continue;
+    if ((await readOwner(scope))?.registered?.auth !== old.auth) return;
+    return writeOwner(scope, { ...owner, registered: accepted ? { ...old, endpoint, auth } : void 0 });
+  }
+}
+async function request({ app, user, device }, old, subscription) {
+  const body = JSON.stringify({ app, user, device, old_auth: old.auth, subscription });
+  for (const origin of old.origins) {
+    const options = { method: "POST", body, redirect: "error", signal: AbortSignal.timeout(requestTimeout) };
+    const response = await fetch(`${origin}/v1/push/renew`, options).catch(() => void 0);
+    if (response?.status === 204) return true;
+    if (response?.status === 401) return false;
+  }
+  return void 0;
+}
 
 // src/service-worker.ts
 var ringVibration = [800, 400, 800, 400, 800];
@@ -15,6 +50,13 @@ var ringTimeout = 45e3;
 var worker = globalThis;
 function handlePush(options = {}) {
   let last = Promise.resolve();
+  let renewal = Promise.resolve();
+  const renew = (event) => {
+    renewal = renewal.then(() => renewSubscription(worker.registration)).catch(() => {
+    });
+    event.waitUntil(renewal);
+  };
+  worker.addEventListener("pushsubscriptionchange", renew);
   worker.addEventListener("push", (event) => {
     const payload = parse(event);
     if (!payload) return;
@@ -22,6 +64,7 @@ function handlePush(options = {}) {
     last = work.catch(() => {
     });
     event.waitUntil(work);
+    renew(event);
   });
   worker.addEventListener("notificationclick", (event) => {
     const payload = event.notification.data?.starling;

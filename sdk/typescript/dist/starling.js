@@ -6691,6 +6691,8 @@ var Client = class _Client extends Emitter {
   encryption;
   /** @internal */
   hooks;
+  /** @internal The origins of {@link Options.servers}. */
+  origins;
   #keeper;
   #rooms = /* @__PURE__ */ new Map();
   /** @internal */
@@ -6712,7 +6714,7 @@ var Client = class _Client extends Emitter {
     this.persistence = new Persistence(this, options);
     this.#maxOutbox = options.maxOutbox ?? maxOutbox;
     if (!(this.#maxOutbox >= 1)) throw new StarlingError("bad_request", `invalid maxOutbox ${options.maxOutbox}: must be at least 1`);
-    this.#keeper = new Keeper(origins(options), entrance, options.heartbeatMs ?? heartbeat);
+    this.#keeper = new Keeper([...this.origins = origins(options)], entrance, options.heartbeatMs ?? heartbeat);
     this.#keeper.on("up", (link) => this.#up(link));
     this.#keeper.on("down", ({ briefly }) => this.#down(briefly));
     this.#keeper.on("push", (body) => this.#hear(body));

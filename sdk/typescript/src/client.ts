@@ -47,6 +47,8 @@ export class Client extends Emitter<ClientEvents> {
   readonly encryption?: object
   /** @internal */
   readonly hooks?: Hooks
+  /** @internal The origins of {@link Options.servers}. */
+  readonly origins?: string[]
 
   readonly #keeper: Keeper
   readonly #rooms = new Map<string | symbol, Room>()
@@ -70,7 +72,7 @@ export class Client extends Emitter<ClientEvents> {
     this.persistence = new Persistence(this, options)
     this.#maxOutbox = options.maxOutbox ?? maxOutbox
     if (!(this.#maxOutbox >= 1)) throw new StarlingError('bad_request', `invalid maxOutbox ${options.maxOutbox}: must be at least 1`)
-    this.#keeper = new Keeper(origins(options), entrance, options.heartbeatMs ?? heartbeat)
+    this.#keeper = new Keeper([...(this.origins = origins(options))], entrance, options.heartbeatMs ?? heartbeat)
     this.#keeper.on('up', (link) => this.#up(link))
     this.#keeper.on('down', ({ briefly }) => this.#down(briefly))
     this.#keeper.on('push', (body) => this.#hear(body))

@@ -1,5 +1,6 @@
 import { alertLock } from './push/lock.js'
 import { clickMessage, readOwner } from './push/owner.js'
+import { renewSubscription } from './push/renew.js'
 
 /** The content of a push. The app's privacy level decides how much `title`, `body` and `sender` reveal. */
 export interface PushPayload {
@@ -65,17 +66,25 @@ const worker = globalThis as unknown as WorkerScope
 
 /**
  * Shows pushes as notifications, one per room, and sets the app's badge. A click focuses an open page and tells its
- * `onNotificationClick`, or opens a new page. Call it once, at the top level of a service worker.
+ * `onNotificationClick`, or opens a new page. If the browser replaces a subscription of `subscribeBrowser`, it registers
+ * the new one. Call it once, at the top level of a service worker.
  */
 export function handlePush(options: PushHandlerOptions = {}): void {
   // One push at a time, since each is compared with the notification of the one before.
   let last: Promise<unknown> = Promise.resolve()
+  let renewal: Promise<unknown> = Promise.resolve()
+  const renew = (event: WorkerEvent) => {
+    renewal = renewal.then(() => renewSubscription(worker.registration)).catch(() => {}) // the next page load repairs it
+    event.waitUntil(renewal)
+  }
+  worker.addEventListener('pushsubscriptionchange', renew)
   worker.addEventListener('push', (event) => {
     const payload = parse(event)
     if (!payload) return
     const work = last.then(() => show(payload, options))
     last = work.catch(() => {})
     event.waitUntil(work)
+    renew(event) // the old subscription may work for a while, after a missed event or a failed renewal
   })
   worker.addEventListener('notificationclick', (event) => {
     const payload: PushPayload | undefined = event.notification.data?.starling

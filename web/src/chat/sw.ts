@@ -1,4 +1,4 @@
-// The chat's service worker shows pushes, and serves the page's own files when its node does not. It stores nothing about a user.
+// The chat's service worker shows pushes, and serves the page's own files when its node does not. It stores no messages.
 import { handlePush } from '@starling-im/client/service-worker'
 import { queryOf } from './links'
 

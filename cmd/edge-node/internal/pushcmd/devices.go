@@ -28,6 +28,10 @@ func (a *app) listCommand() *cobra.Command {
 			case a.JSON:
 				return a.PrintJSON(list.Devices)
 			}
+			for _, d := range list.Gone {
+				d.Host = "(gone, may renew)"
+				list.Devices = append(list.Devices, d)
+			}
 			return a.printDevices(list.Devices...)
 		},
 	}

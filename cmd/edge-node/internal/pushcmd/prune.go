@@ -105,7 +105,7 @@ func (p *pruner) pruneUser(ctx context.Context, user string) error {
 			return errOldNode
 		}
 		again = false
-		for _, d := range list.Devices {
+		for _, d := range append(list.Devices, list.Gone...) {
 			if d.KeyKnown || seen[d.Device] {
 				continue
 			}

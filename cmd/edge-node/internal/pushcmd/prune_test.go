@@ -55,3 +55,21 @@ func TestPruneRefusesOldNode(t *testing.T) {
 		t.Errorf("got %v and the devices %v, want a refusal", err, f.ofBob)
 	}
 }
+
+// goneDevices is fakeDevices with bob's devices as browsers that may still renew their subscription.
+type goneDevices struct{ fakeDevices }
+
+func (g *goneDevices) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == admin.PushDevices.Name && slices.Contains(args, "bob") {
+		return json.Marshal(admin.PushDeviceList{Gone: g.ofBob, ReportsKeys: true})
+	}
+	return g.fakeDevices.Query(ctx, what, args...)
+}
+
+func TestPruneRemovesGoneBrowsers(t *testing.T) {
+	g := &goneDevices{fakeDevices{ofBob: []admin.PushDevice{{Device: "laptop"}}}}
+	p := pruner{backend: g}
+	if err := p.run(t.Context()); err != nil || len(g.ofBob) > 0 {
+		t.Errorf("got %v and the devices %v", err, g.ofBob)
+	}
+}

@@ -57,6 +57,9 @@ type Device struct {
 	// Signer is the fingerprint of the key that authorized the registration. It is empty for a guest, for
 	// the token of an identity provider, and in records of releases up to 0.5.0.
 	Signer string `json:"signer,omitempty"`
+	// Gone is when the push service reported the end of a browser's subscription. Such a record has no
+	// provider and no address, so that every release ignores it.
+	Gone time.Time `json:"gone,omitzero"`
 }
 
 // NewDevice returns the device that a client registers, or what is wrong with it.

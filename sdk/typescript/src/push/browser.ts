@@ -105,13 +105,16 @@ async function subscribe(client: Client, registration: ServiceWorkerRegistration
 
   const { endpoint = '', keys = {} } = (await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key })).toJSON()
   const device = options?.device ?? (owns(client, before) ? before.device : `web-${crypto.randomUUID()}`)
-  await writeOwner(scope, { app: client.app, user: client.user, device })
+  const owner = { app: client.app, user: client.user, device }
+  await writeOwner(scope, { ...(owns(client, before) && before), ...owner })
   try {
     await registerDevice(client, { ...options, device, provider: 'webpush', address: endpoint, p256dh: keys.p256dh, auth: keys.auth }, signal)
   } catch (e) {
     if (!owns(client, before)) await forget(registration)
     throw e
   }
+  const registered = { endpoint, auth: keys.auth ?? '', key: [...key], origins: client.origins ?? [] }
+  if (owns(client, await readOwner(scope))) await writeOwner(scope, { ...owner, registered }) // unless the user has logged out
 }
 
 /** Removes all that the browser has of a subscription. */

@@ -5,6 +5,18 @@ export interface Owner {
   app: string
   user: string
   device: string
+  /** The subscription that nodes have. An earlier release of the SDK has not stored it. */
+  registered?: Registered
+}
+
+/** @internal What a service worker needs to replace a subscription. Not all browsers pass it the old one. */
+export interface Registered {
+  endpoint: string
+  auth: string
+  /** The app's VAPID key. */
+  key: number[]
+  /** The origins of nodes, in the order in which to try them. */
+  origins: string[]
 }
 
 /** @internal The `type` of the message that a service worker posts to a page after a click on a notification. */
