@@ -243,6 +243,7 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
 		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: a.cfg.MovesPerHour,
 		HomeRegion: a.homes.RegionOf, CarryErasures: a.retention.CarryErasures, PauseConsumers: a.consumers.Pause,
+		ScheduleScrub: a.retention.ScheduleScrub,
 		ExplainLocality: func(ctx context.Context, id room.ID, group uint32) (string, error) {
 			return a.locality.Explain(ctx, id, group)
 		},

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -59,10 +60,10 @@ func (s *store) firstGroup(table byte, from uint32) (group uint32, ok bool, err 
 	return group, ok, nil
 }
 
-// Drop stops this node's replica of a group and durably deletes its data. If the node is added to
-// the group again, it starts empty. The error is a *wire.Error: conflict if the replica is still a
-// member (see Status.Removed), or unavailable. A replica that is not running is deleted without the
-// membership check.
+// Drop stops this node's replica of a group and durably deletes its data, which it then purges
+// from the disk in the background; see Unpurged. If the node is added to the group again, it starts
+// empty. The error is a *wire.Error: conflict if the replica is still a member (see Status.Removed),
+// or unavailable. A replica that is not running is deleted without the membership check.
 func (h *Host) Drop(id uint32) error {
 	h.starting.Lock() // excludes a concurrent Start
 	defer h.starting.Unlock()
@@ -103,10 +104,12 @@ func (s *store) drop(group uint32) error {
 		}
 	}
 	_ = b.Set(key(tableMeta, group, droppedKey), []byte{droppedVersion}, nil)
+	markLeftover(b, group)
 	if err := s.commit(b, s.write); err != nil {
 		return err
 	}
-	return s.finishDrop(group)
+	defer s.wakePurger()
+	return errors.Join(s.finishDrop(group), s.removeSnapshotFiles(group))
 }
 
 // finishDrop deletes the watermark of a dropped group, and then the marker.

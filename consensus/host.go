@@ -96,10 +96,11 @@ func Open(cfg Config) (*Host, error) {
 	h.start(h.incarnationLoop)
 	h.start(h.watchDisk)
 	h.start(h.watchLeaders)
+	h.start(h.purgeLoop)
 	return h, nil
 }
 
-func (h *Host) snapshotDir() string { return h.cfg.FS.PathJoin(h.cfg.Dir, "snapshots") }
+func (h *Host) snapshotDir() string { return h.s.snapshotDir }
 
 // Start starts this node's replica of a group, from its state on disk if there is any. It does
 // nothing if the replica is already running. It also does nothing if a forced recovery has

@@ -34,7 +34,7 @@ func (h *Host) ScrubWith(ctx context.Context, id uint32, around func(rewrite fun
 	}
 	for again := err == nil; again; again = errors.Is(err, errNewReader) {
 		if err = h.s.awaitReaders(ctx); err == nil {
-			err = around(func() error { return h.s.purge(ctx, id) })
+			err = around(func() error { return h.s.purge(ctx, groupRange{id, id}) })
 		}
 	}
 	if err != nil {
@@ -86,8 +86,11 @@ func pollUntil(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
-// purge rewrites the tables that hold a group's log, data and derived data, and the node-local records.
-func (s *store) purge(ctx context.Context, group uint32) error {
+// groupRange includes both of its ends.
+type groupRange struct{ first, last uint32 }
+
+// purge rewrites the tables that hold the groups' logs, data and derived data, and the node-local records.
+func (s *store) purge(ctx context.Context, groups ...groupRange) error {
 	briefly, cancel := context.WithTimeoutCause(ctx, newReaderTimeout, errNewReader)
 	defer cancel()
 	if err := s.awaitReaders(briefly); err != nil {
@@ -96,10 +99,13 @@ func (s *store) purge(ctx context.Context, group uint32) error {
 	if !s.disk.space.fits(0) { // each attempt would add tables that cannot be compacted
 		return errNoSpace
 	}
-	spans := [][2][]byte{
-		{key(tableLog, group, ""), tableEnd(tableLog, group)}, {key(tableData, group, ""), tableEnd(tableData, group)},
-		{{tableNote}, {tableNote + 1}}, {key(tableDerived, group, ""), tableEnd(tableDerived, group)},
+	var spans [][2][]byte
+	for _, table := range []byte{tableLog, tableData, tableDerived} {
+		for _, r := range groups {
+			spans = append(spans, [2][]byte{key(table, r.first, ""), tableEnd(table, r.last)})
+		}
 	}
+	spans = append(spans, [2][]byte{{tableNote}, {tableNote + 1}})
 	before, err := s.flushAndWipeWAL(ctx, spans)
 	if err != nil {
 		return err
@@ -178,5 +184,8 @@ func (s *store) awaitTableDeletion(ctx context.Context, files []string) error {
 	if err != nil {
 		return err
 	}
-	return s.try(func() error { return syncDir(&s.disk, s.dir) })
+	return s.try(func() error {
+		// Snapshot files are deleted without a sync too.
+		return errors.Join(syncDir(&s.disk, s.dir), syncDir(s.disk.FS, s.snapshotDir))
+	})
 }

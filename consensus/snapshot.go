@@ -199,6 +199,10 @@ func (t *snapshotStore) installed(r *received, pos position) error {
 	_ = b.Set(key(tableMeta, t.group, snapshotKey), encodeMeta(r.meta, ""), nil)
 	_ = b.Delete(key(tableMeta, t.group, restoringKey), nil)
 	_ = t.logs.removeAll(b)
+	if last, _ := t.logs.LastIndex(); last > 0 || t.meta.Index > 0 { // the replica was not empty
+		markLeftover(b, t.group)
+		defer t.s.wakePurger()
+	}
 	if err := t.s.sync(b, t.group, func(at *watermark) { at.entry = logID{r.meta.Term, r.meta.Index} }); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 type store struct {
 	db          *pebble.DB
 	dir         string // of db
+	snapshotDir string
 	lock        *pebble.Lock
 	write       *pebble.WriteOptions // options of durable writes
 	broken      atomic.Pointer[error]
@@ -43,6 +44,7 @@ type store struct {
 	buffered    atomic.Int64 // the bytes in all groups' buffers
 
 	failed  chan struct{}  // closed once the store is broken and fatal was called
+	marked  chan struct{}  // holds a token after markLeftover
 	writing sync.WaitGroup // calls of try that are inside Pebble
 }
 
@@ -83,8 +85,8 @@ const (
 )
 
 func openStore(cfg Config, fatal func(error)) (*store, error) {
-	dir := cfg.FS.PathJoin(cfg.Dir, "db")
-	if err := makeFolders(cfg.FS, cfg.Dir, dir, cfg.FS.PathJoin(cfg.Dir, "snapshots")); err != nil {
+	dir, snapshotDir := cfg.FS.PathJoin(cfg.Dir, "db"), cfg.FS.PathJoin(cfg.Dir, "snapshots")
+	if err := makeFolders(cfg.FS, cfg.Dir, dir, snapshotDir); err != nil {
 		return nil, fmt.Errorf("consensus: data folder: %w", err)
 	}
 	lock, err := pebble.LockDirectory(dir, cfg.FS)
@@ -97,8 +99,8 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	broke := make(chan error, 1) // a store breaks only once
 	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: walFS{FS: cfg.FS}}
 	s.failed, s.disk.fail = make(chan struct{}), s.fail
-	s.failpoints = cfg.failpoints
-	s.statsSlot = make(chan struct{}, 1)
+	s.failpoints, s.snapshotDir = cfg.failpoints, snapshotDir
+	s.statsSlot, s.marked = make(chan struct{}, 1), make(chan struct{}, 1)
 	s.disk.space = spaceGuard{fs: cfg.FS, dir: dir, failed: s.failed}
 	if cfg.NoSync {
 		s.write = pebble.NoSync
@@ -243,11 +245,11 @@ func (s *store) checkVersion(dir string) error {
 	case err != nil:
 		return err
 	case !ok:
-		return s.set([]byte{tableFormat}, []byte{storeVersion})
+		return errors.Join(s.trackLeftovers(false), s.set([]byte{tableFormat}, []byte{storeVersion}))
 	case len(value) == 0 || value[0] > storeVersion:
 		return wire.Errorf(wire.CodeNewerFormat, "data folder %s has format %v; this release supports format %d", dir, value, storeVersion)
 	}
-	return nil
+	return s.trackLeftovers(true)
 }
 
 // get returns a copy of the value of key.

@@ -27,6 +27,8 @@ var (
 	Scrub = Define[ScrubArgs, RemovedInfo](Spec{Name: "groups.scrub", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// ScrubProgress reports which scrubs each replica has completed.
 	ScrubProgress = Define[NoArgs, []ScrubbedInfo](Spec{Name: "groups.scrubbed", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// Disks describes the disk of each node that may have data of an app, also if the node is offline.
+	Disks = Define[DisksArgs, []DiskInfo](Spec{Name: "groups.disks", Permission: OperatorRead})
 )
 
 // EraseUserArgs are the arguments of [EraseUser].
@@ -198,3 +200,26 @@ type ScrubbedInfo struct {
 	Done   uint64 `json:"done"`
 	Wanted uint64 `json:"wanted"`
 }
+
+// DisksArgs are the arguments of [Disks].
+type DisksArgs struct {
+	App string
+}
+
+// DiskInfo is one node in the result of [Disks].
+type DiskInfo struct {
+	Node string `json:"node"`
+	// State is one of the Disk constants, or "" if the lists are complete.
+	State string `json:"state,omitempty"`
+	// Held lists the node's replicas, including those that their groups have removed.
+	Held []uint32 `json:"held,omitempty"`
+	// Unpurged lists the groups of which the disk still has a former replica. 0 stands for other data.
+	Unpurged []uint32 `json:"unpurged,omitempty"`
+}
+
+// Values of DiskInfo.State.
+const (
+	DiskOffline  = "offline"  // the node does not respond
+	DiskOutdated = "outdated" // its release does not purge former replicas
+	DiskRevoked  = "revoked"  // it is no longer part of the cluster, and purges nothing
+)

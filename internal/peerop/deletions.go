@@ -1,6 +1,7 @@
 package peerop
 
-// PurgeProgress reports how far one node has purged deleted apps. The result has one element.
+// PurgeProgress reports how far one node has purged deleted apps and former replicas.
+// The result has one element.
 var PurgeProgress = define[PurgeProgressArgs, []NodePurges]("apps.deletions.here")
 
 // PurgeProgressArgs are the arguments of [PurgeProgress].
@@ -15,6 +16,9 @@ type NodePurges struct {
 	// Remains lists the kinds of data outside replicas, by deletion. It has no entry for a deletion
 	// that the node has not applied.
 	Remains map[uint64][]string `json:"remains"`
+	// Unpurged lists the groups of which the disk still has a former replica. 0 stands for other data that
+	// no purge of a group covers. It is nil in the answer of a release that does not purge former replicas.
+	Unpurged []uint32 `json:"unpurged"`
 }
 
 // ReplicaPurges holds the last deletions that a replica has removed from its state and from its disk.

@@ -32,6 +32,7 @@ type Host interface {
 	Fresh(id uint32) time.Time
 	Has(id uint32) bool
 	Held() ([]uint32, error)
+	Unpurged() ([]uint32, error)
 	Hold(id uint32, fn func(consensus.Reader)) error
 	Hurry(id uint32)
 	Keep(notes ...consensus.Note) error

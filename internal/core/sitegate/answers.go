@@ -33,5 +33,6 @@ func trimPurges(s scope, nodes *[]peerop.NodePurges) {
 	rows(func(s scope, n peerop.NodePurges) bool { return n.Node == s.node })(s, nodes)
 	for i := range *nodes {
 		rows(func(s scope, r peerop.ReplicaPurges) bool { return s.hasGroup(r.Group) })(s, &(*nodes)[i].Replicas)
+		rows(func(s scope, group uint32) bool { return group == 0 || s.hasGroup(group) })(s, &(*nodes)[i].Unpurged)
 	}
 }

@@ -41,7 +41,7 @@ func (s *Service) deleteApp(ctx context.Context, p relay.Peer, a admin.DeleteApp
 	info.Group = *a.Group
 	ack, err := s.cfg.Router.ProposeWait(ctx, info.Group, room.RemoveApp(a.App))
 	if info.More = ack.GetSeq() > 0; info.More {
-		err = s.scheduleScrub(info.Group) // the caller may be interrupted before it orders one
+		err = s.ScheduleScrub(info.Group) // the caller may be interrupted before it orders one
 	}
 	return info, err
 }

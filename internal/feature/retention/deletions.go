@@ -89,6 +89,9 @@ func (p purgeProgress) remains(state *directory.State, d directory.Deletion) (al
 				all = append(all, admin.AppRemains{What: admin.RemainsReplica, Node: n.ID, Group: r.Group})
 			}
 		}
+		for _, group := range p.nodes[n.ID].Unpurged {
+			all = append(all, admin.AppRemains{What: admin.RemainsReplica, Node: n.ID, Group: group})
+		}
 	}
 	return all
 }
@@ -115,5 +118,7 @@ func (s *Service) localPurges(ctx context.Context, _ relay.Peer, a peerop.PurgeP
 		})
 		node.Replicas = append(node.Replicas, replica)
 	}
-	return []peerop.NodePurges{node}, nil
+	unpurged, err := s.unpurged() // after the replicas, so that one that is dropped meanwhile is listed
+	node.Unpurged = unpurged
+	return []peerop.NodePurges{node}, err
 }

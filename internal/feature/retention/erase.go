@@ -50,7 +50,7 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 		return e.eraseAndReport(ctx, info)
 	}, index.User(a.User), copiesTag)
 	if err == nil && next == "" {
-		err = cmp.Or(e.findMoving(a.App), s.scheduleScrub(a.Group))
+		err = cmp.Or(e.findMoving(a.App), s.ScheduleScrub(a.Group))
 	}
 	e.result.After = next
 	return e.result, err

@@ -163,5 +163,5 @@ func (s *Service) eraseInRoom(ctx context.Context, _ relay.Peer, a peerop.EraseI
 	if err != nil {
 		return none, err
 	}
-	return none, s.scheduleScrub(a.Group)
+	return none, s.ScheduleScrub(a.Group)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/clock"
+	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/revocations/entry"
 	"github.com/starling-im/starling/internal/core/router"
@@ -41,10 +42,18 @@ func (s *Service) checkAfterRevocation(app string) {
 	}
 }
 
+func (s *Service) directoryChanged(a dirsync.Applied) {
+	s.checkAfterRevocation(a.Change.Expel.App)
+	if a.Change.Expel.Erasure {
+		s.scheduleScrubWithoutReplicas()
+	}
+}
+
 // logChanged announces an erasure, as a change of the directory would.
 func (s *Service) logChanged(app string, added []entry.Entry) {
 	if slices.ContainsFunc(added, func(e entry.Entry) bool { return e.Kind == entry.Erasure }) {
 		s.checkAfterRevocation(app)
+		s.scheduleScrubWithoutReplicas()
 		s.cfg.Cluster.Notify(false)
 	}
 }

@@ -132,10 +132,11 @@ func (s *Service) hasLocalRecords(_ context.Context, d directory.Deletion) bool 
 	return value != nil || err != nil
 }
 
-// scrubLocalRecords performs the scrubs of scheduleLocalScrub.
+// scrubLocalRecords performs the scrubs of scheduleLocalScrub and scheduleScrubWithoutReplicas.
 func (s *Service) scrubLocalRecords(ctx context.Context) error {
 	host := s.cfg.Replicas.Host()
 	var done []consensus.Note
+	erasures := s.localErasure.current()
 	err := host.Notes([]byte{localScrubPrefix}, func(n consensus.Note) error {
 		done = append(done, consensus.Note{Key: append([]byte(nil), n.Key...)})
 		return nil
@@ -146,5 +147,5 @@ func (s *Service) scrubLocalRecords(ctx context.Context) error {
 	if err := s.scrubDisk(ctx, noGroup); err != nil {
 		return err
 	}
-	return host.Keep(done...)
+	return s.localErasure.ifUnchanged(erasures, func() error { return host.Keep(done...) })
 }

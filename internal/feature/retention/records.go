@@ -20,7 +20,7 @@ const (
 	// completedPrefix holds, as its value, the last ordered scrub that the local replica completed.
 	completedPrefix = 'z'
 	// localScrubPrefix marks a due scrub of the node-local records. The number of an app's deletion
-	// takes the place of the group.
+	// takes the place of the group, or 0 after an erasure.
 	localScrubPrefix = 'E'
 	// lastScrubPrefix holds when the local replica was last scrubbed; see lastScrubVersion.
 	lastScrubPrefix = 'w'

@@ -111,7 +111,7 @@ func (s *Service) ReencryptStores(ctx context.Context, group uint32) error {
 		s.cfg.Log.Warn("some stored settings cannot be decrypted, and keep their key", "group", group, "events", result.Unread, "reason", result.Why)
 	}
 	if result.Events > 0 {
-		err = errors.Join(err, s.scheduleScrub(group))
+		err = errors.Join(err, s.ScheduleScrub(group))
 	}
 	return err
 }

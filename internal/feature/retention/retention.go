@@ -81,6 +81,7 @@ type Service struct {
 	open       sync.Map // *openErasures by app
 
 	reencrypting reencryptJobs
+	localErasure localErasure
 
 	nextWeeklyCheck time.Time // belongs to runScrubs
 }
@@ -104,12 +105,13 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.HeldRooms, s.heldRooms)
 	query.Handle(reg, peerop.GroupsWithApp, s.groupsWithApp)
 	query.Handle(reg, admin.Scrub, s.orderScrub)
+	query.Handle(reg, admin.Disks, s.describeDisks)
 	query.AllNodes(reg, admin.ScrubProgress, peerop.ScrubProgress, func(admin.NoArgs) []admin.ScrubbedInfo { return s.scrubProgress() }, nil)
 	query.AtLeader(reg, admin.Reencrypt, peerop.Reencrypt, func(a admin.ReencryptArgs) (string, uint32) { return a.App, a.Group }, s.reencrypt)
 	query.Handle(reg, admin.ReencryptNodes, s.reencryptNodes)
 	query.Handle(reg, peerop.ReencryptNode, s.reencryptNode)
 	cfg.Cluster.OnAppEnded(s.reencrypting.endApp)
-	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom, After: func(a dirsync.Applied) { s.checkAfterRevocation(a.Change.Expel.App) }})
+	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom, After: s.directoryChanged})
 	cfg.Revocations.OnChange(s.logChanged)
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: finishConsumer, Visit: s.finishErasures, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentFinishes, WaitsForRestore: true,

@@ -46,7 +46,9 @@ func (s *Service) runScrubs(ctx context.Context) {
 		start("local records", s.scrubLocalRecords)
 		start("weekly", s.scrubWeekly)
 		for _, info := range s.scrubProgress() {
-			if info.Done < info.Wanted {
+			if s.hasLostScrubs(info) {
+				start(info.Group, func(context.Context) error { return s.cfg.Replicas.Host().Keep(completedRecord(info.Group, 0)) })
+			} else if info.Done < info.Wanted {
 				start(info.Group, func(ctx context.Context) error { return s.scrubOrdered(ctx, info.Group, info.Wanted) })
 			}
 		}
@@ -93,10 +95,10 @@ func (s *Service) scrubIfLittered(ctx context.Context, group uint32) {
 	}
 }
 
-// scheduleScrub makes sure that a group is scrubbed within scrubDelay. It covers removals that
-// the group does not track itself: a deleted app, or an erased user whose messages were already
-// deleted but are still in the Raft log.
-func (s *Service) scheduleScrub(group uint32) error {
+// ScheduleScrub makes sure that a group is scrubbed within scrubDelay. It covers removals that
+// the group does not track itself: a deleted app, a room that has moved away, or an erased user whose
+// messages were already deleted but are still in the Raft log.
+func (s *Service) ScheduleScrub(group uint32) error {
 	scrub := scheduledScrub{group: group, scrubs: s.scrubsOrdered(group), period: s.scrubPeriod()}
 	return s.cfg.Replicas.Host().Keep(consensus.Note{Key: scrub.key(), Value: []byte{1}})
 }

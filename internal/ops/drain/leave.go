@@ -3,7 +3,9 @@ package drain
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -22,6 +24,8 @@ const (
 	leavePollInterval = time.Second
 	// deregisterTimeout bounds a leaving node's wait for the directory group.
 	deregisterTimeout = 10 * time.Second
+	// leavePurgeTimeout bounds its wait for the purge of its former replicas, which a full disk can prevent.
+	leavePurgeTimeout = 10 * time.Minute
 )
 
 // leaving reports whether the directory says that this node is to leave.
@@ -46,14 +50,22 @@ func (d *Drainer) drainWhenVacated(ctx context.Context) {
 	d.resumeMembership(ctx)
 	ticker := time.NewTicker(leavePollInterval)
 	defer ticker.Stop()
-	for {
+	for occupied := time.Now(); ; {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
 		if !d.leaving() || len(d.assignedGroups()) > 0 || d.cfg.PendingSends() > 0 {
+			occupied = time.Now()
 			continue
+		}
+		purged := d.isPurged()
+		if !purged && time.Since(occupied) < leavePurgeTimeout {
+			continue
+		}
+		if !purged && !d.Draining() {
+			d.log.Warn("the node leaves although its disk still has former replicas; wipe the data folder")
 		}
 		err := d.cfg.HandOffFiles(ctx)
 		if err == nil {
@@ -63,6 +75,15 @@ func (d *Drainer) drainWhenVacated(ctx context.Context) {
 			d.log.Warn("the node is leaving but cannot drain yet", "err", err)
 		}
 	}
+}
+
+// isPurged reports whether the disk has nothing of any room's replica. No erasure reaches a node that has left.
+func (d *Drainer) isPurged() bool {
+	host := d.cfg.Replicas.Host()
+	held, heldErr := host.Held()
+	unpurged, err := host.Unpurged()
+	hasRooms := slices.ContainsFunc(held, func(group uint32) bool { return group != 0 })
+	return errors.Join(heldErr, err) == nil && !hasRooms && len(unpurged) == 0
 }
 
 // deregister removes a leaving node from the directory. A node that was forced to leave

@@ -41,6 +41,8 @@ type Config struct {
 	ExplainLocality func(ctx context.Context, id room.ID, group uint32) (string, error)
 	// CarryErasures is retention.Service.CarryErasures.
 	CarryErasures func(ctx context.Context, id room.ID, from, to uint32) error
+	// ScheduleScrub is retention.Service.ScheduleScrub.
+	ScheduleScrub func(group uint32) error
 	// PauseConsumers is consumers.Set.Pause.
 	PauseConsumers func(ctx context.Context, key consumer.Key, to uint32) (_ consumers.Progress, resume func())
 	// MovesPerHour limits the rooms of apps without locality that this node moves to its region by

@@ -199,7 +199,7 @@ func (m *migrator) isRecorded(key moveKey) bool {
 // the room has been erased in a target that the erasure had already passed.
 func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 	if mv.from == mv.to {
-		return m.discard(ctx, mv, mv.from)
+		return m.discardInSource(ctx, mv)
 	}
 	if m.cfg.Cluster.HasLocality(mv.id.App) {
 		if err := m.cfg.CarryErasures(ctx, mv.id, mv.from, mv.to); err != nil {
@@ -210,7 +210,7 @@ func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 	if !m.hasOldCopy(ctx, mv) {
 		return nil // the leader resumes what is left
 	}
-	return m.discard(ctx, mv, mv.from)
+	return m.discardInSource(ctx, mv)
 }
 
 // hasOldCopy reports whether this node leads the source, and that still has the copy that a move has

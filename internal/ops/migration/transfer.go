@@ -263,6 +263,18 @@ func (m *migrator) discardInTarget(ctx context.Context, mv *move) error {
 	return m.discard(ctx, mv, mv.to)
 }
 
+// discardInSource removes the copy of a room that has left, and has it purged from the disks. The first
+// schedule covers a crash, and the second a purge that came before the removal.
+func (m *migrator) discardInSource(ctx context.Context, mv *move) error {
+	if err := m.cfg.ScheduleScrub(mv.from); err != nil {
+		return err
+	}
+	if err := m.discard(ctx, mv, mv.from); err != nil {
+		return err
+	}
+	return m.cfg.ScheduleScrub(mv.from)
+}
+
 // discard removes what a group stores of a room that does not live there.
 func (m *migrator) discard(ctx context.Context, mv *move, group uint32) error {
 	for {

@@ -11,7 +11,9 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/shellcmd"
+	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
@@ -121,13 +123,23 @@ func (s *Service) whatIsLeft(ctx context.Context, p closure, replicas survey) st
 		first, _ := s.cfg.ExplainGroup(ctx, p.moves[0].ID)
 		return fmt.Sprintf("groups left to move: %d; group %d: %s", len(p.moves), p.moves[0].ID, cmp.Or(first.Failed, first.Why, "its leader does not answer"))
 	}
-	if replicas.hasReplicaIn(p.Region) {
+	if replicas.hasReplicaIn(p.Region) || s.isPurging(ctx, p.Region) {
 		return "the region's nodes are deleting their replicas"
 	}
 	if len(nodesIn(s.cfg.Cluster.State(), p.Region)) == 0 {
 		return ""
 	}
 	return s.filesLeft(ctx, p.Region)
+}
+
+// isPurging reports whether a running node of a region has yet to purge a former replica from its disk.
+func (s *Service) isPurging(ctx context.Context, region string) bool {
+	inRegion := func(m mesh.Member) bool { return m.Region == region }
+	nodes, _ := query.GatherAmong(ctx, s.cfg.Registry, peerop.PurgeProgress, peerop.PurgeProgressArgs{}, inRegion)
+	return slices.ContainsFunc(nodes, func(n peerop.NodePurges) bool {
+		node, _ := s.cfg.Cluster.State().Node(n.Node)
+		return node.Region == region && len(n.Unpurged) > 0
+	})
 }
 
 // filesLeft returns "" once each group has a voter with all its attachments.

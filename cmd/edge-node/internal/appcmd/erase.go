@@ -158,6 +158,8 @@ func (a *app) printErasedUser(r *erase.Report, failed bool, app, user string) {
 		fmt.Fprintln(a.Stdout, `the erasure is not complete; the cluster continues, and logs "finished an erasure"`)
 	case failed || r.Active || len(r.Leaving)+len(r.Waiting) > 0:
 		fmt.Fprintln(a.Stdout, "the purge is not complete; run the command again to continue and to check on it")
+	case len(r.Outdated) > 0:
+		fmt.Fprintln(a.Stdout, "the user's data is deleted and purged from all current replicas")
 	case len(r.Held) > 0:
 		fmt.Fprintln(a.Stdout, "the user's profile, inbox and all other messages are deleted and purged from all disks")
 	default:
@@ -175,6 +177,16 @@ func (a *app) printErasedUser(r *erase.Report, failed bool, app, user string) {
 // printUnpurged lists the disks that have not been purged yet.
 func (a *app) printUnpurged(left *erase.Left) {
 	for _, w := range left.Waiting {
-		fmt.Fprintf(a.Stdout, "not purged yet: node %s, group %d; the node purges its disk when it is back online\n", w.Node, w.Group)
+		what := fmt.Sprint("group ", w.Group)
+		if w.Group == 0 {
+			what = "former replicas and local records"
+		}
+		fmt.Fprintf(a.Stdout, "not purged yet: node %s, %s; the node purges its disk when it is online\n", w.Node, what)
+	}
+	for _, node := range left.Outdated {
+		fmt.Fprintf(a.Stdout, "not confirmed: node %s purges its former replicas once it is upgraded\n", node)
+	}
+	for _, node := range left.Revoked {
+		fmt.Fprintf(a.Stdout, "node %s is revoked and purges nothing: wipe its disk if it still exists\n", node)
 	}
 }

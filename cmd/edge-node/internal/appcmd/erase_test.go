@@ -22,6 +22,9 @@ func TestEraseSaysPurgedOnlyWhenTrue(t *testing.T) {
 		{erase.Report{Ranges: 1, Active: true}, false, false, "still arriving"},
 		{erase.Report{Leaving: []string{"yard"}}, false, false, "deleted room yard"},
 		{erase.Report{Left: erase.Left{Waiting: []erase.Replica{{Group: 1, Node: "box"}}}}, false, false, "node box"},
+		{erase.Report{Left: erase.Left{Waiting: []erase.Replica{{Node: "box"}}}}, false, false, "box, former replicas"},
+		{erase.Report{Left: erase.Left{Outdated: []string{"box"}}}, false, false, "once it is upgraded"},
+		{erase.Report{Left: erase.Left{Revoked: []string{"box"}}}, false, true, "wipe its disk"},
 	} {
 		var out strings.Builder
 		(&app{&cli.App{Stdout: &out}}).printErasedUser(&c.report, c.failed, "demo", "bob")

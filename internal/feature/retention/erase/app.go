@@ -90,7 +90,7 @@ func (l *Left) removeRooms(ctx context.Context, m Mesh, app string, missing erro
 		}
 	}
 	if err == nil && awaitDisks {
-		err = l.scrub(ctx, m, groups)
+		err = l.scrub(ctx, m, app, groups)
 	} else if err == nil {
 		_, err = l.order(ctx, m, groups)
 	}

@@ -55,7 +55,7 @@ func User(ctx context.Context, m Mesh, app, user string) (report Report, err err
 		return report, err
 	}
 	filesErr := report.eraseFiles(ctx, m, app, user)
-	err = report.scrub(ctx, m, groups)
+	err = report.scrub(ctx, m, app, groups)
 	return report, cmp.Or(err, report.complete(user), filesErr)
 }
 

@@ -37,6 +37,8 @@ func (f *fake) Query(ctx context.Context, what string, args ...string) ([]byte, 
 		return []byte(`{"ts": 7}`), nil
 	case "groups.scrubbed":
 		return []byte(`[{"group": 1, "node": "a", "done": 1}]`), nil
+	case "groups.disks":
+		return []byte(`[{"node": "a", "held": [1]}, {"node": "b", "state": "offline"}]`), nil
 	case "users.erase":
 		group = args[2:3]
 	case "apps.deletions":

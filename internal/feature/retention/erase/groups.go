@@ -23,13 +23,17 @@ type Left struct {
 	// Waiting are replicas whose disks may still have what was removed: nodes that are away. They
 	// remove it by themselves once they are back.
 	Waiting []Replica `json:"waiting,omitempty"`
+	// Outdated nodes run a release that does not purge the replicas that it has given up.
+	Outdated []string `json:"outdated,omitempty"`
+	// Revoked nodes keep what they had.
+	Revoked []string `json:"revoked,omitempty"`
 
 	retries int // by askGroup
 }
 
 // Replica is that of a group on a node.
 type Replica struct {
-	Group uint32 `json:"group"`
+	Group uint32 `json:"group"` // 0 if it is unknown what the node has
 	Node  string `json:"node"`
 }
 
@@ -136,39 +140,12 @@ func (l *Left) order(ctx context.Context, m Mesh, groups []group) (wanted map[ui
 }
 
 // scrub is order, and waits. Disks that are not done when ctx ends are left.
-func (l *Left) scrub(ctx context.Context, m Mesh, groups []group) error {
+func (l *Left) scrub(ctx context.Context, m Mesh, app string, groups []group) error {
 	wanted, err := l.order(ctx, m, groups)
 	if err != nil {
 		return err
 	}
-	groups = slices.DeleteFunc(groups, func(g group) bool { _, ordered := wanted[g.ID]; return !ordered })
-	done := map[Replica]bool{} // kept between polls, since a node may miss one
-	for {
-		all, err := ask(ctx, m, admin.ScrubProgress, admin.NoArgs{})
-		if err != nil && !silent(err) {
-			return err
-		}
-		if err != nil && l.Waiting != nil { // what is known still holds
-			if !pause(ctx) {
-				return nil
-			}
-			continue
-		}
-		for _, i := range all {
-			done[Replica{i.Group, i.Node}] = i.Done >= wanted[i.Group]
-		}
-		l.Waiting = nil
-		for _, g := range groups {
-			for _, node := range nodesOf(g) {
-				if r := (Replica{g.ID, node}); !done[r] {
-					l.Waiting = append(l.Waiting, r)
-				}
-			}
-		}
-		if len(l.Waiting) == 0 || !pause(ctx) {
-			return nil
-		}
-	}
+	return l.awaitDisks(ctx, m, app, newPurges(groups, wanted))
 }
 
 func nodesOf(g group) (nodes []string) {

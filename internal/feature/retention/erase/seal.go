@@ -38,7 +38,7 @@ func Seal(ctx context.Context, m Mesh, app string) (all Sealed, err error) {
 			if !nodes.wait(ctx) {
 				return all, all.complete()
 			}
-			err = all.scrub(ctx, m, done)
+			err = all.scrub(ctx, m, app, done)
 			return all, cmp.Or(err, all.complete())
 		}
 		if groups, err = all.reencrypt(ctx, m, app, groups); err != nil {
