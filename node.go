@@ -243,7 +243,7 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
 		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: a.cfg.MovesPerHour,
 		HomeRegion: a.homes.RegionOf, CarryErasures: a.retention.CarryErasures, PauseConsumers: a.consumers.Pause,
-		ScheduleScrub: a.retention.ScheduleScrub,
+		ScheduleScrub: a.retention.ScheduleScrub, ServedDuringCut: a.retention.ServedDuringCut,
 		ExplainLocality: func(ctx context.Context, id room.ID, group uint32) (string, error) {
 			return a.locality.Explain(ctx, id, group)
 		},
@@ -306,7 +306,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
 		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs, Web: a.webCerts.Health,
-		Ambiguous: a.nearest.Ambiguous, Regions: pops.Health,
+		Ambiguous: a.nearest.Ambiguous, Regions: pops.Health, Erasures: a.retention.Unfinished,
 		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
 		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(), DiskReservePercent: a.cfg.DiskReservePercent,

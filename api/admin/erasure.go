@@ -42,6 +42,10 @@ type EraseUserArgs struct {
 	// OnlyInbox and OnlyRestored limit the call to the user's inbox, or to rooms from a backup.
 	OnlyInbox    bool `arg:"flag=inbox"`
 	OnlyRestored bool `arg:"flag=restored"`
+	// Cuts is a JSON object with a later Until for each group that served the user while it was cut off.
+	// Reused says that the ID got a new user during such a cut. Both need feature level 7.
+	Cuts   string `arg:"key=cuts"`
+	Reused bool   `arg:"flag=reused"`
 }
 
 // ErasedInfo is the result of [EraseUser].

@@ -47,6 +47,8 @@ type HealthReport struct {
 	Files  FileHealth `json:"files,omitzero"`
 	// Unindexed is about how many events of the node's replicas are not indexed yet.
 	Unindexed uint64 `json:"unindexed,omitzero"`
+	// Erasures lists the apps whose erasures this node has yet to finish.
+	Erasures []UnfinishedErasures `json:"erasures,omitempty"`
 }
 
 // DiskHealth describes the disk of a node's data folder.

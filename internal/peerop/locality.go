@@ -78,9 +78,10 @@ type EraseInRoomArgs struct {
 	Room  string
 	Group uint32
 	User  string
-	// Until and OnlyRestored are as in admin.EraseUserArgs.
+	// Until, OnlyRestored and Reused are as in admin.EraseUserArgs.
 	Until        int64
 	OnlyRestored bool `arg:"flag=only-restored"`
+	Reused       bool `arg:"flag=reused"`
 }
 
 // UnconfirmedRecoveries returns the recoveries for which new rooms wait, as far as the receiving node knows.

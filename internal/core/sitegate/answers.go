@@ -19,6 +19,7 @@ func trimHealth(s scope, r *peerop.HealthReport) {
 	rows(func(s scope, f peerop.Failure) bool { return s.hasApp(f.App) })(s, &r.Failures)
 	rows(func(s scope, a peerop.Anomaly) bool { return a.Region == "" || s.isRegion(a.Region) })(s, &r.Anomalies)
 	rows(func(s scope, d peerop.Duplicate) bool { return s.hasNode(d.Node) })(s, &r.Duplicates)
+	rows(func(s scope, e peerop.UnfinishedErasures) bool { return s.hasApp(e.App) })(s, &r.Erasures)
 	rows(scope.isRegion)(s, &r.Signs)
 	maps.DeleteFunc(r.ContentKeys, func(app string, _ []string) bool { return !s.hasApp(app) })
 }

@@ -12,7 +12,8 @@
 // newest key (room.Resealed).
 //
 // From feature level 4, Service.finishErasures completes an erasure after a cut, a crash or a restore,
-// and Service.runSiteSends erases what the user sent at a site that did not know of it.
+// and Service.runSiteSends erases what the user sent at a site that did not know of it. From level 7,
+// an erasure reaches to the end of a cut in the groups that served during it; see reach.go.
 //
 // Copies follow their source: Service.redactCopies removes them from reports and bots' answers, and
 // Service.checkPending stops the pending sends of erased users. docs/guide/erasure.md lists what remains.

@@ -90,6 +90,11 @@ type eraser struct {
 	group  uint32
 	user   string
 	until  int64 // Unix ms, or anyTime
+	reused bool  // see admin.EraseUserArgs
+	// cuts has the later limits of the groups that were cut off, and recorded the limit of all others.
+	cuts     map[uint32]int64
+	recorded int64
+
 	result admin.ErasedInfo
 	titled room.ID // the last deleted room whose title or picture the user set
 }

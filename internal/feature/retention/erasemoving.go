@@ -100,6 +100,13 @@ func (s *Service) CarryErasures(ctx context.Context, id room.ID, from, to uint32
 		return err
 	}
 	for _, args := range log.unfinished() {
+		if !args.OnlyRestored {
+			reach := s.reachOf(ctx, id.App, args.User, args.Until, from)
+			if err := reach.undecided[from]; err != nil {
+				return err
+			}
+			args.Until, args.Reused = max(args.Until, reach.until[from]), reach.reused
+		}
 		e := &eraser{Service: s, group: from, user: args.User, until: args.Until}
 		concerned, err := e.hasContent(id)
 		if err == nil && !concerned {
@@ -142,7 +149,7 @@ func (s *Service) eraseInRoom(ctx context.Context, _ relay.Peer, a peerop.EraseI
 		return none, err
 	}
 	e := &eraser{Service: s, group: a.Group, user: a.User, until: anyTime}
-	if err := e.limitTo(admin.EraseUserArgs{App: a.App, User: a.User, Until: a.Until}); err != nil {
+	if err := e.limitTo(admin.EraseUserArgs{App: a.App, User: a.User, Until: a.Until, Reused: a.Reused}); err != nil {
 		return none, err
 	}
 	info, present, newRoomEpoch := room.Info{ID: room.ID{App: a.App, Room: a.Room}}, false, uint64(0)

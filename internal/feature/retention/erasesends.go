@@ -63,7 +63,7 @@ func (s *Service) runSiteSends(ctx context.Context) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	for expired := time.Now(); ctx.Err() == nil; backoff.Sleep(ctx, siteSendInterval) {
-		s.site.enabled.Store(s.cfg.Cluster.QuietSite())
+		s.site.enabled.Store(s.cfg.Cluster.QuietSite() || s.cuts.open.Load())
 		expire := time.Since(expired) >= siteSendLife
 		s.site.mu.Lock()
 		apps := maps.Clone(s.site.apps)

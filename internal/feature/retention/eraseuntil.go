@@ -27,11 +27,17 @@ func (e *eraser) limitTo(a admin.EraseUserArgs) error {
 	if a.Until == 0 {
 		return nil
 	}
-	cutoff, known := e.cfg.Cluster.Clock.CutoffAt(time.UnixMilli(a.Until))
+	until, cuts, err := limitOf(a)
+	if err != nil {
+		return err
+	}
+	cutoff, known := e.cfg.Cluster.Clock.CutoffAt(time.UnixMilli(until))
 	if !known {
 		return wire.Errorf(wire.CodeUnavailable, "the time of node %s is unconfirmed", e.cfg.Cluster.Node)
 	}
-	if e.until = cutoff.UnixMilli(); e.until < a.Until && a.After == "" {
+	e.until, e.reused = cutoff.UnixMilli(), a.Reused
+	e.cuts, e.recorded = cuts, min(a.Until, e.until)
+	if e.until < until && a.After == "" {
 		e.cfg.Log.Warn("the clock was behind, so an erasure keeps what may be a new user's", "app", a.App, "user", a.User, "after", cutoff)
 	}
 	return nil
@@ -82,10 +88,24 @@ func (e *eraser) isLaterCopy(r room.Reader, id room.ID, event *room.Event) bool 
 	case d == nil || event.Removed != "":
 		return false
 	case d.Forward != nil:
-		return (d.Forward.User == e.user || d.Subject == e.user) && int64(d.Forward.TS) <= e.until
+		source := room.ID{App: id.App, Room: d.Forward.Room}
+		return (d.Forward.User == e.user || d.Subject == e.user) && int64(d.Forward.TS) <= e.untilIn(source)
 	default:
 		return event.Kind == room.Message && d.Subject == e.user && d.ReplyTo > 0 && hasEventUntil(r, id, d.ReplyTo-1, e.until)
 	}
+}
+
+// untilIn returns the time limit for the messages of a room in any group. One that was written during
+// a cut may have been forwarded to a group that was not cut off.
+func (e *eraser) untilIn(id room.ID) int64 {
+	if len(e.cuts) == 0 {
+		return e.until
+	}
+	if e.cfg.Cluster.AtSite() { // there LikelyGroup may read a replica, which the caller is doing
+		home, _ := e.cfg.Router.Home(id)
+		return max(e.recorded, e.cuts[home])
+	}
+	return max(e.recorded, e.cuts[e.cfg.Router.LikelyGroup(id)])
 }
 
 // hasEventUntil reports whether a room has an event after a seq that is no later than a time.
@@ -110,6 +130,9 @@ func (e *eraser) eraseInbox(ctx context.Context, app string) error {
 	}
 	err := e.cfg.Replicas.Read(e.group, func(r consensus.Reader) { old = hasEventUntil(r, inbox, 0, e.until) })
 	if err != nil || !old {
+		return err
+	}
+	if shared, err := e.eraseSharedInbox(ctx, inbox); err != nil || shared {
 		return err
 	}
 	return e.removeRoom(ctx, e.group, inbox) // a redirect stays: it may lead to a new user's inbox
@@ -137,6 +160,7 @@ func (s *Service) RemoveErasedInbox(ctx context.Context, app, user string) error
 		return err
 	}
 	args := admin.EraseUserArgs{App: app, User: user, Group: s.cfg.Router.LikelyGroup(inbox), Until: until, OnlyInbox: true}
-	_, err = query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.EraseUser, args)
+	reach := s.reachOf(ctx, app, user, until, args.Group)
+	_, err = query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.EraseUser, reach.extend(args))
 	return err
 }

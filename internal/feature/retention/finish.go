@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -19,7 +20,7 @@ import (
 
 // A consumer of each app's erasure log finishes the erasures that have no record of their end. Its
 // offset stays before the oldest of them, so the log's next leader continues. It erases only up to
-// the recorded time, because the ID may have a new user by then.
+// the recorded time, or as far as reach.go allows, because the ID may have a new user by then.
 
 const (
 	finishConsumer = "erasures"
@@ -48,6 +49,7 @@ type unfinishedErasures struct {
 
 type unfinished struct {
 	seq      uint64 // of the first record
+	recorded int64  // the time of that record
 	restored uint64 // the seq of the last Restored record, unless a Begun followed
 	begun    bool   // not only restored rooms are concerned
 	until    int64
@@ -72,9 +74,10 @@ func (u *unfinishedErasures) add(e *room.Event) {
 		}
 		return
 	}
-	job := &unfinished{seq: e.Seq, until: r.Until, repeat: true}
+	job := &unfinished{seq: e.Seq, recorded: e.TS, until: r.Until, repeat: true}
 	if earlier != nil {
 		job.seq, job.until, job.begun = earlier.seq, max(earlier.until, r.Until), earlier.begun
+		job.recorded = earlier.recorded
 	}
 	if r.Kind == erasurelog.Begun {
 		job.begun, job.due = true, time.Now().Add(finishDelay)
@@ -105,6 +108,7 @@ func (s *Service) finishErasures(ctx context.Context, r consumer.Range, state *a
 			result.Delivered = min(result.Delivered, job.seq-1)
 		}
 	}
+	s.publishBacklog(r.ID.App, r.Group, u)
 	if result.Delivered < r.Head {
 		result.RetryAt = time.Now().Add(finishInterval)
 	}
@@ -139,6 +143,15 @@ func (s *Service) advance(ctx context.Context, app, user string, job *unfinished
 	}
 	var failure error
 	var failed []uint32
+	findReach := sync.OnceValue(func() (r reach) { // only if a group is reachable
+		if job.begun {
+			reachable := slices.DeleteFunc(s.cfg.Cluster.GroupsOf(app), s.cfg.Router.GroupCutOff)
+			start := time.Now()
+			r = s.reachOf(ctx, app, user, job.until, reachable...)
+			yield = yield.Add(time.Since(start)) // a slow node must not use up the time of every attempt
+		}
+		return r
+	})
 	job.groups = slices.DeleteFunc(job.groups, func(group uint32) bool {
 		if _, exists := s.cfg.Cluster.State().Group(group); !exists || !s.cfg.Cluster.State().GroupHolds(group, app) {
 			return true
@@ -147,7 +160,14 @@ func (s *Service) advance(ctx context.Context, app, user string, job *unfinished
 			return false
 		}
 		args := admin.EraseUserArgs{App: app, User: user, Group: group, Until: job.until, OnlyRestored: !job.begun}
-		done, err := s.finishGroup(ctx, job, args, yield)
+		reach := findReach()
+		if job.begun && !slices.Contains(reach.groups, group) { // it has only just come back
+			return false
+		}
+		done, err := s.finishGroup(ctx, job, reach.extend(args), yield)
+		if done && err == nil { // what is older than the record is erased, and the rest has to wait
+			err = reach.undecided[group]
+		}
 		if err != nil {
 			failure, failed = err, append(failed, group)
 		}

@@ -28,6 +28,8 @@ const (
 	searchedPrefix = 'c'
 	// siteSendPrefix holds a siteSend. A hash of its ID takes the place of the group.
 	siteSendPrefix = 'W'
+	// cutsPrefix alone holds a cutlog.State. Followed by a cutlog.User, it holds cutlog.Issues.
+	cutsPrefix = 'C'
 )
 
 func groupKey(prefix byte, group uint32) []byte {

@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/handover"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/retention/cutlog"
 	"github.com/starling-im/starling/internal/feature/retention/erasurelog"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/peerop"
@@ -78,7 +79,9 @@ type Service struct {
 	log        *erasurelog.Reader
 	arrived    arrivals
 	site       siteSends
+	cuts       cuts
 	open       sync.Map // *openErasures by app
+	backlogs   sync.Map // backlog by app
 
 	reencrypting reencryptJobs
 	localErasure localErasure
@@ -90,11 +93,14 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, log: erasurelog.NewReader(cfg.Router, cfg.Cluster.PageBytes)}
 	s.site.tokens, s.site.apps = map[appUser]newestToken{}, map[string]*appSends{}
+	s.cuts.log.Users = map[cutlog.User]cutlog.Issues{}
+	s.cuts.unstored, s.cuts.stored = map[cutlog.User]bool{}, map[cutlog.User]bool{}
 	s.reencrypting.apps = map[string]*reencryptJob{}
 	reg := cfg.Registry
 	query.AtLeader(reg, admin.EraseUser, peerop.EraseUser, func(a admin.EraseUserArgs) (string, uint32) { return a.App, a.Group }, s.eraseUser)
 	query.Handle(reg, peerop.RemoveErasedMember, s.removeErasedMember)
 	query.Handle(reg, peerop.EraseInRoom, s.eraseInRoom)
+	query.Handle(reg, peerop.CutOfErasure, s.cutOfErasure)
 	query.Handle(reg, admin.RecordErasure, s.recordErasure)
 	query.Handle(reg, admin.Erasures, s.erasures)
 	query.Handle(reg, admin.ForgetUser, s.forgetUser)
@@ -123,7 +129,7 @@ func New(cfg Config) *Service {
 	cfg.Scheduler.OnDue(s.NoteAuthorized)
 	cfg.Profiles.BeforeWaitingChanges(s.RemoveErasedInbox)
 	cfg.Cluster.OnAppEnded(s.forgetting.endApp)
-	cfg.Cluster.OnAppEnded(func(app string) { s.open.Delete(app) })
+	cfg.Cluster.OnAppEnded(func(app string) { s.open.Delete(app); s.backlogs.Delete(app) })
 	cfg.Cluster.OnAppPurge(s.purgeSiteSends)
 	cfg.Cluster.OnAppPurge(s.scheduleLocalScrub)
 	cfg.Cluster.ReportRemains("local records", s.hasLocalRecords)
@@ -137,6 +143,7 @@ func (s *Service) Run(ctx context.Context) error {
 	loops.Go(func() { s.runScrubs(ctx) })
 	loops.Go(func() { s.runAppPurges(ctx) })
 	loops.Go(func() { s.runSiteSends(ctx) })
+	loops.Go(func() { s.runCuts(ctx) })
 	loops.Wait()
 	return nil
 }

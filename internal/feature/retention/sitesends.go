@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/origin"
+	"github.com/starling-im/starling/internal/feature/retention/cutlog"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
@@ -21,16 +22,14 @@ import (
 // An offline site goes on serving a user who has been erased, and may serve the ID's next user too.
 // Only their tokens tell them apart. So a site's node lists recent sends with the issue time of
 // their token, and stores that list while it cannot read the erasure log. See erasesends.go.
-// A power loss drops the last siteSendInterval of the list, and those sends escape the erasure.
+// An ordinary node lists sends only once it is cut off. The list covers what an erasure's reach (reach.go)
+// cannot: pending sends to other groups, and the erased user's sends after the next user has come.
 
 const (
 	// maxSiteSends limits the sends of one app that a node lists, and the users whose tokens it knows.
 	maxSiteSends = 100_000
 	// siteSendLife is how long an online node lists a send. It outlasts the detection of a cut.
 	siteSendLife = 2 * time.Minute
-	// issueMargin is added to a token's iat. That is rounded down, and an erasure is recorded a moment
-	// after its revocation, so a new user's token can look older than the record.
-	issueMargin = 5 * time.Second
 	// tokenMargin is how long a session may outlive its token's expiry, given wrong clocks.
 	tokenMargin     = time.Hour
 	siteSendVersion = 1
@@ -83,10 +82,11 @@ type siteSends struct {
 // NoteToken is edge.Config.OnToken. A user's sends count as those of their newest token, so that
 // in doubt they are kept.
 func (s *Service) NoteToken(app, user string, issued, expires time.Time) {
+	s.noteIssue(app, user, issued)
 	if !s.cfg.Cluster.AtSite() {
 		return
 	}
-	at := issued.Add(issueMargin).UnixMilli()
+	at := issued.Add(cutlog.IssueMargin).UnixMilli()
 	if issued.IsZero() {
 		at = math.MaxInt64
 	}
@@ -100,7 +100,8 @@ func (s *Service) NoteToken(app, user string, issued, expires time.Time) {
 		s.site.tokens[appUser{app, user}] = token
 	} else if time.Since(s.site.warned) > tokenMargin {
 		s.site.warned = time.Now()
-		s.cfg.Log.Warn("too many users at this node; repeat the erasures made during an outage", "limit", maxSiteSends)
+		s.cfg.Log.Warn("too many users at this node; an erasure made during an outage can miss their pending sends",
+			"limit", maxSiteSends)
 	}
 }
 
@@ -115,12 +116,20 @@ func (s *Service) NoteSend(c *room.Command) {
 	if p, _ := origin.Peer(c.Caller).(*relay.Peer); p == nil || p.User != c.User || !slices.Contains(listedKinds, c.Kind) {
 		return
 	}
-	s.site.mu.Lock()
-	token, known := s.site.tokens[appUser{c.ID.App, c.User}]
-	s.site.mu.Unlock()
-	if known && token.issued != math.MaxInt64 {
-		s.NoteAuthorized(c, token.issued)
+	if issued, known := s.newestIssue(c.ID.App, c.User); known {
+		s.NoteAuthorized(c, issued)
 	}
+}
+
+// newestIssue returns the time from which an erasure covers the sends of a user's sessions.
+func (s *Service) newestIssue(app, user string) (at int64, known bool) {
+	if !s.cfg.Cluster.AtSite() {
+		return s.issuedInCut(app, user)
+	}
+	s.site.mu.Lock()
+	defer s.site.mu.Unlock()
+	token, known := s.site.tokens[appUser{app, user}]
+	return token.issued, known && token.issued != math.MaxInt64
 }
 
 // NoteAuthorized lists a command of whoever had its user's ID at a time, in Unix milliseconds.
@@ -141,7 +150,8 @@ func (s *Service) NoteAuthorized(c *room.Command, at int64) {
 		a.sends[send.ID], a.unstored = send, append(a.unstored, send)
 	case !a.full && a.recentlyOffline():
 		a.full = true
-		s.cfg.Log.Warn("too many sends while offline; repeat the erasures made during this outage", "app", c.ID.App, "limit", maxSiteSends)
+		s.cfg.Log.Warn("too many sends while offline; an erasure made meanwhile can miss pending ones",
+			"app", c.ID.App, "limit", maxSiteSends)
 	}
 }
 
@@ -171,8 +181,11 @@ func (l *siteSends) issued(c *room.Command) (at time.Time, listed bool) {
 	return at, false
 }
 
-// Open loads the stored sends.
+// Open loads the stored cuts and sends.
 func (s *Service) Open() error {
+	if err := s.loadCuts(); err != nil {
+		return err
+	}
 	s.site.mu.Lock()
 	defer s.site.mu.Unlock()
 	return s.cfg.Replicas.Host().Notes([]byte{siteSendPrefix}, func(n consensus.Note) error {

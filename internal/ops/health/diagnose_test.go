@@ -200,6 +200,9 @@ var diagnoses = []struct {
 		c.apps[0].relaysCalls, c.nodes[0].report.NoCallAddress = true, true
 	}},
 	{"an interrupted restore", "warning restore_unfinished: app shop", func(c *snapshot) { c.apps[0].restoring = "20260131T120000.000Z" }},
+	{"an erasure that waits", "warning erasure_unfinished: app shop", func(c *snapshot) {
+		c.nodes[0].report.Erasures = []peerop.UnfinishedErasures{{App: "shop", Users: 1, CutOff: []uint32{2}}}
+	}},
 	{"a disabled webhook", "warning webhook_failing: app shop", func(c *snapshot) { c.apps[0].disabledHooks = []string{"crm"} }},
 	{"anomalies", "info load_anomaly: region fra; info node_anomaly: node b", func(c *snapshot) {
 		c.each(func(n *node) {

@@ -60,6 +60,7 @@ func (s *Service) report() peerop.HealthReport {
 		ContentKeys: map[string][]string{}, Settings: s.cfg.Settings, Proxied: s.cfg.Proxied, NoCallAddress: s.cfg.NoCallAddress,
 		LowMemory: s.cfg.LowMemory != nil && s.cfg.LowMemory(), Anomalies: s.anomalies(),
 		Failures: slices.DeleteFunc(s.cfg.Failures.Failing(), s.obsolete), Files: s.cfg.Files(), Unindexed: s.cfg.Unindexed(),
+		Erasures: s.cfg.Erasures(),
 	}
 	r.Disk.Level, r.Disk.Reserve = s.cfg.Cluster.OwnDiskLevel(), s.diskReserve(r.Disk.Size)
 	_, traffic := s.cfg.Mesh().Uplink()

@@ -45,6 +45,8 @@ type Config struct {
 	// Certificates is pki.Manager.Certificates, and Signs is pki.Manager.Signs.
 	Certificates func() []peerop.CertificateHealth
 	Signs        func() []string
+	// Erasures is retention.Service.Unfinished.
+	Erasures func() []peerop.UnfinishedErasures
 	// Web is webcert.Service.Health.
 	Web func() peerop.WebHealth
 	// Ambiguous is nearest.Service.Ambiguous.

@@ -41,6 +41,8 @@ type Config struct {
 	ExplainLocality func(ctx context.Context, id room.ID, group uint32) (string, error)
 	// CarryErasures is retention.Service.CarryErasures.
 	CarryErasures func(ctx context.Context, id room.ID, from, to uint32) error
+	// ServedDuringCut is retention.Service.ServedDuringCut.
+	ServedDuringCut func(group uint32) bool
 	// ScheduleScrub is retention.Service.ScheduleScrub.
 	ScheduleScrub func(group uint32) error
 	// PauseConsumers is consumers.Set.Pause.

@@ -201,10 +201,16 @@ func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 	if mv.from == mv.to {
 		return m.discardInSource(ctx, mv)
 	}
-	if m.cfg.Cluster.HasLocality(mv.id.App) {
-		if err := m.cfg.CarryErasures(ctx, mv.id, mv.from, mv.to); err != nil {
+	locality := m.cfg.Cluster.HasLocality(mv.id.App)
+	if locality || m.cfg.ServedDuringCut(mv.from) { // only the source knows how far an erasure reaches after a cut
+		// A limited site or an earlier release refuses for good. The erasure then visits the target itself.
+		err := m.cfg.CarryErasures(ctx, mv.id, mv.from, mv.to)
+		refused := wire.Code(err) == wire.CodeForbidden && !locality
+		if err != nil && !refused {
 			return err // resume retries
 		}
+	}
+	if locality {
 		backoff.Sleep(ctx, replica.DepartureGrace)
 	}
 	if !m.hasOldCopy(ctx, mv) {

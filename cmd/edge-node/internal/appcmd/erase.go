@@ -155,7 +155,7 @@ func (a *app) printErasedUser(r *erase.Report, failed bool, app, user string) {
 	}
 	switch {
 	case r.Continues:
-		fmt.Fprintln(a.Stdout, `the erasure is not complete; the cluster continues, and logs "finished an erasure"`)
+		fmt.Fprintln(a.Stdout, `the erasure is not complete; the cluster continues, and "edge-node doctor" lists it`)
 	case failed || r.Active || len(r.Leaving)+len(r.Waiting) > 0:
 		fmt.Fprintln(a.Stdout, "the purge is not complete; run the command again to continue and to check on it")
 	case len(r.Outdated) > 0:

@@ -113,7 +113,9 @@ func (p *purges) waiting() (all []Replica) {
 			all = append(all, Replica{group, node})
 		}
 	}
-	slices.SortFunc(all, func(a, b Replica) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Node, b.Node)) })
+	slices.SortFunc(all, func(a, b Replica) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Node, b.Node))
+	})
 	return slices.Compact(all)
 }
 
