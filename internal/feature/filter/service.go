@@ -3,7 +3,7 @@
 // A filter is one of its app's hooks in the directory, and a large list is in the app's store. Package
 // webhook manages the hooks, and applies a [Policy] to each command before it is sent.
 //
-// The subpackage wordfilter finds listed words and links. The tests run on clusters, in test/mesh.
+// The subpackage wordfilter finds listed words and links. Most tests run on clusters, in test/mesh.
 package filter
 
 import (
@@ -64,7 +64,10 @@ var noFilters = new(Policy)
 // Of returns the current policy of an app, which is compiled on first use.
 func (s *Service) Of(app string) *Policy {
 	settings, _ := s.cfg.Cluster.State().App(app)
-	hooks := settings.Hooks
+	return s.policyFor(app, settings.Hooks)
+}
+
+func (s *Service) policyFor(app string, hooks []directory.Hook) *Policy {
 	if len(hooks) == 0 {
 		return noFilters
 	}

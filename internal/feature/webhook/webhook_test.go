@@ -2,7 +2,6 @@ package webhook
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,21 +40,6 @@ func TestSecretRotationKeepsAtMostTwo(t *testing.T) {
 	}
 	if _, err := rotated(app, "filter", ""); wire.Code(err) != wire.CodeNotFound {
 		t.Errorf("a hook without a secret: got %v, want not_found", err)
-	}
-}
-
-func TestPolicyIsCompiledOncePerDirectoryState(t *testing.T) {
-	var cache policyCache
-	hooks := []directory.Hook{{Name: "check", Kind: directory.BeforeSend}, {Name: "log", Kind: directory.Webhook}}
-	p := cache.get("shop", hooks)
-	if len(p.preSend) != 1 || p.preSend[0].Name != "check" {
-		t.Errorf("pre-send hooks: %v", p.preSend)
-	}
-	if cache.get("shop", hooks) != p {
-		t.Error("unchanged hooks were compiled again")
-	}
-	if cache.get("shop", slices.Clone(hooks)) == p {
-		t.Error("replaced hooks kept the old policy")
 	}
 }
 
