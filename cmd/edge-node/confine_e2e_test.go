@@ -30,6 +30,11 @@ func TestConfineCommand(t *testing.T) {
 	expect("apps confine shop --homes", "!may use any region")
 	expect("backup create --to "+archive, "")
 	expect("backup list --from "+archive, " complete\n")
+	expect("apps delete local --yes", "")
+	waitFor(t, "backup after the confined app is deleted", func() bool {
+		_, status := attempt(t, home, "backup create --to "+archive+" --data "+data)
+		return status == exitOK
+	})
 
 	expect("rooms create eu/team --app shop --as alice", "")
 	expect("apps rules put shop eu/* fra --allow fra", "eu/*")

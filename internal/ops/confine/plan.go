@@ -29,7 +29,8 @@ func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArg
 		if !limitedToHomes(app) && !cluster.EndsWithHomesRule(app) {
 			return plan, nil
 		}
-		if !s.mayBorrowOutside(app) {
+		// The backups of release 0.6.0 fail on the rule's groups, so a cluster that may roll back only gets a note.
+		if !s.mayBorrowOutside(app) || !s.Directory.AwaitLevel(ctx, directory.LevelRelease07) {
 			plan.Notes = s.copiesOutside(app)
 			return plan, nil
 		}
@@ -117,7 +118,8 @@ func homesNotes(app directory.App) []admin.RegionNote {
 	homes := strings.Join(cluster.HomesRule(app).Allow, ", ")
 	return []admin.RegionNote{{Text: "a last rule '*' keeps the rooms of app " + app.Name + " in " + homes +
 		", and nodes elsewhere still serve them; like every residency rule, it keeps them out of backups " +
-		"whose --region is elsewhere, and limits the bucket for attachments, regional IDs and users' homes"}}
+		"whose --region is elsewhere, by default keeps their text out of push notifications, and limits the " +
+		"bucket for attachments, regional IDs and users' homes"}}
 }
 
 // weakenings returns a note for each way in which the rooms of a rule would lose protection in its groups.
@@ -162,6 +164,22 @@ func (s *service) homesWithoutGroups(rule directory.Rule) []string {
 func (s *service) addRule(ctx context.Context, by relay.Peer, app string, rule directory.Rule) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
+	for {
+		before := len(s.Cluster.State().Groups())
+		err := s.addGroupsFor(ctx, by, rule)
+		if err == nil {
+			break
+		}
+		// Apps are often created together, and then compete for the next group ID.
+		if overtaken := wire.Code(err) == wire.CodeConflict && len(s.Cluster.State().Groups()) > before; !overtaken {
+			return err
+		}
+	}
+	return s.Directory.Change(ctx, rand.Text(), by.User,
+		directory.Change{PutRule: directory.AppRule{App: app, Rule: rule}})
+}
+
+func (s *service) addGroupsFor(ctx context.Context, by relay.Peer, rule directory.Rule) error {
 	for _, region := range s.homesWithoutGroups(rule) {
 		count := geo.GroupsFor(geo.Survive(s.Cluster.DefaultSurvive()), s.nodesIn(region))
 		args := admin.AddGroupsArgs{ID: rand.Text(), Region: region, Count: count, Allow: rule.Allow}
@@ -169,8 +187,7 @@ func (s *service) addRule(ctx context.Context, by relay.Peer, app string, rule d
 			return err
 		}
 	}
-	return s.Directory.Change(ctx, rand.Text(), by.User,
-		directory.Change{PutRule: directory.AppRule{App: app, Rule: rule}})
+	return nil
 }
 
 func (s *service) nodesIn(region string) int {

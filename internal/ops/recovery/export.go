@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -60,7 +61,7 @@ func (s *Service) Copy(ctx context.Context, p relay.Peer, req *wire.Copy) (_ *wi
 	switch {
 	case p.Node != "":
 		return nil, s.cfg.Replicas.NotLeader(req.Group)
-	case !g.Allows(c.Region):
+	case !g.Allows(c.Region) && !cluster.OnlyForHomes(c.State().Apps(), g.Class): // the rule of homes permits transit
 		return nil, wire.Errorf(wire.CodeRegion, "the rooms of group %d must not pass through region %s: connect to %s", req.Group, c.Region, g.Region)
 	case req.Copy != "" && !s.cfg.Peers.Connected(node): // the group may be elsewhere by the time the node is back
 		return nil, errExportClosed

@@ -77,6 +77,7 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		case g.ID == 0:
 		case cluster.OnlyForHomes(apps, directory.Class{Allow: g.Allow, Forbid: g.Forbid}):
 			ids = append(ids, g.ID) // creating an app with homes must not stop the scheduled backups of all apps
+		case m.region == "" && isRestricted(g) && isAbandoned(g, apps): // nor must deleting that app
 		case m.region == "" && len(g.Allow)+len(g.Forbid) > 0:
 			return nil, cli.Usagef("the rooms of group %d are restricted to certain regions%s: set --region to the archive's region", g.ID, cli.PolicyText("", g.Allow, g.Forbid))
 		case !known && len(g.Allow)+len(g.Forbid) > 0, !(directory.Class{Allow: g.Allow, Forbid: g.Forbid}).Allows(m.region):
@@ -89,6 +90,13 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		return nil, fmt.Errorf("no group allows its rooms to be stored in %s", m.region)
 	}
 	return ids, nil
+}
+
+// isAbandoned reports whether a restricted group has no rooms, and no rule that could give it any.
+func isAbandoned(g admin.GroupInfo, apps []directory.App) bool {
+	fills := func(r directory.Rule) bool { return slices.Equal(r.Allow, g.Allow) && slices.Equal(r.Forbid, g.Forbid) }
+	hasRule := func(app directory.App) bool { return slices.ContainsFunc(app.Rules, fills) }
+	return g.Leader != "" && g.Rooms == 0 && !slices.ContainsFunc(apps, hasRule)
 }
 
 // knowsRegion reports whether the archive's region is one of the cluster, and so is not mistyped. A closed
