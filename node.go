@@ -247,6 +247,9 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 		ExplainLocality: func(ctx context.Context, id room.ID, group uint32) (string, error) {
 			return a.locality.Explain(ctx, id, group)
 		},
+		SaveDeparted: func(ctx context.Context, group uint32, id room.ID) error {
+			return a.recovery.SaveDeparted(ctx, group, id)
+		},
 		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival, ShortOfCPU: a.pressure.High,
 	}))
 	a.locality = add(a, locality.New(locality.Config{

@@ -36,6 +36,15 @@ func (r *Replicas) UnconfirmedEpoch(group uint32) uint64 {
 	return epoch
 }
 
+// MayHaveRevived reports whether a recovered ordinary group may still have copies of rooms that had left it,
+// and no operator has accepted that.
+func (r *Replicas) MayHaveRevived(group uint32) bool {
+	epoch := r.UnconfirmedEpoch(group)
+	_, ofSite := r.cfg.Cluster.State().SiteOfGroup(group)
+	searched, _ := r.searched.Load(group)
+	return epoch != 0 && !ofSite && searched != epoch
+}
+
 // creationWaits reports whether a recovery may have lost the way to a room that a group does not have.
 func (r *Replicas) creationWaits(group uint32) bool {
 	epoch := r.UnconfirmedEpoch(group)

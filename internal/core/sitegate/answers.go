@@ -14,6 +14,10 @@ func trimDisplaced(s scope, page *peerop.DisplacedPage) {
 	rows(func(s scope, r peerop.DisplacedRoom) bool { return s.reaches(r.App, r.Group) })(s, &page.Rooms)
 }
 
+func trimMoved(s scope, page *peerop.MovedPage) {
+	rows(func(s scope, r peerop.RoomLocation) bool { return s.hasApp(r.App) })(s, &page.Rooms)
+}
+
 func trimHealth(s scope, r *peerop.HealthReport) {
 	rows(func(s scope, r peerop.ReplicaHealth) bool { return s.hasGroup(r.Group) })(s, &r.Replicas)
 	rows(func(s scope, f peerop.Failure) bool { return s.hasApp(f.App) })(s, &r.Failures)

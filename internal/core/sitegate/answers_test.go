@@ -28,6 +28,7 @@ func TestAnswersAreTrimmed(t *testing.T) {
 		{"apps.usage.here", `[{"app":"demo","node":"box"},{"app":"bank","node":"box"}]`, "demo", "bank"},
 		{"apps.deletions.here", `[{"node":"box","replicas":[{"group":1,"removed":77},{"group":2,"removed":55}]}]`, "55", "77"},
 		{"apps.deletions.here", `[{"node":"box","unpurged":[2,77]}]`, "2", "77"},
+		{"rooms.arrived.here", `{"rooms":[{"app":"bank","group":1},{"app":"demo","group":1}]}`, "demo", "bank"},
 		{"placement.displaced.here", `{"rooms":[{"app":"bank","group":1},{"app":"demo","group":1}]}`, "demo", "bank"},
 		{"groups.recover.here", `[{"node":"cloud"},{"node":"box"}]`, "box", "cloud"},
 		{"groups.here", `[{"id":0,"term":77},{"id":2,"term":55}]`, "55", "77"},

@@ -198,6 +198,14 @@ func limitRooms() {
 			page.Rooms = slices.DeleteFunc(page.Rooms, func(r peerop.DisplacedRoom) bool { return !l.holds(r.App, r.Room) })
 		},
 	})
+	limitWith(peerop.MovedRooms, checks[peerop.MovedRoomsArgs, peerop.MovedPage]{
+		toSite: anyArgs[peerop.MovedRoomsArgs],
+		answer: func(l *limit, _ peerop.MovedRoomsArgs, page *peerop.MovedPage) {
+			page.Rooms = slices.DeleteFunc(page.Rooms, func(r peerop.RoomLocation) bool {
+				return !l.holds(r.App, r.Room)
+			})
+		},
+	})
 }
 
 // limitFiles also keeps the IDs of other rooms' files from the site.

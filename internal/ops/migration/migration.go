@@ -45,6 +45,8 @@ type Config struct {
 	ServedDuringCut func(group uint32) bool
 	// ScheduleScrub is retention.Service.ScheduleScrub.
 	ScheduleScrub func(group uint32) error
+	// SaveDeparted is recovery.Service.SaveDeparted.
+	SaveDeparted func(ctx context.Context, group uint32, id room.ID) error
 	// PauseConsumers is consumers.Set.Pause.
 	PauseConsumers func(ctx context.Context, key consumer.Key, to uint32) (_ consumers.Progress, resume func())
 	// MovesPerHour limits the rooms of apps without locality that this node moves to its region by

@@ -216,6 +216,9 @@ func (m *migrator) cleanUp(ctx context.Context, mv *move) error {
 	if !m.hasOldCopy(ctx, mv) {
 		return nil // the leader resumes what is left
 	}
+	if err := m.cfg.SaveDeparted(ctx, mv.from, mv.id); err != nil {
+		return err // resume retries
+	}
 	return m.discardInSource(ctx, mv)
 }
 

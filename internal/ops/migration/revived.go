@@ -28,12 +28,18 @@ const (
 	// revivedPasses is how often the other groups are searched. One pass misses a room that moves from a
 	// group that it has yet to visit to one that it has passed.
 	revivedPasses = 2
+	// revivedSiteRetryDelay follows a failed search of a site's group, whose uplink may be metered.
+	revivedSiteRetryDelay = time.Minute
 )
 
 // revivedRooms repairs a group that was recovered with loss. Its log may have lost the departure of a
 // room, which then exists twice, or the redirect to one, which could then be created again. The group's
 // leader lists the rooms that have moved to the other groups, retires its older copies, and restores
-// the redirects. Each node does that once after its start, because it keeps no record.
+// the redirects. Each node does that once after its start, because it keeps no record. What a copy has
+// accepted meanwhile is saved before the copy is removed; see Config.SaveDeparted.
+//
+// Nothing waits for the groups of sites, which may be offline for weeks. They are searched when they are
+// reachable. A leader at a site searches nothing, because it may not list the rooms of other groups.
 type revivedRooms struct {
 	cfg      *Config
 	migrator *migrator
@@ -47,6 +53,9 @@ type revivedCheck struct {
 	began     time.Time
 	passes    int                // that have begun
 	unchecked map[uint32]room.ID // the last room checked in each unfinished group
+	// uncheckedSites is the same for the groups of sites, which get one pass.
+	uncheckedSites map[uint32]room.ID
+	retrySitesAt   time.Time
 }
 
 func newRevivedRooms(cfg *Config, m *migrator) *revivedRooms {
@@ -55,13 +64,16 @@ func newRevivedRooms(cfg *Config, m *migrator) *revivedRooms {
 
 func (r *revivedRooms) applies(group uint32) bool {
 	c := r.cfg.Cluster
-	isOrdinary := slices.ContainsFunc(c.OrdinaryGroups(), func(g directory.Group) bool { return g.ID == group })
-	return isOrdinary && c.Supports(directory.LevelRelease05)
+	return group != 0 && !c.AtSite() && c.Supports(directory.LevelRelease05)
+}
+
+func (r *revivedRooms) isOrdinary(group uint32) bool {
+	return slices.ContainsFunc(r.cfg.Cluster.OrdinaryGroups(), func(g directory.Group) bool { return g.ID == group })
 }
 
 // expect keeps a group that is about to be recovered from accepting events for a revived copy.
 func (r *revivedRooms) expect(group uint32) {
-	if !r.applies(group) {
+	if !r.applies(group) || !r.isOrdinary(group) {
 		return
 	}
 	r.cfg.Replicas.HoldEvents(group, maxRecoveryHold)
@@ -88,6 +100,7 @@ func (r *revivedRooms) run(ctx context.Context) {
 		for _, s := range r.cfg.Replicas.Host().Status() {
 			if s.State == "leader" && s.Epoch > 0 && r.applies(s.ID) {
 				r.check(ctx, s.ID, s.Epoch)
+				r.checkSites(ctx, s.ID, r.checks[s.ID])
 			}
 		}
 	}
@@ -115,7 +128,7 @@ func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 			done = done && time.Since(progress.began) > linkGrace
 			continue
 		}
-		if err := r.checkAgainst(ctx, group, other, progress); err != nil {
+		if err := r.checkAgainst(ctx, group, other, progress.unchecked); err != nil {
 			r.cfg.Log.Debug("cannot check a recovered group for moved rooms yet", "group", group, "other", other, "err", err)
 			done = false
 		}
@@ -127,7 +140,7 @@ func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 		return
 	}
 	r.cfg.Replicas.MarkSearched(group, epoch)
-	if r.cfg.Router.GroupCutOff(0) {
+	if !r.isOrdinary(group) || r.cfg.Router.GroupCutOff(0) {
 		return
 	}
 	if err := confirmRecovery(ctx, r.cfg, directory.SystemApp, directory.Recovery{Group: group, Epoch: epoch}); err != nil {
@@ -135,17 +148,45 @@ func (r *revivedRooms) check(ctx context.Context, group uint32, epoch uint64) {
 	}
 }
 
-func (r *revivedRooms) checkAgainst(ctx context.Context, group, other uint32, progress *revivedCheck) error {
+// checkSites continues the check against the reachable groups of sites. It is brief, because new rooms
+// may be waiting for the next call of check.
+func (r *revivedRooms) checkSites(ctx context.Context, group uint32, progress *revivedCheck) {
+	if progress.uncheckedSites == nil {
+		progress.uncheckedSites = map[uint32]room.ID{}
+		for _, g := range r.cfg.Cluster.State().Groups() {
+			if g.ID != group && !r.isOrdinary(g.ID) {
+				progress.uncheckedSites[g.ID] = room.ID{}
+			}
+		}
+	}
+	if time.Now().Before(progress.retrySitesAt) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, revivedInterval)
+	defer cancel()
+	for other := range progress.uncheckedSites {
+		if ctx.Err() != nil || r.cfg.Router.GroupCutOff(other) {
+			continue
+		}
+		if err := r.checkAgainst(ctx, group, other, progress.uncheckedSites); err != nil {
+			r.cfg.Log.Debug("cannot check a site for a recovered group's rooms yet",
+				"group", group, "other", other, "err", err)
+			progress.retrySitesAt = time.Now().Add(revivedSiteRetryDelay)
+		}
+	}
+}
+
+func (r *revivedRooms) checkAgainst(ctx context.Context, group, other uint32, unchecked map[uint32]room.ID) error {
 	for {
-		last, err := r.checkPage(ctx, group, other, progress.unchecked[other])
+		last, err := r.checkPage(ctx, group, other, unchecked[other])
 		if err != nil {
 			return err
 		}
 		if last == (room.ID{}) {
-			delete(progress.unchecked, other)
+			delete(unchecked, other)
 			return nil
 		}
-		progress.unchecked[other] = last
+		unchecked[other] = last
 	}
 }
 
@@ -160,6 +201,7 @@ func (r *revivedRooms) checkPage(ctx context.Context, group, other uint32, after
 		return last, err
 	}
 	for _, moved := range page.Rooms {
+		moved.Group = other // a site speaks only for the group that was asked
 		if err := r.repair(ctx, group, moved); err != nil {
 			return last, err
 		}

@@ -39,6 +39,12 @@ var errRemoved = wire.Errorf(wire.CodeNotFound, "the room was removed during its
 // room in two groups.
 var errOvertaken = wire.Errorf(wire.CodeConflict, "the room has moved to another group meanwhile")
 
+// errMayBeRevived delays a move out of a recovered group. An outdated copy that moved would have as many
+// moves as the room itself, and nothing could distinguish the two.
+var errMayBeRevived = wire.Errorf(wire.CodeUnavailable,
+	"the room's group was recovered, and has not checked all groups for its moved rooms: "+
+		"see edge-node groups confirm-loss")
+
 // transfer copies most of a room, makes it depart from its group, and copies the rest.
 func (m *migrator) transfer(ctx context.Context, mv *move) error {
 	// This node may be newly elected. In a global group, the barrier costs each new room a distant commit.
@@ -159,6 +165,8 @@ func (m *migrator) readBatch(mv *move, maxBytes int) (parts []room.Command, depa
 		return nil, departed, err
 	}
 	switch {
+	case exists && m.cfg.Replicas.MayHaveRevived(mv.from):
+		return nil, false, errMayBeRevived
 	case exists:
 	case target == 0 && !mv.departed:
 		return nil, false, errRemoved
