@@ -23,6 +23,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/keyring"
+	"github.com/starling-im/starling/internal/core/outgoing"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/pressure"
 	"github.com/starling-im/starling/internal/core/query"
@@ -199,8 +200,9 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	if a.secret, err = readKey(cfg.GossipKey); err != nil {
 		return nil, err
 	}
+	a.env.Transport = outgoing.New(func() bool { return a.cluster.State().Rehearsal() }, env.Transport)
 	a.outbound = a.newOutboundClient()
-	a.checkAddress = hook.NewCaller(networks(cfg.HookNetworks), env.Transport, nil, nil).CheckAddress
+	a.checkAddress = hook.NewCaller(networks(cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress
 	a.buildCore()
 	a.buildTimeSync()
 	a.buildSandbox()

@@ -80,6 +80,9 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	if c.caller, err = callerOf(ctx, mesh); err != nil {
 		return nil, err
 	}
+	if err := c.markRehearsal(ctx, m, all); err != nil {
+		return nil, err
+	}
 	if c.apps, err = c.currentApps(ctx, nil); err != nil {
 		return nil, err
 	}

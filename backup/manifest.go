@@ -52,6 +52,8 @@ type Manifest struct {
 	// Successors maps each closed or lost region to the one that had taken over its rooms. Apps keep such
 	// a region among their homes.
 	Successors map[string]string `json:"successors,omitempty"`
+	// Rehearsal reports that the cluster was rehearsing a restore. It has no effect on a restore of this backup.
+	Rehearsal bool `json:"rehearsal,omitempty"`
 
 	file string // the manifest's name in the store
 }

@@ -2,11 +2,14 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 )
 
@@ -33,13 +36,15 @@ func (r *restoration) undelete() {
 	}
 }
 
-// checkUndelete returns an error unless the backup has each room of RestoreOptions.Undelete from before its deletion.
-func (r *restoration) checkUndelete(m *Manifest) error {
+// checkUndelete returns an error unless the backup has each room of RestoreOptions.Undelete from before its
+// deletion, and the cluster can take it.
+func (r *restoration) checkUndelete(ctx context.Context, m *Manifest) error {
 	for _, name := range r.undeleted() {
 		apps := 0
 		for app := range r.apps {
 			if state := r.archived[room.ID{App: app, Room: name}].state; state.Head > 0 && !r.isDeletedInBackup(state) {
 				apps++
+				r.undeleting = append(r.undeleting, room.ID{App: app, Room: name})
 			}
 		}
 		if apps > 1 {
@@ -49,7 +54,65 @@ func (r *restoration) checkUndelete(m *Manifest) error {
 			return fmt.Errorf("cannot undelete room %q: backup %s does not have it from before its deletion; choose an earlier backup", name, m.Name)
 		}
 	}
+	return r.checkUndeleteTarget(ctx)
+}
+
+// checkUndeleteTarget refuses a cluster that has deleted one of the rooms itself. Its history starts like
+// the backup's, so the import would take it for restored.
+func (r *restoration) checkUndeleteTarget(ctx context.Context) error {
+	if len(r.undeleting) == 0 || r.caller == nil {
+		return nil
+	}
+	apps, err := r.mesh.Apps(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range r.undeleting {
+		if slices.ContainsFunc(apps, func(a directory.App) bool { return a.Name == id.App && a.Restoring != "" }) {
+			continue // a partly imported room cannot be read; confirmUndeleted checks it
+		}
+		result, err := r.findUndeleted(ctx, id)
+		if err != nil {
+			return err
+		}
+		if result != admin.RoomAbsent && result != admin.RoomPresent {
+			return fmt.Errorf("cannot undelete room %q: %s; rehearse the restore in a spare cluster, "+
+				"and copy the room from there under a new ID", id.Room, result)
+		}
+	}
 	return nil
+}
+
+// confirmUndeleted reports each room of RestoreOptions.Undelete as failed that the import has not brought back.
+func (r *restoration) confirmUndeleted(ctx context.Context) error {
+	if r.DryRun || r.caller == nil {
+		return nil
+	}
+	for _, id := range r.undeleting {
+		if slices.ContainsFunc(r.done.Failed, func(f Failure) bool { return f.App == id.App && f.Room == id.Room }) {
+			continue
+		}
+		switch result, err := r.findUndeleted(ctx, id); {
+		case err != nil:
+			return err
+		case result == admin.RoomAbsent:
+			r.failed(id, "it did not exist at the restored time")
+		case result != admin.RoomPresent:
+			r.failed(id, result)
+		}
+	}
+	return nil
+}
+
+// findUndeleted returns the result of admin.CompareRooms for a room of RestoreOptions.Undelete.
+func (r *restoration) findUndeleted(ctx context.Context, id room.ID) (string, error) {
+	state := r.archived[id].state
+	wanted := admin.ArchivedRoom{App: id.App, Room: id.Room, State: state.Append(nil), Undelete: true}
+	results, err := call(ctx, r.caller, admin.CompareRooms, admin.CompareRoomsArgs{Rooms: []admin.ArchivedRoom{wanted}})
+	if err != nil {
+		return "", fmt.Errorf("cannot check whether the cluster has room %q: %w", id.Room, err)
+	}
+	return strings.Join(results, ""), nil
 }
 
 // isDeletedInBackup reports whether a room's restored history ends with its deletion.

@@ -24,6 +24,9 @@ func (r *restoration) runInOrder(ctx context.Context, a *Archive, m *Manifest) e
 		if err := r.run(ctx, a, m, include); err != nil {
 			return err
 		}
+		if pass == firstPass {
+			r.reportEffects()
+		}
 	}
 	l := &restoreWorker{r: r, ctx: ctx, opening: true}
 	for _, p := range r.held {

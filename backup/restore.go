@@ -44,6 +44,12 @@ type RestoreOptions struct {
 	// Undelete restores these rooms although a later backup records their deletion. The cluster must not
 	// have them, not even as deleted rooms. It has one ID in each line, so that RestoreOptions stays comparable.
 	Undelete string
+	// Rehearse turns the cluster's outgoing effects off before it restores anything, until
+	// admin.EndRehearsal. The cluster must have no rooms, or rehearse already.
+	Rehearse bool
+	// Starting, if not nil, is called once while the apps are still paused, with what the end of the
+	// restore will start. It is not called in a cluster that rehearses.
+	Starting func(Effects)
 }
 
 // Restored is the result of a restore.
@@ -82,6 +88,10 @@ type Restored struct {
 	Files RestoredFiles `json:"files,omitzero"`
 	// Settings says what became of each app's keys and settings.
 	Settings []admin.RestoredApp `json:"settings,omitempty"`
+	// Effects counts what the restore starts or, with Rehearsal, what stays off.
+	Effects Effects `json:"effects,omitzero"`
+	// Rehearsal reports that the cluster has no outgoing effects; see RestoreOptions.Rehearse.
+	Rehearsal bool `json:"rehearsal,omitzero"`
 }
 
 // Failure names a room that could not be restored, and the reason.
@@ -114,6 +124,7 @@ type restoration struct {
 	users       map[string]room.Erased // by app
 	erasureApps []string               // apps for which the cluster has an erasure log
 	holds       map[room.ID]*legalHold
+	undeleting  []room.ID   // the rooms of Undelete
 	later       []*Manifest // the backups after the restored one
 	RestoreOptions
 	waiting budget
@@ -124,6 +135,7 @@ type restoration struct {
 	// unerased has the erased users whose messages in a room are empty, but not deleted.
 	unerased map[roomUser]bool
 	signIns  map[room.ID]map[string]string // the values of the sign-ins in each inbox, by ID
+	effects  map[room.ID]*roomEffects      // nil after the first pass
 }
 
 // Restore imports the apps and rooms of backup m into a cluster. Restored rooms get a new epoch,
@@ -140,10 +152,14 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 	r := &restoration{waiting: newBudget(maxQueuedBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
 	r.done.Apps, r.done.Failed, r.held = []string{}, []Failure{}, map[room.ID]*wire.Part{}
 	r.unerased, r.signIns = map[roomUser]bool{}, map[room.ID]map[string]string{}
+	r.effects = map[room.ID]*roomEffects{}
 	if !o.Until.IsZero() {
 		r.until = o.Until.UnixMilli()
 	}
 	if err := r.prepare(ctx, a, m); err != nil {
+		return &r.done, err
+	}
+	if err := r.beginRehearsal(ctx); err != nil {
 		return &r.done, err
 	}
 	if err := r.restoreApps(ctx, a, m); err != nil {
@@ -159,6 +175,9 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 		return &r.done, err
 	}
 	r.reportHolds()
+	if err := r.confirmUndeleted(ctx); err != nil {
+		return &r.done, err
+	}
 	if err := r.restoreSignIns(ctx); err != nil || o.DryRun {
 		return &r.done, err
 	}
@@ -193,7 +212,7 @@ func (r *restoration) prepare(ctx context.Context, a *Archive, m *Manifest) (err
 	if err := r.loadErased(ctx, a, m); err != nil {
 		return fmt.Errorf("cannot read the list of erased users: %w", err)
 	}
-	return r.checkUndelete(m)
+	return r.checkUndelete(ctx, m)
 }
 
 // ErrUnbound means that an app to be restored already exists in the cluster, but lacks a data
@@ -295,6 +314,7 @@ func (r *restoration) failed(id room.ID, why string) {
 	defer r.mu.Unlock()
 	r.done.Failures++
 	delete(r.signIns, id)
+	delete(r.effects, id)
 	if len(r.done.Failed) < maxFailures {
 		r.done.Failed = append(r.done.Failed, Failure{id.App, id.Room, why})
 	}

@@ -25,6 +25,7 @@ type selectedApp struct {
 	report      appmerge.Report
 	store       *archivedStore // see conflictingStore
 	paused      bool
+	resumed     bool // an earlier restore has left the app paused
 	// erased are the erasures that apply to all rooms of the cluster's app. If that is another app
 	// than the backup's, its users are other people, and only its own erasures do.
 	erased room.Erased
@@ -119,7 +120,8 @@ func (r *restoration) restoreApps(ctx context.Context, a *Archive, m *Manifest) 
 				return fmt.Errorf("cannot restore app %s: %w", app.Name, err)
 			}
 		}
-		app.paused = result.Paused
+		app.paused, app.resumed = result.Paused, existing[app.Name].Restoring != ""
+		r.done.Effects.addSettings(app, result.Action)
 		r.done.Settings = append(r.done.Settings, result)
 		if err := cmp.Or(r.restoreRevocations(ctx, app), r.restoreRevocationLog(ctx, app)); err != nil {
 			return fmt.Errorf("cannot restore the revocations of app %s: %w", app.Name, err)

@@ -80,6 +80,7 @@ func (l *restoreWorker) process(p *wire.Part) error {
 		return nil
 	}
 	l.r.noteSignIns(id, events)
+	l.r.noteEffects(id, events)
 	state.scheduled = state.scheduled || hasScheduled(events)
 	whole := after.Head < p.AfterSeq+uint64(len(p.Events)) || after.Head == archived.Head
 	if l.partial[id] = (partialRoom{after, state.erased, state.expired, state.scheduled}); whole {
@@ -170,6 +171,9 @@ func (l *restoreWorker) handleResult(p, a *wire.Part) bool {
 	}
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
+	if a.Present {
+		l.r.forgetEffects(id)
+	}
 	if a.Present && !l.r.KeepSignIns { // the cluster's inbox keeps its devices
 		delete(l.r.signIns, id)
 	}

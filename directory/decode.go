@@ -95,6 +95,8 @@ func (d document) change() (Change, *Refusal) {
 		c.EndApp, c.ReleaseApps, c.ReplaceApp = d.Deletion, d.Released, AppReplacement{d.App, d.Was}
 	case opHomesSet, opDelegate, opSuspend, opRecoveryConfirm:
 		c.SetHomes, c.Delegate, c.Suspend, c.ConfirmRecovery = d.Homes, d.Delegation, d.Suspensions, d.Recovery
+	case opRehearsal:
+		c.Rehearsal = d.Rehearsal
 	case opSitePut, opSiteRemove:
 		c.PutSite, c.RemoveSite = d.Site, d.SiteRemoval
 	case opRegionClose, opRegionOpen, opSpread, opGroupChoose:

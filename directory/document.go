@@ -89,6 +89,8 @@ type Change struct {
 
 	// SetLenders replaces the choice of a region's lenders. It needs feature level 7.
 	SetLenders Lenders
+	// Rehearsal is BeginRehearsal or EndRehearsal. It needs feature level 7.
+	Rehearsal string
 }
 
 // The values of Change.Reconcile.
@@ -161,6 +163,7 @@ const (
 
 	// Since feature level 7.
 	opLendersSet = "lenders.set"
+	opRehearsal  = "rehearsal"
 )
 
 // op returns the operation of c, or "" unless exactly one field is set.
@@ -183,6 +186,7 @@ func (c Change) op() string {
 		{opHomesSet, c.SetHomes}, {opDelegate, c.Delegate}, {opSuspend, c.Suspend}, {opRecoveryConfirm, c.ConfirmRecovery},
 		{opRegionClose, c.CloseRegion}, {opRegionOpen, c.OpenRegion}, {opSpread, c.Spread}, {opGroupChoose, c.ChooseNode},
 		{opLendersSet, c.SetLenders},
+		{opRehearsal, c.Rehearsal},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -246,7 +250,8 @@ type document struct {
 	Reopening Reopening   `json:"reopening,omitzero"`
 	Choice    GroupChoice `json:"choice,omitzero"`
 
-	Lenders Lenders `json:"lenders,omitzero"`
+	Lenders   Lenders `json:"lenders,omitzero"`
+	Rehearsal string  `json:"rehearsal,omitzero"`
 }
 
 // Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
@@ -300,6 +305,8 @@ func documentOf(c Change) document {
 		d.V, d.Closure, d.Reopening, d.Choice, d.Lenders = 8, c.CloseRegion, c.OpenRegion, c.ChooseNode, c.SetLenders
 	case opSitePut, opSiteRemove:
 		d.V, d.Site, d.SiteRemoval = 8, c.PutSite, c.RemoveSite
+	case opRehearsal:
+		d.V, d.Rehearsal = 8, c.Rehearsal
 	case opSecretPut:
 		d.V, d.Secret = 8, c.PutSecret
 	case opAppReplace:

@@ -47,7 +47,7 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
-	case d.Op == opLendersSet:
+	case d.Op == opLendersSet, d.Op == opRehearsal:
 		return LevelRelease07
 	case d.Op == opRegionClose, d.Op == opRegionOpen, d.Op == opSpread, d.Op == opGroupChoose, slices.ContainsFunc(c.AddGroups, Group.needsLevel6):
 		return LevelRelease06

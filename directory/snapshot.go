@@ -46,7 +46,8 @@ type snapshot struct {
 	Closures []Closure `json:"closures,omitempty"`
 	Spread   bool      `json:"spread,omitzero"`
 
-	Lenders map[string]Lenders `json:"lenders,omitempty"` // since feature level 7
+	Lenders   map[string]Lenders `json:"lenders,omitempty"`  // since feature level 7
+	Rehearsal bool               `json:"rehearsal,omitzero"` // since feature level 7
 }
 
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
@@ -56,6 +57,7 @@ func (s *State) Snapshot() ([]byte, error) {
 	d.Deletions, d.Released, d.Sites = s.deletions, s.released, s.Sites()
 	d.Homes, d.Suspensions, d.Recoveries = s.homes, s.suspensions, s.recoveries
 	d.Closures, d.Spread, d.Lenders = s.Closures(), s.spread, s.lenders
+	d.Rehearsal = s.rehearsal
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -137,6 +139,7 @@ func Restore(b []byte, rank Rank) (*State, error) {
 	s.version, s.placement, s.paused, s.directoryReplicas = d.Version, d.Placement, d.Paused, d.Root
 	s.gossip, s.level, s.secret, s.spread = d.Gossip, d.Level, d.Secret, d.Spread
 	s.deletions, s.released, s.recoveries = cloneOrNil(d.Deletions), d.Released, d.Recoveries
+	s.rehearsal = d.Rehearsal
 	if s.level > MaxLevel {
 		return nil, newerLevel(s.level)
 	}

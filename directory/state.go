@@ -39,6 +39,7 @@ type State struct {
 	closures          map[string]Closure        // by region
 	lenders           map[string]Lenders        // by region
 	spread            bool                      // see Spread
+	rehearsal         bool                      // see Rehearsal
 
 	// Indexes derived from the fields above.
 	keys    map[string]Key
@@ -170,6 +171,8 @@ func (s *State) apply(c Change) *Refusal {
 		r = s.settle(c.Settle)
 	case opReconcile:
 		r = s.reconcile(c.Reconcile)
+	case opRehearsal:
+		r = s.setRehearsal(c.Rehearsal)
 	case opTokenPut:
 		r = s.putToken(c.PutToken)
 	case opTokenDelete:
@@ -274,6 +277,9 @@ func (s *State) deleteNode(id string) *Refusal {
 }
 
 func (s *State) same(t *State) bool {
+	if s.rehearsal != t.rehearsal {
+		return false
+	}
 	return s.LastDeletion() == t.LastDeletion() && s.released == t.released && reflect.DeepEqual(s.sites, t.sites) && reflect.DeepEqual(s.homes, t.homes) &&
 		s.level == t.level && s.secret == t.secret && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.directoryReplicas, t.directoryReplicas) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&

@@ -33,7 +33,7 @@ func (s *State) ForSite(name string) (view *State, ok bool) {
 	view = New(s.rank)
 	view.version, view.placement, view.paused, view.level = s.version, s.placement, s.paused, s.level
 	view.directoryReplicas, view.released, view.secret = s.directoryReplicas, s.released, s.secret
-	view.closures = s.closures
+	view.closures, view.rehearsal = s.closures, s.rehearsal
 	view.copyRegions(s, site)
 	view.copyApps(s, site)
 	for _, n := range view.Nodes() {

@@ -16,6 +16,7 @@ import (
 	"code.dny.dev/ssrf"
 	"golang.org/x/net/idna"
 
+	"github.com/starling-im/starling/internal/core/outgoing"
 	"github.com/starling-im/starling/internal/httpproxy"
 	"github.com/starling-im/starling/internal/testkit/egress"
 )
@@ -25,16 +26,18 @@ type addressRules struct {
 	secure, plain *ssrf.Guardian
 	lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	only          *egress.Allowlist // nil except in simulated nodes
+	gate          *outgoing.Gate    // nil outside a node
 }
 
 // rulesFor returns the address rules for networks, or nil if transport replaces them.
 func rulesFor(networks []netip.Prefix, transport http.RoundTripper) *addressRules {
+	gate, transport := outgoing.Unwrap(transport)
 	only, simulated := transport.(*egress.Allowlist)
 	if transport != nil && !simulated {
 		return nil
 	}
 	rules := newAddressRules(networks)
-	rules.only = only
+	rules.only, rules.gate = only, gate
 	return rules
 }
 

@@ -16,6 +16,7 @@ import (
 	"code.dny.dev/ssrf"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/outgoing"
 	"github.com/starling-im/starling/internal/webhooksig"
 	"github.com/starling-im/starling/room"
 )
@@ -40,7 +41,8 @@ const (
 // Caller sends signed HTTP requests to apps' hook endpoints. It is safe for concurrent use.
 type Caller struct {
 	secure, plain    http.RoundTripper
-	rules            *addressRules // nil if a test replaces the transport
+	rules            *addressRules  // nil if a test replaces the transport
+	gate             *outgoing.Gate // that of rules; a test's transport includes its own
 	now              func() time.Time
 	answered, failed atomic.Uint64
 	called           func(app string)
@@ -61,7 +63,10 @@ func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() 
 	if rules == nil {
 		return &Caller{secure: transport, plain: transport, now: now, called: called}
 	}
-	return &Caller{secure: rules.newTransport(rules.secure), plain: rules.newTransport(rules.plain), rules: rules, now: now, called: called}
+	return &Caller{
+		secure: rules.newTransport(rules.secure), plain: rules.newTransport(rules.plain),
+		rules: rules, gate: rules.gate, now: now, called: called,
+	}
 }
 
 func (r *addressRules) newTransport(guard *ssrf.Guardian) *http.Transport {
@@ -115,7 +120,7 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 	if r.URL.Scheme == "http" {
 		transport = c.plain
 	}
-	response, err := transport.RoundTrip(r)
+	response, err := c.gate.Send(transport, r)
 	if err != nil {
 		return nil, explainDialError(err)
 	}

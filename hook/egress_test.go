@@ -11,7 +11,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/outgoing"
 	"github.com/starling-im/starling/internal/testkit/egress"
 )
 
@@ -60,5 +63,33 @@ func TestAllowlistKeepsAddressRulesAndResolvesNoName(t *testing.T) {
 	}
 	if err := c.CheckAddress(t.Context(), "https://crm.test/"); !errors.Is(err, egress.ErrRefused) || !strings.Contains(err.Error(), "crm.test") {
 		t.Errorf("a name: %v", err)
+	}
+}
+
+// A node's transports dial by themselves. The gate must also stop requests on their open connections.
+func TestGateStopsRequestsDuringRehearsal(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+	defer server.Close()
+	var rehearsal atomic.Bool
+	gate := outgoing.New(rehearsal.Load, egress.Allow(server.Listener))
+	networks := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
+	caller, client := NewCaller(networks, gate, time.Now, func(string) {}), NewOutboundClient(networks, nil, gate)
+	defer caller.Close()
+	defer client.CloseIdleConnections()
+	for _, silent := range []bool{false, true, false} {
+		rehearsal.Store(silent)
+		hookErr := caller.Test(t.Context(), directory.Hook{URL: server.URL}, "demo")
+		response, clientErr := client.Get(server.URL)
+		if clientErr == nil {
+			_ = response.Body.Close()
+		}
+		refused := errors.Is(hookErr, outgoing.ErrRehearsal) && errors.Is(clientErr, outgoing.ErrRehearsal)
+		if n, want := requests.Swap(0), map[bool]int32{false: 2}[silent]; n != want || refused != silent {
+			t.Errorf("rehearsal %t: %d requests, want %d; errors: %v, %v", silent, n, want, hookErr, clientErr)
+		}
+	}
+	if err := NewCaller(nil, gate, nil, nil).CheckAddress(t.Context(), server.URL); !errors.Is(err, ErrNotAllowed) {
+		t.Errorf("behind a gate, the address rules return %v", err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"code.dny.dev/ssrf"
+
+	"github.com/starling-im/starling/internal/core/outgoing"
 )
 
 const (
@@ -30,7 +32,9 @@ const (
 // reach no other server. A transport other than nil replaces the address rules, for tests.
 func NewOutboundClient(networks []netip.Prefix, proxy *url.URL, transport http.RoundTripper) *http.Client {
 	if rules := rulesFor(networks, transport); rules != nil {
-		transport = &outbound{secure: rules.outbound(rules.secure, proxy), plain: rules.outbound(rules.plain, proxy)}
+		transport = &outbound{
+			secure: rules.outbound(rules.secure, proxy), plain: rules.outbound(rules.plain, proxy), gate: rules.gate,
+		}
 	}
 	return &http.Client{Transport: transport, CheckRedirect: checkRedirect}
 }
@@ -66,14 +70,17 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 }
 
 // outbound picks the address rules by the request's scheme.
-type outbound struct{ secure, plain *http.Transport }
+type outbound struct {
+	secure, plain *http.Transport
+	gate          *outgoing.Gate
+}
 
 func (o *outbound) RoundTrip(r *http.Request) (*http.Response, error) {
 	t := o.plain
 	if r.URL.Scheme == "https" {
 		t = o.secure
 	}
-	response, err := t.RoundTrip(r)
+	response, err := o.gate.Send(t, r)
 	return response, explainDialError(err)
 }
 

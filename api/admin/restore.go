@@ -25,7 +25,23 @@ var (
 	CompareRooms = Define[CompareRoomsArgs, []string](Spec{Name: "restore.compare", Permission: OperatorManage, Audit: AuditFirstArg})
 	// EndRestore ends the pause that RestoreApp began, and reports whether there was one.
 	EndRestore = Define[EndRestoreArgs, bool](Spec{Name: "restore.end", Permission: OperatorManage, Audit: AuditAllArgs})
+	// Rehearsal reports whether the cluster rehearses a restore, and so has no outgoing effects.
+	Rehearsal = Define[NoArgs, bool](Spec{Name: "restore.rehearsal", Permission: OperatorRead})
+	// BeginRehearsal turns a cluster's outgoing effects off. It refuses a cluster that has rooms, unless
+	// that rehearses already. It needs feature level 7.
+	BeginRehearsal = Define[BeginRehearsalArgs, struct{}](Spec{
+		Name: "restore.begin-rehearsal", Permission: OperatorManage, Audit: AuditAllArgs,
+	})
+	// EndRehearsal turns them on again, and reports whether they were off.
+	EndRehearsal = Define[NoArgs, bool](Spec{
+		Name: "restore.end-rehearsal", Permission: OperatorManage, Audit: AuditAllArgs,
+	})
 )
+
+// BeginRehearsalArgs are the arguments of [BeginRehearsal].
+type BeginRehearsalArgs struct {
+	Mode string // RestorePlan or RestoreApply
+}
 
 // MaxRestoreBatch limits the revocations or rooms in one request.
 const MaxRestoreBatch = 16
@@ -195,6 +211,8 @@ type ArchivedRoom struct {
 	App   string `json:"app"`
 	Room  string `json:"room"`
 	State []byte `json:"state"`
+	// Undelete asks only whether the cluster has the room. It is a problem if the cluster has deleted it.
+	Undelete bool `json:"undelete,omitzero"`
 }
 
 // The results of [CompareRooms] for a room that a restore would create, or find complete.

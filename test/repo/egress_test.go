@@ -40,22 +40,22 @@ var dialerField = map[string]string{
 // outboundUses lists the permitted uses as "file:function name", each with what keeps a
 // simulated node from it.
 var outboundUses = map[string]string{
-	"hook/address.go:newAddressRules net.DefaultResolver":                       "behind Allowlist.CheckLookup",
-	"hook/address.go:addressRules.proxied httpproxy.Dial":                       "behind Allowlist.CheckDial",
-	"hook/caller.go:addressRules.newTransport net.Dialer":                       "behind Allowlist.Guard",
-	"hook/outbound.go:addressRules.outbound net.Dialer":                         "behind Allowlist.Guard",
-	"internal/testkit/egress/egress.go:Allow net.Dialer":                        "behind Allowlist.Guard",
-	"internal/retry/addrrace/addrrace.go:TCP net.Dialer":                        "its callers are checked",
-	"internal/retry/addrrace/addrrace.go:Dialer.Dial net.DefaultResolver":       "its callers are checked",
-	"internal/httpproxy/httpproxy.go:Dial net.Dialer":                           "its callers are checked",
-	"internal/feature/attachment/store.go:Service.openStores blob.NewBucket":    "Hooks.OpenBucket replaces it",
-	"internal/feature/bot/llm/call.go:call.do http.DefaultClient":               "a node always passes its client",
-	"internal/feature/bot/toolset/http.go:transportOf http.DefaultTransport":    "a node always passes its client",
-	"internal/feature/sso/discovery.go:Service.clientFor http.DefaultTransport": "Env.Transport replaces it",
-	"internal/ops/nearest/listing.go:ResolverFor net.DefaultResolver":           "unused on an egress.NoDNS",
-	"internal/wanem/wanem.go:Wrap net.ResolveUDPAddr":                           "a simulated node refuses Config.WAN",
-	"mesh/forwardsocket.go:forwarder.open net.ListenUDP":                        "only beside a real socket",
-	"mesh/resolve.go: net.Resolver":                                             "unused on an egress.NoDNS",
+	"hook/address.go:newAddressRules net.DefaultResolver":                     "behind Allowlist.CheckLookup",
+	"hook/address.go:addressRules.proxied httpproxy.Dial":                     "behind Allowlist.CheckDial",
+	"hook/caller.go:addressRules.newTransport net.Dialer":                     "behind Allowlist.Guard",
+	"hook/outbound.go:addressRules.outbound net.Dialer":                       "behind Allowlist.Guard",
+	"internal/testkit/egress/egress.go:Allow net.Dialer":                      "behind Allowlist.Guard",
+	"internal/retry/addrrace/addrrace.go:TCP net.Dialer":                      "its callers are checked",
+	"internal/retry/addrrace/addrrace.go:Dialer.Dial net.DefaultResolver":     "its callers are checked",
+	"internal/httpproxy/httpproxy.go:Dial net.Dialer":                         "its callers are checked",
+	"internal/feature/attachment/store.go:Service.openStores blob.NewBucket":  "Hooks.OpenBucket replaces it",
+	"internal/feature/bot/llm/call.go:call.do http.DefaultClient":             "a node always passes its client",
+	"internal/feature/bot/toolset/http.go:transportOf http.DefaultTransport":  "a node always passes its client",
+	"internal/core/outgoing/outgoing.go:Gate.RoundTrip http.DefaultTransport": "Env.Transport replaces it",
+	"internal/ops/nearest/listing.go:ResolverFor net.DefaultResolver":         "unused on an egress.NoDNS",
+	"internal/wanem/wanem.go:Wrap net.ResolveUDPAddr":                         "a simulated node refuses Config.WAN",
+	"mesh/forwardsocket.go:forwarder.open net.ListenUDP":                      "only beside a real socket",
+	"mesh/resolve.go: net.Resolver":                                           "unused on an egress.NoDNS",
 }
 
 // realNetwork are the folders whose code is no part of a node or of a simulation.

@@ -66,6 +66,9 @@ type Consumer struct {
 	MaxRooms int
 	// WaitsForRestore keeps the events of an app in their backlogs until its restore has ended.
 	WaitsForRestore bool
+	// RunsInRehearsal is for a consumer that only keeps the cluster's own data in order. The others keep
+	// their backlogs during a rehearsal; see directory.State.Rehearsal.
+	RunsInRehearsal bool
 	// GroupCheckpoints saves the cursors of all of a group's rooms together. It suits a consumer that
 	// wants most events.
 	GroupCheckpoints bool
@@ -225,9 +228,17 @@ func (s *Set) moved(group uint32, id room.ID) {
 	}
 }
 
+// waits reports whether a restore or a rehearsal holds back an app's events.
+func (c *Consumer) waits(dir *directory.State, app string) bool {
+	if dir.Rehearsal() && !c.RunsInRehearsal {
+		return true
+	}
+	return c.WaitsForRestore && dir.Restoring(app)
+}
+
 // deliver passes the first batch of a range to a consumer, or the range itself if it has a Visit.
 func (s *Set) deliver(ctx context.Context, n *named, r consumer.Range, state *any) (consumer.Result, error) {
-	if n.WaitsForRestore && s.cfg.Cluster.State().Restoring(r.ID.App) {
+	if n.waits(s.cfg.Cluster.State(), r.ID.App) {
 		return consumer.Result{RetryAt: time.Now().Add(restorePollInterval)}, nil
 	}
 	if n.Timeout != NoTimeout {

@@ -23,5 +23,6 @@
 // A [Batch] is a range of decrypted events and may include unwanted ones. Errors are retried with
 // backoff. A handler that runs for long sets its own timeout and concurrency, and reads later
 // events through [Tail]. One that reads the room's state, or has to wait, sets Visit in place of
-// Handle and returns the time of its next call.
+// Handle and returns the time of its next call. A consumer waits while the cluster rehearses a restore,
+// unless it sets RunsInRehearsal.
 package consumers

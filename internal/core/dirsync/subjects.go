@@ -45,6 +45,9 @@ func subjectsOf(c directory.Change) (subjects []string) {
 	add("site", cmp.Or(c.PutSite.Name, c.RemoveSite.Name))
 	add("region", cmp.Or(c.CloseRegion.Region, c.OpenRegion.Region))
 	add("lenders", c.SetLenders.Region)
+	if c.Rehearsal != "" {
+		add("rehearsal")
+	}
 	for name, set := range map[string]bool{"reconcile": c.Reconcile != "", "spread": c.Spread, "gossip": c.PutGossip.Version > 0, "secret": c.PutSecret != directory.SecretState{}} {
 		if set {
 			add(name)

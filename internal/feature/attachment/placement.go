@@ -52,6 +52,9 @@ func (s *Service) spansUplink(g directory.Group) bool {
 // migrates reports whether a group's files, including new uploads, go to the bucket. If the bucket's
 // region is not declared, those with any residency rule stay on the nodes.
 func (s *Service) migrates(g directory.Group) bool {
+	if s.rehearsal() {
+		return false
+	}
 	return s.bucket != nil && !s.bucketExcluded(g) && (s.cfg.BucketRegion != "" || len(g.Allow)+len(g.Forbid) == 0)
 }
 
@@ -68,6 +71,7 @@ func (s *Service) placement() string {
 	c := s.cfg.Cluster
 	down, _ := s.bucketState.last()
 	text := fmt.Append(nil, c.State().Placement(), s.replicated(), s.members(), c.Alive(), down, c.WorstDiskLevel())
+	text = fmt.Append(text, s.rehearsal())
 	for _, g := range c.State().Groups() {
 		text = fmt.Append(text, g.ID, replicasOf(g), g.Allow, g.Forbid, s.spansUplink(g))
 	}

@@ -64,13 +64,13 @@ func (s *Service) openStores(shared files.Config) error {
 	if err != nil {
 		return &configerr.Error{Field: "files", Problem: err.Error()}
 	}
-	s.bucket = open("", objects)
+	s.bucket = open("", gatedBucket{objects, s.rehearsal})
 	return nil
 }
 
 // tends reports whether this node does the background work of a store. For the bucket, one node does.
 func (s *Service) tends(st *store) bool {
-	return st == s.local || s.cfg.Cluster.Coordinators()[0] == s.cfg.Cluster.Node
+	return st == s.local || !s.rehearsal() && s.cfg.Cluster.Coordinators()[0] == s.cfg.Cluster.Node
 }
 
 // sourceFunc adapts a function to files.Source.

@@ -104,7 +104,7 @@ func New(cfg Config) *Service {
 		Kind: accessend.EncryptionDevices, Unsalted: true, Steps: access.Steps{accessend.Erasure: s.revokeErased},
 	})
 	cfg.Consumers.Add(consumers.Consumer{
-		Name: consumerName, Visit: s.visit, WaitsForRestore: true,
+		Name: consumerName, Visit: s.visit, WaitsForRestore: true, RunsInRehearsal: true,
 		Wants: func(directory.App, *room.Command) bool { return false }, // putDevice marks its commands
 	})
 	cfg.Replicas.Observe(replica.Observer{Event: s.observeEvent})

@@ -145,6 +145,10 @@ func (d *dispatcher) refresh(ctx context.Context) (map[string]*deploy.Function, 
 
 // currentFunctions returns an app's functions once this node's copy is current.
 func (s *Service) currentFunctions(ctx context.Context, app string) ([]*deploy.Function, error) {
+	if s.cfg.Cluster.State().Rehearsal() {
+		return nil, wire.Errorf(wire.CodeConflict,
+			"the functions of app %q wait while the cluster rehearses a restore", app)
+	}
 	if s.cfg.Cluster.State().Restoring(app) {
 		return nil, wire.Errorf(wire.CodeUnavailable, "the functions of app %q wait until its restore is complete", app).After(time.Second)
 	}

@@ -74,7 +74,8 @@ func (s *Service) startTicks(ctx context.Context, old map[timerKey]*timer, runni
 			perApp[t.app]++
 		}
 	}
-	for _, app := range s.cfg.Cluster.State().Apps() {
+	dir := s.cfg.Cluster.State()
+	for _, app := range dir.Apps() {
 		for _, f := range s.cfg.Deployed.Functions(app.Name) {
 			for _, spec := range f.Schedules {
 				key := timerKey{app.Name, f.Key(), spec}
@@ -82,7 +83,9 @@ func (s *Service) startTicks(ctx context.Context, old map[timerKey]*timer, runni
 				if t == nil {
 					t = newTimer(app.Name, spec, now)
 				}
-				if timers[key] = t; !t.isDue(now) || app.Restoring != "" || total >= maxTicks || perApp[app.Name] >= maxTicksPerApp {
+				timers[key] = t
+				busy := total >= maxTicks || perApp[app.Name] >= maxTicksPerApp
+				if !t.isDue(now) || dir.HoldsWork(app.Name) || busy {
 					continue
 				}
 				r, leads := s.leadsRoom(room.ID{App: app.Name, Room: spec.Room})

@@ -59,6 +59,7 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.FollowHomes, s.followHere)
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: consumerName, Wants: s.wants, Visit: s.visit, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentRooms, WaitsForRestore: true,
+		RunsInRehearsal: true,
 	})
 	return s
 }

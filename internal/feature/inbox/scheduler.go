@@ -111,8 +111,8 @@ func (s *scheduler) listDue(group uint32) (due []room.Due, cursor []byte) {
 }
 
 func (s *scheduler) isDeferred(id room.ID, seq uint64) bool {
-	if strings.HasPrefix(id.Room, room.InboxID("")) && s.cfg.Cluster.State().Restoring(id.App) {
-		return true // its room or its files may not be restored yet
+	if strings.HasPrefix(id.Room, room.InboxID("")) && s.cfg.Cluster.State().HoldsWork(id.App) {
+		return true // its room or its files may not be restored yet, or its author may have cancelled it elsewhere
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

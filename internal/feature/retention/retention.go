@@ -121,7 +121,8 @@ func New(cfg Config) *Service {
 	cfg.Revocations.OnChange(s.logChanged)
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: finishConsumer, Visit: s.finishErasures, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentFinishes, WaitsForRestore: true,
-		Wants: func(directory.App, *room.Command) bool { return false }, // appendRecord marks its commands
+		RunsInRehearsal: true,
+		Wants:           func(directory.App, *room.Command) bool { return false }, // appendRecord marks its commands
 	})
 	cfg.Replicas.Observe(replica.Observer{Moved: s.arrived.add})
 	cfg.Index.AddTagger(tagForRetention)

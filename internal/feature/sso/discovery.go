@@ -92,9 +92,6 @@ func isIssuerHost(issuer string, u *url.URL) bool {
 // clientFor returns a client that follows no redirect, since requests carry secrets.
 func (s *Service) clientFor(issuer string) *http.Client {
 	t := &transport{issuer: issuer, own: s.cfg.Transport, other: s.cfg.Outbound}
-	if t.own == nil {
-		t.own = http.DefaultTransport
-	}
 	return &http.Client{Transport: t, Timeout: providerTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 

@@ -43,7 +43,7 @@ type Config struct {
 	Store     *appstore.Store
 	SignIns   *signin.Service
 	Log       *slog.Logger
-	// Transport reaches the issuer's host, which an operator has chosen; nil = the default of net/http.
+	// Transport reaches the issuer's host, which an operator has chosen.
 	// Outbound reaches the other hosts that the issuer names, under the address rules of hooks.
 	Transport, Outbound http.RoundTripper
 	// Secret is the same at all ordinary nodes, and sites lack it.

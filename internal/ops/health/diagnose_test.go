@@ -199,6 +199,7 @@ var diagnoses = []struct {
 	{"calls behind a proxy", "warning call_address_missing: node a", func(c *snapshot) {
 		c.apps[0].relaysCalls, c.nodes[0].report.NoCallAddress = true, true
 	}},
+	{"a rehearsal", "warning rehearsal: cluster", func(c *snapshot) { c.rehearsal = true }},
 	{"an interrupted restore", "warning restore_unfinished: app shop", func(c *snapshot) { c.apps[0].restoring = "20260131T120000.000Z" }},
 	{"an erasure that waits", "warning erasure_unfinished: app shop", func(c *snapshot) {
 		c.nodes[0].report.Erasures = []peerop.UnfinishedErasures{{App: "shop", Users: 1, CutOff: []uint32{2}}}

@@ -39,6 +39,7 @@ type snapshot struct {
 	queuedForSites int
 
 	ambiguous map[string]string // see Config.Ambiguous
+	rehearsal bool              // see directory.State.Rehearsal
 }
 
 type node struct {
@@ -74,6 +75,7 @@ type app struct {
 func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	cluster := s.cfg.Cluster
 	c := &snapshot{self: cluster.Node, now: cluster.Clock.Status().System, atSite: cluster.AtSite(), ambiguous: s.cfg.Ambiguous()}
+	c.rehearsal = cluster.State().Rehearsal()
 	omitted := func(region string) bool {
 		return c.atSite && region != cluster.Region || !withSites && cluster.State().IsSite(region)
 	}

@@ -65,6 +65,20 @@ func unfinishedRestores(c *snapshot) (findings []admin.Finding) {
 	return findings
 }
 
+// rehearsals warns, so that a rehearsed cluster does not take over from production unnoticed.
+func rehearsals(c *snapshot) []admin.Finding {
+	if !c.rehearsal {
+		return nil
+	}
+	return []admin.Finding{{
+		Code: "rehearsal", Severity: admin.SeverityWarning, Subject: "cluster", Command: "edge-node status",
+		Summary:  "The cluster rehearses a restore, and has no outgoing effects.",
+		Evidence: []string{"pushes, hooks, bots, functions and scheduled messages are off"},
+		Cause: "A backup was restored with --rehearse. " +
+			"If this cluster replaces the original, run edge-node backup end-rehearsal.",
+	}}
+}
+
 // limitsLeftOff returns the flags of apps quota whose defaults an upgrade has turned off, if they would matter.
 func limitsLeftOff(a directory.App) (flags []string) {
 	q := a.Quota
@@ -161,6 +175,9 @@ func showFailure(kind, app, name string) string {
 
 // failingWork makes one finding for each failing webhook, bot, function and push provider.
 func failingWork(c *snapshot) (findings []admin.Finding) {
+	if c.rehearsal { // every call fails on purpose
+		return nil
+	}
 	index := map[[3]string]int{}
 	add := func(kind, app, name, evidence string) {
 		cause, known := failureCauses[kind]

@@ -79,6 +79,9 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.RestoreValue, s.restoreValue)
 	query.Handle(reg, admin.CompareRooms, s.compareRooms)
 	query.Handle(reg, admin.EndRestore, s.endRestore)
+	query.Handle(reg, admin.Rehearsal, s.rehearsal)
+	query.Handle(reg, admin.BeginRehearsal, s.beginRehearsal)
+	query.Handle(reg, admin.EndRehearsal, s.endRehearsal)
 	query.Handle(reg, admin.RecordBackup, s.recordBackup)
 	query.Handle(reg, peerop.RecordBackup, s.recordBackupLocally)
 	return s

@@ -32,11 +32,20 @@ type appRestore struct {
 	groups             []directory.Group // to add; state already has them
 }
 
+func checkMode(mode string) error {
+	if mode != admin.RestorePlan && mode != admin.RestoreApply {
+		return wire.Errorf(wire.CodeBadRequest,
+			"invalid mode %.40q: must be %s or %s", mode, admin.RestorePlan, admin.RestoreApply)
+	}
+	return nil
+}
+
 // restoreApp handles admin.RestoreApp. A repeated request finds nothing left to change.
 func (s *Service) restoreApp(ctx context.Context, p relay.Peer, a admin.RestoreAppArgs) (result admin.RestoredApp, _ error) {
+	if err := checkMode(a.Mode); err != nil {
+		return result, err
+	}
 	switch {
-	case a.Mode != admin.RestorePlan && a.Mode != admin.RestoreApply:
-		return result, wire.Errorf(wire.CodeBadRequest, "invalid mode %.40q: must be %s or %s", a.Mode, admin.RestorePlan, admin.RestoreApply)
 	case a.Backup == "" || len(a.Backup) > maxBackupNameBytes:
 		return result, wire.Errorf(wire.CodeBadRequest, "the backup's name must have 1 to %d bytes", maxBackupNameBytes)
 	case a.App.Name == "" || a.App.Name == directory.SystemApp:

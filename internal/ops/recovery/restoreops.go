@@ -86,8 +86,13 @@ func (s *Service) compareRoom(ctx context.Context, r admin.ArchivedRoom) (string
 		return admin.RoomAbsent, nil
 	}
 	page, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
-	if err != nil || page.HeadSeq == 0 {
+	switch {
+	case r.Undelete && page.GetDeleted():
+		return "", wire.Errorf(wire.CodeDeleted, "this cluster has deleted it, and the ID stays taken")
+	case err != nil || page.HeadSeq == 0:
 		return admin.RoomAbsent, err
+	case r.Undelete:
+		return admin.RoomPresent, nil
 	}
 	_, err = s.checkSameHistory(ctx, id, state)
 	return admin.RoomPresent, err

@@ -41,6 +41,9 @@ type renewer struct {
 	log     *slog.Logger
 	// notBefore, if not nil, holds back all orders; see fallbackTime.
 	notBefore func() time.Time
+	// rehearsal, if not nil, is directory.State.Rehearsal. The names may then be those of production,
+	// whose limits at the authority each failed order would use up.
+	rehearsal func() bool
 
 	ordered bool // since the node started
 	// lastFailure is order.Failures after this renewer's last order, so 0 unless that failed.
@@ -66,7 +69,7 @@ func (r *renewer) run(ctx context.Context) {
 		select {
 		case <-time.After(min(max(wait, lockPollInterval), maxOrderDelay)):
 		case <-ask.C:
-			if c := d.certificate(r.folder); c != nil {
+			if c := d.certificate(r.folder); c != nil && !r.rehearses() {
 				r.advised, r.advisedAt = c, r.authority.advice(ctx, c)
 			}
 			ask.Reset(adviceInterval)
@@ -90,11 +93,15 @@ func (r *renewer) importEarlier(d *document) error {
 	return nil
 }
 
+func (r *renewer) rehearses() bool { return r.rehearsal != nil && r.rehearsal() }
+
 // due returns when this node should order.
 func (r *renewer) due(d document) time.Time {
 	c, o := d.certificate(r.folder), d.Orders[r.folder]
 	restarted := o.Failures > 0 && !r.ordered && o.FailedAt == r.self.Node // perhaps after a repair
 	switch {
+	case r.rehearses():
+		return time.Now().Add(time.Minute) // to check again
 	case d.predates(r.secret()):
 		return time.Time{}
 	case restarted:

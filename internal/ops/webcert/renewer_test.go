@@ -148,6 +148,17 @@ func TestNodesWithoutEgressYield(t *testing.T) {
 	})
 }
 
+func TestRehearsalOrdersNothing(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		end := time.Now().Add(day)
+		r := f.renewer(f.t.Context(), "a")
+		r.rehearsal = func() bool { return time.Now().Before(end) }
+		go r.run(f.t.Context())
+		f.expectOrders("during the rehearsal", day-time.Second, 0)
+		f.expectOrders("after the rehearsal", 2*time.Minute, 1)
+	})
+}
+
 func TestRenewalsReachTheFolder(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		dir := f.t.TempDir()

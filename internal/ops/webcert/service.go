@@ -234,7 +234,8 @@ func (s *Service) newRenewer(ctx context.Context, of subject, repo repository) *
 	return &renewer{
 		storage: &storage{life: ctx, repo: repo, self: holder{s.cfg.Cluster.Node, s.runID, of.name}, gone: s.gone},
 		folder:  of.folder(), changed: s.changed, log: s.cfg.Log.With("name", of.name),
-		secret: func() directory.SecretState { return directory.SecretState{} },
+		secret:    func() directory.SecretState { return directory.SecretState{} },
+		rehearsal: func() bool { return s.cfg.Cluster.State().Rehearsal() },
 	}
 }
 

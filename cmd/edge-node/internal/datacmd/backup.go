@@ -36,6 +36,7 @@ credentials file, or the machine's IAM role.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.backupCreateCommand(), a.backupListCommand(), a.backupShowCommand(), a.backupDeleteCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupAbandonCommand(), a.backupKeyCommand())
+	cmd.AddCommand(a.backupEndRehearsalCommand())
 	return cmd
 }
 

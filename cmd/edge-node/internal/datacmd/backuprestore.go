@@ -32,13 +32,18 @@ A restore never overwrites data. It lists the settings and rooms that it leaves 
 restores the rest and exits with status 1. --dry-run shows that list first. If the backup
 is damaged, the command restores the intact rooms.
 
-Bots, functions and scheduled messages wait until the restore is complete. If it is
-interrupted, run it again, or give it up with "edge-node backup abandon-restore".
+Bots, functions and scheduled messages wait until the restore is complete, and the command
+counts them before that. If it is interrupted, run it again, or give it up with
+"edge-node backup abandon-restore".
+
+While the original cluster is in use, pass --rehearse. The new cluster then has no outgoing
+effects until "edge-node backup end-rehearsal": it sends no push and no scheduled message,
+calls no hook, runs no bot, and changes no bucket.
 
 Deleted keys, and the messages and files of erased users, are not restored if the cluster
 or a later backup records their deletion. What a legal hold has kept is restored.
 Deleted rooms are left out and listed; --undelete restores one into a cluster that never
-had it.
+had it, and fails in any other.
 
 A restore signs the restored users' devices out, because no backup can know of later
 sign-outs. --keep-sign-ins keeps the devices that no backup knows to be signed out.
@@ -59,6 +64,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 		Long: restoreLong,
 		Example: `  edge-node backup restore --from backups
   edge-node backup restore --from s3://bucket/starling --key backup.key --app demo
+  edge-node backup restore --from backups --rehearse --context spare
   edge-node backup restore --from backups --at 2026-01-31T12:00:00Z`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -82,6 +88,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.App, "app", "", "restore only this app")
 	cmd.Flags().StringArrayVar(&undelete, "undelete", nil, "restore this room although it was deleted after the backup; can be repeated")
 	cli.Must(cmd.RegisterFlagCompletionFunc("undelete", cobra.NoFileCompletions))
+	cmd.Flags().BoolVar(&o.Rehearse, "rehearse", false, rehearseHelp)
 	cmd.Flags().BoolVar(&o.NoFiles, "no-files", false, "leave out attachments; a later restore can add them")
 	cmd.Flags().BoolVar(&o.Anywhere, "anywhere", false, "restore region-restricted rooms even if their placement rules are missing")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "change nothing, and list the settings and rooms that would not be restored")
@@ -100,7 +107,7 @@ func (a *app) restore(ctx context.Context, archive *backup.Archive, m *backup.Ma
 		return nil, err
 	}
 	defer mesh.Close()
-	mesh.homes = o.Homes
+	mesh.homes, o.Starting = o.Homes, a.warnStarting
 	var stop func()
 	o.Progress, stop = a.backupProgress("restore", m)
 	done, err := archive.Restore(ctx, mesh, m, o)

@@ -106,6 +106,7 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 			fmt.Fprintln(a.Stdout, cli.Printable(line))
 		}
 	}
+	a.printRehearsal(done)
 	a.printOmitted(o, done)
 	a.printHeld(done)
 	if n := done.UnfinishedErasures; n > 0 {
@@ -118,7 +119,8 @@ func (a *app) printRestored(m *backup.Manifest, o backup.RestoreOptions, done *b
 		fmt.Fprintf(a.Stdout, "not restored: %s of app %s: %s\n", cli.Printable(describeRoom(x.Room)), cli.Printable(x.App), x.Why)
 	}
 	if done.Failures > 0 {
-		fmt.Fprintln(a.Stdout, "to read a room that conflicts with the cluster's, restore into a spare cluster; edge-node export and import copy it from there")
+		fmt.Fprintln(a.Stdout, "to read a room that conflicts with the cluster's, restore into a spare cluster with --rehearse; "+
+			"edge-node export and import copy it from there")
 	}
 	fmt.Fprintln(a.Stdout, "not part of any backup: usage counters, room moves, pending sends, and events that webhooks, push, bots or functions had not handled yet")
 }
@@ -136,7 +138,7 @@ func (a *app) printOmitted(o backup.RestoreOptions, done *backup.Restored) {
 		}
 		fmt.Fprintf(a.Stdout, "left out: deleted room %s of app %s; %s %s\n",
 			cli.Printable(x.Room), cli.Printable(x.App), remedy,
-			shellcmd.Format("--undelete %s --app %s", x.Room, x.App))
+			shellcmd.Format("--undelete %s --app %s --rehearse", x.Room, x.App))
 	}
 	if more := done.DeletedCount - len(shown); more > 0 {
 		fmt.Fprintf(a.Stdout, "left out: %d more deleted rooms; --json lists up to 1,000\n", more)

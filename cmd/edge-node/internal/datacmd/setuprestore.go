@@ -30,19 +30,22 @@ func (r *SetupRestore) AddFlags(cmd *cobra.Command) {
 	f.StringVar(&r.flags.endpoint, "restore-endpoint", "", "URL of the archive's S3-compatible object store (default: AWS)")
 	f.StringVar(&r.at, "restore-at", "", "backup name, or a time such as 2026-01-31T12:00:00Z (default: the newest backup)")
 	f.BoolVar(&r.options.KeepSignIns, "keep-sign-ins", false, "with --restore: "+keepSignInsHelp)
+	f.BoolVar(&r.options.Rehearse, "rehearse", false, "with --restore: "+rehearseHelp)
 	cli.Must(cmd.MarkFlagDirname("restore"))
 }
 
 // Requested reports whether any of the flags is set.
 func (r *SetupRestore) Requested() bool {
-	return r.flags != archiveFlags{} || r.at != "" || r.options.KeepSignIns
+	hasOptions := r.options.KeepSignIns || r.options.Rehearse
+	return r.flags != archiveFlags{} || r.at != "" || hasOptions
 }
 
 // Open finds the backup and returns its apps. It uses a backup of the given app only if the archive has
 // none of all apps.
 func (r *SetupRestore) Open(ctx context.Context, app string) (apps []directory.App, err error) {
 	if r.flags.at == "" {
-		return nil, cli.Usagef("--restore-key, --restore-endpoint, --restore-at and --keep-sign-ins need --restore")
+		return nil, cli.Usagef(
+			"--restore-key, --restore-endpoint, --restore-at, --rehearse and --keep-sign-ins need --restore")
 	}
 	if r.archive, r.manifest, err = r.flags.findAt(ctx, r.at, &r.options); err != nil && app != "" {
 		r.options.App = app

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/internal/shellcmd"
+	"github.com/starling-im/starling/wire"
 )
 
 // States of a node in admin.MemberInfo.
@@ -47,12 +48,13 @@ type Alert struct {
 
 // facts are the answers from which a Status is computed.
 type facts struct {
-	overview admin.Overview
-	nodes    map[string]*admin.NodeHere // each responding node's own report
-	weak     []uint32                   // under-replicated groups
-	pending  []admin.PendingInfo
-	sites    []admin.SiteInfo
-	failure  error // of a detail query
+	overview  admin.Overview
+	nodes     map[string]*admin.NodeHere // each responding node's own report
+	weak      []uint32                   // under-replicated groups
+	pending   []admin.PendingInfo
+	sites     []admin.SiteInfo
+	rehearsal bool
+	failure   error // of a detail query
 }
 
 // collectFacts queries the cluster. Only the overview is required, so that a damaged
@@ -88,6 +90,13 @@ func collectFacts(ctx context.Context, c *client.Client) (f facts, err error) {
 	start(func() (func(), error) {
 		pending, err := admin.Pending.Call(ctx, c, admin.NoArgs{})
 		return func() { f.pending = pending }, err
+	})
+	start(func() (func(), error) {
+		rehearsal, err := admin.Rehearsal.Call(ctx, c, admin.NoArgs{})
+		if wire.Code(err) == wire.CodeNotFound { // an earlier release
+			err = nil
+		}
+		return func() { f.rehearsal = rehearsal }, err
 	})
 	for _, n := range f.overview.Nodes {
 		if n.Load != nil {
@@ -127,6 +136,11 @@ func alerts(f facts, now time.Time) []Alert {
 		}
 	}
 	all := append([]Alert{}, groupAlert("no_leader", "no leader", leaderless)...)
+	if f.rehearsal {
+		all = append(all, Alert{
+			Code: "rehearsal", Message: "the cluster rehearses a restore, and has no outgoing effects",
+		})
+	}
 	all = append(all, ofSites...)
 	var versions []string
 	for _, n := range f.overview.Nodes {

@@ -54,6 +54,7 @@ func (a *app) statusCommand() *cobra.Command {
 one of these codes:
 
   no_leader            a group has no leader, so its rooms accept no messages
+  rehearsal            the cluster was restored with --rehearse, and has no outgoing effects
   site_offline         a site has no uplink; it may still be accepting messages
   site_unrecovered     the rooms of a removed site wait for "sites recover"
   node_down            a node does not respond
