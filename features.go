@@ -191,7 +191,7 @@ func (a *assembly) buildSignIns() {
 func (a *assembly) buildE2EE() {
 	a.e2ee = e2ee.New(e2ee.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Router: a.router, Consumers: a.consumers,
-		Tasks: &a.tasks, Usage: a.usage, NoRateLimits: a.cfg.Limits == Bench, Access: a.access,
+		Hub: a.hub, Tasks: &a.tasks, Usage: a.usage, NoRateLimits: a.cfg.Limits == Bench, Access: a.access,
 	})
 }
 

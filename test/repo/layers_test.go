@@ -57,6 +57,7 @@ var layers = map[int][]string{
 		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/filter/wordfilter",
 		"internal/feature/webhook/slacktext",
+		"internal/core/residency",
 		"internal/core/dirsync/delta", "internal/core/space/budget", "internal/gateway/adminsocket", "internal/gateway/apiv1",
 		"examples/functions", // the templates of "functions init"
 	},

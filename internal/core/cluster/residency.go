@@ -1,22 +1,24 @@
 package cluster
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/room"
 )
 
 // RegionalPrefix begins a regional ID, which has the form ~REGION/NAME.
 const RegionalPrefix = "~"
 
-// RegionsWithin reports whether outer allows all regions that inner allows, also those that are added later.
-func RegionsWithin(inner, outer directory.Class) bool {
-	if len(inner.Allow) > 0 {
-		return !slices.ContainsFunc(inner.Allow, func(region string) bool { return inner.Allows(region) && !outer.Allows(region) })
-	}
-	return len(outer.Allow) == 0 && !slices.ContainsFunc(outer.Forbid, inner.Allows)
+// MayStore is [residency.MayStore] with the current directory.
+func (c *Cluster) MayStore(group uint32, at residency.Place) bool {
+	return residency.MayStore(c.State(), group, at)
+}
+
+// MayStoreHere reports whether the content of the rooms in a group may be on this node's disk.
+func (c *Cluster) MayStoreHere(group uint32) bool {
+	return c.MayStore(group, residency.Region(c.Region))
 }
 
 // RegionalRule returns the policy of the residency rule that matches a room with a regional ID, or its
@@ -39,5 +41,5 @@ func BreaksResidency(state *directory.State, id room.ID, group uint32) bool {
 		return false
 	}
 	g, _ := state.Group(group)
-	return !RegionsWithin(g.Class, rule)
+	return !residency.Within(g.Class, rule)
 }

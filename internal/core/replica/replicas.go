@@ -34,8 +34,9 @@ type Config struct {
 
 // Replicas is the set of Raft replicas on this node.
 type Replicas struct {
-	cfg  Config
-	host atomic.Value // a Host
+	textRules atomic.Pointer[textRules]
+	cfg       Config
+	host      atomic.Value // a Host
 
 	// Registered before the node runs and read without a lock afterwards.
 	observers []Observer
@@ -107,7 +108,8 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 		done(nil, err)
 		return
 	}
-	if err := r.checkLifted(group, command); err != nil {
+	command, err := r.keepTextOut(group, command)
+	if err != nil {
 		done(nil, err)
 		return
 	}

@@ -149,7 +149,7 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		rt.submitUnstored(c, generation, done)
 		return
 	}
-	if rt.storable != nil && !rt.storable(c) {
+	if rt.storable != nil && !rt.storable(c) || !rt.mayStoreScheduled(&c) {
 		rt.submitUnstored(c, generation, done)
 		return
 	}
@@ -163,8 +163,15 @@ func (rt *Router) mayStore(id room.ID) bool {
 	if rt.ruleExcludesNode(id) {
 		return false
 	}
-	g, ok := rt.cfg.Cluster.State().Group(rt.LikelyGroup(id))
-	return ok && g.Allows(rt.cfg.Cluster.Region) && rt.cfg.Cluster.OwnDiskLevel() < budget.Full
+	return rt.cfg.Cluster.MayStoreHere(rt.LikelyGroup(id)) && rt.cfg.Cluster.OwnDiskLevel() < budget.Full
+}
+
+// mayStoreScheduled is false if a command schedules a message for a room that must not be on this node's disk.
+func (rt *Router) mayStoreScheduled(c *room.Command) bool {
+	if c.Kind != room.Later || c.Detail == nil || c.Detail.Conversation == nil {
+		return true
+	}
+	return rt.mayStore(room.ID{App: c.ID.App, Room: c.Detail.Conversation.Room})
 }
 
 // Watch reports a room's pending sends to notify until stop is called.

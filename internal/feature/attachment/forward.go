@@ -96,6 +96,10 @@ var errFilesHidden = wire.Errorf(wire.CodeUnavailable, "the nodes or the bucket 
 // errTooManySources means that the sender may have the file from a room that was not examined.
 var errTooManySources = wire.Errorf(wire.CodeTooMany, "it is in too many rooms to search them all: forward its message, or upload it again")
 
+// errFileRestricted means that the sender has the file only from rooms that are more restricted.
+var errFileRestricted = wire.Errorf(wire.CodeForbidden,
+	"its room is restricted to certain regions, and this room is less restricted")
+
 // linkAll gives a room the files of a message, which waits for them up to maxStall. A message with a
 // file that the sender cannot read is sent like any other text, and grants no access.
 func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []reference) error {
@@ -112,7 +116,7 @@ func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []refere
 			s.cfg.Log.Warn("sending a message whose attachment cannot be reached", "app", c.ID.App, "err", err)
 		case isTransient(err):
 			return &wire.Error{Code: wire.CodeUnavailable, Message: "cannot attach file " + ref.ID + ": " + err.Error()}
-		case c.Kind == room.Later || err == errFileDeleted || err == errFileAbsent || !isDenial(err):
+		case c.Kind == room.Later, err == errFileDeleted, err == errFileAbsent, err == errFileRestricted, !isDenial(err):
 			return &wire.Error{Code: wire.Code(err), Message: "cannot attach file " + ref.ID + ": " + wire.AsError(err).Message}
 		}
 	}
@@ -184,7 +188,7 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 	var source peerop.FileRoom
 	var err error
 	if !isRestricted(&c) {
-		source, err = s.findSource(ctx, p, ref.ID, isStored(&c))
+		source, err = s.findSource(ctx, p, c.ID, ref.ID, isStored(&c))
 		if (err == errFilesHidden || err == errTooManySources) && (!ref.explicit || r.File != "") {
 			err = nil // only an attachment that the room lacks waits for the bucket
 		}
@@ -233,8 +237,10 @@ func (s *Service) hidesFiles(app string) bool {
 	})
 }
 
-// findSource returns a room from which a peer could download a file, or the zero value.
-func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, stored bool) (_ peerop.FileRoom, transient error) {
+// findSource returns a room from which a peer could copy a file to another, or the zero value.
+func (s *Service) findSource(
+	ctx context.Context, p relay.Peer, to room.ID, file string, stored bool,
+) (_ peerop.FileRoom, transient error) {
 	args := peerop.LocateFileArgs{App: p.App, FileID: file}
 	rooms := query.Gather(ctx, s.cfg.Registry, peerop.FileRooms, args)
 	if s.bucketUp() {
@@ -249,6 +255,7 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, sto
 	if transient == nil && mayBeCutShort(rooms) {
 		transient = errTooManySources
 	}
+	var restricted error
 	listed := map[string]bool{}
 	rooms = slices.DeleteFunc(rooms, func(source peerop.FileRoom) bool {
 		repeated := listed[source.Room]
@@ -259,17 +266,31 @@ func (s *Service) findSource(ctx context.Context, p relay.Peer, file string, sto
 		errs := make([]error, len(batch))
 		var reads sync.WaitGroup
 		for i, source := range batch {
-			reads.Go(func() { errs[i] = s.checkMayOpen(ctx, p, room.ID{App: p.App, Room: source.Room}, file, stored) })
+			reads.Go(func() { errs[i] = s.checkMayCopy(ctx, p, fileRef{p.App, source.Room, file}, to, stored) })
 		}
 		reads.Wait()
 		if i := slices.Index(errs, nil); i >= 0 {
 			return batch[i], nil
 		}
+		if slices.Contains(errs, error(errFileRestricted)) {
+			restricted = errFileRestricted
+		}
 		if slices.ContainsFunc(errs, func(err error) bool { return isTransient(err) || wire.Code(err) == wire.CodeUnavailable }) { // the cause would name a room that the peer may not know
 			transient = wire.Errorf(wire.CodeUnavailable, "a room is unavailable")
 		}
 	}
-	return peerop.FileRoom{}, transient
+	return peerop.FileRoom{}, cmp.Or(transient, restricted)
+}
+
+// checkMayCopy returns an error unless a peer may download a file, and the room to may store it.
+func (s *Service) checkMayCopy(ctx context.Context, p relay.Peer, ref fileRef, to room.ID, stored bool) error {
+	if err := s.checkMayOpen(ctx, p, ref.id(), ref.File, stored); err != nil || ref.id() == to {
+		return err
+	}
+	if allowed, err := s.cfg.Router.MayCopy(ctx, ref.id(), to); allowed || err != nil {
+		return err
+	}
+	return errFileRestricted
 }
 
 // mayBeCutShort reports whether a store may have more rooms than it has listed.

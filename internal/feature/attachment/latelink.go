@@ -162,7 +162,7 @@ func (s *Service) linkLater(sender router.Forwarder, c room.Command, ref referen
 	if c.Detail != nil {
 		l.Origin = c.Detail.Forward
 	}
-	if !s.likelyGroup(c.ID).Allows(s.cfg.Cluster.Region) { // this disk must not hold the room's content
+	if !s.cfg.Cluster.MayStoreHere(s.cfg.Router.LikelyGroup(c.ID)) { // this disk must not hold the room's content
 		l.File = reference{ID: ref.ID}
 	}
 	l.After, _ = s.readableHeadSoon(ctx, l.Peer, c.ID) // after a failure, the search for the message starts at 0

@@ -7,6 +7,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -40,7 +41,14 @@ func majority(g directory.Group) int { return len(g.Replicas().Voters)/2 + 1 }
 // bucketExcluded reports whether a group's residency rule excludes the bucket's declared region.
 // The files of a site's groups stay on their replicas too, because the site needs them offline.
 func (s *Service) bucketExcluded(g directory.Group) bool {
-	return s.spansUplink(g) || s.cfg.BucketRegion != "" && !g.Allows(s.cfg.BucketRegion)
+	return s.spansUplink(g) || s.cfg.BucketRegion != "" && !s.cfg.Cluster.MayStore(g.ID, s.bucketPlace())
+}
+
+func (s *Service) bucketPlace() residency.Place {
+	if s.cfg.BucketRegion == "" {
+		return residency.Anywhere()
+	}
+	return residency.Region(s.cfg.BucketRegion)
 }
 
 // spansUplink reports whether a group has its voters at a site.
@@ -55,7 +63,7 @@ func (s *Service) migrates(g directory.Group) bool {
 	if s.rehearsal() {
 		return false
 	}
-	return s.bucket != nil && !s.bucketExcluded(g) && (s.cfg.BucketRegion != "" || len(g.Allow)+len(g.Forbid) == 0)
+	return s.bucket != nil && !s.spansUplink(g) && s.cfg.Cluster.MayStore(g.ID, s.bucketPlace())
 }
 
 // misplaced reports whether the files of a group should leave one of this node's stores.
@@ -81,7 +89,7 @@ func (s *Service) placement() string {
 // mayStore reports whether a node's disk may hold the files of a group.
 func (s *Service) mayStore(node string, g directory.Group) bool {
 	n, _ := s.cfg.Cluster.State().Node(node)
-	return g.Allows(n.Region)
+	return s.cfg.Cluster.MayStore(g.ID, residency.Region(n.Region))
 }
 
 // firstReplica returns the first replica of a group that accepts uploads, or "".

@@ -159,7 +159,7 @@ func New(cfg Config) (*Service, error) {
 		SlowCopies: func(id room.ID) bool { return s.hasGateways() && s.beyondUplink(id) },
 		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, MayServe: s.mayServe,
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
-		MayCache: func(id room.ID) bool { return s.likelyGroup(id).Allows(cfg.Cluster.Region) },
+		MayCache: func(id room.ID) bool { return cfg.Cluster.MayStoreHere(cfg.Router.LikelyGroup(id)) },
 		Seal:     cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
 		May: s.checkAccess, Admit: cfg.Usage.AdmitFileBytes, AdmitPart: s.admitPart, Exempt: s.isExempt, Find: s.findReference, Now: cfg.Cluster.Clock.Latest, Earliest: cfg.Cluster.Clock.Earliest, Log: cfg.Log,
 		FindUpload: s.findUpload, TrackUploads: s.tracksUploads, AppID: s.appID, Apps: s.appNames, CheckApps: s.checkDirectory, Authorize: s.authorizeURL,

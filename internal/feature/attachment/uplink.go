@@ -110,7 +110,7 @@ func (s *Service) loadPart(ctx context.Context, req partRequest, gateway string,
 	} else if err := s.receivePart(ctx, req.Node, req, t); err != nil {
 		return err
 	}
-	if s.likelyGroup(req.id()).Allows(c.Region) {
+	if c.MayStoreHere(s.cfg.Router.LikelyGroup(req.id())) {
 		if sealed, err := s.cfg.Keys.EncryptData(req.App, name, t.saved()); err == nil && s.parts.put(ctx, req.partKey, t.file, sealed) && c.AtSite() {
 			s.cfg.Tasks.Go(func() { _, _ = s.lookUp(ctx, req.fileRef) }) // see referenceIndex.watch
 		}

@@ -50,7 +50,7 @@ func closesWithoutText(c *room.Command) bool {
 
 func hasText(c *room.Command) bool {
 	if c.Kind == room.Join || c.Kind == room.Leave {
-		return c.Content != ""
+		return c.Type+c.Content != ""
 	}
 	return c.Kind == room.Message || c.Kind == room.Action || c.Kind == room.Edit
 }
@@ -67,11 +67,15 @@ func (s *Service) planPlain(c room.Command) router.Plan {
 		}
 		return err
 	}
-	if encrypted, known := s.known(id); encrypted || !known {
+	if schedulesDirect(&c, id) || !s.isPlain(id) {
 		plan.Wait = func(c room.Command) (room.Command, error) { return c, s.checkPlain(&c, id, what) }
 	}
 	return plan
 }
+
+// schedulesDirect reports whether a command schedules a message for a room that may just have been
+// converted. Its text would go to an inbox, whose leader cannot check that.
+func schedulesDirect(c *room.Command, id room.ID) bool { return c.ID != id && isDirect(id) }
 
 // checkPlain returns an error if a room is encrypted, or may be.
 func (s *Service) checkPlain(c *room.Command, id room.ID, what string) error {
@@ -80,13 +84,18 @@ func (s *Service) checkPlain(c *room.Command, id room.ID, what string) error {
 	}
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), cluster.RequestTimeout)
 	defer cancel()
-	switch page, err := s.readHead(ctx, id, c.User); {
+	fromLeader := schedulesDirect(c, id) || isDirect(id) && s.cfg.Router.RoomCutOff(id)
+	switch page, err := s.readHead(ctx, id, c.User, fromLeader); {
 	case err != nil:
 		return notSent(err)
 	case !page.Encrypted:
+		if c.ID != id {
+			return nil
+		}
 		s.encrypted.drop(id)
-		if page.HeadSeq > 0 && c.ID == id { // the command decides a direct room, or fails
+		if page.HeadSeq > 0 { // the command decides a direct room, or fails
 			s.encrypted.put(id, false)
+			s.watchIfDirect(id, page.HeadSeq)
 		}
 		return nil
 	case page.Deleted:
@@ -97,14 +106,14 @@ func (s *Service) checkPlain(c *room.Command, id room.ID, what string) error {
 	return cluster.RoomEncrypted(id, what)
 }
 
-// readHead asks the nearest replica, and the leader if that one may be behind.
-func (s *Service) readHead(ctx context.Context, id room.ID, reader string) (*wire.Page, error) {
-	h := &wire.History{Limit: router.HeadOnly, User: reader}
+// readHead asks the leader if fromLeader is set, or if the nearest replica may be behind.
+func (s *Service) readHead(ctx context.Context, id room.ID, reader string, fromLeader bool) (*wire.Page, error) {
+	h := &wire.History{Limit: router.HeadOnly, User: reader, Linearizable: fromLeader}
 	page, err := s.cfg.Router.Read(ctx, id, h, 0)
 	if err != nil {
 		return page, err
 	}
-	if mayBeBehind := page.HeadSeq == 0 || page.Encrypted && page.Barred; mayBeBehind {
+	if mayBeBehind := page.HeadSeq == 0 || page.Encrypted && page.Barred; mayBeBehind && !fromLeader {
 		h.Linearizable = true
 		page, err = s.cfg.Router.Read(ctx, id, h, 0)
 	}
@@ -123,15 +132,18 @@ func (s *Service) Observe(id room.ID, page *wire.Page) {
 
 // observeEvent forgets that a conversation was plain when this node's replica has a commit in it.
 func (s *Service) observeEvent(_ uint32, e room.Published) {
-	if wire.EventKind(e.Data) != wire.Kind_KIND_COMMIT {
-		return
-	}
-	if encrypted, known := s.encrypted.get(e.ID); known && !encrypted {
-		s.encrypted.drop(e.ID)
+	if wire.EventKind(e.Data) == wire.Kind_KIND_COMMIT {
+		s.forgetPlain(e.ID)
 	}
 }
 
-// known reports whether a room is encrypted, if this node can tell without asking another.
+func (s *Service) forgetPlain(id room.ID) {
+	if encrypted, known := s.encrypted.get(id); known && !encrypted {
+		s.encrypted.drop(id)
+	}
+}
+
+// known reports whether a room is encrypted, as far as this node has last seen.
 func (s *Service) known(id room.ID) (encrypted, known bool) {
 	if encrypted, known = s.encrypted.get(id); known {
 		return encrypted, true
@@ -148,6 +160,29 @@ func (s *Service) known(id room.ID) (encrypted, known bool) {
 	return encrypted, known
 }
 
+// isPlain reports whether a room is certainly plain, without asking another node. A direct room can be
+// converted, so what this node has last seen counts only while it receives the room's events.
+func (s *Service) isPlain(id room.ID) bool {
+	encrypted, known := s.known(id)
+	switch {
+	case encrypted || !known:
+		return false
+	case !isDirect(id):
+		return true
+	case s.cfg.Router.RoomCutOff(id):
+		s.watches.stop(id) // or the send could overtake the event when the link returns
+		return false
+	}
+	var state room.State
+	var here bool
+	if group := s.cfg.Router.LikelyGroup(id); s.cfg.Replicas.Has(group) {
+		_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { state, here = room.Load(r, id) })
+	}
+	return !state.Encrypted && (here || s.watches.use(id))
+}
+
+func isDirect(id room.ID) bool { return len(room.Parties(id.Room)) == 2 }
+
 // mayStore reports whether a command may wait on this node's disk. An unknown room that is cut off
 // counts as plain, or no send to it could wait.
 func (s *Service) mayStore(c room.Command) bool {
@@ -158,8 +193,10 @@ func (s *Service) mayStore(c room.Command) bool {
 	if what == "" {
 		return true
 	}
-	encrypted, known := s.known(id)
-	return !encrypted && (known || s.cfg.Router.RoomCutOff(id))
+	if encrypted, _ := s.known(id); encrypted {
+		return false
+	}
+	return s.isPlain(id) && !schedulesDirect(&c, id) || s.cfg.Router.RoomCutOff(id)
 }
 
 // CheckLive is relay.SessionConfig.CheckLive.

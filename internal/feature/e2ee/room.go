@@ -32,7 +32,7 @@ func (s *Service) showRoom(ctx context.Context, p relay.Peer, args admin.E2EERoo
 	}
 	plain := admin.E2EERoomState{Exists: true, Devices: []admin.E2EERoomDevice{}}
 	if !s.cfg.Cluster.Supports(directory.LevelRelease05) { // the leader may not know peerop.E2EERoom
-		page, err := s.readHead(ctx, id, p.Reader())
+		page, err := s.readHead(ctx, id, p.Reader(), false)
 		plain.Exists, plain.Encrypted = page.GetHeadSeq() > 0, page.GetEncrypted()
 		return plain, err
 	}

@@ -8,7 +8,9 @@
 // so the node that receives a message also compares the room's devices with that log.
 //
 // A room refuses plain text, but only once it is in the Raft log. So [Service.PreSend] refuses it first,
-// in the apps that have ever enabled the feature.
+// in the apps that have ever enabled the feature. A node without a replica subscribes to the direct rooms
+// that it sends to, and so learns of a conversion without asking before each send. Text that outruns that
+// event can reach a hook, but the leader keeps it out of the log; see replica.Replicas.Propose.
 //
 // Its tests run on clusters, in test/mesh/privacy/e2ee_*.go.
 package e2ee
@@ -36,6 +38,7 @@ import (
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -61,6 +64,7 @@ type Config struct {
 	Registry     *query.Registry
 	Replicas     *replica.Replicas
 	Router       *router.Router
+	Hub          *relay.Hub
 	Consumers    *consumers.Set
 	Tasks        *tasks.Group
 	Usage        *usage.Meter
@@ -81,6 +85,7 @@ type Service struct {
 	cfg       Config
 	encrypted roomCache[bool]
 	groups    roomCache[admin.E2EERoomState]
+	watches   watches
 
 	newDevices, requests *keylimit.Limiter
 }

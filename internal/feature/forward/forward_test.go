@@ -4,36 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
-
-func TestTargetMustBeAsRestrictedAsSource(t *testing.T) {
-	of := func(allow, forbid string, transit bool) policy {
-		return policy{directory.Class{Allow: strings.Fields(allow), Forbid: strings.Fields(forbid)}, transit}
-	}
-	for _, c := range []struct {
-		source, target policy
-		want           bool
-	}{
-		{of("", "", false), of("", "", true), true},
-		{of("", "iad", false), of("", "", false), false},
-		{of("", "iad", false), of("", "iad sin", false), true},
-		{of("", "iad sin", false), of("", "iad", false), false},
-		{of("", "iad", false), of("fra", "", false), true},
-		{of("", "iad", false), of("fra iad", "", false), false},
-		{of("", "iad", false), of("fra iad", "iad", false), true},
-		{of("fra", "", false), of("", "iad sin", false), false}, // a new region would be allowed
-		{of("fra lhr", "", false), of("fra", "", false), true},
-		{of("fra", "", false), of("fra", "", true), false},
-		{of("fra", "", true), of("fra", "", false), true},
-	} {
-		if got := c.target.within(c.source); got != c.want {
-			t.Errorf("from %+v to %+v: got %v", c.source, c.target, got)
-		}
-	}
-}
 
 func TestCopyExpiresNoLaterThanSource(t *testing.T) {
 	src := source{Event: room.Event{User: "alice", TS: 100_000, Detail: &room.Detail{TTL: 60}}}

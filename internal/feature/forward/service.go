@@ -27,9 +27,9 @@ type Config struct {
 	Inbox Inbox
 }
 
-// Router is the part of router.Router that locates a room.
+// Router is the part of router.Router that knows where content may be stored.
 type Router interface {
-	Find(ctx context.Context, id room.ID) (router.Location, error)
+	MayCopy(ctx context.Context, from, to room.ID) (bool, error)
 }
 
 // Inbox is the part of inbox.Service that reads history.

@@ -33,8 +33,12 @@ func (s *Service) resolve(ctx context.Context, session *relay.Peer, c room.Comma
 	if grant.Authorize(p, "History", from) != nil {
 		return c, errNotFound(from.Room, seq)
 	}
-	if err := s.checkResidency(ctx, from, c.ID); err != nil {
+	switch allowed, err := s.cfg.Router.MayCopy(ctx, from, c.ID); {
+	case err != nil:
 		return c, err
+	case !allowed:
+		return c, wire.Errorf(wire.CodeForbidden, "room %q is restricted to certain regions, and room %q is less "+
+			"restricted: messages cannot be forwarded there", from.Room, c.ID.Room)
 	}
 	src, err := s.read(ctx, p, from, seq)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push"
@@ -158,11 +159,11 @@ func (f *Fanout) telling() room.Telling {
 // the updates, and whether residency rules keep the room's text out of the regions of inboxes.
 func (f *Fanout) Annotate(app string, roomGroup uint32, updates []room.Command) {
 	alerts := f.hasOfflineHook(app)
-	group, _ := f.cfg.Cluster.State().Group(roomGroup)
+	mayQuote := f.cfg.Cluster.MayStore(roomGroup, residency.Anywhere())
 	named := f.cfg.Push.Consumers(app) // silent updates too: they may withdraw an alert
 	for i, c := range updates {
 		updates[i].Owed, updates[i].Consumers = alerts && !c.Detail.Silent, named
-		if conv := c.Detail.Conversation; conv != nil && len(group.Allow)+len(group.Forbid) > 0 {
+		if conv := c.Detail.Conversation; conv != nil && !mayQuote {
 			conv.Last.Text, conv.Last.Preview, conv.Title, conv.Picture = "", "", "", ""
 		}
 	}

@@ -71,9 +71,13 @@ func (s *Service) saveList(inbox room.ID, user string, page *wire.Page, complete
 	})
 }
 
-// PreSend returns the step that applies marks to this node's copies of lists.
+// PreSend returns the step that checks where a scheduled message would wait, and applies marks to this
+// node's copies of lists.
 func (s *Service) PreSend() router.Step {
 	return router.Step{Name: "marks", Plan: func(c room.Command) (router.Plan, error) {
+		if s.schedulesRestricted(&c) {
+			return router.Plan{Command: c, Wait: s.checkScheduled}, nil
+		}
 		if c.Kind == room.Mark && c.ID.Room == room.InboxID(c.User) && s.keepsCopyOf(c.ID) {
 			s.saveMark(c.ID.App, c.User, c.Detail)
 		}

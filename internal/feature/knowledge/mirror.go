@@ -109,8 +109,8 @@ func (s *Service) runMirrors(ctx context.Context) {
 func (s *Service) awaitMirrorsDue(ctx context.Context, apps []directory.App, changed <-chan struct{}, quiet bool) {
 	due := func(app directory.App) bool {
 		at, oldKey := s.mirrorPosition(app.Name)
-		g, _ := s.cfg.Cluster.State().Group(s.cfg.Router.LikelyGroup(roomOf(app.Name)))
-		return at.seq > 0 && (oldKey || !g.Allows(s.cfg.Cluster.Region)) || s.cfg.Replicas.Has(g.ID)
+		group := s.cfg.Router.LikelyGroup(roomOf(app.Name))
+		return at.seq > 0 && (oldKey || !s.cfg.Cluster.MayStoreHere(group)) || s.cfg.Replicas.Has(group)
 	}
 	for start := time.Now(); ; {
 		select {
@@ -140,9 +140,8 @@ func (s *Service) updateMirror(ctx context.Context, app string) error {
 	if err != nil {
 		return err
 	}
-	g, _ := s.cfg.Cluster.State().Group(s.cfg.Router.LikelyGroup(id))
 	switch {
-	case !g.Allows(s.cfg.Cluster.Region):
+	case !s.cfg.Cluster.MayStoreHere(s.cfg.Router.LikelyGroup(id)):
 		return s.dropMirror(app)
 	case head.Epoch != at.epoch, head.HeadSeq < at.seq, oldKey && s.reencryptMirror(lifetime, app) != nil:
 		at, err = progress{position: position{epoch: head.Epoch}}, s.dropMirror(app)

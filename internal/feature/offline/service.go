@@ -108,8 +108,8 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) mayKeep(id room.ID, t *tail) bool {
 	c := s.cfg.Cluster
 	app, exists := c.State().App(id.App)
-	group, known := c.State().Group(t.Group)
-	return exists && app.ID == t.AppID && known && !s.cfg.Replicas.Has(t.Group) && group.Allows(c.Region) && c.CheckTransit(id, t.Group) == nil
+	isCurrent := exists && app.ID == t.AppID
+	return isCurrent && !s.cfg.Replicas.Has(t.Group) && c.MayStoreHere(t.Group)
 }
 
 func isConversation(id room.ID) bool {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/relay"
@@ -166,8 +166,7 @@ func (s *Service) NearName(ctx context.Context, app, user string) (name string, 
 	if _, located := s.cfg.Router.Known(inbox); !located && !c.HoldsAllRooms() {
 		return "", false
 	}
-	isBound := func(g directory.Group) bool { return len(g.Allow)+len(g.Forbid) > 0 }
-	if g, _ := c.State().Group(s.cfg.Router.LikelyGroup(inbox)); g.Region != c.Region || slices.ContainsFunc(c.State().Groups(), isBound) {
+	if g, _ := c.State().Group(s.cfg.Router.LikelyGroup(inbox)); g.Region != c.Region || residency.InUse(c.State()) {
 		return "", false
 	}
 	if name, ok := s.localName(inbox); ok {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
@@ -207,11 +207,11 @@ func (s *Service) privacy(ctx context.Context, settings setup.Settings, inbox co
 	if s.cfg.Keys.Ring().Has(inbox.ID.App, s.cfg.Cluster.Now()) {
 		return admin.PushPrivacyNone
 	}
-	if !slices.ContainsFunc(state.Groups(), isRegionBound) {
+	if !residency.InUse(state) {
 		return admin.PushPrivacyText
 	}
 	location, err := s.cfg.Router.Find(ctx, room.ID{App: inbox.ID.App, Room: name})
-	if group, known := state.Group(location.Group); err != nil || !known || isRegionBound(group) {
+	if err != nil || !residency.MayStore(state, location.Group, residency.Anywhere()) {
 		return admin.PushPrivacyNone
 	}
 	return admin.PushPrivacyText
@@ -225,8 +225,6 @@ func (s *Service) showsText(app string) bool {
 	}
 	return !s.cfg.Keys.Ring().Has(app, s.cfg.Cluster.Now())
 }
-
-func isRegionBound(g directory.Group) bool { return len(g.Allow)+len(g.Forbid) > 0 }
 
 // isBlocked reports whether the owner of an inbox has blocked a user, perhaps after the message came.
 func (s *Service) isBlocked(inbox consumer.Key, user string) (blocked bool) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/room"
 )
 
@@ -17,7 +18,7 @@ func (s *Service) recordMovedRoom(applied dirsync.Applied) error {
 	if move.Group == 0 {
 		return nil
 	}
-	if target, ok := applied.New.Group(move.Group); !ok || target.Allows(s.cfg.Cluster.Region) {
+	if residency.MayStore(applied.New, move.Group, residency.Region(s.cfg.Cluster.Region)) {
 		return nil
 	}
 	host := s.cfg.Replicas.Host()

@@ -14,7 +14,6 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
@@ -90,23 +89,19 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	if err != nil {
 		return none, err
 	}
-	report.User, report.Type, report.Text, report.Said = e.User, e.Type, e.Content, e.TsMs
-	report.Thread = e.Detail.GetThread()
+	quote(&report, e)
 	if e.Detail.GetMls() != nil {
 		report.UnverifiedText = a.Text
 	}
-	report.Attachments, report.ForwardedFrom = rawJSON(e.Detail.GetAttachments()), e.Detail.GetForward().GetUser()
-	if report.ForwardedFrom == "" { // erasing the forwarder would not find their metadata here
-		report.Metadata = rawJSON(e.Detail.GetMetadata())
-	}
-	mayQuote, err := s.mayQuote(ctx, room.ID{App: p.App, Room: a.Room})
+	mayQuote, err := s.cfg.Router.MayCopy(ctx, room.ID{App: p.App, Room: a.Room}, room.ID{App: p.App, Room: ReportsRoom})
 	if err != nil {
 		return none, err
 	}
-	if !mayQuote {
-		report.Text, report.UnverifiedText, report.Metadata, report.Attachments = "", "", "", ""
+	if !mayQuote { // the note may repeat the message
+		report = withoutQuote(report)
+		report.Note = ""
 	}
-	truncateReport(&report)
+	truncateReport(&report, room.ContentBytes-outcomeReserve)
 
 	subject := cmp.Or(e.Detail.GetSubject(), report.ForwardedFrom, report.User)
 	c := room.Command{ClientMsgID: reportMessageID(report), Kind: room.Message, Type: reportType, Detail: &room.Detail{Silent: true, Subject: subject}}
@@ -127,21 +122,6 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	return redactFor(p, report), nil
 }
 
-// mayQuote is false if a report could take the content of a room with a residency rule to a global group.
-func (s *Service) mayQuote(ctx context.Context, id room.ID) (bool, error) {
-	c, rt := s.cfg.Cluster, s.cfg.Router
-	if source, _ := c.Group(rt.LikelyGroup(id)); len(source.Allow)+len(source.Forbid) == 0 || !c.HasGlobalGroups() {
-		return true, nil
-	}
-	reports := room.ID{App: id.App, Room: ReportsRoom}
-	_, err := rt.Read(ctx, reports, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0) // it follows redirects
-	if err != nil && wire.Code(err) != wire.CodeNotFound {
-		return false, err
-	}
-	target, _ := c.Group(rt.LikelyGroup(reports))
-	return target.Region != directory.GlobalRegion, nil
-}
-
 // reportMessageID returns the client_msg_id of a report, which lets each user report
 // a message once.
 func reportMessageID(r admin.ReportInfo) string {
@@ -149,11 +129,11 @@ func reportMessageID(r admin.ReportInfo) string {
 	return fmt.Sprintf("report-%x", sum[:16])
 }
 
-// truncateReport shortens the quoted text until the report and an outcome fit into
-// one message. Metadata and attachments cannot be shortened, so they are dropped once they
+// truncateReport shortens the quoted text until the report has at most limit bytes
+// as JSON. Metadata and attachments cannot be shortened, so they are dropped once they
 // are longer than the text.
-func truncateReport(r *admin.ReportInfo) {
-	for jsonSize(r) > room.ContentBytes-outcomeReserve {
+func truncateReport(r *admin.ReportInfo, limit int) {
+	for jsonSize(r) > limit && *r != withoutQuote(*r) {
 		switch {
 		case r.UnverifiedText != "":
 			r.UnverifiedText = strings.ToValidUTF8(r.UnverifiedText[:len(r.UnverifiedText)/2], "")
@@ -161,6 +141,8 @@ func truncateReport(r *admin.ReportInfo) {
 			r.Metadata = ""
 		case len(r.Attachments) > len(r.Text):
 			r.Attachments = ""
+		case r.Text == "":
+			r.Type = ""
 		default:
 			r.Text = strings.ToValidUTF8(r.Text[:len(r.Text)/2], "")
 		}
@@ -224,8 +206,12 @@ func (s *Service) listReports(ctx context.Context, p relay.Peer, a admin.Reports
 	info := admin.ReportsInfo{Reports: []admin.ReportInfo{}}
 	for _, e := range slices.Backward(page.Events) {
 		if report, ok := decodeReport(e); ok {
-			info.Reports = append(info.Reports, redactFor(p, report))
+			info.Reports = append(info.Reports, report)
 		}
+	}
+	s.addCurrentQuotes(ctx, p, info.Reports)
+	for i, report := range info.Reports {
+		info.Reports[i] = redactFor(p, report)
 	}
 	if page.FirstSeq > page.CutSeq+1 && len(page.Events) > 0 {
 		info.Before = page.FirstSeq

@@ -66,7 +66,7 @@ func TestReportMessageIDIsStable(t *testing.T) {
 
 func TestLongReportLeavesRoomForItsOutcome(t *testing.T) {
 	report := admin.ReportInfo{Text: strings.Repeat("€", room.ContentBytes/3)}
-	truncateReport(&report)
+	truncateReport(&report, room.ContentBytes-outcomeReserve)
 	report.Outcome = strings.Repeat("<", maxNoteBytes)
 	if size := jsonSize(report); size > room.ContentBytes || report.Text == "" || !utf8.ValidString(report.Text) {
 		t.Errorf("the closed report has %d bytes, %d of them text", size, len(report.Text))
@@ -75,7 +75,7 @@ func TestLongReportLeavesRoomForItsOutcome(t *testing.T) {
 
 func TestReportDropsMetadataThatCannotFit(t *testing.T) {
 	report := admin.ReportInfo{Text: "text", Attachments: "[]", Metadata: admin.RawJSON(`{"a":"` + strings.Repeat("<", 4000) + `"}`)}
-	if truncateReport(&report); report != (admin.ReportInfo{Text: "text", Attachments: "[]"}) {
+	if truncateReport(&report, room.ContentBytes-outcomeReserve); report != (admin.ReportInfo{Text: "text", Attachments: "[]"}) {
 		t.Errorf("got %.200v", report)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/feature/profile/mention"
 	"github.com/starling-im/starling/room"
 )
@@ -45,7 +46,7 @@ func (s source) Reply(ctx context.Context, inbox room.ID, thread *room.ThreadSta
 	e := message.Room()
 	reply := e.Glimpse()
 	location, err := s.cfg.Router.Find(ctx, id)
-	if group, known := s.cfg.Cluster.State().Group(location.Group); err != nil || !known || len(group.Allow)+len(group.Forbid) > 0 {
+	if err != nil || !s.cfg.Cluster.MayStore(location.Group, residency.Anywhere()) {
 		reply.Text, reply.Preview = "", "" // residency rules keep a room's text out of offline events
 	}
 	return reply, true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/room"
 )
 
@@ -59,7 +60,7 @@ func newCheck(c *cluster.Cluster, state *directory.State, app directory.App, g d
 
 // keeps reports whether a group can never have a replica where a rule forbids one.
 func keeps(g directory.Group, rule directory.Rule) bool {
-	return cluster.RegionsWithin(g.Class, rule.Class)
+	return residency.Within(g.Class, rule.Class)
 }
 
 // misplaced returns the pattern of the rule that a room breaks, which is "" for the app's homes.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -98,7 +99,7 @@ func (m *migrator) recordInDirectory(ctx context.Context, id room.ID, group uint
 func joinsItsRule(dir *directory.State, id room.ID, from, to uint32) bool {
 	source, _ := dir.Group(from)
 	assigned, _ := dir.Locate(id.App, id.Room)
-	return assigned == to && !isPinned(dir, id) && !cluster.RegionsWithin(source.Class, dir.Class(id.App, id.Room))
+	return assigned == to && !isPinned(dir, id) && !residency.Within(source.Class, dir.Class(id.App, id.Room))
 }
 
 func isPinned(dir *directory.State, id room.ID) bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/feature/conversations/notify"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -56,7 +57,7 @@ func (a *announcer) describe(b builder, group uint32, state room.State) {
 	if state.Access != room.Direct {
 		b.Level = room.DefaultLevel(b.store, decrypter.Decode, room.Info{ID: b.id, State: state})
 	}
-	if g, _ := a.cfg.Cluster.State().Group(group); state.Members > room.KeptMembers && len(g.Allow)+len(g.Forbid) == 0 {
+	if state.Members > room.KeptMembers && a.cfg.Cluster.MayStore(group, residency.Anywhere()) {
 		if title := room.SettingOf(b.store, decrypter.Decode, b.id, "title"); decrypter.Err() == nil {
 			b.Title = room.Shorten(title, room.GlimpseBytes)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -55,8 +56,7 @@ func (r *round) addAuthor(ctx context.Context) {
 
 // textFor returns the round's text if it may go to any leader of a group.
 func (r *round) textFor(group uint32) *text {
-	source, _ := r.cfg.Cluster.State().Group(r.key.Group)
-	if regionBound := len(source.Allow)+len(source.Forbid) > 0; regionBound || !r.announces(group) {
+	if !r.cfg.Cluster.MayStore(r.key.Group, residency.Anywhere()) || !r.announces(group) {
 		return nil
 	}
 	return r.text
