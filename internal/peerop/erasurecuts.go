@@ -13,12 +13,14 @@ type CutOfErasureArgs struct {
 	At   int64 // the time of the erasure, Unix ms
 }
 
-// ErasureCut is the result of [CutOfErasure]. It is zero if there was no cut. Times are in Unix ms.
+// ErasureCut is the result of [CutOfErasure]. Times are in Unix ms.
 type ErasureCut struct {
 	// Served says until when the node's replicas had a leader during the cut, by group.
 	Served map[uint32]int64 `json:"served,omitempty"`
 	// Reused is when a new user of the ID may first have been active, or 0 if the node has seen none.
 	Reused int64 `json:"reused,omitzero"`
+	// Apart says until when that user could not reach some groups through the node.
+	Apart map[uint32]int64 `json:"apart,omitempty"`
 }
 
 // UnfinishedErasures describes the erasures of an app that the cluster has yet to finish.

@@ -41,12 +41,19 @@ type cuts struct {
 }
 
 func (s *Service) noteIssue(app, user string, issued time.Time) {
-	if !s.cuts.possible.Load() || issued.IsZero() {
+	if !s.cuts.possible.Load() {
 		return
 	}
+	if issued.IsZero() { // a token without iat may be a new user's
+		issued = s.cfg.Cluster.Now()
+	}
 	u, now := cutlog.UserOf(app, user), s.cfg.Cluster.Now().UnixMilli()
+	erased := s.cfg.Revocations.ErasedAt(app, user, now)
 	s.cuts.mu.Lock()
 	defer s.cuts.mu.Unlock()
+	if erased != 0 {
+		s.cuts.log.NoteSuccessor(u, issued.UnixMilli(), erased, now)
+	}
 	if s.cuts.log.NoteToken(u, issued.UnixMilli(), now) {
 		s.cuts.unstored[u] = true
 	}
@@ -72,8 +79,12 @@ func (s *Service) cutOfErasure(_ context.Context, _ relay.Peer, a peerop.CutOfEr
 	log := s.cfg.Router.LikelyGroup(room.ID{App: a.App, Room: room.ErasedRoom})
 	s.cuts.mu.Lock()
 	defer s.cuts.mu.Unlock()
-	served, reused := s.cuts.log.Missed(log, cutlog.UserOf(a.App, a.User), a.At)
-	return peerop.ErasureCut{Served: served, Reused: reused}, nil
+	var cut peerop.ErasureCut
+	u := cutlog.UserOf(a.App, a.User)
+	if cut.Served, cut.Reused = s.cuts.log.Missed(log, u, a.At); cut.Reused == 0 {
+		cut.Reused, cut.Apart = s.cuts.log.Succeeded(u, a.At)
+	}
+	return cut, nil
 }
 
 // runCuts records this node's cuts until ctx ends.
@@ -88,10 +99,11 @@ func (s *Service) runCuts(ctx context.Context) {
 			s.cuts.open.Store(false)
 			continue
 		}
-		lost, served := s.observeGroups()
-		now := c.Now().UnixMilli()
+		now := c.Now().UnixMilli() // first, so that a link that returns meanwhile is later
+		cutOff, lost, served := s.observeGroups()
 		s.cuts.mu.Lock()
 		changed := s.cuts.log.Observe(now, lost, served)
+		changed = s.cuts.log.ObserveSuccessors(now, cutOff) || changed
 		var notes []consensus.Note
 		if time.Since(pruned) >= quietSaveInterval {
 			notes, pruned = s.cuts.prune(now), time.Now()
@@ -114,17 +126,17 @@ func (s *Service) runCuts(ctx context.Context) {
 	}
 }
 
-// observeGroups returns the groups with erasure logs that are cut off and, if there are any, the local
-// replicas that have a leader.
-func (s *Service) observeGroups() (lost, served []uint32) {
+// observeGroups returns the ordinary groups that are cut off, those of them with erasure logs and, if any
+// group is cut off, the local replicas that have a leader.
+func (s *Service) observeGroups() (all, lost, served []uint32) {
 	cutOff := map[uint32]bool{}
 	for _, g := range s.cfg.Cluster.OrdinaryGroups() {
 		if s.cfg.Router.GroupCutOff(g.ID) {
-			cutOff[g.ID] = true
+			cutOff[g.ID], all = true, append(all, g.ID)
 		}
 	}
 	if len(cutOff) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	for _, app := range s.cfg.Cluster.State().Apps() {
 		if group := s.cfg.Router.LikelyGroup(room.ID{App: app.Name, Room: room.ErasedRoom}); cutOff[group] {
@@ -138,7 +150,7 @@ func (s *Service) observeGroups() (lost, served []uint32) {
 			served = append(served, status.ID)
 		}
 	}
-	return lost, served
+	return all, lost, served
 }
 
 func cutRecord(key []byte, value any) consensus.Note {

@@ -125,7 +125,7 @@ func (q cutInquiry) decide(ctx context.Context, group uint32) (until int64, reus
 			return 0, true, errNoAnswer(node)
 		}
 		if cut.Reused != 0 {
-			until, reused = min(until, cut.Reused), true
+			until, reused = min(until, max(cut.Reused, cut.Apart[group])), true
 		}
 	}
 	return until, reused, nil

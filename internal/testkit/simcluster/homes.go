@@ -74,14 +74,20 @@ func (w *HomesWorld) Soon() context.Context {
 
 func (w *HomesWorld) SignIn(node int, claims edge.Claims) *client.Client {
 	w.T.Helper()
+	claims.Expires = time.Now().Add(time.Hour)
+	token, err := edge.Mint(w.Key, claims)
+	OK(w.T, err)
+	return w.SignInWith(node, claims.User, token)
+}
+
+// SignInWith is SignIn with a given token.
+func (w *HomesWorld) SignInWith(node int, user, token string) *client.Client {
+	w.T.Helper()
 	w.Next++
 	host := fmt.Sprintf("10.0.%d.%d", node, 10+w.Next)
 	tr := &quic.Transport{Conn: w.Net.Conn(host + ":9000")}
 	w.T.Cleanup(func() { _ = tr.Close() })
-	claims.Expires = time.Now().Add(time.Hour)
-	token, err := edge.Mint(w.Key, claims)
-	OK(w.T, err)
-	cfg := w.ClientConfig(w.Key, claims.User, tr, func() string { return host }, node)
+	cfg := w.ClientConfig(w.Key, user, tr, func() string { return host }, node)
 	cfg.Token = func(context.Context) (string, error) { return token, nil }
 	c, err := client.Dial(w.T.Context(), cfg)
 	OK(w.T, err)

@@ -2,6 +2,9 @@ package privacy_test
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"testing"
@@ -135,5 +138,70 @@ func TestErasureFinishesAfterCutOfRegion(t *testing.T) {
 		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
 		expectContents(w, ward, "new")
 		expectContents(w, "~iad/desk")
+	})
+}
+
+// The links of a region return one by one, so a new user's pending send gets there before the erasure.
+func TestErasureSparesNewUserWhileLinksReturn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		regions := []string{"fra", "iad", "sin"}
+		w := &simcluster.HomesWorld{World: simcluster.NewWorld(t, regions...)}
+		defer w.Close()
+		w.Survive = geo.SurviveNone
+		w.StartAll()
+		parts := w.First().Parts
+		log, _ := parts.Cluster.State().Group(parts.Router.LikelyGroup(room.ID{App: "demo", Room: room.ErasedRoom}))
+		near := slices.Index(regions, log.Region)
+		far, between := (near+1)%3, (near+2)%3
+		ward := "~" + regions[far] + "/ward"
+		w.Say(w.SignIn(far, edge.Claims{User: reusedID}), ward, "before")
+		time.Sleep(5 * time.Second)
+		host := func(region int) []string { return []string{w.Host(regions[region] + "-1")} }
+		w.Net.Cut(host(far), append(host(near), host(between)...))
+		time.Sleep(20 * time.Second)
+		args := admin.RecordErasureArgs{ID: "1", App: "demo", User: reusedID}
+		_, err := simcluster.OperateOn(w.World, regions[near]+"-1", admin.RecordErasure, args)
+		ok(t, err)
+		time.Sleep(time.Second)
+		sayForReusedID(w, far, ward, "Erasable")
+		time.Sleep(30 * time.Second)
+		successor := w.SignIn(between, edge.Claims{User: reusedID})
+		simcluster.Say(t, successor, client.Message{Room: ward, Content: "new", Level: client.LevelAccepted})
+		time.Sleep(2 * time.Minute) // other users' tokens are forgotten by then
+		w.Net.Heal()
+		w.Net.Cut(host(far), host(near))
+		time.Sleep(time.Minute)
+		w.Net.Heal()
+
+		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
+		expectContents(w, ward, "new")
+	})
+}
+
+func tokenWithoutIssueTime(key edge.Key) string {
+	encode := base64.RawURLEncoding.EncodeToString
+	header := fmt.Appendf(nil, `{"alg":"HS256","kid":%q}`, key.ID)
+	claims := fmt.Appendf(nil, `{"app":"demo","sub":%q,"exp":%d}`, reusedID, time.Now().Add(time.Hour).Unix())
+	unsigned, mac := encode(header)+"."+encode(claims), hmac.New(sha256.New, key.Secret)
+	mac.Write([]byte(unsigned))
+	return unsigned + "." + encode(mac.Sum(nil))
+}
+
+// Nothing says whose a token without iat is, so what follows it is kept.
+func TestErasureSparesTokenWithoutIssueTime(t *testing.T) {
+	simcluster.WithHomesWorld(t, nil, func(t *testing.T, w *simcluster.HomesWorld) {
+		const line = "plant/line"
+		w.Say(w.SignIn(simcluster.ViaBox, edge.Claims{User: "ola"}), line, "ola")
+		eraseDuringCut(w)
+		sayForReusedID(w, simcluster.ViaBox, line, "Erasable")
+		time.Sleep(30 * time.Second)
+
+		w.Say(w.SignInWith(simcluster.ViaBox, reusedID, tokenWithoutIssueTime(w.Key)), line, "new")
+		time.Sleep(5 * time.Second)
+		w.Net.Heal()
+
+		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
+		expectContents(w, line, "ola", "new")
 	})
 }

@@ -67,6 +67,7 @@ type State struct {
 	// Overflowed is when a token was last left out because of MaxUsers.
 	Overflowed int64
 	Cuts       []*Cut
+	Successors []*Successor
 }
 
 // Log is not safe for concurrent use.
@@ -169,7 +170,7 @@ func (l *Log) Missed(log uint32, u User, erased int64) (served map[uint32]int64,
 		return nil, 0
 	}
 	served, entry := maps.Clone(l.Cuts[i].Served), l.Users[u]
-	isNew := func(issued int64) bool { return issued+IssueMargin.Milliseconds() > erased }
+	isNew := func(issued int64) bool { return isAfter(issued, erased) }
 	if l.Overflowed >= erased || isNew(entry.Dropped) {
 		return served, erased
 	}

@@ -47,6 +47,32 @@ func TestMissed(t *testing.T) {
 	}
 }
 
+func TestSuccessor(t *testing.T) {
+	l, bob := new(Log), UserOf("demo", "bob")
+	l.NoteSuccessor(bob, start-100*second, start, start+second) // the erased user's token
+	l.NoteSuccessor(bob, start+2*second, start, start+3*second)
+	l.ObserveSuccessors(start+4*second, []uint32{2, 3})
+	l.ObserveSuccessors(start+5*second, []uint32{3})
+	l.NoteSuccessor(bob, start+5*second, start, start+5*second)
+	l.ObserveSuccessors(start+6*second, []uint32{2, 4}) // later cuts
+	seen, apart := l.Succeeded(bob, start)
+	if seen != start+3*second || !maps.Equal(apart, map[uint32]int64{2: start + 4*second, 3: start + 5*second}) {
+		t.Errorf("seen at %d, apart until %v", seen, apart)
+	}
+	if seen, _ := l.Succeeded(bob, start+100*second); seen != 0 {
+		t.Error("the user counts as new after their own erasure")
+	}
+	for i := range MaxSuccessors {
+		l.NoteSuccessor(UserOf("demo", fmt.Sprint(i)), start, start, start)
+	}
+	if seen, _ := l.Succeeded(bob, start); seen != 0 || len(l.Successors) != MaxSuccessors {
+		t.Errorf("%d successors remain, the oldest seen at %d", len(l.Successors), seen)
+	}
+	if l.ObserveSuccessors(start+Life.Milliseconds()+1, nil); len(l.Successors) > 0 {
+		t.Errorf("after their life, %d successors remain", len(l.Successors))
+	}
+}
+
 func TestLimits(t *testing.T) {
 	l, end := cutFor(1000), start+1000*second
 	for i := range MaxUsers + 1 {
