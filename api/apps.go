@@ -46,7 +46,8 @@ func (service) CreateApp(ctx context.Context, r *apiv1.CreateAppRequest) (*apiv1
 }
 
 // confineNewApp keeps an app's rooms off the lenders outside its homes. The app exists and its caller needs the
-// key, so a failure is only a note. The doctor reports it too.
+// key, so a failure is only a note. The doctor reports it too. It does not accept fewer copies, because released
+// programs ignore the notes.
 func confineNewApp(ctx context.Context, app string) (notes []string) {
 	plan, err := query(ctx, admin.Confine, admin.ConfineArgs{App: app, New: true})
 	if err != nil {

@@ -67,6 +67,9 @@ type Rule struct {
 	// Transit lets nodes in regions that must not store the rooms still relay their content in
 	// memory, so that clients can connect there. Since directory format 5.
 	Transit bool `json:"transit,omitzero"`
+	// ForHomes marks the rule that keeps an app's replicas in its home regions. Unlike a rule that an
+	// operator wrote, it restricts neither push notifications nor backups. It needs feature level 7.
+	ForHomes bool `json:"for_homes,omitzero"`
 }
 
 // Key is a secret with which an app signs tokens. Its ID is unique in the app. Below feature level

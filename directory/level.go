@@ -49,6 +49,8 @@ func (c Change) Level() Level {
 	switch d := documentOf(c); {
 	case d.Op == opLendersSet, d.Op == opRehearsal:
 		return LevelRelease07
+	case c.PutRule.Rule.ForHomes, c.PutApp.needsLevel7(), c.ReplaceApp.App.needsLevel7():
+		return LevelRelease07
 	case d.Op == opRegionClose, d.Op == opRegionOpen, d.Op == opSpread, d.Op == opGroupChoose, slices.ContainsFunc(c.AddGroups, Group.needsLevel6):
 		return LevelRelease06
 	case c.SetApp.needsLevel5(), c.PutApp.needsLevel5(), c.ReplaceApp.App.needsLevel5(), d.Op == opRecoveryConfirm:
@@ -73,6 +75,10 @@ func (s Settings) needsLevel5() bool {
 	forLocality := s.Locality || s.AnyRegion
 	forEncryption := s.E2EE || s.E2EEUsed
 	return forTeams || setByNodes || forLocality || forEncryption || s.Quota.needsLevel5()
+}
+
+func (a App) needsLevel7() bool {
+	return slices.ContainsFunc(a.Rules, func(r Rule) bool { return r.ForHomes })
 }
 
 // needsFormat7 reports whether the app has a setting that releases below

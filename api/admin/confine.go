@@ -17,8 +17,8 @@ type ConfineArgs struct {
 	App string
 	// Homes adds a last rule that allows only the app's home regions, and the groups that it needs.
 	Homes bool `arg:"flag=homes"`
-	// New is for an app without rooms. It means Homes and FewerCopies if a home region may borrow voters
-	// from outside the homes. Otherwise the plan only notes where further copies are.
+	// New is for an app without rooms. It means Homes if a home region may borrow voters from outside the
+	// homes. Otherwise, or if FewerCopies is needed and not set, the plan only notes where further copies are.
 	New bool `arg:"flag=new"`
 	// FewerCopies accepts that rooms no longer survive the failure of a node.
 	FewerCopies bool `arg:"flag=fewer-copies"`

@@ -10,26 +10,28 @@ import (
 // themselves only choose where rooms are led. Nodes elsewhere go on serving the app's clients.
 func HomesRule(app directory.App) directory.Rule {
 	allow := slices.Compact(slices.Sorted(slices.Values(app.Homes)))
-	return directory.Rule{Pattern: "*", Homes: allow, Class: directory.Class{Allow: allow}, Transit: true}
+	class := directory.Class{Allow: allow}
+	return directory.Rule{Pattern: "*", Homes: allow, Class: class, Transit: true, ForHomes: true}
 }
 
-// EndsWithHomesRule reports whether an app's last rule has the effect of [HomesRule].
+// EndsWithHomesRule reports whether an app's last rule is its [HomesRule]. An operator's rule with the same
+// regions is not: it may exist for legal reasons, and keeps all effects of a residency rule.
 func EndsWithHomesRule(app directory.App) bool {
 	if len(app.Rules) == 0 {
 		return false
 	}
-	last, homes := app.Rules[len(app.Rules)-1], HomesRule(app)
-	return last.Pattern == homes.Pattern && last.Transit && last.Equal(homes.Class)
+	last := app.Rules[len(app.Rules)-1]
+	return last.ForHomes && len(last.Allow) > 0 // a restore with --anywhere removes the restriction
 }
 
 // OnlyForHomes reports whether a restriction is that of some app's [HomesRule], and of no other rule.
 func OnlyForHomes(apps []directory.App, restriction directory.Class) (forHomes bool) {
 	for _, app := range apps {
-		for i, rule := range app.Rules {
+		for _, rule := range app.Rules {
 			if !restriction.Equal(directory.Class{Allow: rule.Allow, Forbid: rule.Forbid}) {
 				continue
 			}
-			if i < len(app.Rules)-1 || !EndsWithHomesRule(app) {
+			if !rule.ForHomes {
 				return false
 			}
 			forHomes = true

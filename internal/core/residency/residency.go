@@ -41,6 +41,15 @@ func MayStore(state *directory.State, group uint32, at Place) bool {
 	return known && Within(at.regions, g.Class)
 }
 
+// MayPush reports whether push providers may get the content of a room in a group, unless the app's settings
+// decide. The rule for an app's homes confines only the cluster's own copies.
+func MayPush(state *directory.State, app, room string, group uint32) bool {
+	if rule, _ := state.Rule(app, room); rule.ForHomes {
+		return MayStore(state, group, Place{regions: rule.Class})
+	}
+	return MayStore(state, group, Anywhere())
+}
+
 // InUse reports whether any group restricts its regions. If not, there is no need to locate a room.
 func InUse(state *directory.State) bool {
 	return slices.ContainsFunc(state.Groups(), func(g directory.Group) bool { return !Within(directory.Class{}, g.Class) })

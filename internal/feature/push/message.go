@@ -211,7 +211,7 @@ func (s *Service) privacy(ctx context.Context, settings setup.Settings, inbox co
 		return admin.PushPrivacyText
 	}
 	location, err := s.cfg.Router.Find(ctx, room.ID{App: inbox.ID.App, Room: name})
-	if err != nil || !residency.MayStore(state, location.Group, residency.Anywhere()) {
+	if err != nil || !residency.MayPush(state, inbox.ID.App, name, location.Group) {
 		return admin.PushPrivacyNone
 	}
 	return admin.PushPrivacyText

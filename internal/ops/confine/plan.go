@@ -29,16 +29,15 @@ func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArg
 		if !limitedToHomes(app) && !cluster.EndsWithHomesRule(app) {
 			return plan, nil
 		}
-		// The backups of release 0.6.0 fail on the rule's groups, so a cluster that may roll back only gets a note.
 		if !s.mayBorrowOutside(app) || !s.Directory.AwaitLevel(ctx, directory.LevelRelease07) {
 			plan.Notes = s.copiesOutside(app)
 			return plan, nil
 		}
-		a.Homes, a.FewerCopies = true, true
+		a.Homes = true
 	}
 	rules, addsRule := app.Rules, a.Homes && !cluster.EndsWithHomesRule(app)
 	if addsRule {
-		rule, err := s.homesRule(app)
+		rule, err := s.homesRule(ctx, app)
 		if err != nil {
 			return plan, err
 		}
@@ -56,9 +55,14 @@ func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArg
 		sources["*"] = append(sources["*"], homeGroups(s.Cluster.State(), app)...)
 		plan.Notes = homesNotes(app)
 	}
-	if losses := s.weakenings(rules, sources); a.FewerCopies {
+	switch losses := s.weakenings(rules, sources); {
+	case len(losses) == 0:
+	case a.FewerCopies, a.New && !addsRule:
 		plan.Notes = append(plan.Notes, losses...)
-	} else if len(losses) > 0 {
+	case a.New:
+		plan.Notes = notConfined(app, losses)
+		return plan, nil
+	default:
 		advice := admin.RegionNote{Text: "add nodes in the permitted regions, or accept that with --fewer-copies"}
 		plan.Blockers = append(losses, advice)
 	}
@@ -92,8 +96,21 @@ func (s *service) copiesOutside(app directory.App) []admin.RegionNote {
 	}}
 }
 
+// notConfined explains that a new app keeps its copies outside its homes, because it would lose protection.
+func notConfined(app directory.App, losses []admin.RegionNote) []admin.RegionNote {
+	return []admin.RegionNote{{
+		Text: "the app's rooms also have copies outside its homes, because otherwise, " + losses[0].Text +
+			"; to accept that, run",
+		Commands: []string{shellcmd.Format("edge-node apps confine %s --homes --fewer-copies", app.Name)},
+	}}
+}
+
 // homesRule returns cluster.HomesRule for the homes that can get a group.
-func (s *service) homesRule(app directory.App) (directory.Rule, error) {
+func (s *service) homesRule(ctx context.Context, app directory.App) (directory.Rule, error) {
+	s.Directory.AwaitLevel(ctx, directory.LevelRelease07)
+	if err := s.Cluster.Require(directory.LevelRelease07, "confining an app to its homes"); err != nil {
+		return directory.Rule{}, err
+	}
 	rule, state := cluster.HomesRule(app), s.Cluster.State()
 	rule.Homes = slices.DeleteFunc(slices.Clone(rule.Homes), func(region string) bool {
 		_, closed := state.Closure(region)
@@ -118,8 +135,8 @@ func homesNotes(app directory.App) []admin.RegionNote {
 	homes := strings.Join(cluster.HomesRule(app).Allow, ", ")
 	return []admin.RegionNote{{Text: "a last rule '*' keeps the rooms of app " + app.Name + " in " + homes +
 		", and nodes elsewhere still serve them; like every residency rule, it keeps them out of backups " +
-		"whose --region is elsewhere, by default keeps their text out of push notifications, and limits the " +
-		"bucket for attachments, regional IDs and users' homes"}}
+		"whose --region is elsewhere and their text out of offline webhooks, and limits the bucket for " +
+		"attachments, regional IDs and users' homes"}}
 }
 
 // weakenings returns a note for each way in which the rooms of a rule would lose protection in its groups.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -18,7 +19,7 @@ func (w *world) importWithHome(name, home string) admin.ConfineArgs {
 	app := directory.App{Name: name, Homes: []string{home}}
 	app.Locality = true
 	call(w, admin.ImportApp, admin.ImportAppArgs{ID: rand.Text(), App: app})
-	return admin.ConfineArgs{App: name, New: true}
+	return admin.ConfineArgs{App: name, New: true, FewerCopies: true}
 }
 
 func TestNewAppsAreConfinedAtOnceAndBackedUpAnywhere(t *testing.T) {
@@ -49,10 +50,18 @@ func TestNewAppsAreConfinedAtOnceAndBackedUpAnywhere(t *testing.T) {
 		if err := export(); err != nil {
 			t.Errorf("a backup through a node outside the homes: %v", err)
 		}
+		if !residency.MayPush(w.First().Directory(), "uk", "tea", group) {
+			t.Error("the rule for an app's homes keeps text out of push notifications")
+		}
+
+		// An operator's rule is a residency rule, although it looks the same.
 		call(w, admin.PutRule, admin.PutRuleArgs{
-			ID: rand.Text(), App: "demo", Pattern: "uk/*", Homes: "lhr", Allow: []string{"lhr"},
+			ID: rand.Text(), App: "uk", Pattern: "*", Homes: "lhr", Allow: []string{"lhr"}, Transit: true,
 		})
 		w.expect(export(), "must not pass through region fra")
+		if residency.MayPush(w.First().Directory(), "uk", "tea", group) {
+			t.Error("an operator's rule lets text into push notifications")
+		}
 	})
 }
 
@@ -62,6 +71,8 @@ func TestNewAppIsNotConfinedWhileARollbackIsPossible(t *testing.T) {
 		w.StartAll()
 		w.awaitReplicas("lhr", "[fra-1 iad-1 lhr-1] []")
 		w.expect(call(w, admin.Confine, w.importWithHome("uk", "lhr")), "copies in fra, iad", "apps confine uk --homes")
+		_, err := try(w, admin.Confine, admin.ConfineArgs{App: "uk", Homes: true, FewerCopies: true})
+		w.expect(err, "needs feature level 7")
 		if app, _ := w.First().Directory().App("uk"); len(app.Rules) > 0 {
 			t.Errorf("the app got the rules %+v", app.Rules)
 		}

@@ -206,9 +206,12 @@ func TestNewAppStaysOffLendersOutsideItsHomes(t *testing.T) {
 			ok(t, err)
 			return made.Notes
 		}
-		for range 2 {
-			w.expect(create("uk", "lhr"), "only one copy would remain, on lhr-1")
+		w.expect(create("uk", "lhr"), "only one copy would remain, on lhr-1", "confine uk --homes --fewer-copies")
+		if app, _ := w.First().Directory().App("uk"); len(app.Rules) > 0 {
+			t.Errorf("the API accepted a single copy: %+v", app.Rules)
 		}
+		w.expect(w.finding("homes_exceeded"), "apps confine uk --homes")
+		call(w, admin.Confine, admin.ConfineArgs{App: "uk", Homes: true, FewerCopies: true})
 		if notes := create("all", "fra", "iad", "lhr"); len(notes) > 0 {
 			t.Errorf("an app whose lenders are its homes got the notes %q", notes)
 		}

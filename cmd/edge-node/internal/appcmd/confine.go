@@ -220,9 +220,10 @@ func (a *app) warnOfException(pattern string, rules []admin.RuleInfo) {
 	}
 }
 
-// confineNewApp keeps a new app's rooms off the lenders outside its homes, and says what that means.
+// confineNewApp keeps a new app's rooms off the lenders outside its homes, and says what that means. It accepts
+// fewer copies, because the operator reads the warning before the app has any data.
 func (a *app) confineNewApp(ctx context.Context, app string) {
-	plan, err := cli.CallOp(ctx, a.App, admin.Confine, admin.ConfineArgs{App: app, New: true})
+	plan, err := cli.CallOp(ctx, a.App, admin.Confine, admin.ConfineArgs{App: app, New: true, FewerCopies: true})
 	if err != nil {
 		a.Warn(fmt.Sprintf("the app's rooms can have copies outside its homes until you run %s: %s",
 			shellcmd.Format("edge-node apps confine %s --homes", app), cli.ErrorLine(err)))
