@@ -7,9 +7,20 @@ var (
 	RecoveredFiles = define[admin.NoArgs, []admin.RecoveredInfo]("groups.recovered.here")
 	// RoomDigests returns the history digests of a page of a group's rooms. The group's leader serves it.
 	RoomDigests = define[RoomDigestsArgs, DigestPage]("rooms.heads.here")
+	// MessageID returns the ID of one event of a room, or "" if there is none. The group's leader serves it,
+	// also to a node through which the room's content must not pass.
+	MessageID = define[MessageIDArgs, string]("rooms.message-id.here")
 	// RecordBackup serves admin.RecordBackup for one node.
 	RecordBackup = define[admin.NoArgs, []string]("backup.record.here")
 )
+
+// MessageIDArgs are the arguments of [MessageID].
+type MessageIDArgs struct {
+	Group uint32
+	App   string
+	Room  string
+	Seq   uint64
+}
 
 // RoomDigestsArgs are the arguments of [RoomDigests].
 type RoomDigestsArgs struct {

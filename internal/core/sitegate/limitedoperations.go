@@ -198,6 +198,7 @@ func limitRooms() {
 			page.Rooms = slices.DeleteFunc(page.Rooms, func(r peerop.DisplacedRoom) bool { return !l.holds(r.App, r.Room) })
 		},
 	})
+	limitOp(peerop.MessageID, nil, func(l *limit, a peerop.MessageIDArgs) bool { return l.holds(a.App, a.Room) })
 	limitWith(peerop.MovedRooms, checks[peerop.MovedRoomsArgs, peerop.MovedPage]{
 		toSite: anyArgs[peerop.MovedRoomsArgs],
 		answer: func(l *limit, _ peerop.MovedRoomsArgs, page *peerop.MovedPage) {

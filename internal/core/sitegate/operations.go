@@ -142,6 +142,7 @@ var operatorRules = []rule{
 	ofGroup(admin.CancelReplacement, toSite),
 	ofGroup(peerop.ExportReplica, toSite),
 	ofGroup(peerop.RoomDigests, bothWays), // a replacement node asks before it joins a recovered group
+	ofGroup(peerop.MessageID, toSite),
 	ofGroup(peerop.DisplacedRooms, toSite, trimDisplaced),
 	ofGroup(peerop.MovedRooms, toSite, trimMoved),
 	ofGroup(peerop.Survivors, toSite, rows(func(s scope, r admin.Survivor) bool { return r.Node == s.node })),

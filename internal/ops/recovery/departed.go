@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -25,7 +26,9 @@ import (
 func (s *Service) SaveDeparted(ctx context.Context, group uint32, id room.ID) error {
 	host := s.cfg.Replicas.Host()
 	epoch := host.Epoch(group)
-	if epoch == 0 { // never recovered, so the move has copied everything
+	// Only a recovered group has outdated copies, and a leader at a site does not look for them. Otherwise
+	// the move has copied everything. A limited site could not even read a room that has left it.
+	if epoch == 0 || s.cfg.Cluster.AtSite() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, salvageTimeout)
@@ -52,7 +55,12 @@ func (s *Service) departedEvents(ctx context.Context, id room.ID, old consensus.
 	if !departed {
 		return nil, nil
 	}
-	if _, err := s.checkSameHistory(ctx, id, state); wire.Code(err) != wire.CodeExists {
+	// Unlike other reads, this one follows the redirects of a room that this node may not serve.
+	current, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
+	if err != nil || current.HeadSeq == 0 || current.HeadMsgId == state.MsgID() {
+		return nil, err
+	}
+	if msgID, err := s.currentMessageID(ctx, id, state.Head); err != nil || msgID == state.MsgID() {
 		return nil, err // nil after an ordinary move
 	}
 	events, err := s.lostRoomEvents(ctx, room.Info{ID: id, State: state}, old)

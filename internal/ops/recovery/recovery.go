@@ -66,6 +66,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.RenewGroups, s.renewGroups)
 	query.Handle(reg, peerop.Survivors, s.survivors)
 	query.Handle(reg, peerop.RoomDigests, s.roomDigests)
+	query.Handle(reg, peerop.MessageID, s.messageID)
 	query.AllNodes(reg, admin.RecoveredFiles, peerop.RecoveredFiles, func(admin.NoArgs) []admin.RecoveredInfo {
 		return listRecovered(cfg.DataDir, cfg.Cluster.Node)
 	}, nil)

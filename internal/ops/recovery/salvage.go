@@ -150,17 +150,55 @@ func (s *Service) lostRoomEvents(ctx context.Context, info room.Info, lost conse
 	}
 	// A message ID depends on all earlier events, so a binary search finds where the histories diverge.
 	shared := sort.Search(int(info.State.Head), func(i int) bool {
-		page, readErr := s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: uint64(i), Limit: 1, Linearizable: true}, wire.ClientFrame)
+		msgID, readErr := s.currentMessageID(ctx, id, uint64(i+1))
 		if readErr != nil {
 			err = readErr
 			return true
 		}
-		return len(page.Events) == 0 || page.Events[0].MsgId != lostEvent(uint64(i+1)).MsgID
+		return msgID == "" || msgID != lostEvent(uint64(i+1)).MsgID
 	})
 	for seq := uint64(shared) + 1; seq <= info.State.Head && err == nil; seq++ {
 		events = append(events, newRecovered(id, lostEvent(seq)))
 	}
 	return events, err
+}
+
+// currentMessageID returns the ID of an event in a room's current history, or "" if there is none.
+func (s *Service) currentMessageID(ctx context.Context, id room.ID, seq uint64) (string, error) {
+	h := &wire.History{AfterSeq: seq - 1, Limit: 1, Linearizable: true}
+	page, err := s.cfg.Router.Read(ctx, id, h, wire.ClientFrame)
+	if wire.Code(err) == wire.CodeRegion { // the room is now restricted to other regions
+		args := peerop.MessageIDArgs{Group: s.cfg.Router.LikelyGroup(id), App: id.App, Room: id.Room, Seq: seq}
+		return query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.MessageID, args)
+	}
+	if err != nil || len(page.Events) == 0 {
+		return "", err
+	}
+	return page.Events[0].MsgId, nil
+}
+
+// messageID handles peerop.MessageID.
+func (s *Service) messageID(ctx context.Context, _ relay.Peer, a peerop.MessageIDArgs) (string, error) {
+	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
+		return "", err
+	}
+	id := room.ID{App: a.App, Room: a.Room}
+	var exists bool
+	var events [][]byte
+	err := s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) {
+		_, exists = room.Load(r, id)
+		events = room.Read(r, id, a.Seq-1, 1, 1)
+	})
+	switch {
+	case err != nil:
+		return "", err
+	case !exists: // the caller's next read finds the room, or that it is gone
+		return "", wire.Errorf(wire.CodeUnavailable, "room %q is not in group %d", a.Room, a.Group)
+	case len(events) == 0:
+		return "", nil
+	}
+	e, err := replica.DecodeEvent(events[0])
+	return e.MsgID, err
 }
 
 func digest(info room.Info) string { return hex.EncodeToString(info.State.Digest[:12]) }

@@ -100,3 +100,28 @@ func TestRecoveredGroupSavesSendsToMovedRooms(t *testing.T) {
 		})
 	}
 }
+
+// The leader of a recovered group compares each old copy with its room before it removes the copy. It must
+// be able to, even if the room's content may no longer pass through its region.
+func TestRoomLeavesRecoveredGroupForRestrictedGroup(t *testing.T) {
+	inHomedWorld(t, []string{"iad", "fra"}, nil, func(t *testing.T, w *world) {
+		ok(t, w.Put("ward", "iad"))
+		w.Say(w.backend(), "ward", "before", 1)
+		w.expectIn("iad", "ward")
+		simcluster.OperateFirst(w.World, admin.RenewGroups, admin.NoArgs{})
+		time.Sleep(time.Minute)
+		w.Add("fra", "allow=fra")
+		ok(t, w.Put("ward", "fra", "allow=fra"))
+		time.Sleep(15 * time.Second)
+		w.MoveDemoRoom("ward", "fra")
+		w.Say(w.connect("odo", "fra-1"), "ward", "moved", 1)
+		time.Sleep(2 * time.Minute)
+		w.expectIn("fra", "ward")
+		if w.inTransit("ward") {
+			t.Error("the old copy stays in the forbidden region")
+		}
+		if saved := w.savedTexts(); len(saved) > 0 {
+			t.Errorf("an ordinary move has saved %q as lost", saved)
+		}
+	})
+}
