@@ -1,5 +1,5 @@
 // Package outgoing keeps a cluster that rehearses a restore from having effects outside itself. Such a
-// cluster has the push devices, hooks and secrets of production (docs/adr/0072-rehearsals.md).
+// cluster has the push devices, hooks and secrets of production (docs/adr/0069-rehearsals.md).
 //
 // A node replaces starling.Env.Transport with its Gate before it builds any feature, and test/repo
 // refuses code that dials in another way. So a new feature that uses HTTP is silent without doing
