@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -272,7 +273,8 @@ func (m *migrator) discardInTarget(ctx context.Context, mv *move) error {
 }
 
 // discardInSource removes the copy of a room that has left, and has it purged from the disks. The first
-// schedule covers a crash, and the second a purge that came before the removal.
+// schedule covers a crash, and the second a purge that came before the removal. The purge starts at once if
+// the room may no longer be stored in all the source's regions.
 func (m *migrator) discardInSource(ctx context.Context, mv *move) error {
 	if err := m.cfg.ScheduleScrub(mv.from); err != nil {
 		return err
@@ -280,7 +282,13 @@ func (m *migrator) discardInSource(ctx context.Context, mv *move) error {
 	if err := m.discard(ctx, mv, mv.from); err != nil {
 		return err
 	}
-	return m.cfg.ScheduleScrub(mv.from)
+	state := m.cfg.Cluster.State()
+	if residency.MayStore(state, mv.to, residency.Group(state, mv.from)) {
+		return m.cfg.ScheduleScrub(mv.from)
+	}
+	scrub := room.Command{ID: room.ID{App: directory.SystemApp, Room: "scrub"}, Kind: room.Scrub}
+	_, err := m.proposeRetrying(ctx, mv, mv.from, scrub)
+	return err
 }
 
 // discard removes what a group stores of a room that does not live there.
