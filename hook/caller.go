@@ -2,6 +2,7 @@ package hook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,6 +70,13 @@ func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() 
 	}
 }
 
+// refusesAll reports whether the cluster rehearses a restore. Calls would fail then, and leave a healthy
+// endpoint with a long backoff.
+func (c *Caller) refusesAll() bool {
+	ofTransport, _ := outgoing.Unwrap(c.secure)
+	return cmp.Or(c.gate, ofTransport).Check() != nil
+}
+
 func (r *addressRules) newTransport(guard *ssrf.Guardian) *http.Transport {
 	dialer := net.Dialer{Control: guard.Safe}
 	return &http.Transport{
@@ -96,7 +104,8 @@ func (c *Caller) Call(ctx context.Context, app string, h directory.Hook, id stri
 	} else {
 		c.answered.Add(1)
 	}
-	if c.observe != nil && !errors.Is(ctx.Err(), context.Canceled) {
+	reflectsHook := !errors.Is(ctx.Err(), context.Canceled) && !errors.Is(err, outgoing.ErrRehearsal)
+	if c.observe != nil && reflectsHook {
 		c.observe(app, h.Name, classify(err))
 	}
 	return answer, err

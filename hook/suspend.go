@@ -115,7 +115,7 @@ func (c *Courier) suspended(e *endpoint) bool {
 	if s.cause != nil && (current.URL != s.hook.URL || current.Since != s.hook.Since || !time.Now().Before(s.until)) {
 		*s = suspension{}
 	}
-	return current.Disabled || s.cause != nil
+	return current.Disabled || s.cause != nil || c.caller.refusesAll()
 }
 
 // storeDisabled starts to store that an endpoint is gone, if that is due. It is called with mu held.

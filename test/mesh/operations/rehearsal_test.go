@@ -190,6 +190,11 @@ func TestRehearsalHasNoOutgoingEffects(t *testing.T) {
 		m = w.MustBackUp(ofSpare)
 
 		simcluster.OperateFirst(w.World, admin.EndRehearsal, admin.NoArgs{})
+		for _, f := range w.Diagnose("fra-2").Findings {
+			if f.Code == "webhook_failing" {
+				t.Errorf("the rehearsal counts against a healthy webhook: %+v", f)
+			}
+		}
 		w.provoke(0)
 		w.expectEffects("after the rehearsal", effects)
 		if now := w.heads(); now[0] != heads[0]+1 {
