@@ -14,6 +14,9 @@ import (
 // must be worth a copy of the group, and far beyond jitter.
 const maxLenderRatio = 0.75
 
+// minLenderGain keeps the jitter of short round trips from moving replicas back and forth.
+const minLenderGain = 15 * time.Millisecond
+
 // openedWithin returns the regions whose first group began to take rooms within a period before now.
 func openedWithin(groups []directory.Group, now time.Time, period time.Duration) (regions []string) {
 	first := map[string]int64{}
@@ -59,7 +62,8 @@ func withNewLender(
 	muchNearer := func(region string) bool {
 		rtt, known := d.RTT(p.Home, region)
 		isNew := slices.Contains(newRegions, region) && !slices.Contains(lenders, region)
-		return isNew && known && float64(rtt) < maxLenderRatio*float64(longest)
+		gains := float64(rtt) < maxLenderRatio*float64(longest) && longest-rtt >= minLenderGain
+		return isNew && known && gains
 	}
 	p.Lenders = slices.DeleteFunc(slices.Clone(p.Lenders), func(region string) bool {
 		return region == farthest || !slices.Contains(lenders, region) && !muchNearer(region)
