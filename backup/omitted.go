@@ -76,7 +76,7 @@ func (r *restoration) checkUndeleteTarget(ctx context.Context) error {
 			return err
 		}
 		if result != admin.RoomAbsent && result != admin.RoomPresent {
-			return fmt.Errorf("cannot undelete room %q: %s; rehearse the restore in a spare cluster, "+
+			return fmt.Errorf("cannot undelete room %q: %s; rehearse the restore in a new cluster, "+
 				"and copy the room from there under a new ID", id.Room, result)
 		}
 	}

@@ -24,6 +24,7 @@ func (s *Service) checkScheduled(c room.Command) (room.Command, error) {
 		return c, err
 	}
 	return c, wire.Errorf(wire.CodeForbidden, "cannot schedule a message for room %q: the room is restricted to "+
-		"certain regions, and %s, where the message would wait, is less restricted; send it now instead",
+		"certain regions, and %s, where the message would wait, is less restricted; send it now, or "+
+		"ask the operator to restrict the inbox too",
 		target.Room, c.ID.Room)
 }

@@ -104,6 +104,7 @@ func (a *app) confine(ctx context.Context, request admin.ConfineArgs) (result co
 	}
 	if result.Moved > 0 {
 		a.say("Their old copies are purged in the background. Replace older backups with a --full one.")
+		a.say("Forwards, reports and scheduled messages from before the move stay where they are.")
 	}
 	return result, nil
 }

@@ -181,7 +181,10 @@ func (a *app) printUnpurged(left *erase.Left) {
 		if w.Group == 0 {
 			what = "former replicas and local records"
 		}
-		fmt.Fprintf(a.Stdout, "not purged yet: node %s, %s; the node purges its disk when it is online\n", w.Node, what)
+		fmt.Fprintf(a.Stdout, "not purged yet: node %s, %s\n", w.Node, what)
+	}
+	if len(left.Waiting) > 0 {
+		fmt.Fprintln(a.Stdout, "an offline node purges its disk when it is back; the others wait a minute for it")
 	}
 	for _, node := range left.Outdated {
 		fmt.Fprintf(a.Stdout, "not confirmed: node %s purges its former replicas once it is upgraded\n", node)

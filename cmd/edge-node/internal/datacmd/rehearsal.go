@@ -46,6 +46,7 @@ func (a *app) printRehearsal(done *backup.Restored) {
 		line += "; not started: " + list
 	}
 	fmt.Fprintln(a.Stdout, line)
+	fmt.Fprintln(a.Stdout, `to put this cluster into use, stop the original and run "edge-node backup end-rehearsal"`)
 }
 
 func (a *app) backupEndRehearsalCommand() *cobra.Command {

@@ -132,9 +132,9 @@ const maxPrintedRooms = 50
 func (a *app) printOmitted(o backup.RestoreOptions, done *backup.Restored) {
 	shown := done.Deleted[:min(len(done.Deleted), maxPrintedRooms)]
 	for _, x := range shown {
-		remedy := "it was deleted before the restored time; choose an earlier backup with --at, and pass"
+		remedy := "it was deleted before the restored time; restore an earlier backup (--at) into a new cluster with"
 		if x.Undeletable {
-			remedy = "to bring it back, restore into a spare or new cluster with"
+			remedy = "to bring it back, restore into a new cluster with"
 		}
 		fmt.Fprintf(a.Stdout, "left out: deleted room %s of app %s; %s %s\n",
 			cli.Printable(x.Room), cli.Printable(x.App), remedy,
