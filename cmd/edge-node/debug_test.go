@@ -6,9 +6,11 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -34,12 +36,12 @@ func TestBundleHasNoSecrets(t *testing.T) {
 		t.Fatal("the message is not in the mesh")
 	}
 	file := filepath.Join(t.TempDir(), "fault.tar.gz")
-	output(t, own, "", "debug", "bundle", "--data", filepath.Join(data, "fra-1"), "--to", file)
+	output(t, own, "", "debug", "bundle", "--data", filepath.Join(data, "fra-1"), "--to", file, "--cpu", "200ms")
 	files := unpacked(t, file)
 	for name, has := range map[string]string{
 		"version.json": `"go"`, "members.json": `"iad-1"`, "groups.json": `"leader"`, "links.json": `"raft"`, "check.json": `"sin-1"`,
 		"metrics/sin-1.txt": "starling_info{", "node/config.json": `"secret": "(hidden)"`, "node/log.jsonl": `"level":"DEBUG"`, "node/goroutines.txt": "goroutine profile: ",
-		"node/heap.pprof": "", "parts.json": `"node/heap.pprof"`,
+		"node/cpu.pprof": "nanoseconds", "node/heap.pprof": "", "parts.json": `"node/heap.pprof"`,
 	} {
 		if text, ok := files[name]; !ok || !bytes.Contains(text, []byte(has)) {
 			t.Errorf("%s lacks %s: %.200s", name, has, text)
@@ -59,6 +61,38 @@ func TestBundleHasNoSecrets(t *testing.T) {
 	var failed strings.Builder
 	if run(t.Context(), []string{"--home", own, "debug", "bundle", "--to", file}, nil, io.Discard, &failed) != exitFailed || !strings.Contains(failed.String(), "exists") {
 		t.Errorf("a file that is there is written again: %s", failed.String())
+	}
+}
+
+func TestBundleRecordsOneCPUProfileAtATime(t *testing.T) {
+	t.Parallel()
+	own, data, file := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "fault.tar.gz")
+	defer startMesh(t, own, data, "--regions", "fra").kill()
+	node := filepath.Join(data, "fra-1")
+	ctx, interrupt := context.WithCancel(t.Context())
+	bundle := func(args ...string) string {
+		var out strings.Builder
+		args = append([]string{"--home", own, "debug", "bundle", "--to", file}, args...)
+		status := run(ctx, args, nil, io.Discard, &out)
+		return fmt.Sprintf("status %d: %s", status, out.String())
+	}
+	expect := func(got string, status int, says string) {
+		t.Helper()
+		if !strings.HasPrefix(got, fmt.Sprintf("status %d:", status)) || !strings.Contains(got, says) {
+			t.Errorf("got %q, want status %d and %q", got, status, says)
+		}
+	}
+	expect(bundle("--cpu", "1s"), exitUsage, "--cpu needs --data")
+	expect(bundle("--cpu", "121s", "--data", node), exitUsage, "between 0 and 2m0s")
+	ended := make(chan string)
+	for range 2 {
+		go func() { ended <- bundle("--cpu", "2m", "--data", node) }()
+	}
+	expect(<-ended, exitFailed, "already recording")
+	interrupt()
+	<-ended
+	if files := unpacked(t, file); files["node/heap.pprof"] == nil || files["node/cpu.pprof"] != nil {
+		t.Errorf("parts: %s", files["parts.json"])
 	}
 }
 

@@ -2,11 +2,18 @@
 // socket. It is apart from the server so that commands need not import the engine.
 package adminsocket
 
-import "github.com/starling-im/starling/directory"
+import (
+	"time"
+
+	"github.com/starling-im/starling/directory"
+)
 
 // File is the name of the socket in a node's data folder through which commands
 // on the same machine reach it. Access to it grants full control of the cluster.
 const File = "admin.sock"
+
+// MaxCPUProfile is the longest duration of GET /v1/debug/cpu.
+const MaxCPUProfile = 2 * time.Minute
 
 // Local is the response to GET /v1/local on the admin socket: the cluster's addresses,
 // the authority to trust, and the keys with which to sign tokens.
