@@ -12,11 +12,12 @@ from statistics import median
 
 from messenger_cases import Build, Case, filled, measurements, storage
 
+USERS, RATE = 20_000, 200
 Results = dict[tuple[str, str], dict[str, list[float]]]  # by case and figure, then by build
 
 
 def parse_options() -> argparse.Namespace:
-    names = list(measurements(False))
+    names = list(measurements(False, USERS, RATE))
     parser = argparse.ArgumentParser(".ci/measure-messenger", formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     add = parser.add_argument
     add("names", nargs="*", default=[name for name in names if name != "profile"], help=", ".join(names))
@@ -26,10 +27,11 @@ def parse_options() -> argparse.Namespace:
     add("--hold", type=int, default=60, help="seconds for which a rate must hold, or is profiled")
     add("--probe", type=int, default=4, help="seconds of each probe of a search")
     add("--start-rate", type=float, help="first rate of the searches, in place of the last one found")
-    add("--rate", type=float, default=200, help="messages per second for cpu, many-rooms, offline, storage and profile")
+    add("--rate", type=float, default=RATE, help="messages per second, where the rate is fixed")
+    add("--users", type=int, default=USERS, help="users for messenger, push, waits, cpu, storage and profile")
     add("--messages", type=int, default=100_000, help="messages for storage")
     add("--check", choices=["all", "connected", "none"], default="all", help="users whose unread counts are checked")
-    add("--flags", default="", help="more flags for bench messenger, as in --flags='--devices 2000'")
+    add("--flags", default="", help="more flags for bench messenger and broadcast, as in --flags='--devices 2000'")
     add("--prepare", action="store_true", help="only make the data folders and backups")
     add("--fresh", action="store_true", help="discard the new build's data, after a change of what it stores")
     add("--quick", action="store_true", help="one short round at a twentieth of the size")
@@ -92,7 +94,7 @@ def main() -> int:
     succeeded = True
     for name in options.names:
         print(f"{name}: {os.cpu_count()} processors, load {os.getloadavg()[0]:.1f}", file=sys.stderr)
-        cases = measurements(options.quick)[name]
+        cases = measurements(options.quick, options.users, options.rate)[name]
         runs = [(build, case) for case in cases for build in builds]
         for build, case in runs:
             prepare(build, case)

@@ -68,6 +68,44 @@ def costs(result: Any) -> Figures:
     return {f"{who} CPU per message, ms": 1000 * result[f"{who}_cpu_s"] / result["messages"] for who in ("node", "client")}
 
 
+def experience(result: Any) -> Figures:
+    """Returns what users waited for at a fixed rate, and what that cost."""
+    figures = {"held": float(result["held"]), "pushes per message": result["pushes"] / result["messages"]}
+    for path in ("ack", "delivery", "list", "first_push", "push"):
+        figures |= {f"{path.replace('_', ' ')} {p}, ms": result[path][f"{p}_ms"] for p in ("p50", "p99")}
+    return figures | {"first pushes timed": result["first_push"]["samples"]} | costs(result)
+
+
+def waits(build: Build, case: Case) -> Figures:
+    return experience(build.bench(case, f"--rate {build.options.rate} --duration {build.options.hold}s"))
+
+
+def realistic(build: Build, case: Case) -> Figures:
+    result = build.bench(case, f"--duration {build.options.hold}s" + (" --warm-up 1s" if build.options.quick else ""))
+    cost = result["cost"]
+    return experience(result) | {
+        "users": result["users"],
+        "node CPU per silent message, ms": result["silent"]["cost"]["cpu_ms_per_message"],
+        "node CPU per push, ms": result.get("cpu_ms_per_push", 0),
+        "messages/s per core": result["per_s"] / cost["cores"],
+        "users per core": result["users"] / cost["cores"],
+        "unindexed events before": cost["index_backlog_events"][0],
+        "unindexed events after": cost["index_backlog_events"][1],
+    }
+
+
+def sends(build: Build, case: Case) -> Figures:
+    common = f"--seconds {min(build.options.hold, 10)} --warm-up 1s"
+    with build.cluster.running() as cluster:
+        lone, many = (cluster.bench(f"{flags} {common}") for flags in ("--rooms 1 --window 1", "--sessions 32"))
+    acks = {"lone sender's ack p50, ms": lone["p50_ms"], "ack p50, ms": many["p50_ms"]}
+    return acks | {"messages/s": many["per_s"]} | costs(many)
+
+
+def reconnect(build: Build, case: Case) -> Figures:
+    return {"reconnect, s": build.bench(case, "--rate 20 --duration 1s --warm-up 0s --reconnect")["reconnect_s"]}
+
+
 def cpu(build: Build, case: Case) -> Figures:
     return costs(build.bench(case, f"--rate {build.options.rate} --duration {min(build.options.hold, 10)}s"))
 
@@ -105,8 +143,9 @@ def memory(build: Build, case: Case) -> Figures:
 
 def broadcast(build: Build, case: Case) -> Figures:
     with build.cluster.running() as cluster:
-        result = cluster.bench(f"broadcast {case.flags}")
-    return {f"slowest {room} push, s": result[room]["longest_ms"] / 1000 for room in ("channel", "direct")}
+        result = cluster.bench(f"broadcast {case.flags} {build.options.flags}")
+    slowest = {f"slowest {room} push, s": result[room]["longest_ms"] / 1000 for room in ("channel", "direct")}
+    return slowest | {"direct push p99, s": result["direct"]["p99_ms"] / 1000}
 
 
 def filled(build: Build, case: Case) -> Path:
@@ -139,7 +178,7 @@ def storage(build: Build, case: Case) -> Figures:
     return growth | {"restore, s": seconds[1], "restore less that of the population, s": seconds[1] - seconds[0]}
 
 
-def measurements(quick: bool) -> dict[str, list[Case]]:
+def measurements(quick: bool, app_users: int, per_second: float) -> dict[str, list[Case]]:
     """Returns the cases of each measurement. The report compares later cases with the first."""
     scale = 20 if quick else 1
 
@@ -153,12 +192,19 @@ def measurements(quick: bool) -> dict[str, list[Case]]:
     def conversations(count: int) -> Case:
         return Case(f"page-{count}", page, f"--users 5 --connected 5 --mix 5:100:{count // scale}", "--check none")
 
-    app, groups = users(20_000, 2000), users(10_000, 2000) + " --mix 20:100:1"
+    app, groups = users(app_users, app_users // 10), users(10_000, 2000) + " --mix 20:100:1"
+    devices = f"--devices {app_users // 10 // scale}"
+    community = 1000 if quick else 5000  # the largest room has 1,000 members
+    growing = f"--realistic --users {community} --connected {community // 10} --rate {per_second / scale:g}"
     many_rooms = users(2000, 200) + " --mix 2:50:30,20:50:20"
     return {
         "messenger": [Case("messenger", rate, app, "--reconnect")],
-        "push": [Case("push", rate, app, f"--devices {2000 // scale}")],
-        "cpu": [Case("cpu", cpu, app), Case("cpu-push", cpu, app, f"--devices {2000 // scale}")],
+        "push": [Case("push", rate, app, devices)],
+        "realistic": [Case("realistic", realistic, growing, f"--devices {community // 10}")],
+        "waits": [Case("waits", waits, app, devices)],
+        "cpu": [Case("cpu", cpu, app), Case("cpu-push", cpu, app, devices)],
+        "sends": [Case("sends", sends, "")],
+        "reconnect": [Case("reconnect", reconnect, "--users 2000 --connected 2000")],
         "many-rooms": [Case("many-rooms", cpu, many_rooms, f"--devices {200 // scale}")],
         "groups": [
             Case("no-members", rate, groups + " --no-members", "--connected-senders"),

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -34,6 +37,16 @@ updates and 5 s for pushes. Short probes find the rate to within a tenth, and it
 hold for --duration. A failed send, a missing update or a wrong unread count ends the run
 with status 1.
 
+With few users, the pushes of a high rate merge, and a short run ends before nodes start
+to index. Use --realistic to size a cluster. --users, --connected, --devices and --mix then
+describe one community, and the benchmark adds communities until there are 100 users for
+each message per second. It warms up for 2m15s, once, so that indexing runs. A push after
+10 s of silence in its room must have a p99 under 1 s, and all pushes under 10 s. The last
+step is repeated with silent messages, which gives the CPU time of a push.
+
+CPU times come from the nodes' metrics, and are left out unless all nodes of the context
+show them to this machine.
+
 The users and rooms stay in the cluster, so use a test cluster with the "bench" limits.
 ` + mockDevicesHelp
 
@@ -41,7 +54,11 @@ const mockDevicesHelp = `Mock devices listen on loopback, so they need nodes on 
 "edge-node dev", and "edge-node push setup webpush".`
 
 const (
-	maxMessengerUsers = 1_000_000
+	maxMessengerUsers = messenger.MaxUsers
+	// realisticWarmUp ends after nodes have begun to index, two minutes after the first message.
+	realisticWarmUp = 135 * time.Second
+	// metricsTimeout and maxMetricsBytes limit one reading of a node's metrics.
+	metricsTimeout, maxMetricsBytes = 5 * time.Second, 16 << 20
 	// messengerWindow limits the unacknowledged sends of each backend session.
 	messengerWindow      = 1024
 	messengerDialTimeout = time.Minute
@@ -60,10 +77,14 @@ func (a *app) messengerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "messenger", Short: "Find the highest message rate for a chat app with groups and lists", Long: messengerLong,
 		Example: `  edge-node bench messenger
+  edge-node bench messenger --realistic --users 5000 --connected 500 --devices 500
   edge-node bench messenger --rate 500 --duration 20s --json
   edge-node bench messenger --users 10000 --mix 20:100:1`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.Realistic && !cmd.Flags().Changed("warm-up") {
+				o.WarmUp = realisticWarmUp
+			}
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -76,6 +97,7 @@ func (a *app) messengerCommand() *cobra.Command {
 	f.IntVar(&o.Users, "users", 20_000, "number of users")
 	f.IntVar(&o.Connected, "connected", 2000, "number of connected users")
 	f.IntVar(&o.Devices, "devices", 0, "number of users with a mock push device")
+	f.BoolVar(&o.Realistic, "realistic", false, "add users as the rate rises, include indexing and limit first pushes")
 	f.StringVar(&o.mix, "mix", messenger.DefaultMix, "rooms, as a list of MEMBERS:SHARE:ROOMS_PER_USER")
 	f.Float64Var(&o.Rate, "rate", 0, "messages per second (0 searches for the highest rate)")
 	f.Float64Var(&o.StartRate, "start-rate", 200, "first rate of the search")
@@ -128,11 +150,16 @@ func (o *messengerOptions) check() (err error) {
 		return cli.Usagef("cannot use --populated with --populate-only")
 	case (o.Populated || o.PopulateOnly) && o.Name == "":
 		return cli.Usagef("--populate-only and --populated need --name")
+	case o.NoMembers && o.Realistic:
+		return cli.Usagef("cannot use --realistic with --no-members")
 	case o.NoMembers && o.Devices > 0:
 		return cli.Usagef("cannot use --devices with --no-members")
 	}
 	if o.Mix, err = messenger.ParseMix(o.mix, o.Users); err != nil {
 		return cli.Usagef("invalid --mix: %v", err)
+	}
+	if rate := cmp.Or(o.Rate, o.StartRate); o.Realistic && rate > o.MaxRate() {
+		return cli.Usagef("invalid rate %v for --realistic: must be at most %v", rate, o.MaxRate())
 	}
 	return nil
 }
@@ -149,6 +176,15 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 	roots, err := mesh.Roots()
 	if err != nil {
 		return err
+	}
+	nodes := &http.Client{Timeout: metricsTimeout, Transport: &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: mesh.ServerName, MinVersion: tls.VersionTLS13},
+	}}
+	defer nodes.CloseIdleConnections()
+	for _, n := range mesh.Nodes {
+		o.Metrics = append(o.Metrics, func(ctx context.Context) ([]byte, error) {
+			return readMetrics(ctx, nodes, n.Addr)
+		})
 	}
 	o.Name = cmp.Or(o.Name, rand.Text())
 	o.Progress = func(format string, args ...any) { fmt.Fprintf(a.Stderr, "bench: "+format+"\n", args...) }
@@ -186,6 +222,22 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 	return print(result)
 }
 
+func readMetrics(ctx context.Context, nodes *http.Client, addr string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+addr+"/metrics", nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := nodes.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, errors.New(response.Status)
+	}
+	return io.ReadAll(io.LimitReader(response.Body, maxMetricsBytes))
+}
+
 func (a *app) printMessenger(r messenger.Result) error {
 	fmt.Fprintf(a.Stdout, "%d users, %s checked\n", r.Users, cli.Plural(r.Checked, "unread count"))
 	if r.Messages == 0 {
@@ -198,8 +250,24 @@ func (a *app) printMessenger(r messenger.Result) error {
 	if !r.Held {
 		verdict = "did not hold"
 	}
-	fmt.Fprintf(a.Stdout, "%.0f messages per second %s, with %s\n\n", r.Rate, verdict, cli.Plural(r.Connected, "connected user"))
-	return a.printLatencies([]string{"ack", "delivery", "list update", "push", "first page"}, r.Ack, r.Delivery, r.List, r.Push, r.FirstPage)
+	connected := cli.Plural(r.Connected, "connected user")
+	fmt.Fprintf(a.Stdout, "%.0f messages per second %s, with %s\n", r.Rate, verdict, connected)
+	if c := r.Cost; c != nil {
+		fmt.Fprintf(a.Stdout, "the nodes used %.2f cores, or %.2f ms of CPU per message\n", c.Cores, c.MessageCPU)
+	}
+	if r.Pushes > 0 {
+		fmt.Fprintf(a.Stdout, "%.2f pushes per message", float64(r.Pushes)/float64(r.Messages))
+		if r.PushCPU > 0 {
+			fmt.Fprintf(a.Stdout, ", at %.2f ms of CPU each", r.PushCPU)
+		}
+		fmt.Fprintln(a.Stdout)
+	}
+	if r.Pushes > 0 && r.Rate*messenger.UsersPerRate > float64(r.Users) {
+		fmt.Fprintln(a.Stdout, "pushes merge among so few users: use --realistic to size a cluster")
+	}
+	fmt.Fprintln(a.Stdout)
+	names := []string{"ack", "delivery", "list update", "push", "first push", "first page"}
+	return a.printLatencies(names, r.Ack, r.Delivery, r.List, r.Push, r.FirstPush, r.FirstPage)
 }
 
 func (a *app) printLatencies(names []string, rows ...messenger.Latency) error {

@@ -39,7 +39,7 @@ func Broadcast(ctx context.Context, cfg Config) (result BroadcastResult, err err
 	}
 	r.step("populating", func() {
 		r.populate(append([]*room{channel}, directs...))
-		r.checkUnread() // waits for the joins to reach the inboxes
+		r.checkUnread(r.population) // waits for the joins to reach the inboxes
 		r.forEach(channel.members[1:], func(_ int, u *user, backend *client.Client) {
 			m := client.Marking(u.id, client.MarkNotify, client.Conversation{Room: channel.id, Notify: client.NotifyAll})
 			m.ActAs = u.id
@@ -49,10 +49,10 @@ func Broadcast(ctx context.Context, cfg Config) (result BroadcastResult, err err
 	})
 	r.step("registering devices", func() { r.registerDevices(r.users[1:], timed) })
 	r.step("counting", func() {
-		m := r.send(r.backends[0], channel, owner, r.now())
+		m := r.send(r.backends[0], channel.addMessage(owner, r.now()))
 		var beside []*message
 		for more := true; more; {
-			beside = append(beside, r.send(r.backends[1], directs[len(beside)%len(directs)], owner, r.now()))
+			beside = append(beside, r.send(r.backends[1], directs[len(beside)%len(directs)].addMessage(owner, r.now())))
 			more = r.pause(directInterval) && r.now() < m.due+r.settleTimeout() && slices.Contains(m.delays(pathPush, nil), pending)
 		}
 		result = BroadcastResult{summarize(r.await([]*message{m}, pathPush)), summarize(r.await(beside, pathPush))}

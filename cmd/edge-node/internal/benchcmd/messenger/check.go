@@ -11,8 +11,8 @@ import (
 const checkRetryDelay = 200 * time.Millisecond
 
 // checkUnread compares users' lists with what was sent and read, and returns the number of entries.
-func (r *run) checkUnread() (checked int) {
-	users := r.users
+func (r *run) checkUnread(c *population) (checked int) {
+	users := c.users
 	if r.Check == CheckConnected {
 		users = users[:r.Connected]
 	}

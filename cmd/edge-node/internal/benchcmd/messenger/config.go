@@ -20,11 +20,16 @@ type Config struct {
 	Dial func(ctx context.Context, user string, n int) (*client.Client, error)
 	// Progress receives a line at each step.
 	Progress func(format string, args ...any)
+	// Metrics has one function for each node, which returns its metrics in Prometheus' text format.
+	Metrics []func(ctx context.Context) ([]byte, error)
 
 	Name                      string // seeds all IDs and random choices
 	Users, Connected, Devices int
 	Mix                       []Class
 	PopulateOnly, Populated   bool
+	// Realistic repeats the community that the fields above describe as the rate rises, limits first
+	// pushes, and measures the cost of a push.
+	Realistic bool
 
 	NoMembers, NoLists, NoMarks bool
 	ConnectedSenders            bool
@@ -40,16 +45,20 @@ type Config struct {
 type Result struct {
 	Trial // the last one
 
-	Users            int     `json:"users"`
-	Connected        int     `json:"connected"`
-	Mix              []Class `json:"mix"`
+	Mix              []Class `json:"mix"` // of each community
 	FirstPage        Latency `json:"first_page"`
 	ReconnectSeconds float64 `json:"reconnect_s,omitzero"`
 	Checked          int     `json:"unread_counts_checked"`
+	// Silent repeats the last trial with messages that cause no push. PushCPU is the difference, in ms per push.
+	Silent  *Trial  `json:"silent,omitempty"`
+	PushCPU float64 `json:"cpu_ms_per_push,omitzero"`
 }
 
 // Trial is the outcome of sending at one rate.
 type Trial struct {
+	Users     int `json:"users"` // of the communities that got messages
+	Connected int `json:"connected"`
+
 	Rate     float64 `json:"per_s"`
 	Held     bool    `json:"held"` // every p99 was under its limit
 	Messages int     `json:"messages"`
@@ -59,4 +68,7 @@ type Trial struct {
 	Delivery Latency `json:"delivery"`
 	List     Latency `json:"list"`
 	Push     Latency `json:"push"`
+	// FirstPush has the pushes of messages that follow firstPushSilence in their room.
+	FirstPush Latency `json:"first_push"`
+	Cost      *Cost   `json:"cost,omitempty"` // nil unless all nodes show their metrics
 }

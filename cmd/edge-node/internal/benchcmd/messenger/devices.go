@@ -13,7 +13,8 @@ import (
 
 const (
 	// One in pushSampling devices is timed, because decrypting a push is expensive.
-	pushSampling = 8
+	// Up to a fixed rate of maxUnsampledRate all are, or a short run would have too few for a p99.
+	pushSampling, maxUnsampledRate = 8, 50
 	// maxTimedPushMembers is the largest group that pushes every message in all releases.
 	maxTimedPushMembers = 100
 	maxPushBytes        = 4096
@@ -22,16 +23,17 @@ const (
 // timedDevices maps user IDs and then room IDs to receivers.
 type timedDevices map[string]map[string]*receiver
 
-// addDevices spreads the devices evenly over all users. Those of connected users are not timed,
+// addDevices spreads the devices evenly over a community. Those of connected users are not timed,
 // because nodes delay their pushes.
-func (r *run) addDevices() {
+func (r *run) addDevices(c *population) {
+	sampled := r.Rate == 0 || r.Rate > maxUnsampledRate
 	var owners []*user
 	timed := timedDevices{}
 	for i := range r.Devices {
 		n := int(int64(i) * int64(r.Users) / int64(r.Devices))
-		u := r.users[n]
+		u := c.users[n]
 		owners = append(owners, u)
-		if n < r.Connected || i%pushSampling != 0 {
+		if n < r.Connected || sampled && i%pushSampling != 0 {
 			continue
 		}
 		timed[u.id] = map[string]*receiver{}

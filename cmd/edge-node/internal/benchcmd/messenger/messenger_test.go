@@ -71,7 +71,7 @@ func TestMergedAndMissingUpdatesCount(t *testing.T) {
 	if want := []time.Duration{time.Second, 0, pending}; !slices.Equal(got, want) {
 		t.Errorf("delays %v, want %v", got, want)
 	}
-	var late lateCounter
+	late := lateCounter{limits: limitsOf(Config{})}
 	if late.exceeded(rm.messages, 3, 3*time.Second) || !late.exceeded(rm.messages, 3, 4*time.Second) {
 		t.Error("the missing update must fail the trial once it is overdue, and no sooner")
 	}

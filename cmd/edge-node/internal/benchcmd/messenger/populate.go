@@ -28,13 +28,17 @@ func (r *run) populate(rooms []*room) {
 }
 
 func (r *run) awaitListed(rm *room) error {
-	return r.eventually(func() error {
-		unread, err := r.unreadCounts(rm.members[len(rm.members)-1], r.backends[0])
-		if _, listed := unread[rm.id]; err == nil && !listed {
-			return errors.New("it is not in the list of its last member")
-		}
-		return err
-	})
+	return r.eventually(func() error { return r.checkListed(rm) })
+}
+
+var errNotListed = errors.New("it is not in the list of its last member")
+
+func (r *run) checkListed(rm *room) error {
+	unread, err := r.unreadCounts(rm.members[len(rm.members)-1], r.backends[0])
+	if _, listed := unread[rm.id]; err == nil && !listed {
+		return errNotListed
+	}
+	return err
 }
 
 // create creates the rooms with their members, and sends a greeting to each.

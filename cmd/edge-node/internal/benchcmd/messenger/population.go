@@ -26,7 +26,8 @@ type room struct {
 	receivers [paths][]*receiver
 }
 
-// population is a function of the run's name and sizes, so a later run can derive it again.
+// A population is one community: users who share rooms only with each other. It is a function of its
+// name and sizes, so a later run can derive it again.
 type population struct {
 	random  *rand.Rand
 	mix     []Class

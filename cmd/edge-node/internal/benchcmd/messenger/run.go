@@ -1,6 +1,7 @@
 package messenger
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,12 +25,16 @@ const (
 // run is the state of one benchmark. Any failure cancels ctx, and every later step returns at once.
 type run struct {
 	Config
-	*population
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
-	workers  sync.WaitGroup
-	began    time.Time
-	backends []*client.Client
+	*population // the first community
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	workers     sync.WaitGroup
+	began       time.Time
+	backends    []*client.Client
+
+	communities []*population // all that the cluster has
+	activated   int           // the first ones, whose users are connected
+	meter       meter
 
 	marks, pushes atomic.Int64
 }
@@ -38,44 +43,52 @@ type run struct {
 func Run(ctx context.Context, cfg Config) (Result, error) {
 	r := start(ctx, cfg)
 	defer r.close()
-	result := Result{Users: cfg.Users, Connected: cfg.Connected, Mix: cfg.Mix}
+	rate := cmp.Or(cfg.Rate, cfg.StartRate)
 	if !cfg.Populated {
 		r.step("populating", func() { r.populate(slices.Concat(r.byClass...)) })
 	}
+	n := r.addCommunities(rate)
+	result := Result{Trial: Trial{Users: n * cfg.Users, Connected: n * cfg.Connected}, Mix: cfg.Mix}
 	if !cfg.PopulateOnly {
 		r.measure(&result)
 	}
 	if cfg.Check != CheckNone && !cfg.NoMembers {
-		r.step("checking unread counts", func() { result.Checked = r.checkUnread() })
+		r.step("checking unread counts", func() {
+			for _, c := range r.communities {
+				result.Checked += r.checkUnread(c)
+			}
+		})
 	}
 	return result, context.Cause(r.ctx)
 }
 
 func (r *run) measure(result *Result) {
-	if r.Devices > 0 {
-		r.step("registering devices", r.addDevices)
-	}
-	r.step("connecting", r.connect)
-	if !r.NoLists {
-		r.step("reading first pages", func() { result.FirstPage = r.timeFirstPages() })
-	}
-	r.step("subscribing", r.subscribe)
+	result.FirstPage = r.activate()
+	r.meter = newMeter(r.ctx, r.Metrics)
+	searching := r.Rate == 0
 	if r.WarmUp > 0 {
-		rate := r.Rate
-		if rate == 0 {
-			rate = r.StartRate / 2
-		}
-		r.step("warming up", func() { r.trial(rate, r.WarmUp) })
+		// A realistic warm-up must last, because indexing starts only near its end.
+		warmUp := load{rate: cmp.Or(r.Rate, r.StartRate/2), length: r.WarmUp, probe: searching && !r.Realistic}
+		r.step("warming up", func() { r.trial(warmUp) })
 	}
 	r.step("counting", func() {
-		if r.Rate > 0 {
-			result.Trial = r.trial(r.Rate, r.Hold)
+		try := func(rate float64, length time.Duration) Trial {
+			return r.trial(load{rate: rate, length: length, probe: searching})
+		}
+		if searching {
+			result.Trial = search(r.StartRate, r.Probe, r.Hold, try)
 		} else {
-			result.Trial = search(r.StartRate, r.Probe, r.Hold, r.trial)
+			result.Trial = try(r.Rate, r.Hold)
 		}
 	})
+	if r.Realistic && result.Pushes > 0 && result.Cost != nil {
+		r.step("repeating without pushes", func() {
+			silent := r.trial(load{rate: result.Rate, length: r.Hold, silent: true})
+			result.Silent, result.PushCPU = &silent, pushCost(result.Trial, silent)
+		})
+	}
 	if r.Reconnect {
-		r.step("reconnecting", func() { result.ReconnectSeconds = r.reconnect().Seconds() })
+		r.step("reconnecting", func() { result.ReconnectSeconds = r.reconnect(result.Rate).Seconds() })
 	}
 }
 
@@ -84,6 +97,7 @@ func start(ctx context.Context, cfg Config) *run {
 		cfg.NoLists, cfg.NoMarks = true, true
 	}
 	r := &run{Config: cfg, population: newPopulation(cfg), began: time.Now()}
+	r.communities = []*population{r.population}
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	for i := range backendSessions {
 		c, err := r.Dial(r.ctx, "", i)
@@ -97,9 +111,11 @@ func start(ctx context.Context, cfg Config) *run {
 
 func (r *run) close() {
 	r.cancel(nil)
-	for _, u := range r.users {
-		if u.client != nil {
-			r.workers.Go(func() { _ = u.client.Close() })
+	for _, c := range r.communities {
+		for _, u := range c.users {
+			if u.client != nil {
+				r.workers.Go(func() { _ = u.client.Close() })
+			}
 		}
 	}
 	for _, c := range r.backends {
@@ -157,5 +173,5 @@ func (r *run) forEach(users []*user, do func(i int, u *user, backend *client.Cli
 
 // settleTimeout is how long the cluster may take to work off a backlog.
 func (r *run) settleTimeout() time.Duration {
-	return settleTime * time.Duration(max(1, len(r.users)/settleUsers))
+	return settleTime * time.Duration(max(1, len(r.communities)*r.Users/settleUsers))
 }

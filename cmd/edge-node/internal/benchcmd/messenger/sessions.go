@@ -15,8 +15,8 @@ const (
 	reconnectDelay = 2 * time.Second
 )
 
-func (r *run) connect() {
-	r.forEach(r.users[:r.Connected], func(i int, u *user, _ *client.Client) {
+func (r *run) connect(community *population) {
+	r.forEach(community.users[:r.Connected], func(i int, u *user, _ *client.Client) {
 		c, err := r.Dial(r.ctx, u.id, i)
 		if !r.failed("connect a user", err) {
 			u.client = c
@@ -25,9 +25,9 @@ func (r *run) connect() {
 }
 
 // subscribe makes each connected user watch the conversation list and the open room.
-func (r *run) subscribe() {
+func (r *run) subscribe(community *population) {
 	lists, screens := make([]map[string]*receiver, r.Connected), make([]*receiver, r.Connected)
-	for i, u := range r.users[:r.Connected] {
+	for i, u := range community.users[:r.Connected] {
 		lists[i] = map[string]*receiver{}
 		for _, rm := range u.rooms {
 			if !r.NoLists && r.isLive(rm) {
@@ -38,7 +38,7 @@ func (r *run) subscribe() {
 			screens[i] = u.open.addReceiver(pathDelivery, u)
 		}
 	}
-	r.forEach(r.users[:r.Connected], func(i int, u *user, _ *client.Client) {
+	r.forEach(community.users[:r.Connected], func(i int, u *user, _ *client.Client) {
 		if !r.NoLists {
 			r.watchList(u, func(c *client.Conversation) { lists[i][c.Room].record(c.Head, r.now()) })
 		}
@@ -91,10 +91,13 @@ func (r *run) markRead(u *user, newest <-chan client.Event) {
 	}
 }
 
-// reconnect disconnects all users, and sends a message to the smallest room of each. It returns
-// the time from their simultaneous return until all have caught up.
-func (r *run) reconnect() time.Duration {
-	users := r.users[:r.Connected]
+// reconnect disconnects the users of a rate, and sends a message to the smallest room of each. It
+// returns the time from their simultaneous return until all have caught up.
+func (r *run) reconnect(rate float64) time.Duration {
+	var users []*user
+	for _, c := range r.communitiesAt(rate) {
+		users = append(users, c.users[:r.Connected]...)
+	}
 	r.forEach(users, func(_ int, u *user, _ *client.Client) { u.client.Suspend() })
 	var missed []*message
 	for i, u := range users {
@@ -106,7 +109,7 @@ func (r *run) reconnect() time.Duration {
 			rm = slices.MinFunc(u.rooms, func(a, b *room) int { return len(a.members) - len(b.members) })
 		}
 		other := rm.members[(slices.Index(rm.members, u)+1)%len(rm.members)]
-		missed = append(missed, r.send(r.backends[i%backendSessions], rm, other, r.now()))
+		missed = append(missed, r.send(r.backends[i%backendSessions], rm.addMessage(other, r.now())))
 	}
 	r.await(missed, pathAck)
 	r.pause(reconnectDelay)
