@@ -48,6 +48,9 @@ type Consumer struct {
 	// every command of Router.Publish and Router.ProposeNotify except imported history, so it must
 	// be fast. It must not change the command.
 	Wants func(app directory.App, c *room.Command) bool
+	// Urgent, if not nil, reports whether a wanted event ends the pause of its room; see consumer.Result.
+	// It runs on the Raft apply path.
+	Urgent func(room.Published) bool
 	// Handle processes a batch and returns the seq of the last event that it has finished, or 0 for
 	// none. It is called again for the rest, with exponential backoff after an error. Calls for one
 	// room do not overlap on a node. ctx ends when the node loses the leadership or the room moves.
@@ -112,6 +115,7 @@ type named struct {
 type runner interface {
 	Run(ctx context.Context, led func() map[uint32]uint64)
 	Notify(group uint32, id room.ID, seq uint64)
+	Hurry(key consumer.Key, seq uint64)
 	Reset(group uint32, id room.ID)
 	EndApp(app string)
 	Wake(key consumer.Key) <-chan struct{}
@@ -215,8 +219,12 @@ func (s *Set) Mark(c *room.Command) {
 func (s *Set) committed(group uint32, e room.Published) {
 	for name := range strings.SplitSeq(e.Consumers, ",") {
 		for _, n := range s.all {
-			if n.Name == name {
-				n.runner.Notify(group, e.ID, e.Seq)
+			if n.Name != name {
+				continue
+			}
+			n.runner.Notify(group, e.ID, e.Seq)
+			if n.Urgent != nil && n.Urgent(e) {
+				n.runner.Hurry(consumer.Key{Group: group, ID: e.ID}, e.Seq)
 			}
 		}
 	}

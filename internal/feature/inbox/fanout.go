@@ -32,6 +32,9 @@ const (
 	inboxesPerSecond = 30
 	// From feature level 4, maxDerivedPause limits that pause, and pagePause follows a page of members.
 	maxDerivedPause, pagePause = 3 * time.Second, 100 * time.Millisecond
+	// minDerivedPause replaces fanoutInterval where ordinary messages cause no updates. The others bring
+	// mentions, replies and new rooms, whose first push waits for them.
+	minDerivedPause = 150 * time.Millisecond
 	// maxConcurrentFanouts limits the rooms that a node fans out at once, and maxFanoutRooms those
 	// whose progress it holds in memory. Other rooms wait.
 	maxConcurrentFanouts, maxFanoutRooms = 1024, 32 << 10
@@ -127,7 +130,8 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 	var round fanoutRound
 	decode := f.cfg.Keys.Decrypter(events.ID).Decode
 	how := f.telling()
-	if how.Derived && f.hasOfflineHook(events.ID.App) {
+	storesAlerts := how.Derived && f.hasOfflineHook(events.ID.App)
+	if storesAlerts {
 		if err := f.addAudience(ctx, events.Key, p, &how); err != nil {
 			return consumer.Result{}, err
 		}
@@ -140,6 +144,7 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 	if err != nil {
 		return consumer.Result{}, err
 	}
+	round.prompt = how.Derived && !storesAlerts
 	updates := slices.Concat(round.updates, round.retries)
 	f.Annotate(events.ID.App, events.Group, updates)
 	return p.finishRound(round, f.send(ctx, updates)), nil

@@ -30,6 +30,7 @@ type fanoutRound struct {
 	page    string         // where the next page of members starts, "" after the last
 	head    uint64
 	derived bool // as in room.Telling
+	prompt  bool // ordinary messages cause no updates
 }
 
 // skipTo starts at seq if the stored record is ahead of the progress in memory.
@@ -116,6 +117,9 @@ func (p *fanoutProgress) result(round fanoutRound) consumer.Result {
 		result.Pause = 0 // these events concerned nobody
 	case round.derived && p.page != "":
 		result.Pause = pagePause
+	case round.prompt:
+		share := time.Duration(len(round.updates)) * time.Second / inboxesPerSecond
+		result.Pause, result.Punctual = min(maxDerivedPause, max(minDerivedPause, share)), true
 	case round.derived: // only those who must be notified get an update, and they must not wait long
 		result.Pause = min(maxDerivedPause, max(fanoutInterval, time.Duration(len(round.updates))*time.Second/inboxesPerSecond))
 	case p.page == "":

@@ -17,9 +17,6 @@ import (
 const (
 	// onlineDelay is how long a user with a session has to read a message before it is pushed.
 	onlineDelay = 30 * time.Second
-	// pace is the shortest time between two deliveries to a device, and between two questions about a
-	// user's sessions.
-	pace = hook.OfflineEvery
 	// maxAge is how long a notification is worth sending.
 	maxAge = hook.OfflineFor
 	// freshFor is the age up to which a message is known not to have been pushed by a previous leader.
@@ -146,14 +143,15 @@ func (c *change) due(d *deviceState, now time.Time) (from time.Time, owed bool) 
 		return from, false
 	}
 	if p := c.devices[d.name]; p.version == c.version {
-		return p.retryAt, !p.retryAt.IsZero()
+		return latest(p.retryAt, c.pacedUntil(d)), !p.retryAt.IsZero()
 	}
-	return c.deadline, true
+	return latest(c.deadline, c.pacedUntil(d)), true
 }
 
 // sending records that a device is about to receive changes. Their badge counts every unread conversation.
-func (st *inboxState) sending(due []*change) {
+func (st *inboxState) sending(due []*change, now time.Time) {
 	for _, c := range due {
+		c.startRest(now)
 		c.waitsFor, c.sent = 0, lastOf(c.alerts)
 		if !c.clear {
 			c.rung = c.shownCall().Call == room.CallStarted

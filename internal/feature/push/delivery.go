@@ -59,6 +59,8 @@ func (s *Service) deliver(job *delivery) {
 		d.failures++
 		d.notBefore = time.Now().Add(max(last.RetryAfter, consumer.RetryDelay(minDeviceBackoff, maxDeviceBackoff, d.failures)))
 		job.messages[done].record(d, time.Now().Add(last.RepeatAfter))
+	} else if done < len(job.messages) {
+		d.notBefore = time.Now().Add(unfinishedDelay)
 	}
 	d.running = false
 	s.settle(st)

@@ -11,6 +11,8 @@
 // the last checkpoint, and the repeat replaces the notification on the device. An inbox that moves
 // takes its progress along (move.go).
 //
+// Only repeats within a topic wait, and a device has a generous limit (pace.go).
+//
 // Requests to providers run outside visits, one at a time for each device, and each follows a final
 // check of its topic. Devices and origins back off separately, so a failing one delays no other.
 //

@@ -30,6 +30,7 @@ type receipt struct {
 	epoch, head uint64  // of the latest notice
 	finished    uint64  // the room need not repeat its events up to this one
 	received    time.Time
+	resting     time.Time // the room's topic rests until then, so its notices need no earlier visit
 }
 
 // acceptNotices handles peerop.HandOverAlerts.
@@ -98,12 +99,17 @@ func (s *Service) receive(key consumer.Key, term uint64, n *notice, finished uin
 			return finished
 		}
 	}
-	st.receipts[n.Room] = receipt{notice: n, epoch: n.Epoch, head: n.Head, finished: finished, received: time.Now()}
+	r.notice, r.epoch, r.head, r.finished, r.received = n, n.Epoch, n.Head, finished, time.Now()
+	st.receipts[n.Room] = r
 	urgent := slices.ContainsFunc(n.Messages, isCall) || len(n.Deleted) > 0 // a deletion also ends a ring
-	if urgent && n.Members <= announce.BulkMembers && s.cfg.Pressure.High() {
-		s.cfg.Tasks.Go(func() { s.revisit(st) }) // without waiting in line
+	bulk, at := n.Members > announce.BulkMembers, latest(st.resting, r.resting)
+	if urgent && !bulk {
+		at = st.resting
+		if s.cfg.Pressure.High() {
+			s.cfg.Tasks.Go(func() { s.revisit(st) }) // without waiting in line
+		}
 	}
-	s.wakeAt(st, st.resting, n.Members > announce.BulkMembers)
+	s.wakeAt(st, at, bulk)
 	return finished
 }
 
@@ -146,13 +152,17 @@ func (m *memory) applied(st *inboxState, n *notice) {
 	}
 }
 
-// confirm records how far each room's alerts are finished, and reports whether a notice waits.
-// memory.mu and st.visiting are held.
-func (st *inboxState) confirm(now time.Time) (waiting bool) {
+// confirm records how far each room's alerts are finished, and returns when a waiting notice needs a
+// visit, or zero. memory.mu and st.visiting are held.
+func (st *inboxState) confirm(now time.Time) (next time.Time) {
 	for name, r := range st.receipts {
+		if t := st.topics[topicKey{room: name}]; t != nil && !t.rest.until.Equal(r.resting) {
+			r.resting = t.rest.until
+			st.receipts[name] = r
+		}
 		switch {
 		case r.notice != nil:
-			waiting = true
+			next = earliest(next, latest(r.resting, now.Add(recheckInterval)))
 		case r.finished < r.head:
 			r.finished = max(r.finished, st.finishedIn(name, r.head))
 			st.receipts[name] = r
@@ -160,7 +170,7 @@ func (st *inboxState) confirm(now time.Time) (waiting bool) {
 			delete(st.receipts, name)
 		}
 	}
-	return waiting
+	return next
 }
 
 // finishedIn returns the event, at most head, up to which all devices have a room's changes.

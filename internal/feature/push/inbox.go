@@ -32,7 +32,6 @@ type inboxState struct {
 	versions  uint64        // counts those of all changes
 	deletions []deletion    // oldest first
 	allRead   bool          // the user has had nothing unread, so no later read ends an earlier leader's alert
-	asked     time.Time     // when the user's sessions were last looked up
 	started   chan struct{} // closed when the last delivery has ended
 }
 
@@ -51,8 +50,10 @@ type deviceState struct {
 	origin    string
 	running   bool // a delivery is under way
 	failures  int
-	notBefore time.Time
-	badge     *int // the last that it was sent; nil = unknown
+	notBefore time.Time // after a failure; even a ring waits for it
+	refilled  time.Time // when its allowance is deviceBurst again
+	nextBadge time.Time // no push that only sets the badge goes earlier
+	badge     *int      // the last that it was sent; nil = unknown
 	recount   recount
 	// shown has the message that a browser last received about each topic; see change.showsDeleted.
 	shown map[*topic]uint64

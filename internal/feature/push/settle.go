@@ -37,22 +37,22 @@ func (s *Service) settle(st *inboxState) (next time.Time) {
 		resting = earliest(resting, latest(d.notBefore, now))
 		if d.recount.event != 0 {
 			recounting, delivered = true, min(delivered, d.recount.event-1)
-			next = earliest(next, latest(d.notBefore, now.Add(recheckInterval)))
+			next = earliest(next, latest(d.notBefore, d.nextBadge, now.Add(recheckInterval)))
 		}
 	}
 	st.deletions = slices.DeleteFunc(st.deletions, func(d deletion) bool { return !recounting || !now.Before(d.expires) })
 	if len(st.deletions) > 0 {
 		next = earliest(next, st.deletions[0].expires)
 	}
-	if st.needsPresence(now) {
-		next = earliest(next, latest(st.asked.Add(pace), resting))
+	if at := st.nextPresence(now); !at.IsZero() {
+		next = earliest(next, latest(at, resting))
 	}
 	st.delivered = max(st.delivered, delivered)
 
 	s.memory.mu.Lock()
 	defer s.memory.mu.Unlock()
-	if st.confirm(now) {
-		next = earliest(next, latest(resting, now.Add(recheckInterval)))
+	if at := st.confirm(now); !at.IsZero() {
+		next = earliest(next, latest(at, resting))
 	}
 	st.resting, st.visited, st.size, st.busy = resting, now, len(st.topics), recounting || len(st.changes) > 0
 	if !next.IsZero() {

@@ -40,9 +40,8 @@ func (m *memory) takeSignals(st *inboxState) signals {
 // applySignals needs st.visiting.
 func (st *inboxState) applySignals(pending signals) {
 	if pending.sessionEnded {
-		st.asked = time.Time{}
 		for _, c := range st.changes {
-			c.asked = false
+			c.asked, c.askedAt = false, time.Time{}
 		}
 	}
 	if pending.badgeChanged {

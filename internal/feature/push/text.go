@@ -18,7 +18,7 @@ type sharedText struct {
 	changes uint32 // conversations.Service.Changes before the read
 }
 
-// A text is shared for the pace of a device while a local replica or a feed shows its room unaltered.
+// A text is shared for one pace while a local replica or a feed shows its room unaltered.
 // Without either, nothing would show a deletion, so it is shared for unwatchedTextLifetime.
 const unwatchedTextLifetime = 100 * time.Millisecond
 

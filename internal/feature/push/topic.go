@@ -51,6 +51,9 @@ type topic struct {
 	// sent is the message in the last notification, or 0. Quiet hours keep newer alerts from replacing it.
 	sent uint64
 	rung bool // the last notification was a ring, and is not yet cleared
+
+	rest    rest
+	askedAt time.Time // when the user's sessions were last looked up for it
 }
 
 // topicOf returns the topic of an entry whose room has at least the given epoch.

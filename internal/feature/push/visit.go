@@ -12,7 +12,7 @@ import (
 )
 
 // maxDeliveryAlerts limits the conversations that a device is notified of at once. The others follow
-// at the usual pace.
+// in the next delivery.
 const maxDeliveryAlerts = 16
 
 // visit is the consumer of inboxes.
@@ -55,42 +55,38 @@ func (s *Service) advance(ctx context.Context, st *inboxState, minHead uint64) (
 		return next, err
 	}
 	st.applySignals(s.memory.takeSignals(st))
-	if id, now := st.key.ID, time.Now(); st.needsPresence(now) && now.Sub(st.asked) >= pace {
-		online, err := s.cfg.Online.Has(ctx, id.App, ownerOf(id))
+	if now := time.Now(); st.nextPresence(now).Equal(now) {
+		online, err := s.cfg.Online.Has(ctx, st.key.ID.App, ownerOf(st.key.ID))
 		if err != nil {
 			return next, err
 		}
-		st.asked = now
-		for _, c := range st.changes {
-			c.asked = true
-			if !online {
-				c.deadline = time.Time{}
-			}
-		}
+		st.notePresence(online, now)
 	}
 	s.startDeliveries(ctx, settings, st)
 	return s.settle(st), nil
 }
 
-// needsPresence reports whether a change waits although the user may have no session.
-func (st *inboxState) needsPresence(now time.Time) bool {
-	for _, c := range st.changes {
-		if now.Before(c.deadline) && !c.asked {
-			return true
-		}
-	}
-	return false
-}
-
-// dueFor returns what a device should receive now, oldest first.
+// dueFor returns what a device should receive now: rings, and then the others, oldest first.
 func (st *inboxState) dueFor(d *deviceState, now time.Time) (due []*change) {
 	for _, c := range st.changes {
 		if from, owed := c.due(d, now); owed && !now.Before(from) {
 			due = append(due, c)
 		}
 	}
-	slices.SortFunc(due, func(a, b *change) int { return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(a.version, b.version)) })
-	return due[:min(len(due), maxDeliveryAlerts)]
+	slices.SortFunc(due, func(a, b *change) int {
+		if a.urgent() == b.urgent() {
+			return cmp.Or(cmp.Compare(a.ts, b.ts), cmp.Compare(a.version, b.version))
+		}
+		if a.urgent() {
+			return -1
+		}
+		return 1
+	})
+	n := min(len(due), max(0, d.allowance(now)))
+	for n < len(due) && due[n].urgent() {
+		n++
+	}
+	return due[:min(n, maxDeliveryAlerts)]
 }
 
 // startDeliveries starts one delivery for each device that has something due and is not pausing.
@@ -105,7 +101,7 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 			continue
 		}
 		due := st.dueFor(d, now)
-		if len(due) == 0 && !s.wrongBadge(ctx, st, d) {
+		if len(due) == 0 && (now.Before(d.nextBadge) || !s.wrongBadge(ctx, st, d)) {
 			continue
 		}
 		t, later := s.origins.admit(originKey{st.key.ID.App, d.origin}, d.failures > 0, now)
@@ -120,9 +116,10 @@ func (s *Service) startDeliveries(ctx context.Context, settings setup.Settings, 
 		for _, c := range due {
 			job.messages = append(job.messages, newMessage(st, settings, c, d))
 		}
-		st.sending(due)
+		st.sending(due, now)
+		d.spend(len(job.messages), now)
 		ended := make(chan struct{})
-		d.running, d.notBefore, st.started = true, now.Add(pace), ended
+		d.running, st.started = true, ended
 		s.cfg.Tasks.Go(func() {
 			defer close(ended)
 			s.deliver(job)

@@ -34,6 +34,8 @@ type Result struct {
 	// Pause delays the call that More or a new event causes. The call before a checkpoint does not
 	// wait for it.
 	Pause time.Duration
+	// Punctual ends the pause on time, at the cost of a timer. Otherwise it lasts until the next poll.
+	Punctual bool
 	// RetryAt, if not zero, asks for a call at that time to retry part of the range.
 	RetryAt time.Time
 }
@@ -80,6 +82,8 @@ type job[S any] struct {
 	more      bool
 	failures  int
 	notBefore time.Time
+	punctual  bool   // as in Result, until the timer for notBefore is set
+	urgent    uint64 // no pause applies until the handler has seen this event
 	retryAt   time.Time
 }
 
@@ -104,6 +108,16 @@ func (r *Runner[S]) Run(ctx context.Context, led func() map[uint32]uint64) { r.t
 
 // Notify reports a committed event that the consumer must receive. It does no I/O.
 func (r *Runner[S]) Notify(group uint32, id room.ID, seq uint64) { r.table.Notify(group, id, seq) }
+
+// Hurry follows Notify for an event that must not wait for the pause of its room.
+func (r *Runner[S]) Hurry(key Key, seq uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if j := r.table.rooms[key]; j != nil { // a room that has yet to be loaded has no pause
+		j.urgent = seq
+		r.schedule(j, time.Now())
+	}
+}
 
 // Reset reports that a room has entered or left a group.
 func (r *Runner[S]) Reset(group uint32, id room.ID) {
@@ -161,10 +175,24 @@ func (r *Runner[S]) schedule(j *job[S], now time.Time) {
 	if r.cfg.AlignCheckpoints && j.delivered > j.Stored.After {
 		r.checkpoint(j, now) // turns for all rooms at once would stall the node; the outcome shows who needs one
 	}
-	if j.pending() && !now.Before(j.notBefore) || !j.retryAt.IsZero() && !now.Before(j.retryAt) || r.table.CheckpointDue(j, false, now) {
+	pausing := now.Before(j.notBefore) && j.urgent <= j.seen
+	retryDue := !j.retryAt.IsZero() && !now.Before(j.retryAt)
+	switch {
+	case j.pending() && !pausing, retryDue, r.table.CheckpointDue(j, false, now):
 		j.scheduled = true
 		r.ready = append(r.ready, j)
 		r.dispatch()
+	case j.pending() && j.punctual:
+		j.punctual = false
+		time.AfterFunc(j.notBefore.Sub(now), func() { r.endPause(j) })
+	}
+}
+
+func (r *Runner[S]) endPause(j *job[S]) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.table.Holds(j) && r.table.Running() {
+		r.schedule(j, time.Now())
 	}
 }
 
@@ -205,7 +233,7 @@ func (r *Runner[S]) turn(ctx context.Context, j *job[S], after uint64) {
 		j.retryAt = now.Add(r.cfg.PollInterval) // a handler that keeps returning a past time must not spin
 	}
 	if ok && after < head {
-		j.notBefore = now.Add(result.Pause)
+		j.notBefore, j.punctual = now.Add(result.Pause), result.Punctual
 	}
 	if err == nil {
 		j.failures = 0

@@ -33,10 +33,12 @@ const (
 	consumerName = "alerts"
 	// maxRooms limits the rooms in a node's memory, and maxConcurrentRooms those in a round.
 	maxRooms, maxConcurrentRooms = 128 << 10, 4096
-	// A room pauses between two rounds for roundPause, and memberPause for each member.
-	roundPause, memberPause = time.Second, 20 * time.Microsecond
+	// A room pauses between two rounds for roundPause, and smallMemberPause for each member, up to
+	// slowRoundPause. It adds memberPause for each member without a limit.
+	roundPause, slowRoundPause    = 100 * time.Millisecond, time.Second
+	smallMemberPause, memberPause = 4 * time.Millisecond, 20 * time.Microsecond
 	// confirmInterval is how often a notice is repeated for unfinished members. If a group has not
-	// answered, the pause grows from roundPause to maxRetryDelay.
+	// answered, the pause grows from slowRoundPause to maxRetryDelay.
 	confirmInterval, maxRetryDelay = 5 * time.Second, 15 * time.Second
 	// pageSize limits the members that are handed over at once.
 	pageSize = 10_000
@@ -92,7 +94,7 @@ func Register(cfg Config) {
 	query.Handle(cfg.Registry, peerop.DevicesGained, a.deviceless.announced)
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: consumerName, Wants: a.wants, Visit: a.visit, Timeout: consumers.NoTimeout, MaxConcurrent: maxConcurrentRooms, MaxRooms: maxRooms,
-		GroupCheckpoints: true,
+		GroupCheckpoints: true, Urgent: concernsCall,
 	})
 }
 
@@ -100,6 +102,15 @@ func (a *announcer) wants(app directory.App, c *room.Command) bool {
 	matters := c.Kind <= room.Action && mayRing(c.Detail) || c.Kind == room.Recall || c.Kind == room.Expire || c.Detail != nil && c.Detail.Stream.IsEnd() ||
 		c.Detail.CallState(c.Kind) == room.CallMissed || respondsToCall(c.Kind, c.Detail)
 	return matters && a.cfg.Lists.Enabled() && !room.NodesOnly(c.ID.Room) && a.cfg.Enabled(app)
+}
+
+// concernsCall reports whether an event starts or ends a ring.
+func concernsCall(committed room.Published) bool {
+	if room.Parties(committed.ID.Room) == nil {
+		return false
+	}
+	e, err := replica.DecodeEvent(committed.Data)
+	return err == nil && e.Detail.CallState(e.Kind) != ""
 }
 
 // visit hands new events to all members, or else repeats the notice if that is due.
@@ -121,7 +132,7 @@ func (a *announcer) visit(ctx context.Context, r consumer.Range, state *any) (co
 		if err := a.announce(ctx, r.Key, notice, p); err != nil {
 			return result, err
 		}
-		result.Pause = a.cfg.Pressure.Stretch(roundPause/2) + roundPause/2 + time.Duration(notice.Members)*memberPause
+		result.Pause, result.Punctual = a.pause(notice.Members), true
 	}
 	p.notice = notice
 	if err := a.settleSkipped(ctx, r.Key, p, hasNews); err != nil {
@@ -145,6 +156,15 @@ func (a *announcer) visit(ctx context.Context, r consumer.Range, state *any) (co
 	return result, nil
 }
 
+// pause returns the time until a room's next round. Those who have just got a notice would rest anyway,
+// so it delays only the last author. In a small room that user is the most likely to get an answer, and
+// a round is cheap.
+func (a *announcer) pause(members uint32) time.Duration {
+	n := time.Duration(members)
+	underPressure := a.cfg.Pressure.Stretch(slowRoundPause/2) - slowRoundPause/2
+	return min(slowRoundPause, roundPause+n*smallMemberPause) + n*memberPause + underPressure
+}
+
 // announce is the round for new events.
 func (a *announcer) announce(ctx context.Context, key consumer.Key, notice peerop.Notice, p *progress) error {
 	next, start := a.newRound(key, notice, p), time.Now()
@@ -162,7 +182,7 @@ func (p *progress) record(r *round) {
 	p.behind = r.behind
 	if len(r.failed) > 0 {
 		p.failures++
-		p.repeatAt = time.Now().Add(consumer.RetryDelay(roundPause, maxRetryDelay, p.failures))
+		p.repeatAt = time.Now().Add(consumer.RetryDelay(slowRoundPause, maxRetryDelay, p.failures))
 		return
 	}
 	p.failures = 0
@@ -185,7 +205,7 @@ type ticks struct {
 func (t *ticks) next() time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Until(t.at) < roundPause {
+	if time.Until(t.at) < slowRoundPause {
 		t.at, t.rooms = time.Now().Add(confirmInterval), 0
 	}
 	t.rooms++
