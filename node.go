@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/clock"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/space"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/ops/catchup"
@@ -114,6 +115,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
 		Admit: a.space.AdmitReplication, Lazy: a.cluster.IsSiteCopy, Reachable: a.cluster.Reachable, DiskReservePercent: a.cfg.DiskReservePercent,
 		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.cluster.Clock.Stamp, Log: a.log,
+		CommitWindow: a.pressure.CommitWindow, Deferrable: replica.IsReceipt,
 		Diverged: func(group uint32, node string) { a.recovery.Diverged(group, node) },
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)

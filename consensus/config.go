@@ -166,6 +166,12 @@ type Config struct {
 	// Depth is how many entries a group with nearby voters may have in flight; default 1. More and
 	// smaller entries cost more than waiting for one.
 	Depth int
+	// CommitWindow returns the least time between the entries of a busy group with nearby voters; default
+	// 10 ms. It must return quickly.
+	CommitWindow func() time.Duration
+	// Deferrable, if not nil, reports whether a command may wait up to 250 ms to share an entry with a
+	// command that may not. Commands keep their order.
+	Deferrable func(command []byte) bool
 	// SnapshotEvery is the number of new entries after which a group takes a snapshot and truncates
 	// its log; default 8192. TrailingLogs is how many entries it keeps; default 2048.
 	SnapshotEvery, TrailingLogs uint64
@@ -231,6 +237,9 @@ func (c Config) withDefaults() Config {
 	c.CommitTimeout = cmp.Or(c.CommitTimeout, 800*time.Millisecond)
 	c.ProposeTimeout = cmp.Or(c.ProposeTimeout, 5*time.Second)
 	c.Depth = cmp.Or(c.Depth, 1)
+	if c.CommitWindow == nil {
+		c.CommitWindow = func() time.Duration { return defaultCommitWindow }
+	}
 	c.SnapshotEvery = cmp.Or(c.SnapshotEvery, 8192)
 	disk := measureDisk(c.FS, c.Dir)
 	if c.TrailingLogs == 0 && c.TrailingBytes == 0 {

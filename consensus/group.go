@@ -99,6 +99,7 @@ func (h *Host) open(cfg Group) (*group, error) {
 	}
 	g.ctx, g.cancel = context.WithCancel(h.ctx)
 	g.requests.g, g.proposer.g, g.reads.g = g, g, g
+	g.proposer.commit.window = h.cfg.CommitWindow
 	g.timing.heartbeat.Store(int64(cfg.Heartbeat))
 	g.proposer.order = make(chan struct{}, 1)
 	g.proposer.newChain()

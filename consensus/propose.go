@@ -16,6 +16,7 @@ type proposal struct {
 	command  []byte
 	onSubmit func() // may be nil
 	done     func(any, error)
+	deferred bool // it waits for an urgent command; see groupCommit
 }
 
 // proposer submits one group's commands to Raft, batching the queued commands into one entry. Up to
@@ -31,6 +32,7 @@ type proposer struct {
 	mu      sync.Mutex
 	waiting []proposal
 	bytes   int
+	urgent  int // of those waiting
 	running int
 	newest  *batch
 	failing *batch // the newest batch at the time of a failure, until it completes
@@ -79,7 +81,8 @@ func (h *Host) ProposeTold(id uint32, command []byte, onSubmit func(), done func
 		done(nil, noGroup(id))
 		return
 	}
-	if err := g.proposer.add(proposal{command, onSubmit, done}); err != nil {
+	deferrable := h.cfg.Deferrable != nil && h.cfg.Deferrable(command)
+	if err := g.proposer.add(proposal{command: command, onSubmit: onSubmit, done: done}, deferrable); err != nil {
 		done(nil, err)
 	}
 }
@@ -89,7 +92,7 @@ func (l *proposer) newChain() { l.epoch, l.number = rand.Uint64(), 0 }
 
 // add queues a command. An error is definite and independent of earlier commands, so it can be
 // reported before they complete.
-func (l *proposer) add(p proposal) error {
+func (l *proposer) add(p proposal, deferrable bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.waiting) >= QueuedCommands || len(l.waiting) > 0 && l.bytes+len(p.command) > QueuedBytes {
@@ -108,9 +111,14 @@ func (l *proposer) add(p proposal) error {
 		}
 		l.running++
 	}
+	now := time.Now()
+	p.deferred = l.commit.defers(deferrable, now)
 	l.waiting = append(l.waiting, p)
 	l.bytes += len(p.command)
-	l.commit.queued(len(l.waiting))
+	if !p.deferred {
+		l.urgent++
+	}
+	l.commit.queued(p, l.queueSize(), now)
 	return nil
 }
 
@@ -193,6 +201,7 @@ func (l *proposer) take() (*batch, entry) {
 	b := &batch{proposals: l.waiting[:n:n], start: time.Now(), answered: make(chan struct{})}
 	l.waiting = l.waiting[n:]
 	l.bytes -= size
+	l.urgent -= countUrgent(b.proposals)
 	if l.newest != nil {
 		b.prev = l.newest.answered
 	} else {
@@ -214,10 +223,11 @@ var closedChannel = func() chan struct{} {
 	return c
 }()
 
+// more reports whether another entry follows soon, and so brings the followers the commit index.
 func (l *proposer) more() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.waiting) > 0
+	return l.urgent > 0
 }
 
 // await waits for an entry's outcome. It has a timeout, because Raft may abandon a future when it
@@ -277,11 +287,11 @@ func (l *proposer) complete(b *batch, o *outcome, err error) {
 		// those callbacks have run.
 		l.failing = l.newest
 		l.failing.behind = append(l.failing.behind, l.waiting...)
-		l.waiting, l.bytes = nil, 0
+		l.waiting, l.bytes, l.urgent = nil, 0, 0
 		l.newChain()
 	} else {
 		l.refused = time.Time{}
-		l.commit.expected = min(len(b.proposals)+len(l.waiting), fullEntry)
+		l.commit.expected = min(countUrgent(b.proposals)+l.urgent, fullEntry)
 	}
 	l.mu.Unlock()
 	for i, p := range b.proposals {

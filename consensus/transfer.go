@@ -185,6 +185,7 @@ func (l *proposer) pause(ctx context.Context, timeout time.Duration) error {
 	idle := make(chan struct{})
 	l.mu.Lock()
 	l.paused = true
+	l.commit.wake()
 	if l.running > 0 {
 		l.idle = idle
 	} else {
@@ -209,7 +210,7 @@ func (l *proposer) resume() {
 		if l.g.h.startWorker(l.run) {
 			l.running++
 		} else {
-			ended, l.waiting, l.bytes = l.waiting, nil, 0
+			ended, l.waiting, l.bytes, l.urgent = l.waiting, nil, 0, 0
 		}
 	}
 	l.mu.Unlock()

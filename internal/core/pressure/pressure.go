@@ -1,9 +1,11 @@
 // Package pressure makes a node's background work yield to chat when the node is short of CPU.
 //
 // A [Monitor] measures how long a goroutine waits for a processor. While that is long and the node is
-// busy, its level rises: intervals grow, so that more changes share an update, and tasks start at a
-// limited rate. At the highest level it also limits the sends in flight to what the node completes within
-// maxQueueTime, so that further ones are refused at once and the accepted ones stay fast.
+// busy, its level rises. The node first batches, which delays little: the commit window grows, and then the
+// intervals of updates. Only a lasting queue for the processors raises the level further. Background tasks
+// then get a shrinking share of the node's work. At the highest level the monitor also limits the sends in
+// flight to what the node completes within maxQueueTime, so that further ones are refused at once and the
+// accepted ones stay fast.
 package pressure
 
 import (
@@ -29,10 +31,19 @@ const (
 	minDelay, maxDelay = 3 * time.Millisecond, 22 * time.Millisecond
 	// The level goes from 0 to maxLevel. A slow sample adds rise, and a fast one takes away one.
 	maxLevel, rise = 100, 4
-	// maxStretch is the factor on intervals at the highest level, and batchStretch that on batches at highLevel.
-	maxStretch, batchStretch, highLevel = 8, 5, 25
-	// minTaskRate is how many tasks start per second and processor at the highest level.
-	minTaskRate = 5
+	// The commit window is longest from windowLevel, and batches are from batchLevel.
+	windowLevel, batchLevel, highLevel = 8, 20, 25
+	// Beyond batchLevel, only a run of lastingSamples slow samples raises the level. A host that stalls, or a
+	// burst, delays single samples although the node has time to spare, and throttling would gain nothing.
+	lastingSamples = 4
+	// The commit window grows from minWindow to maxWindow.
+	minWindow, maxWindow = 10 * time.Millisecond, 25 * time.Millisecond
+	// maxStretch is the factor on intervals at the highest level. At batchLevel, batchStretch is that on
+	// batches, and updateStretch that on clients' updates.
+	maxStretch, batchStretch, updateStretch = 8, 5, 3
+	// At the highest level, tasks are minTaskShare of the node's work, and at least minTaskRate per second
+	// and processor. A task costs about as much CPU as a send or an applied event.
+	minTaskShare, minTaskRate = 0.1, 5
 	// From sheddingLevel, the sends in flight are limited to minInFlight plus those of maxQueueTime.
 	sheddingLevel, minInFlight, maxQueueTime = 90, 16, 400 * time.Millisecond
 )
@@ -76,12 +87,26 @@ func (m *Monitor) Stretch(d time.Duration) time.Duration {
 // BatchInterval is like [Monitor.Stretch] for a short interval in which frames are collected. It grows
 // at once, because that delays little and saves much.
 func (m *Monitor) BatchInterval(d time.Duration) time.Duration {
-	return max(m.Stretch(d), d+d*(batchStretch-1)*time.Duration(min(m.level.Load(), highLevel))/highLevel)
+	return max(m.Stretch(d), m.ramp(d, d*batchStretch, 0, batchLevel))
+}
+
+// CommitWindow returns the least time between the Raft entries of a busy group. It grows first.
+func (m *Monitor) CommitWindow() time.Duration { return m.ramp(minWindow, maxWindow, 0, windowLevel) }
+
+// UpdateInterval returns the interval of a client's updates. It grows once the commit window is longest.
+func (m *Monitor) UpdateInterval(d time.Duration) time.Duration {
+	return m.ramp(d, d*updateStretch, windowLevel, batchLevel)
+}
+
+// ramp grows linearly from least to most between two levels.
+func (m *Monitor) ramp(least, most time.Duration, from, to int32) time.Duration {
+	level := min(max(m.level.Load(), from), to)
+	return least + (most-least)*time.Duration(level-from)/time.Duration(to-from)
 }
 
 // Wait returns when a small background task may start, or ctx has ended. Tasks start in order.
 func (m *Monitor) Wait(ctx context.Context) {
-	if m.level.Load() == 0 {
+	if m.level.Load() <= batchLevel {
 		return
 	}
 	select {
@@ -94,23 +119,34 @@ func (m *Monitor) Wait(ctx context.Context) {
 
 // Run adjusts the level until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
-	var sends, activity meter
+	var sends, work meter
+	slowSamples := 0 // in a row
 	for interval := idleInterval; ctx.Err() == nil; {
 		delay := m.measureDelay(ctx, interval)
 		completed, now := m.cfg.Sends(), time.Now()
-		sendRate, busy := sends.update(completed, now), activity.update(completed+m.events.Load(), now) >= busyRate
-		level := m.level.Load()
-		if busy && delay > minDelay+(maxDelay-minDelay)*time.Duration(level)/maxLevel {
-			level = min(maxLevel, level+rise)
-		} else {
-			level = max(0, level-1)
+		sendRate, workRate := sends.update(completed, now), work.update(completed+m.events.Load(), now)
+		level, busy := m.level.Load(), workRate >= busyRate
+		slowSamples++
+		if !busy || delay <= minDelay+(maxDelay-minDelay)*time.Duration(level)/maxLevel {
+			slowSamples = 0
 		}
-		m.setLevel(level, sendRate)
+		level = nextLevel(level, slowSamples)
+		m.setLevel(level, sendRate, workRate)
 		if interval = idleInterval; busy || level > 0 {
 			interval = sampleInterval
 		}
 	}
 	return nil
+}
+
+func nextLevel(level int32, slowSamples int) int32 {
+	switch {
+	case slowSamples == 0:
+		return max(0, level-1)
+	case slowSamples >= lastingSamples:
+		return min(maxLevel, level+rise)
+	}
+	return max(level, min(batchLevel, level+rise))
 }
 
 // measureDelay sleeps, and returns how much longer it took until the goroutines that were ready had run.
@@ -124,14 +160,15 @@ func (m *Monitor) measureDelay(ctx context.Context, sleep time.Duration) time.Du
 	return time.Since(due)
 }
 
-func (m *Monitor) setLevel(level int32, sendRate float64) {
+func (m *Monitor) setLevel(level int32, sendRate, workRate float64) {
 	if m.level.Swap(level) == 0 && level == 0 {
 		return
 	}
 	taskRate, burst, inFlight := rate.Inf, 1, 0
-	if level > 0 {
-		slack := float64(maxLevel) / float64(level)
-		perSecond := minTaskRate * float64(runtime.GOMAXPROCS(0)) * slack * slack
+	if level > batchLevel {
+		// A share follows the machine's speed and the load, which a fixed rate would not.
+		share := 1 - (1-minTaskShare)*float64(level-batchLevel)/(maxLevel-batchLevel)
+		perSecond := max(workRate*share/(1-share), minTaskRate*float64(runtime.GOMAXPROCS(0)))
 		taskRate, burst = rate.Limit(perSecond), 1+int(perSecond*sampleInterval.Seconds()*2)
 	}
 	if level >= sheddingLevel {

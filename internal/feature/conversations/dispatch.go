@@ -15,7 +15,7 @@ const (
 	batchInterval = 50 * time.Millisecond
 	// updateInterval is how often a client gets the changes of its rooms. The first after a pause, and
 	// changes of the inbox itself, do not wait.
-	updateInterval = 750 * time.Millisecond
+	updateInterval = 250 * time.Millisecond
 	// retryDelay follows an entry that could not be derived or delivered.
 	retryDelay = 2 * time.Second
 	// maxBatchLists limits the lists of one batch, and maxConcurrentRefreshes the batches.
@@ -27,7 +27,7 @@ func (s *Service) dispatch(ctx context.Context) {
 	var batches errgroup.Group
 	batches.SetLimit(maxConcurrentRefreshes)
 	for ctx.Err() == nil {
-		due, waiting := s.live.takeDue()
+		due, waiting := s.live.takeDue(s.cfg.Pressure.UpdateInterval(updateInterval))
 		for _, lists := range due {
 			for batch := range slices.Chunk(lists, maxBatchLists) {
 				batches.Go(func() error {
@@ -52,8 +52,8 @@ func (l *liveLists) schedule(e *entry) {
 	if w.running {
 		return
 	}
-	if paced := w.refreshed.Add(updateInterval); w.send != nil && e != &w.self && paced.After(due) {
-		due = paced
+	if w.send != nil && e != &w.self && w.nextUpdate.After(due) {
+		due = w.nextUpdate
 	}
 	if _, waits := l.waiting[w]; !waits || due.Before(w.due) {
 		l.waiting[w], w.due = struct{}{}, due
@@ -76,8 +76,9 @@ func (w *list) batchKey() batchKey {
 	return key
 }
 
-// takeDue returns the lists to refresh now, and whether others are waiting.
-func (l *liveLists) takeDue() (due map[batchKey][]*list, waiting bool) {
+// takeDue returns the lists to refresh now, and whether others are waiting. Their next updates wait
+// for interval.
+func (l *liveLists) takeDue(interval time.Duration) (due map[batchKey][]*list, waiting bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key := range l.changes {
@@ -90,7 +91,7 @@ func (l *liveLists) takeDue() (due map[batchKey][]*list, waiting bool) {
 	for w := range l.waiting {
 		if !w.due.After(now) {
 			delete(l.waiting, w)
-			w.running, w.refreshed = true, now
+			w.running, w.nextUpdate = true, now.Add(interval)
 			key := w.batchKey()
 			due[key] = append(due[key], w)
 		}

@@ -48,7 +48,7 @@ type list struct {
 	dirty       []*entry
 	events      [][]byte  // of the inbox, since it was last taken; nil if it must be read
 	due         time.Time // when the first dirty entry may be derived
-	refreshed   time.Time
+	nextUpdate  time.Time
 	running     bool
 }
 
