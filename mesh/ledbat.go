@@ -15,6 +15,10 @@ type ledbat struct {
 	calm      int     // rounds since the last decrease
 	congested bool    // the delay has stayed above the target since then
 
+	starting   bool      // there has been no decrease since the last pause; see start
+	startLimit float64   // half the capacity at the last decrease
+	decreased  time.Time // of the last decrease
+
 	baseRTTs    [ledbatBuckets]time.Duration // minimum RTT per bucket; 0 = none
 	bucketStart time.Time                    // start of the newest bucket
 	recent      [ledbatSlots]time.Duration   // minimum RTT per recent slot
@@ -80,6 +84,10 @@ const (
 	ledbatSlot  = time.Millisecond
 	// ledbatIdle is the idle time after which the rate is reset.
 	ledbatIdle = time.Second
+	// ledbatStartRate limits the rate that start gives, and with it the queue on a path that is slower.
+	ledbatStartRate = 2 << 20
+	// ledbatMemory is how long a decrease limits it further.
+	ledbatMemory = 10 * time.Minute
 )
 
 // update adjusts the rate for a new sample.
@@ -87,18 +95,23 @@ func (s *ledbat) update(now time.Time, g pathSample) {
 	base, delay := s.recordRTT(now, g.rtt)
 	if now.Sub(s.active) > ledbatIdle {
 		s.rate = max(ledbatMinRate, float64(g.burst())/max(base, ledbatRound).Seconds())
-		s.prevRate, s.capacity, s.calm, s.congested = s.rate, 0, 0, false
+		s.start(now, base, g)
+		s.prevRate, s.capacity, s.calm, s.congested, s.starting = s.rate, 0, 0, false, true
 		s.recent, s.holdUntil = [ledbatSlots]time.Duration{}, now.Add(2*g.rtt)
 		s.begin(now, g)
 		return
 	}
 	target := s.target(base)
+	if s.starting && delay <= target {
+		s.start(now, base, g)
+	}
 	losses := float64(g.lost-s.first.lost) > max(1, ledbatLoss*float64(g.sent-s.first.sent))
 	s.congested = s.congested && delay > target
 	switch elapsed := now.Sub(s.began); {
 	case (delay > target || losses) && now.After(s.holdUntil):
 		s.decrease(delay.Seconds() / g.rtt.Seconds())
 		s.holdUntil = now.Add(g.rtt * 3 / 2)
+		s.starting, s.startLimit, s.decreased = false, s.capacity/2, now
 		s.begin(now, g)
 	case elapsed >= max(g.rtt, ledbatRound):
 		s.prevRate = s.rate
@@ -110,6 +123,16 @@ func (s *ledbat) update(now time.Time, g pathSample) {
 		}
 		s.begin(now, g)
 	}
+}
+
+// start lets the rate follow QUIC's slow start after a pause: one congestion window per round trip. Growth by
+// ledbatFastGrowth alone would make a small file take several round trips on a long path.
+func (s *ledbat) start(now time.Time, base time.Duration, g pathSample) {
+	rate := min(float64(g.window)/max(base, ledbatRound).Seconds(), ledbatStartRate)
+	if now.Sub(s.decreased) < ledbatMemory {
+		rate = min(rate, s.startLimit)
+	}
+	s.rate = max(s.rate, rate)
 }
 
 // target returns the tolerated queuing delay. It is lower during fast growth, but never less than

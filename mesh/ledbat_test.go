@@ -54,11 +54,11 @@ type fakePath struct {
 
 // do runs one line of a transcript, and returns the rates after it:
 //
-//	for TIME [rtt TIME] [late TIME] [loss PERCENT] [uses PERCENT]
+//	for TIME [rtt TIME] [late TIME] [loss PERCENT] [uses PERCENT] [window KIB]
 //	idle TIME
 //
 // late is the extra delay of every second round trip, uses the share of the rate that
-// is written. The round trip stays until another is given.
+// is written. The round trip and the congestion window stay until others are given.
 func (w *fakePath) do(t *testing.T, words []string) string {
 	t.Helper()
 	given := map[string]string{}
@@ -87,6 +87,13 @@ func (w *fakePath) do(t *testing.T, words []string) string {
 	}
 	if d := duration("rtt"); d > 0 {
 		w.rtt = d
+	}
+	if given["window"] != "" {
+		kib, err := strconv.Atoi(given["window"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.window = kib << 10
 	}
 	rtt, late, loss, uses := w.rtt, duration("late"), percent("loss", 0), percent("uses", 1)
 	w.now = w.now.Add(duration("idle"))
