@@ -33,6 +33,19 @@ type CopyOptions struct {
 	Replaces string
 	// Verify also checks the content that this store already has.
 	Verify bool
+	// Source, if not nil, reads the node's store instead of Config.Far.
+	Source Source
+}
+
+// Objects returns the names of the objects that CopyFrom reads from a store that has the record r.
+func (f *Files) Objects(r Record) (content []string, record string) {
+	for _, name := range r.Parts[:min(len(r.Parts), r.partCount())] {
+		content = append(content, f.part(r.Folder, name))
+	}
+	if r.Thumb {
+		content = append(content, f.part(r.Folder, thumbName))
+	}
+	return content, f.record(r.App, r.Room, r.File)
 }
 
 // CopyFrom gives this store a room's file from the store of a node, and returns the new record. It
@@ -40,13 +53,16 @@ type CopyOptions struct {
 // for the same content must not overlap. ErrDamaged refers to the source.
 func (f *Files) CopyFrom(ctx context.Context, node string, id room.ID, file string, o CopyOptions) (Record, error) {
 	name := f.record(id.App, id.Room, file)
+	if o.Source == nil {
+		o.Source = f.source(node)
+	}
 	source, selected, err := f.selectSource(ctx, node, id, file, o)
 	if err != nil {
 		return Record{}, err
 	}
 	stored, err := f.intactContent(ctx, id, file, o.Verify)
 	if err == nil && stored.File == "" {
-		if stored, err = f.copyContent(ctx, node, source); err != nil {
+		if stored, err = f.copyContent(ctx, o.Source, node, source); err != nil {
 			return Record{}, err
 		}
 		// A transfer takes time, in which the file or its uploader may have been erased.
@@ -68,7 +84,7 @@ func (f *Files) CopyFrom(ctx context.Context, node string, id room.ID, file stri
 }
 
 func (f *Files) selectSource(ctx context.Context, node string, id room.ID, file string, o CopyOptions) (source, selected Record, err error) {
-	if source, err = f.Record(ctx, node, id, file); err != nil || o.Select == nil {
+	if source, err = f.recordIn(ctx, o.Source, node, id, file); err != nil || o.Select == nil {
 		return source, source, err
 	}
 	selected, err = o.Select(source)
@@ -93,7 +109,7 @@ func (f *Files) intactContent(ctx context.Context, id room.ID, file string, veri
 
 // copyContent stores the parts and the thumbnail of a file in a new folder, without doneMarker. A
 // folder's name is never used twice, so a copy cannot collide with the deletion of an earlier one.
-func (f *Files) copyContent(ctx context.Context, node string, source Record) (Record, error) {
+func (f *Files) copyContent(ctx context.Context, from Source, node string, source Record) (Record, error) {
 	l := Signed{App: source.App, Room: source.Room, File: source.File, Size: source.Size, User: source.User}
 	dir, base := path.Split(f.uploadFolder(l, "copy"))
 	l.Parts = dir + copyPrefix + base
@@ -105,7 +121,7 @@ func (f *Files) copyContent(ctx context.Context, node string, source Record) (Re
 		return Record{}, err
 	}
 	u.imported = true
-	v := &verifier{files: f, source: f.source(node), node: node, record: source}
+	v := &verifier{files: f, source: from, node: node, record: source}
 	for u.offset() < l.Size {
 		if err := u.copyPart(ctx, v); err != nil {
 			return Record{}, err

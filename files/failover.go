@@ -4,8 +4,35 @@ import (
 	"context"
 	"errors"
 
+	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/room"
 )
+
+// source returns a reader for a node's store.
+func (f *Files) source(node string) Source {
+	if node == f.cfg.Node {
+		return f.cfg.Store
+	}
+	return f.cfg.Far(node)
+}
+
+// cachedSource is like source, but caches remote reads. Use it only for parts, whose content never
+// changes.
+func (f *Files) cachedSource(node string) Source {
+	if node == f.cfg.Node && node != "" {
+		return f.cfg.Store
+	}
+	return &cached{f.cfg.Cache, f.source(node)}
+}
+
+type cached struct {
+	cache  *blob.Cache
+	remote Source
+}
+
+func (c *cached) Get(ctx context.Context, name string) ([]byte, error) {
+	return c.cache.Get(ctx, name, c.remote.Get)
+}
 
 // A failover reads a file from one copy, and continues with another one if that fails.
 type failover struct {
@@ -20,6 +47,34 @@ type failover struct {
 
 	arriving     PartReader // of the current copy
 	arrivingPart int
+}
+
+// prepareDownload returns a function that finds the file of a URL, if it may be served. Each step can be a
+// round trip, so with Config.ReadAhead they begin at once. The caller must call stop.
+func (f *Files) prepareDownload(ctx context.Context, l Signed) (find func() (*failover, error), stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	early := false
+	if f.cfg.ReadAhead != nil {
+		ctx, early = f.cfg.ReadAhead(ctx, l)
+	}
+	open := func() (*failover, error) {
+		copies, err := f.openDownload(ctx, l.Node, room.ID{App: l.App, Room: l.Room}, l.File)
+		if err == nil && f.cfg.MayServe != nil {
+			err = f.cfg.MayServe(ctx, l, copies.copy.record)
+		}
+		return copies, err
+	}
+	if !early {
+		return open, cancel
+	}
+	var copies *failover
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		copies, err = open()
+	}()
+	return func() (*failover, error) { <-done; return copies, err }, func() { cancel(); <-done }
 }
 
 // openDownload finds a copy of a file: in this store, else in that of node, else anywhere.

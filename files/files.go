@@ -124,6 +124,9 @@ type Config struct {
 	Changed func(Record)
 	// MayServe returns an error if a stored file must not be downloaded with a URL.
 	MayServe func(context.Context, Signed, Record) error
+	// ReadAhead reports whether to look for a download's file and call MayServe while Authorize still runs.
+	// They then get the context that it returns. Nothing is served before all three have succeeded.
+	ReadAhead func(context.Context, Signed) (context.Context, bool)
 	// OpenPart, if it returns a reader, replaces Far and Cache for part n of a node's copy, which is the
 	// named object. Part -1 is the thumbnail.
 	OpenPart func(ctx context.Context, node string, r Record, n int, object string) PartReader
@@ -252,7 +255,12 @@ func (f *Files) record(app, room, file string) string {
 // Record reads the record of a room's file from the given node's store. It fails with
 // wire.CodeNotFound if the file is missing or marked for deletion.
 func (f *Files) Record(ctx context.Context, node string, id room.ID, file string) (Record, error) {
-	r, err := f.read(ctx, f.source(node), id.App, f.record(id.App, id.Room, file))
+	return f.recordIn(ctx, f.source(node), node, id, file)
+}
+
+// recordIn is Record with a given reader for the node's store.
+func (f *Files) recordIn(ctx context.Context, s Source, node string, id room.ID, file string) (Record, error) {
+	r, err := f.read(ctx, s, id.App, f.record(id.App, id.Room, file))
 	if err == nil && node != f.cfg.Node && !f.withinApp(r) {
 		return Record{}, fmt.Errorf("%w: the record names content outside its app", ErrDamaged)
 	}
@@ -263,32 +271,6 @@ func (f *Files) Record(ctx context.Context, node string, id room.ID, file string
 		err = wire.Errorf(wire.CodeNotFound, "room %q has no file %s", id.Room, file)
 	}
 	return r, err
-}
-
-// source returns a reader for a node's store.
-func (f *Files) source(node string) Source {
-	if node == f.cfg.Node {
-		return f.cfg.Store
-	}
-	return f.cfg.Far(node)
-}
-
-// cachedSource is like source, but caches remote reads. Use it only for parts, whose content never
-// changes.
-func (f *Files) cachedSource(node string) Source {
-	if node == f.cfg.Node && node != "" {
-		return f.cfg.Store
-	}
-	return &cached{f.cfg.Cache, f.source(node)}
-}
-
-type cached struct {
-	cache  *blob.Cache
-	remote Source
-}
-
-func (c *cached) Get(ctx context.Context, name string) ([]byte, error) {
-	return c.cache.Get(ctx, name, c.remote.Get)
 }
 
 func (f *Files) read(ctx context.Context, s Source, app, name string) (Record, error) {

@@ -56,6 +56,12 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			err = checkUploadRequest(w, r)
 		}
 	}
+	var find func() (*failover, error)
+	if err == nil && kind != toUpload {
+		var stop func()
+		find, stop = f.prepareDownload(r.Context(), l)
+		defer stop()
+	}
 	if err == nil {
 		err = f.authorize(r.Context(), l, kind == toUpload)
 	}
@@ -73,7 +79,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		err = badMethod(r)
 	default:
-		err = f.serveDownload(w, r, l, kind == toThumb)
+		err = f.serveDownload(w, r, l, kind == toThumb, find)
 	}
 	if err != nil {
 		f.Refuse(w, err)
@@ -222,11 +228,10 @@ func (f *Files) continueUpload(r *http.Request, l Signed, body io.Reader) (offse
 }
 
 // serveDownload serves a file or its thumbnail.
-func (f *Files) serveDownload(w http.ResponseWriter, r *http.Request, l Signed, thumb bool) error {
-	copies, err := f.openDownload(r.Context(), l.Node, room.ID{App: l.App, Room: l.Room}, l.File)
-	if err == nil && f.cfg.MayServe != nil {
-		err = f.cfg.MayServe(r.Context(), l, copies.copy.record)
-	}
+func (f *Files) serveDownload(
+	w http.ResponseWriter, r *http.Request, l Signed, thumb bool, find func() (*failover, error),
+) error {
+	copies, err := find()
 	if err != nil {
 		return err
 	}

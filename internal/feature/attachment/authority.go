@@ -116,9 +116,21 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 		}
 		*last = time.Now()
 	}
-	if g.SignIn != "" && access.Ended(s.cfg.Access.Confirm(token)) { // as in checkMayRead, a failed read refuses nobody
+	if g.SignIn == "" {
+		return s.checkRoomRight(ctx, id, g, upload)
+	}
+	// The sign-in is in the user's inbox, which may be as distant as the room.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	checkRoom := inBackground(s.cfg.Tasks, func() error { return s.checkRoomRight(ctx, id, g, upload) })
+	if access.Ended(s.cfg.Access.Confirm(token)) { // as in checkMayRead, a failed read refuses nobody
 		return errURLRevoked
 	}
+	return checkRoom()
+}
+
+// checkRoomRight refuses a URL whose user may no longer use its room.
+func (s *Service) checkRoomRight(ctx context.Context, id room.ID, g urlGrant, upload bool) error {
 	switch {
 	case g.Backend:
 		return nil

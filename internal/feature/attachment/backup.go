@@ -215,7 +215,8 @@ func (s *Service) importFile(ctx context.Context, id room.ID, file string, c adm
 		to = s.bucket
 	}
 	if out.Offset, err = to.files.Import(ctx, r, c.Offset, data); err == nil && out.Offset == r.Size && to == s.local {
-		if err = s.replicate(ctx, id, file, ""); errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = s.replicate(ctx, fetchRequest{fileRef: fileRef{id.App, id.Room, file}})
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			err = nil // a large file: the copying continues
 		}
 	}

@@ -18,6 +18,7 @@ import (
 const (
 	surveyPath  = "/copies/v1/survey"
 	fetchPath   = "/copies/v1/fetch"
+	pushPath    = "/copies/v1/push"
 	verifyPath  = "/copies/v1/verify"
 	digestPath  = "/copies/v1/digest"
 	noticePath  = "/copies/v1/notice"
@@ -49,6 +50,7 @@ func (s *Service) peerMux() http.Handler {
 	mux.HandleFunc("POST "+partPath, s.servePart)
 	handleCall(mux, surveyPath, s.answerSurvey)
 	handleCall(mux, fetchPath, s.fetch)
+	mux.HandleFunc("POST "+pushPath, s.servePush)
 	handleCall(mux, verifyPath, s.verifyNow)
 	handleCall(mux, digestPath, s.answerDigest)
 	handleCall(mux, noticePath, s.takeNotice)
@@ -65,12 +67,16 @@ func handleCall[A, R any](mux *http.ServeMux, path string, handle func(context.C
 		if err == nil {
 			result, err = handle(r.Context(), args)
 		}
-		if err != nil {
-			result = wire.AsError(err)
-			w.WriteHeader(http.StatusInternalServerError)
-		}
-		_ = json.NewEncoder(w).Encode(result) // the caller may have gone
+		respond(w, result, err)
 	})
+}
+
+func respond(w http.ResponseWriter, result any, err error) {
+	if err != nil {
+		result = wire.AsError(err)
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+	_ = json.NewEncoder(w).Encode(result) // the caller may have gone
 }
 
 func readJSON(body io.Reader, v any) error {
@@ -100,6 +106,11 @@ func callNode[A, R any](ctx context.Context, s *Service, node, path string, loca
 	if err != nil {
 		return result, err
 	}
+	return roundTrip[R](s, req)
+}
+
+// roundTrip sends a call to another node, and decodes the response.
+func roundTrip[R any](s *Service, req *http.Request) (result R, _ error) {
 	req.Header["Idempotency-Key"] = nil // lets the transport retry if an idle stream has ended
 	resp, err := s.transport.client.RoundTrip(req)
 	if err != nil {

@@ -10,8 +10,9 @@
 // or when a sweep of the store finds it out of date. Downloads, copies and backups use the same
 // search for its messages, and Service.findWaiting for scheduled and pending ones.
 //
-// Every copy is made by a fetchRequest. Service.replicate sends these for a new upload, and a
-// repairPass for queued files. A groupAudit on each leader counts the copies of the indexed files.
+// Every copy is made by a fetchRequest. Service.replicate sends these for a new upload, together with
+// the file if it is small (Service.push), and a repairPass for queued files. A groupAudit on each
+// leader counts the copies of the indexed files.
 //
 // [Service] checks read access to a room when it issues a signed URL (files.Signed), and the URL's
 // urlGrant for as long as the URL is used. A remoteStore

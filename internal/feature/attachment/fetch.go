@@ -37,6 +37,11 @@ type fetchRequest struct {
 	// unless it is a replica of the room. With Count, it takes over the file's usage.
 	Handoff bool `json:"handoff,omitzero"`
 	Count   bool `json:"count,omitzero"`
+
+	// withContent, on the sender, means that the receiver is unlikely to have the content; see push.
+	withContent bool
+	// pushed, on the receiver, has the objects that came with the request.
+	pushed files.Source
 }
 
 // An outcome is the result of a fetchRequest.
@@ -67,6 +72,9 @@ func (s *Service) requestFetch(ctx context.Context, node string, req fetchReques
 		return "", err
 	}
 	defer release()
+	if s.mayPush(node, req) {
+		return s.push(ctx, node, req)
+	}
 	return callNode(ctx, s, node, fetchPath, s.fetch, req)
 }
 
@@ -104,7 +112,7 @@ func (s *Service) copyTo(ctx context.Context, to *store, req fetchRequest) (outc
 		return "", err
 	}
 	defer unlock()
-	options := files.CopyOptions{Replaces: req.Replaces, Verify: req.Handoff}
+	options := files.CopyOptions{Replaces: req.Replaces, Verify: req.Handoff, Source: req.pushed}
 	if !req.Upload {
 		options.Select = func(r files.Record) (files.Record, error) { return s.referencedPart(ctx, r, req.Unsent) }
 	}

@@ -356,7 +356,7 @@ func (s *Service) linkFile(ctx context.Context, _ relay.Peer, a peerop.LinkFileA
 		ctx, cancel := context.WithTimeout(ctx, forwardTimeout/2)
 		defer cancel()
 		// A large file does not hold up its message: the source room's copies protect the content.
-		_ = s.replicate(ctx, room.ID{App: a.App, Room: a.Room}, a.FileID, a.Replaces)
+		_ = s.replicate(ctx, fetchRequest{fileRef: fileRef{a.App, a.Room, a.FileID}, Replaces: a.Replaces})
 	} else if s.bucket != nil && wire.Code(err) == wire.CodeNotFound {
 		if err = errFilesHidden; s.bucketUp() {
 			err = s.bucket.files.Link(ctx, a.Source, upload, a.Replaces)

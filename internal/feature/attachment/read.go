@@ -24,13 +24,25 @@ type File struct {
 // Find returns a file of a room, if the peer may download it.
 func (s *Service) Find(ctx context.Context, p relay.Peer, roomID, fileID string) (File, error) {
 	id := room.ID{App: p.App, Room: roomID}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	ahead, early := s.readAhead(ctx, fileRef{id.App, id.Room, fileID})
+	var node string // locate sets it and r
+	var r files.Record
+	locate := func() (err error) {
+		node, r, err = s.locateRecord(ahead, id, fileID)
+		return err
+	}
+	if early {
+		locate = inBackground(s.cfg.Tasks, locate)
+	}
 	_, floor, err := s.readableRange(ctx, p, id)
 	if err != nil {
 		return File{}, err
 	}
-	node, r, err := s.locateRecord(ctx, id, fileID)
+	err = locate()
 	if err == nil {
-		err = s.checkInUse(ctx, r, p.User)
+		err = s.checkInUse(ahead, r, p.User)
 	}
 	if wire.Code(err) == wire.CodeNotFound {
 		s.parts.drop(fileRef{id.App, id.Room, fileID})
@@ -59,20 +71,37 @@ func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) e
 	id := refOf(r).id()
 	u, own := r.UploadedBy(user, 0)
 	justUploaded := own && s.age(u.Since).Abs() < ownUploadTime // the age is negative if the clock was ahead at the upload
+	if justUploaded {
+		s.noteOpened(refOf(r), 0)
+	}
 	if justUploaded || s.stillSent(r) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, downloadKey{}, true), useCheckTimeout)
 	defer cancel()
 	// The nearest replica is enough to allow a download.
+	if seq := firstShare(pageReadAhead(ctx), r); seq > 0 && seq <= r.After+firstPageEvents {
+		return nil
+	}
 	page, _ := s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: r.After, Limit: firstPageEvents}, wire.PageBytes)
-	if slices.ContainsFunc(page.GetEvents(), func(e *wire.Event) bool { return shares(new(e.Room()), r) }) {
+	if seq := firstShare(page, r); seq > 0 {
+		s.noteOpened(refOf(r), seq)
 		return nil
 	}
 	if _, err := s.referencedPart(ctx, r, true); (errors.Is(err, errUnreferenced) || err != nil && r.Deleted) && !s.usedElsewhere(ctx, r) {
 		return errNoFile(id, r.File)
 	}
 	return nil
+}
+
+// firstShare returns the seq of the first event of a page that follows Record.After and shares the file, or 0.
+func firstShare(page *wire.Page, r files.Record) uint64 {
+	for _, e := range page.GetEvents() {
+		if e.Seq > r.After && shares(new(e.Room()), r) {
+			return e.Seq
+		}
+	}
+	return 0
 }
 
 // usedElsewhere reports whether another store has a later upload of a file that is in use.

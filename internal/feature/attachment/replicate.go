@@ -8,7 +8,6 @@ import (
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
-	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -26,7 +25,7 @@ const (
 
 // replicateUpload is files.Config.Replicate.
 func (s *Service) replicateUpload(ctx context.Context, l files.Signed) error {
-	return s.replicate(ctx, room.ID{App: l.App, Room: l.Room}, l.File, "")
+	return s.replicate(ctx, fetchRequest{fileRef: fileRef{l.App, l.Room, l.File}, withContent: true})
 }
 
 // A copyResult is the result of one attempt to copy an upload to a node.
@@ -37,13 +36,13 @@ type copyResult struct {
 
 // replicate copies a new file from this node's folder to the replicas of its room. It returns when
 // a majority of the voters has synced it or, if fewer are reachable, when all of those have. The
-// copying continues after it returns. For replaces, see peerop.LinkFileArgs.
-func (s *Service) replicate(ctx context.Context, id room.ID, file, replaces string) error {
+// copying continues after it returns.
+func (s *Service) replicate(ctx context.Context, req fetchRequest) error {
 	if !s.replicated() {
 		return nil
 	}
-	g, _ := s.groupOf(ctx, id) // an unreachable room accepts uploads too
-	req := fetchRequest{fileRef: fileRef{id.App, id.Room, file}, From: s.local.node, Upload: true, Replaces: replaces}
+	g, _ := s.groupOf(ctx, req.id()) // an unreachable room accepts uploads too
+	req.From, req.Upload = s.local.node, true
 	synced, keyless := map[string]bool{s.local.node: true}, map[string]bool{}
 	running, failures := map[string]bool{}, map[string]int{}
 	redialing := map[string]bool{} // a link that has just broken may be back by the next attempt
@@ -74,7 +73,7 @@ func (s *Service) replicate(ctx context.Context, id room.ID, file, replaces stri
 				retry.Reset(copyRetryDelay)
 			}
 			if failures[r.node] >= copyAttempts && !slices.ContainsFunc(g.Replicas().Voters, func(v string) bool { return running[v] && failures[v] == 0 }) {
-				s.cfg.Log.Warn("cannot copy an upload to a majority of its room's voters", "app", id.App, "node", r.node, "err", r.err)
+				s.cfg.Log.Warn("cannot copy an upload to a majority of its room's voters", "app", req.App, "node", r.node, "err", r.err)
 				return wire.Errorf(wire.CodeUnavailable, "cannot copy the file to node %s: repeat the request", r.node).After(copyRetryDelay)
 			}
 		case <-retry.C:

@@ -127,6 +127,7 @@ type Service struct {
 	outages        outages
 	waiting        sync.Map // the fileRefs for which a review has lately found a waiting message
 	stalls         stalls
+	opened         openedFiles
 	sending        sendsInFlight
 	exemptUploads  *keylimit.Limiter
 	report         atomic.Pointer[auditReport]
@@ -158,6 +159,9 @@ func New(cfg Config) (*Service, error) {
 		Cache: s.cache, Far: s.source, Pass: s.proxy, OpenPart: s.openPart,
 		SlowCopies: func(id room.ID) bool { return s.hasGateways() && s.beyondUplink(id) },
 		Replicated: s.replicated, Locate: s.holders, StillSent: s.stillSent, Awaited: s.awaited, MayServe: s.mayServe,
+		ReadAhead: func(ctx context.Context, l files.Signed) (context.Context, bool) {
+			return s.readAhead(ctx, fileRef{l.App, l.Room, l.File})
+		},
 		Suspect:  func(node string, r files.Record) { s.suspect(node, refOf(r)) },
 		MayCache: func(id room.ID) bool { return cfg.Cluster.MayStoreHere(cfg.Router.LikelyGroup(id)) },
 		Seal:     cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
