@@ -108,19 +108,51 @@ func (s *Service) checkPlain(c *room.Command, id room.ID, what string) error {
 
 // readHead asks the leader if fromLeader is set, or if the nearest replica may be behind.
 func (s *Service) readHead(ctx context.Context, id room.ID, reader string, fromLeader bool) (*wire.Page, error) {
-	h := &wire.History{Limit: router.HeadOnly, User: reader, Linearizable: fromLeader}
-	page, err := s.cfg.Router.Read(ctx, id, h, 0)
+	read := func(linearizable bool) (*wire.Page, error) {
+		return s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, User: reader, Linearizable: linearizable}, 0)
+	}
+	askLeader := func() (*wire.Page, error) { return read(true) }
+	if !fromLeader && s.mayBeNewAndRemote(ctx, id) { // a first message would wait for both reads in turn
+		askLeader = s.readAhead(askLeader)
+	}
+	page, err := read(fromLeader)
 	if err != nil {
 		return page, err
 	}
 	if mayBeBehind := page.HeadSeq == 0 || page.Encrypted && page.Barred; mayBeBehind && !fromLeader {
-		h.Linearizable = true
-		page, err = s.cfg.Router.Read(ctx, id, h, 0)
+		page, err = askLeader()
 	}
 	if err == nil {
 		s.Observe(id, page)
 	}
 	return page, err
+}
+
+// readAhead starts a read, and returns a function that waits for its outcome.
+func (s *Service) readAhead(read func() (*wire.Page, error)) func() (*wire.Page, error) {
+	var page *wire.Page
+	var err error
+	done := make(chan struct{})
+	s.cfg.Tasks.Go(func() {
+		defer close(done)
+		page, err = read()
+	})
+	return func() (*wire.Page, error) { <-done; return page, err }
+}
+
+// mayBeNewAndRemote reports whether a room is not known to exist, and would be created in another region.
+// Sites are left out, to spare their uplinks.
+func (s *Service) mayBeNewAndRemote(ctx context.Context, id room.ID) bool {
+	c := s.cfg.Cluster
+	if c.AtSite() || s.cfg.Router.RoomCutOff(id) {
+		return false
+	}
+	loc, err := s.cfg.Router.Find(ctx, id)
+	if err != nil || loc.Exists || s.cfg.Replicas.Has(loc.Group) {
+		return false
+	}
+	g, _ := c.State().Group(loc.Group)
+	return g.Region != c.Region && !c.State().IsSite(g.Region)
 }
 
 // Observe remembers that a room is encrypted, for the checks that cannot wait or cannot reach it.
