@@ -36,6 +36,10 @@ type UserScan struct {
 	OmitActive    bool `json:"omit_active,omitzero"`
 	// Names asks for ScannedUsers.Named instead of profiles. Older releases answer without it.
 	Names []string `json:"names,omitempty"`
+	// ThenOthers asks a scan by prefix for ScannedUsers.Others too. Older releases answer without it.
+	ThenOthers bool `json:"then_others,omitzero"`
+	// Recent makes a lagging replica refuse the scan; see router.CallClosest.
+	Recent bool `json:"recent,omitzero"`
 }
 
 // MaxScanNames limits UserScan.Names.
@@ -58,6 +62,8 @@ type ScannedUsers struct {
 	Incomplete bool `json:"incomplete,omitzero"`
 	// Named has the IDs for each of UserScan.Names.
 	Named [][]string `json:"named,omitempty"`
+	// Others is the start of the scan that is not by prefix, if this one has ended and leaves room on the page.
+	Others *ScannedUsers `json:"others,omitempty"`
 }
 
 var (

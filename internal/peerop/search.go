@@ -41,6 +41,8 @@ type SearchRequest struct {
 	App          string `json:"app"`
 	Group        uint32 `json:"group"`
 	Linearizable bool   `json:"linearizable,omitzero"`
+	// Recent makes a lagging replica refuse the request; see router.CallClosest.
+	Recent bool `json:"recent,omitzero"`
 	// Region is that of the asking node, which the hits must be allowed to enter.
 	Region string `json:"region"`
 

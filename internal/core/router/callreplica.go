@@ -38,6 +38,8 @@ type ReplicaChoice struct {
 	Costly bool
 	// NoSites leaves out the nodes of sites.
 	NoSites bool
+
+	shortcut string // the node that comes first; see CallClosest
 }
 
 // CallReplica calls read with the nearest node that has a replica of a group, which may be this one. If
@@ -205,6 +207,9 @@ func (rt *Router) replicaOrder(choice ReplicaChoice) (nodes []string, _ error) {
 		if i := slices.Index(nodes, leader); i > 0 && rt.regionOf(leader) == rt.regionOf(nodes[0]) {
 			nodes = slices.Insert(slices.Delete(nodes, i, i+1), 0, leader)
 		}
+	}
+	if i := slices.Index(nodes, choice.shortcut); i > 0 {
+		nodes = slices.Insert(slices.Delete(nodes, i, i+1), 0, choice.shortcut)
 	}
 	if len(nodes) > 1 && rt.hasStalled(nodes[0]) && !c.BeyondUplink(nodes[1]) {
 		nodes[0], nodes[1] = nodes[1], nodes[0]

@@ -103,9 +103,10 @@ func (s *Service) browse(ctx context.Context, args peerop.ChannelsArgs) (peerop.
 	}
 	choice, browsing := router.ReplicaChoice{Room: room.ID{App: args.App}, Group: args.Group, PreferLeader: true, LeaderBeforeLocal: true}, args
 	browsing.Browse = true
-	found, err := router.CallReplica(ctx, s.cfg.Router, choice, func(ctx context.Context, node string) (peerop.FoundChannels, error) {
+	ask := func(ctx context.Context, node string, _ bool) (peerop.FoundChannels, error) { // Browse implies recent
 		return query.Call(ctx, s.cfg.Registry, node, peerop.Channels, browsing)
-	})
+	}
+	found, err := router.CallClosest(ctx, s.cfg.Router, choice, ask)
 	if wire.Code(err) == wire.CodeNotLeader { // the near replicas lag
 		return s.askReplica(ctx, args)
 	}

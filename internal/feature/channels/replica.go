@@ -2,7 +2,6 @@ package channels
 
 import (
 	"context"
-	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
@@ -16,14 +15,11 @@ import (
 // maxTopicBytes is how much of a topic a list shows.
 const maxTopicBytes = 256
 
-// maxLag is how far a replica may be behind its leader to serve browsing. An idle one hears from it every 1.6 s.
-const maxLag = 2 * time.Second
-
-// checkCurrent returns an error unless the local replica is current or, for browsing, at most maxLag behind.
+// checkCurrent returns an error unless the local replica is current or, for browsing, recent.
 func (s *Service) checkCurrent(ctx context.Context, a peerop.ChannelsArgs) error {
 	host, hasReplica := s.cfg.Replicas.Host(), s.cfg.Replicas.Has(a.Group)
 	isCopy := s.cfg.Cluster.RemoteSite(a.Group) != ""
-	isRecent := a.Browse && time.Since(host.Fresh(a.Group)) < maxLag
+	isRecent := a.Browse && s.cfg.Replicas.CheckRecent(a.Group) == nil
 	if hasReplica && (isCopy || isRecent) {
 		return nil
 	}

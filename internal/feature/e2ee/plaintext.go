@@ -109,7 +109,8 @@ func (s *Service) checkPlain(c *room.Command, id room.ID, what string) error {
 // readHead asks the leader if fromLeader is set, or if the nearest replica may be behind.
 func (s *Service) readHead(ctx context.Context, id room.ID, reader string, fromLeader bool) (*wire.Page, error) {
 	read := func(linearizable bool) (*wire.Page, error) {
-		return s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, User: reader, Linearizable: linearizable}, 0)
+		h := &wire.History{Limit: router.HeadOnly, User: reader, Linearizable: linearizable}
+		return s.cfg.Router.Read(ctx, id, h, 0)
 	}
 	askLeader := func() (*wire.Page, error) { return read(true) }
 	if !fromLeader && s.mayBeNewAndRemote(ctx, id) { // a first message would wait for both reads in turn

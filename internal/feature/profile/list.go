@@ -12,10 +12,12 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -88,16 +90,46 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs)
 	scan.Budget = max(scanBudget/max(len(groups), 1), admin.MaxUserPage)
 	return page(groups, scan, at, func(group uint32, scan peerop.UserScan) (peerop.ScannedUsers, error) {
 		args := peerop.ScanUsersArgs{App: p.App, Group: group, Region: s.cfg.Cluster.Region, Scan: scan}
-		return askGroup(ctx, s, inboxOf(p.App, p.User), group, false, peerop.ScanUsers, args)
+		return s.scanGroup(ctx, inboxOf(p.App, p.User), args)
 	})
+}
+
+// scanGroup runs a scan at the closest replica of a group. inbox spreads the scans over equally near ones.
+func (s *Service) scanGroup(ctx context.Context, inbox room.ID, a peerop.ScanUsersArgs) (peerop.ScannedUsers, error) {
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
+	defer cancel()
+	ask := func(ctx context.Context, node string, recent bool) (peerop.ScannedUsers, error) {
+		args := a
+		args.Scan.Recent = recent
+		return query.Call(ctx, s.cfg.Registry, node, peerop.ScanUsers, args)
+	}
+	return router.CallClosest(ctx, s.cfg.Router, router.ReplicaChoice{Room: inbox, Group: a.Group}, ask)
 }
 
 // scanFunc runs a scan in one group.
 type scanFunc func(group uint32, scan peerop.UserScan) (peerop.ScannedUsers, error)
 
+// withOthersAhead returns a scanFunc for one page. It asks for the list's second part together with the
+// first, which saves a round trip, and asks again only the groups that have not sent it.
+func withOthersAhead(ask scanFunc) scanFunc {
+	var ahead sync.Map // group → *peerop.ScannedUsers
+	return func(group uint32, scan peerop.UserScan) (peerop.ScannedUsers, error) {
+		if others, ok := ahead.Load(group); ok && !scan.ByPrefix {
+			return *others.(*peerop.ScannedUsers), nil
+		}
+		scan.ThenOthers = scan.ByPrefix && scan.Query != ""
+		found, err := ask(group, scan)
+		if err == nil && found.Others != nil {
+			ahead.Store(group, found.Others)
+		}
+		return found, err
+	}
+}
+
 // page returns the page that begins at a cursor. It scans each group at most once for each part of the list.
 func page(groups []uint32, scan peerop.UserScan, at cursor, ask scanFunc) (admin.UserPage, error) {
 	result, left := admin.UserPage{Users: []admin.Profile{}}, query.MaxListBytes
+	ask = withOthersAhead(ask)
 	for {
 		scan.ByPrefix, scan.After = !at.others, at.after
 		found, answered, err := gather(groups, scan, ask)

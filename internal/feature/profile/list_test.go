@@ -106,7 +106,10 @@ type fakeGroups struct {
 	stores  map[uint32]*memoryStore
 	indexed bool
 	down    uint32
+	older   uint32 // its node ignores UserScan.ThenOthers
 	reads   atomic.Int64
+	// secondCalls counts the calls for the start of a list's second part, except at the older node.
+	secondCalls atomic.Int64
 }
 
 func newFakeGroups(t *testing.T, random *rand.Rand) *fakeGroups {
@@ -141,6 +144,16 @@ func (g *fakeGroups) ask(group uint32, scan peerop.UserScan) (peerop.ScannedUser
 	if group == g.down {
 		return peerop.ScannedUsers{}, errors.New("down")
 	}
+	if group == g.older {
+		return g.scan(group, scan), nil
+	}
+	if !scan.ByPrefix && scan.After == "" {
+		g.secondCalls.Add(1)
+	}
+	return scanParts(scan, func(scan peerop.UserScan) (peerop.ScannedUsers, error) { return g.scan(group, scan), nil })
+}
+
+func (g *fakeGroups) scan(group uint32, scan peerop.UserScan) peerop.ScannedUsers {
 	x := newScanner("demo", scan, func(_ consensus.Reader, user string, wanted func(string) bool) (admin.Profile, bool, error) {
 		g.reads.Add(1)
 		// Some profiles are so large that a response holds only a few.
@@ -156,7 +169,7 @@ func (g *fakeGroups) ask(group uint32, scan peerop.UserScan) (peerop.ScannedUser
 	}
 	for x.step(g.stores[group]) {
 	}
-	return x.found, nil
+	return x.found
 }
 
 // model is the whole list for a query.
@@ -186,6 +199,7 @@ func TestPagesEqualTheModel(t *testing.T) {
 		scan := peerop.UserScan{Query: queries[i%len(queries)], Limit: 1 + random.IntN(1+i*2), Budget: 1 + random.IntN(70)}
 		g.indexed = i/len(queries)%2 == 1
 		g.down = uint32(random.IntN(2) * 2)
+		g.older = uint32(i % 4)
 		var got []string
 		for text, pages := "", 0; pages == 0 || text != ""; pages++ {
 			at, err := parseCursor(text)
@@ -205,6 +219,15 @@ func TestPagesEqualTheModel(t *testing.T) {
 		if want := g.model(scan.Query); !slices.Equal(got, want) {
 			t.Fatalf("%+v:\n got %q\nwant %q", scan, got, want)
 		}
+	}
+}
+
+func TestBothPartsOfAListTakeOneCall(t *testing.T) {
+	g := newFakeGroups(t, rand.New(rand.NewPCG(1, 2)))
+	p, err := page([]uint32{1, 2, 3}, peerop.UserScan{Query: "zoe", Limit: 200, Budget: 200}, cursor{}, g.ask)
+	hasOthers := slices.ContainsFunc(p.Users, func(p admin.Profile) bool { return !strings.HasPrefix(p.User, "zoe") })
+	if calls := g.secondCalls.Load(); err != nil || !hasOthers || calls > 0 {
+		t.Errorf("%d second calls; the second part is on the page: %v; %v", calls, hasOthers, err)
 	}
 }
 

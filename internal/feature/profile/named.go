@@ -18,11 +18,26 @@ const MaxNamesakes = 100
 // them prefixes. The lists are sorted, and end at MaxNamesakes. Unless overUplinks is set, the names
 // cross no site's uplink. skipped reports that some group was not asked, and failed that one had no answer.
 func (s *Service) Named(ctx context.Context, app string, names []string, overUplinks bool) (users [][]string, skipped, failed bool) {
+	return s.namedIn(ctx, app, s.cfg.Cluster.GroupsOf(app), names, overUplinks)
+}
+
+// NamedLocally returns the part of Named's users that this node's replicas have.
+func (s *Service) NamedLocally(ctx context.Context, app string, names []string) (users [][]string) {
+	isRemote := func(group uint32) bool { return !s.cfg.Replicas.Has(group) }
+	groups := slices.DeleteFunc(s.cfg.Cluster.GroupsOf(app), isRemote)
+	users, _, _ = s.namedIn(ctx, app, groups, names, false)
+	return users
+}
+
+// namedIn is Named for some groups.
+func (s *Service) namedIn(
+	ctx context.Context, app string, groups []uint32, names []string, overUplinks bool,
+) (users [][]string, skipped, failed bool) {
 	users = make([][]string, len(names))
 	cutOff := false
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for _, group := range s.cfg.Cluster.GroupsOf(app) {
+	for _, group := range groups {
 		if !s.mayAsk(app, group, overUplinks) {
 			skipped = true
 			continue
@@ -58,7 +73,7 @@ func (s *Service) askNamed(ctx context.Context, a peerop.ScanUsersArgs) (peerop.
 	copies := g.Replicas().Learners
 	i := slices.IndexFunc(copies, s.cfg.Cluster.Reachable)
 	if i < 0 || !state.IsSite(g.Region) || s.cfg.Replicas.Has(a.Group) {
-		return askGroup(ctx, s, inboxOf(a.App, ""), a.Group, false, peerop.ScanUsers, a)
+		return s.scanGroup(ctx, inboxOf(a.App, ""), a)
 	}
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()

@@ -28,9 +28,38 @@ var guestID = regexp.MustCompile(`^guest-[a-z2-7]{26}$`)
 
 // scanHere handles peerop.ScanUsers.
 func (s *Service) scanHere(ctx context.Context, _ relay.Peer, a peerop.ScanUsersArgs) (found peerop.ScannedUsers, err error) {
+	if a.Scan.Recent {
+		if err := s.cfg.Replicas.CheckRecent(a.Group); err != nil {
+			return found, err
+		}
+	}
 	if len(a.Scan.Names) > 0 {
 		return s.namedHere(ctx, a)
 	}
+	return scanParts(a.Scan, func(scan peerop.UserScan) (peerop.ScannedUsers, error) {
+		a.Scan = scan
+		return s.scanPart(ctx, a)
+	})
+}
+
+// scanParts runs a scan, and the one that follows it if UserScan.ThenOthers applies. Both together
+// return at most a page. The second has enough users, because the page takes all those of the first.
+func scanParts(
+	scan peerop.UserScan, run func(peerop.UserScan) (peerop.ScannedUsers, error),
+) (peerop.ScannedUsers, error) {
+	found, err := run(scan)
+	if err != nil || !scan.ThenOthers || found.Upto != "" || len(found.Users) >= scan.Limit {
+		return found, err
+	}
+	scan.ByPrefix, scan.After, scan.Limit = false, "", scan.Limit-len(found.Users)
+	if others, err := run(scan); err == nil { // or else the caller asks for them, and gets the error
+		found.Others = &others
+	}
+	return found, nil
+}
+
+// scanPart scans the local replica for one part of a list.
+func (s *Service) scanPart(ctx context.Context, a peerop.ScanUsersArgs) (_ peerop.ScannedUsers, err error) {
 	var x *scanner
 	x = newScanner(a.App, a.Scan, func(r consensus.Reader, user string, wanted func(name string) bool) (admin.Profile, bool, error) {
 		suspended := s.cfg.Revocations.Suspended(a.App, user)

@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -32,11 +33,17 @@ type target struct {
 	group        uint32
 	linearizable bool // only the leader can
 	copyOnly     bool // no node of a site may; this overrides linearizable
+	closest      bool // the operation supports router.CallClosest
 }
 
+// argsFunc returns the arguments of one attempt.
+type argsFunc[A any] func(linearizable, recent bool) A
+
 // askOrCopy is askReplica. If the group's site or region is offline, the result is from the copy, and stale.
-func askOrCopy[A, R any](ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args func(linearizable bool) A) (result R, stale bool, err error) {
-	ask := func(ctx context.Context) (R, error) { return askReplica(ctx, s, to, op, local, args(to.linearizable)) }
+func askOrCopy[A, R any](
+	ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args argsFunc[A],
+) (result R, stale bool, err error) {
+	ask := func(ctx context.Context) (R, error) { return askReplica(ctx, s, to, op, local, args) }
 	if to.copyOnly {
 		stale, to.linearizable = to.linearizable, false
 		result, err = ask(ctx)
@@ -52,8 +59,11 @@ func askOrCopy[A, R any](ctx context.Context, s *Service, to target, op admin.Op
 }
 
 // askReplica runs an operation at a replica, and after a failure at another one. local is its handler on this node.
-func askReplica[A, R any](ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args A) (result R, err error) {
-	ask := func(ctx context.Context, node string) (result R, _ error) {
+func askReplica[A, R any](
+	ctx context.Context, s *Service, to target, op admin.Op[A, R], local query.Handler[A, R], args argsFunc[A],
+) (result R, err error) {
+	ask := func(ctx context.Context, node string, recent bool) (result R, _ error) {
+		args := args(to.linearizable, recent)
 		if node == s.cfg.Cluster.Node {
 			return local(ctx, relay.Peer{Node: node}, args)
 		}
@@ -65,12 +75,17 @@ func askReplica[A, R any](ctx context.Context, s *Service, to target, op admin.O
 	}
 	if !to.linearizable {
 		choice := router.ReplicaChoice{Room: room.ID{App: to.app}, Group: to.group, Costly: true, NoSites: to.copyOnly}
-		return router.CallReplica(ctx, s.cfg.Router, choice, ask)
+		if to.closest {
+			return router.CallClosest(ctx, s.cfg.Router, choice, ask)
+		}
+		return router.CallReplica(ctx, s.cfg.Router, choice, func(ctx context.Context, node string) (R, error) {
+			return ask(ctx, node, false)
+		})
 	}
 	for attempt := 1; ; attempt++ {
 		var leader string
 		if leader, err = s.cfg.Router.Leader(to.group); err == nil {
-			result, err = ask(ctx, leader)
+			result, err = ask(ctx, leader, false)
 		}
 		if attempt == maxAttempts || !s.leaderMayChange(ctx, err) {
 			return result, err
@@ -103,7 +118,7 @@ func (s *Service) askNode(ctx context.Context, node string, to target, q *wire.Q
 	switch {
 	case err == nil:
 		return answer.GetAnswer().GetJson(), nil
-	case !to.linearizable:
+	case !to.linearizable, errors.Is(ctx.Err(), context.Canceled): // neither says anything about the leader
 	case attempt.Err() != nil:
 		s.cfg.Replicas.NoteLeaderError(to.group, wire.Errorf(wire.CodeNotLeader, "no response from %s", node))
 	default:

@@ -22,17 +22,18 @@ const (
 	maxMemberQueries = 4
 )
 
-// resolveNames finds the users whom the parts of the query name. Messages store only IDs.
-func (pg *page) resolveNames(ctx context.Context) {
-	var names []string
+// names returns the distinct parts of the query that may be a user's name.
+func (pg *page) names() (names []string) {
 	for _, part := range pg.query.Parts {
 		if part.Name != "" && !slices.Contains(names, part.Name) {
 			names = append(names, part.Name)
 		}
 	}
-	if len(names) == 0 {
-		return
-	}
+	return names
+}
+
+// resolveNames finds the users whom the parts of the query name. Messages store only IDs.
+func (pg *page) resolveNames(ctx context.Context, names []string) {
 	profiles, app := pg.s.cfg.Profiles, pg.request.App
 	users, skipped, failed := pg.findNamed(ctx, names)
 	complete := !skipped && !failed
@@ -98,7 +99,9 @@ func (pg *page) mentionedNamed(ctx context.Context, names []string) (users [][]s
 	ctx, cancel := context.WithTimeout(ctx, namesTimeout)
 	defer cancel()
 	to := target{app: id.App, group: group, linearizable: pg.request.Linearizable}
-	args := peerop.MentionedUsersArgs{App: id.App, Room: id.Room, Group: group, Linearizable: to.linearizable}
+	args := func(linearizable, _ bool) peerop.MentionedUsersArgs {
+		return peerop.MentionedUsersArgs{App: id.App, Room: id.Room, Group: group, Linearizable: linearizable}
+	}
 	mentioned, err := askReplica(ctx, s, to, peerop.MentionedUsers, s.listMentioned, args)
 	if err != nil || !mentioned.Complete {
 		return nil, false

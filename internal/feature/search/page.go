@@ -93,7 +93,6 @@ func (pg *page) gather(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pg.resolveNames(ctx)
 	requests := requests{}
 	for _, name := range rooms {
 		requests.add(pg, pg.s.cfg.Router.LikelyGroup(pg.id(name)), name)
@@ -106,8 +105,10 @@ func (pg *page) gather(ctx context.Context) error {
 			}
 		}
 	}
-	if missed := pg.askGroups(ctx, requests); pg.err == nil {
-		for _, name := range pg.askGroups(ctx, pg.relocate(ctx, missed)) {
+	early, stop := pg.resolveNamesAndSearch(ctx, requests)
+	defer stop()
+	if missed := pg.askGroups(ctx, requests, early); pg.err == nil {
+		for _, name := range pg.askGroups(ctx, pg.relocate(ctx, missed), nil) {
 			pg.fail(admin.SearchGap{Room: name}, wire.Errorf(wire.CodeUnavailable, "room %q is moving to another group", name))
 		}
 	}
@@ -133,21 +134,41 @@ func (rs requests) add(pg *page, group uint32, name string) {
 	r.Rooms = append(r.Rooms, peerop.SearchRoom{Room: name, Hidden: pg.hidden[name]})
 }
 
-// askGroups sends each request to a replica. It returns the rooms that these did not have.
-func (pg *page) askGroups(ctx context.Context, rs requests) (missed []string) {
+// groupAnswer is the outcome of a request to one group.
+type groupAnswer struct {
+	result peerop.SearchResult
+	stale  bool // it is from a copy
+	err    error
+}
+
+// askGroup sends a request to a replica. It does not change the page.
+func (pg *page) askGroup(ctx context.Context, r peerop.SearchRequest, copyOnly bool) (a groupAnswer) {
+	to := target{app: r.App, group: r.Group, linearizable: r.Linearizable, copyOnly: copyOnly, closest: true}
+	args := func(linearizable, recent bool) peerop.SearchGroupArgs {
+		args := peerop.SearchGroupArgs{Request: r}
+		args.Request.Linearizable, args.Request.Recent = linearizable, recent
+		return args
+	}
+	a.result, a.stale, a.err = askOrCopy(ctx, pg.s, to, peerop.SearchGroup, pg.s.searchGroup, args)
+	return a
+}
+
+// askGroups gets the answer to each request. It returns the rooms that the replicas did not have.
+func (pg *page) askGroups(ctx context.Context, rs requests, early earlyAnswers) (missed []string) {
 	var all []*peerop.SearchRequest
 	for _, r := range rs {
 		all = append(all, r)
 	}
 	copyOnly := pg.copyOnlyGroups(rs)
 	forEach(all, func(r *peerop.SearchRequest) {
-		to := target{app: r.App, group: r.Group, linearizable: r.Linearizable, copyOnly: copyOnly[r.Group]}
-		result, stale, err := askOrCopy(ctx, pg.s, to, peerop.SearchGroup, pg.s.searchGroup, func(linearizable bool) peerop.SearchGroupArgs {
-			args := peerop.SearchGroupArgs{Request: *r}
-			args.Request.Linearizable = linearizable
-			return args
-		})
-		if stale {
+		var answer groupAnswer
+		if begun := early[r.Group]; begun != nil {
+			answer = <-begun
+		} else {
+			answer = pg.askGroup(ctx, *r, copyOnly[r.Group])
+		}
+		result, err := answer.result, answer.err
+		if answer.stale {
 			pg.markStale(r.Group)
 		}
 		if err != nil {

@@ -68,9 +68,11 @@ func (pg *page) conversations(ctx context.Context) (result peerop.SearchInboxRes
 		if err := pg.s.cfg.Cluster.CheckTransit(id, group); err != nil {
 			return peerop.SearchInboxResult{}, err
 		}
-		listed, stale, err := askOrCopy(ctx, pg.s, target{app: id.App, group: group, linearizable: pg.request.Linearizable}, peerop.SearchInbox, pg.s.listInbox, func(linearizable bool) peerop.SearchInboxArgs {
+		to := target{app: id.App, group: group, linearizable: pg.request.Linearizable}
+		args := func(linearizable, _ bool) peerop.SearchInboxArgs {
 			return peerop.SearchInboxArgs{App: id.App, User: pg.request.Reader, Group: group, Linearizable: linearizable}
-		})
+		}
+		listed, stale, err := askOrCopy(ctx, pg.s, to, peerop.SearchInbox, pg.s.listInbox, args)
 		if stale {
 			pg.markStale(group)
 		}

@@ -118,6 +118,11 @@ func (s *Service) Collect(m metric.Sink) {
 // searchGroup handles peerop.SearchGroup.
 func (s *Service) searchGroup(ctx context.Context, _ relay.Peer, a peerop.SearchGroupArgs) (peerop.SearchResult, error) {
 	req := &a.Request
+	if req.Recent {
+		if err := s.cfg.Replicas.CheckRecent(req.Group); err != nil {
+			return peerop.SearchResult{}, err
+		}
+	}
 	local, err := s.localReplica(ctx, req.Group, req.Linearizable)
 	if err != nil {
 		return peerop.SearchResult{}, err

@@ -68,7 +68,7 @@ func (w *world) expectTrips(what string, trips time.Duration, action func(contex
 	}
 }
 
-// expectFirstMessage opens a new conversation as the chat page does, and sends to it.
+// expectFirstMessage sends to a new conversation only after it has loaded it and subscribed.
 func (w *world) expectFirstMessage(node, region string, trips time.Duration) {
 	ann, bo := w.connect("ann-"+node, node), w.connect("bo-"+node, node)
 	w.awaitIn(region, client.InboxRoom(ann.User()), client.InboxRoom(bo.User()))
