@@ -130,13 +130,23 @@ func Read(r Reader, id ID, after uint64, limit, maxBytes int) (events [][]byte) 
 // Visit calls fn with the encodings of at most limit events after a seq, in order. Unlike Read it
 // copies nothing: each is valid only during the call, and fn must not use r.
 func Visit(r Reader, id ID, after uint64, limit int, fn func(event []byte)) {
-	r.Scan(appendEventKey(nil, id, after+1), appendEventKey(nil, id, after+1+uint64(limit)), func(_, value []byte) bool {
+	visit := func(_, value []byte) bool {
 		if err := checkFormat("event", value, eventVersion, 0); err != nil {
 			panic(err)
 		}
 		fn(value[1:])
 		return true
-	})
+	}
+	if limit < 0 || limit > maxLookups {
+		r.Scan(appendEventKey(nil, id, after+1), appendEventKey(nil, id, after+1+uint64(limit)), visit)
+		return
+	}
+	// A scan opens the store's tables even for recent events, which a lookup finds in memory.
+	for i := range uint64(limit) {
+		if value, ok := r.Get(appendEventKey(nil, id, after+1+i)); ok {
+			visit(nil, value)
+		}
+	}
 }
 
 // Info is a room's ID and state, as returned by [List].

@@ -36,7 +36,7 @@ func (s Store) Backlogs(group uint32, after room.ID, limit int) (records []room.
 
 // Load implements consumer.Store.
 func (s Store) Load(group uint32, id room.ID) (record room.Owed, head uint64, ok bool) {
-	tasks.GrowStack() // each turn starts here
+	tasks.GrowStack() // most turns start here
 	_ = s.Replicas.Read(group, func(r consensus.Reader) {
 		state, here := room.Load(r, id)
 		var backlog bool

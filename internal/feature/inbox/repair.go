@@ -147,11 +147,17 @@ func (f *Fanout) repair(ctx context.Context, app string, rooms map[consumer.Key]
 	var memberships []peerop.Membership
 	epochs, recovered := map[string]uint64{}, f.recoveredGroups(ctx, app)
 	anyRecovered := slices.ContainsFunc(f.cfg.Cluster.GroupsOf(app), func(group uint32) bool { return !f.cfg.Replicas.Has(group) || recovered(group) })
+	byGroup := map[uint32][]room.ID{}
 	for key := range rooms {
-		_ = f.cfg.Replicas.Read(key.Group, func(r consensus.Reader) { // fails only if the replica has gone
-			if state, here := room.Load(r, key.ID); here && !state.Deleted && (anyRecovered || state.Epoch != 1) {
-				members, _ := membersAfter(r, key.ID, "")
-				memberships, epochs[key.ID.Room] = append(memberships, members...), room.Epoch(r, key.ID)
+		byGroup[key.Group] = append(byGroup[key.Group], key.ID)
+	}
+	for group, ids := range byGroup {
+		_ = f.cfg.Replicas.Read(group, func(r consensus.Reader) { // fails only if the replica has gone
+			for _, id := range ids {
+				if state, here := room.Load(r, id); here && !state.Deleted && (anyRecovered || state.Epoch != 1) {
+					members, _ := membersAfter(r, id, "")
+					memberships, epochs[id.Room] = append(memberships, members...), room.Epoch(r, id)
+				}
 			}
 		})
 	}

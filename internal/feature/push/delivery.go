@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
 )
 
@@ -43,6 +44,7 @@ type delivery struct {
 // deliver sends a job's messages and records the result. Those that it has not finished are tried
 // again if they are still due.
 func (s *Service) deliver(job *delivery) {
+	tasks.GrowStack()
 	done, last := s.sendAll(job)
 	s.origins.release(job.ticket)
 	st, d := job.inbox, job.device

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -22,13 +23,14 @@ type sharedText struct {
 // Without either, nothing would show a deletion, so it is shared for unwatchedTextLifetime.
 const unwatchedTextLifetime = 100 * time.Millisecond
 
-// keepText stores the text and the name that came with a notice. A local replica of the room is newer.
+// keepText stores the text and the name that came with a notice.
 func (s *Service) keepText(n *notice, app string, h *peerop.Handover) {
 	id := room.ID{App: app, Room: n.Room}
 	if h.AuthorName != nil && len(n.Messages) > 0 {
 		n.names.Store(n.Messages[len(n.Messages)-1].User, sharedName{*h.AuthorName, time.Now()})
 	}
-	if h.Text == nil || s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
+	changes := s.cfg.Lists.Changes(id) // before the check, so that no event falls between the two
+	if h.Text == nil || s.hasLaterEvents(id, n.Head) {
 		return
 	}
 	plain, err := s.cfg.Keys.Decrypter(id).Encoded(h.Text)
@@ -36,8 +38,22 @@ func (s *Service) keepText(n *notice, app string, h *peerop.Handover) {
 		return
 	}
 	if e, err := wire.DecodeEvent(plain); err == nil {
-		n.text.event, n.text.read = e, time.Now()
+		n.text.event, n.text.read, n.text.changes = e, time.Now(), changes
 	}
+}
+
+// hasLaterEvents reports whether a local replica is past an event of a room, and so may have its deletion.
+// A follower is usually just short of the event. Reading the text there would cost a call to the leader.
+func (s *Service) hasLaterEvents(id room.ID, seq uint64) (later bool) {
+	group := s.cfg.Router.LikelyGroup(id)
+	if !s.cfg.Replicas.Has(group) {
+		return false
+	}
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		state, _ := room.Load(r, id)
+		later = state.Head > seq
+	})
+	return later || err != nil
 }
 
 // isCurrent reports whether a text, which is the event seq of a room, needs no new read.

@@ -50,6 +50,42 @@ func TestBadgeReadsOnlyChangedRooms(t *testing.T) {
 	})
 }
 
+// The text that comes with a notice must not outlast an edit or a deletion, at the leader or at a follower.
+func TestHandedTextFollowsItsRoom(t *testing.T) {
+	simcluster.InPushWorld(t, []string{"iad", "iad", "iad"}, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		var users []string
+		var phones []provider.Device
+		for i := range 9 {
+			users = append(users, fmt.Sprint("user", i))
+			phones = append(phones, w.Device(users[i], provider.FCM))
+		}
+		group(w, "team", users...)
+		expect := func(what string, wait time.Duration, want ...string) {
+			t.Helper()
+			time.Sleep(wait)
+			for _, phone := range phones {
+				w.Expect(what, 0, phone, want...)
+			}
+		}
+		post(w, "team", "first")
+		expect("a message", time.Second, "alice: first (1)")
+		seq := post(w, "team", "secnod")
+		expect("during the rest", time.Second)
+		edit := &client.Detail{Target: seq}
+		w.As("alice", client.Message{Room: "team", Kind: client.KindEdit, Content: "second", Detail: edit})
+		expect("an edit", 2*time.Second, "alice: second (2)")
+		seq = post(w, "team", "oops")
+		expect("during the next rest", time.Second)
+		recall(w, "team", seq)
+		time.Sleep(simcluster.PushSettles)
+		for _, phone := range phones {
+			if slices.ContainsFunc(w.Providers.Received(phone), func(p pushtest.Push) bool { return p.Body == "oops" }) {
+				t.Error("a deleted text was pushed")
+			}
+		}
+	})
+}
+
 func TestMembersWithoutDevicesAreNotAskedAgain(t *testing.T) {
 	simcluster.InPushWorld(t, simcluster.SixPushNodes, simcluster.WithOneReplica, func(t *testing.T, w *simcluster.PushWorld) {
 		var users []string

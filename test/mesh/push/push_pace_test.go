@@ -129,7 +129,7 @@ func TestFirstPushesUnderLoad(t *testing.T) {
 		}
 		slices.Sort(delays)
 		p99 := delays[len(delays)*99/100]
-		t.Logf("%d first pushes: median %v, p99 %v, longest %v", len(delays), delays[len(delays)/2], p99, slices.Max(delays))
+		t.Logf("%d first pushes: p99 %v, longest %v", len(delays), p99, slices.Max(delays))
 		if len(first) > 0 || p99 > firstPushLimit {
 			t.Errorf("%d first pushes are missing, and the p99 of the others is %v", len(first), p99)
 		}

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -79,12 +80,24 @@ func (r *Runner[S]) admit(j *job[S]) bool {
 // start runs a room's turn in the background.
 func (r *Runner[S]) start(j *job[S]) {
 	ctx, cancel := context.WithCancel(r.table.ctx)
-	after := j.delivered
+	after, known := j.delivered, r.knownHead(j)
 	r.running[j.Key], j.seen = &call[S]{job: j, cancel: cancel, wake: make(chan struct{}, 1)}, j.Head
 	r.table.work.Go(func() {
 		defer cancel()
-		r.turn(ctx, j, after)
+		r.turn(ctx, j, after, known)
 	})
+}
+
+// knownHead returns the head for a turn that need not read the room's record, or 0. That is a turn for
+// new events while the record certainly exists. Such a head may lack later events that caused no wake-up.
+// A retry passes those, or else the outcome of an aligned checkpoint reveals them and sets more.
+func (r *Runner[S]) knownHead(j *job[S]) uint64 {
+	hasRecord := j.Stored.After < cmp.Or(j.seen, j.Head) && !j.saving
+	onlyNews := j.Head > j.seen && !j.more && !r.table.CheckpointDue(j, false, time.Now())
+	if r.cfg.AlignCheckpoints && hasRecord && onlyNews {
+		return j.Head
+	}
+	return 0
 }
 
 // finish frees the slot of a turn, and offers it to the app's next room.

@@ -47,6 +47,8 @@ type group struct {
 	runners  map[string][]*Runner[struct{}] // by consumer
 	messages int
 	saves    int
+	loads    int
+	aligned  bool // for Limits.AlignCheckpoints
 	saveErr  error
 	ackDelay time.Duration // between the commit of a checkpoint and its acknowledgement
 }
@@ -65,8 +67,10 @@ const testConcurrency = 4
 
 // start runs a consumer on a node until the test ends.
 func (g *group) start(node, name string, handle func(context.Context, Range) (Result, error)) *Runner[struct{}] {
+	limits := testLimits
+	limits.AlignCheckpoints = g.aligned
 	r := NewRunner(RunnerConfig[struct{}]{
-		Limits: testLimits, MaxConcurrent: testConcurrency, Store: records{g, name},
+		Limits: limits, MaxConcurrent: testConcurrency, Store: records{g, name},
 		Handle: func(ctx context.Context, events Range, _ *struct{}) (Result, error) { return handle(ctx, events) },
 	})
 	g.runners[name] = append(g.runners[name], r)
@@ -143,6 +147,7 @@ func (s records) Backlogs(_ uint32, after room.ID, limit int) (page []room.Owed)
 func (s records) Load(_ uint32, id room.ID) (room.Owed, uint64, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.loads++
 	state, here := room.Load(s.store, id)
 	record, ok := room.Backlog(s.store, s.name, id)
 	if !ok {

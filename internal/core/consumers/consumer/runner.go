@@ -209,9 +209,12 @@ func (r *Runner[S]) dispatch() {
 	}
 }
 
-// turn calls the handler once. It runs without the lock.
-func (r *Runner[S]) turn(ctx context.Context, j *job[S], after uint64) {
-	record, head, ok := r.cfg.Store.Load(j.Group, j.ID)
+// turn calls the handler once. It runs without the lock. head is from knownHead.
+func (r *Runner[S]) turn(ctx context.Context, j *job[S], after, head uint64) {
+	record, ok := room.Owed{}, true
+	if head == 0 {
+		record, head, ok = r.cfg.Store.Load(j.Group, j.ID)
+	}
 	after = max(after, record.After)
 	var result Result
 	var err error

@@ -144,6 +144,46 @@ func TestOneCheckpointPassesUnmarkedEvents(t *testing.T) {
 	})
 }
 
+func TestNewEventsNeedNoReadOfTheRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.aligned = true
+		var h recorder
+		r := g.start("n1", "push", h.handle)
+		for range 3 {
+			g.send(lobby, "push")
+			synctest.Wait()
+		}
+		h.want(t, lobby, 1, 2, 3)
+		g.locked(func() {
+			if g.loads != 1 {
+				t.Errorf("three events caused %d reads of the record, want 1", g.loads)
+			}
+		})
+		g.send(lobby, "")
+		time.Sleep(3 * testLimits.CheckpointInterval)
+		if b := g.backlogs("push"); len(b) != 0 || rooms(r) != 0 {
+			t.Errorf("backlog %+v and %d rooms in memory are left", b, rooms(r))
+		}
+	})
+}
+
+// Events between two backlogs are not for the consumer, even if the room has stayed in memory.
+func TestRecordIsReadAgainAfterItsCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.aligned, g.ackDelay = true, 2*time.Second
+		var h recorder
+		g.start("n1", "push", h.handle)
+		g.send(lobby, "push")
+		time.Sleep(testLimits.CheckpointInterval + g.ackDelay/2)
+		g.send(lobby, "")
+		g.send(lobby, "push")
+		synctest.Wait()
+		h.want(t, lobby, 1, 3)
+	})
+}
+
 func TestEventDuringACheckpointIsDeliveredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t)

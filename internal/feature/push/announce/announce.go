@@ -119,7 +119,8 @@ func (a *announcer) visit(ctx context.Context, r consumer.Range, state *any) (co
 		*state = &progress{notice: peerop.Notice{Room: r.ID.Room, Head: r.After}}
 	}
 	p := (*state).(*progress)
-	notice, err := a.extend(r, p.notice)
+	tasks.GrowStack()
+	notice, text, err := a.extend(r, p.notice)
 	if err != nil {
 		return consumer.Result{}, err
 	}
@@ -129,7 +130,7 @@ func (a *announcer) visit(ctx context.Context, r consumer.Range, state *any) (co
 	if last == 0 { // nothing is worth a notification any longer
 		p.behind, p.skipped = nil, nil
 	} else if hasNews {
-		if err := a.announce(ctx, r.Key, notice, p); err != nil {
+		if err := a.announce(ctx, r.Key, notice, text, p); err != nil {
 			return result, err
 		}
 		result.Pause, result.Punctual = a.pause(notice.Members), true
@@ -166,9 +167,11 @@ func (a *announcer) pause(members uint32) time.Duration {
 }
 
 // announce is the round for new events.
-func (a *announcer) announce(ctx context.Context, key consumer.Key, notice peerop.Notice, p *progress) error {
+func (a *announcer) announce(ctx context.Context, key consumer.Key, notice peerop.Notice, t *text, p *progress) error {
 	next, start := a.newRound(key, notice, p), time.Now()
-	next.text = a.readText(key, &notice)
+	if t != nil && a.cfg.ShowsText(key.ID.App) {
+		next.text = t
+	}
 	handed, err := next.toAudience(ctx)
 	if err == nil {
 		p.record(next)

@@ -27,7 +27,9 @@ const (
 )
 
 // extend returns a notice with the events up to r.Head, and without those that are finished or too old.
-func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, err error) {
+// The same read yields the text that may accompany the notice, or nil.
+func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, t *text, err error) {
+	changes := a.cfg.Lists.Changes(r.ID)
 	n.Messages, n.Deleted = slices.Clone(n.Messages), slices.Clone(n.Deleted) // local inboxes share them
 	for n.Head < r.Head && err == nil {
 		err = a.cfg.Replicas.Read(r.Group, func(store consensus.Reader) {
@@ -41,12 +43,13 @@ func (a *announcer) extend(r consumer.Range, n peerop.Notice) (_ peerop.Notice, 
 				a.audiences.drop(r.Group, r.ID)
 			}
 			a.describe(b, r.Group, state)
+			t = b.text(&state, changes)
 		})
 	}
 	old := a.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli()
 	over := func(m peerop.NoticeMessage) bool { return m.Event <= r.After || m.TS < old }
 	n.Messages, n.Deleted = slices.DeleteFunc(n.Messages, over), slices.DeleteFunc(n.Deleted, over)
-	return n, err
+	return n, t, err
 }
 
 // describe adds the room's present state.

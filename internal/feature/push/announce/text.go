@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
@@ -23,23 +21,18 @@ type text struct {
 	name    *string // the author's display name; nil = unknown
 }
 
-// readText returns nil unless a notice ends with an ordinary message, which is still the last event.
-func (a *announcer) readText(key consumer.Key, n *peerop.Notice) (t *text) {
-	isLast := func(m peerop.NoticeMessage) bool { return m.Seq == n.Head && m.Thread == 0 && m.Call == "" }
-	last := slices.IndexFunc(n.Messages, isLast)
-	if n.Level != room.NotifyAll || last < 0 || !a.cfg.ShowsText(key.ID.App) {
+// text returns nil unless the notice ends with an ordinary message, which is still the last event.
+// changes is from before the read.
+func (b builder) text(state *room.State, changes uint32) (t *text) {
+	isLast := func(m peerop.NoticeMessage) bool { return m.Seq == b.Head && m.Thread == 0 && m.Call == "" }
+	last := slices.IndexFunc(b.Messages, isLast)
+	if b.Level != room.NotifyAll || last < 0 || state.Head != b.Head {
 		return nil
 	}
-	changes := a.cfg.Lists.Changes(key.ID)
-	_ = a.cfg.Replicas.Read(key.Group, func(store consensus.Reader) { // the text is optional
-		if state, _ := room.Load(store, key.ID); state.Head != n.Head {
-			return
+	room.Visit(b.store, b.id, b.Head-1, 1, func(event []byte) {
+		if len(event) <= maxTextBytes {
+			t = &text{id: b.id, event: slices.Clone(event), changes: changes, author: b.Messages[last].User}
 		}
-		room.Visit(store, key.ID, n.Head-1, 1, func(event []byte) {
-			if len(event) <= maxTextBytes {
-				t = &text{id: key.ID, event: slices.Clone(event), changes: changes, author: n.Messages[last].User}
-			}
-		})
 	})
 	return t
 }
