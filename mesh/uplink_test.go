@@ -263,12 +263,17 @@ func TestThinUplinkConnects(t *testing.T) {
 		var took []time.Duration
 		for range 10 {
 			began, box := time.Now(), w.startLeaf(0)
-			box.wait(30*time.Second, "its links", linked("a", "b", "c"))
+			// The handshake queues on this line, so QUIC resends a lost packet of it after 11 s, and
+			// doubles that after each further loss. Only the median is independent of such luck.
+			box.wait(2*time.Minute, "its links", linked("a", "b", "c"))
 			took = append(took, time.Since(began).Round(time.Second/10))
 			box.kill()
 			time.Sleep(5 * time.Second)
 		}
 		t.Logf("connected after %v, for %d bytes each", took, w.bytes.Load()/10)
+		if slices.Sort(took); took[len(took)/2] > 12*time.Second {
+			t.Errorf("the median is %v", took[len(took)/2])
+		}
 	})
 }
 
