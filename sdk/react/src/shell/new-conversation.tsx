@@ -57,9 +57,15 @@ export const NewConversation = replaceable('NewConversation', function NewConver
       if (app?.create_by_sending) throw new Error(labels.nameUnavailable)
     }
     const room = connected(client).room(group)
-    await (encryption ? encryption.create(group) : room.create('group').committed.catch(ignoreExisting))
-    await room.set('title', title).committed
-    await attempt(() => Promise.all(members.map((user) => room.invite(user).committed)))
+    if (encryption) await encryption.create(group)
+    // The title travels with the creation. It cannot create a room, and nobody else has a room with this ID.
+    const created = encryption ? undefined : room.create('group')
+    const titled = room.set('title', title)
+    await created?.committed.catch(ignoreExisting)
+    await titled.committed
+    // A filter may refuse the title, and then nobody is invited. The first message stays behind the invitations.
+    const invited = attempt(() => Promise.all(members.map((user) => room.invite(user).committed)))
+    if (encryption) await invited
     onCreated(group)
   }
   const roomHint = isPublic ? labels.publicHint : labels.groupHint
