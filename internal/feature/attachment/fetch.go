@@ -40,6 +40,9 @@ type fetchRequest struct {
 
 	// withContent, on the sender, means that the receiver is unlikely to have the content; see push.
 	withContent bool
+	// located, on the sender, means that the room's group has just answered. Otherwise the room may have
+	// moved to a region that its files must not leave, so the receiver decides before any content travels.
+	located bool
 	// pushed, on the receiver, has the objects that came with the request.
 	pushed files.Source
 }

@@ -27,8 +27,9 @@ const (
 	// maxPushBytes limits the content in a push. The receiver holds it in memory, for up to
 	// maxFetchesPerNode files of each sender.
 	maxPushBytes = 512 << 10
-	// pushedRecordLife is how long a receiver uses a pushed record. If it is slower, it reads the record again.
-	pushedRecordLife = 500 * time.Millisecond
+	// pushedRecordLife is how long a receiver uses a pushed record. If it is slower, it reads the record again,
+	// so an erasure goes unnoticed for about as long as on the record's way from the sender.
+	pushedRecordLife = 100 * time.Millisecond
 	fieldHeaderBytes = 4
 )
 
@@ -38,7 +39,7 @@ var errBadPush = wire.Errorf(wire.CodeBadRequest, "the pushed file is truncated 
 // each part once for all replicas.
 func (s *Service) mayPush(node string, req fetchRequest) bool {
 	c := s.cfg.Cluster
-	return req.Upload && req.From == s.local.node && node != s.local.node && c.Supports(directory.LevelRelease07) &&
+	return req.located && req.From == s.local.node && node != s.local.node && c.Supports(directory.LevelRelease07) &&
 		c.Reachable(node) && !c.BeyondUplink(node) && s.mayStore(node, s.likelyGroup(req.id()))
 }
 

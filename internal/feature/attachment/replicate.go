@@ -41,8 +41,8 @@ func (s *Service) replicate(ctx context.Context, req fetchRequest) error {
 	if !s.replicated() {
 		return nil
 	}
-	g, _ := s.groupOf(ctx, req.id()) // an unreachable room accepts uploads too
-	req.From, req.Upload = s.local.node, true
+	g, err := s.groupOf(ctx, req.id()) // an unreachable room accepts uploads too
+	req.From, req.Upload, req.located = s.local.node, true, err == nil
 	synced, keyless := map[string]bool{s.local.node: true}, map[string]bool{}
 	running, failures := map[string]bool{}, map[string]int{}
 	redialing := map[string]bool{} // a link that has just broken may be back by the next attempt

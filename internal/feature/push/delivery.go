@@ -63,6 +63,7 @@ func (s *Service) deliver(job *delivery) {
 		job.messages[done].record(d, time.Now().Add(last.RepeatAfter))
 	} else if done < len(job.messages) {
 		d.notBefore = time.Now().Add(unfinishedDelay)
+		d.refund(len(job.messages) - done)
 	}
 	d.running = false
 	s.settle(st)

@@ -60,8 +60,11 @@ func (c *change) startRest(now time.Time) {
 	if c.version == c.rest.version && c.ring() == c.rest.ring {
 		return
 	}
+	endsRing := c.rest.ring != 0 && c.ring() == 0
 	c.rest = rest{version: c.version, until: c.rest.until, ring: c.ring(), urgent: c.urgent()}
-	if !c.clear {
+	if endsRing { // a device that misses this version rings until it gets the next
+		c.rest.until = now
+	} else if !c.clear {
 		c.rest.until = now.Add(pace)
 	}
 }
@@ -80,6 +83,11 @@ func (d *deviceState) allowance(now time.Time) int {
 func (d *deviceState) spend(notifications int, now time.Time) {
 	d.refilled = latest(d.refilled, now).Add(time.Duration(notifications) * deviceInterval)
 	d.nextBadge = now.Add(pace)
+}
+
+// refund undoes spend for notifications that were not sent.
+func (d *deviceState) refund(notifications int) {
+	d.refilled = d.refilled.Add(-time.Duration(notifications) * deviceInterval)
 }
 
 // nextPresence returns when to ask whether the user has a session, or zero if no change waits for that.

@@ -43,11 +43,15 @@ func (s *Service) keepText(n *notice, app string, h *peerop.Handover) {
 }
 
 // hasLaterEvents reports whether a local replica is past an event of a room, and so may have its deletion.
+// A replica that lags counts too, because it would not show an edit in time.
 // A follower is usually just short of the event. Reading the text there would cost a call to the leader.
 func (s *Service) hasLaterEvents(id room.ID, seq uint64) (later bool) {
 	group := s.cfg.Router.LikelyGroup(id)
 	if !s.cfg.Replicas.Has(group) {
 		return false
+	}
+	if s.cfg.Replicas.CheckRecent(group) != nil {
+		return true
 	}
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) {
 		state, _ := room.Load(r, id)

@@ -81,6 +81,25 @@ func TestDeviceLimitHoldsAllButRings(t *testing.T) {
 	})
 }
 
+// A device that misses the end of a ring stops only with the next notification.
+func TestNothingWaitsAfterTheEndOfARing(t *testing.T) {
+	inCallWorld(t, simcluster.OnePushNode, func(t *testing.T, w *simcluster.PushWorld) {
+		from, to := callPair(w, "alice", "bob")
+		phone := w.Device("bob", provider.WebPush)
+		ok(t, to.session.Close())
+		time.Sleep(simcluster.PushSettles)
+		seq := from.do("start", 0, "ringing caller").Call.Seq
+		time.Sleep(firstPushLimit)
+		from.do("end", seq, "missed caller")
+		time.Sleep(firstPushLimit)
+		w.Tell("alice", "bob", "call me back")
+		time.Sleep(firstPushLimit)
+		if got := w.Providers.Received(phone); len(got) != 3 || got[2].Body != "call me back" {
+			t.Errorf("the device got %+v", got)
+		}
+	})
+}
+
 // Forty offline users write 50 messages a second, in direct rooms that mostly do not exist yet, and in groups.
 func TestFirstPushesUnderLoad(t *testing.T) {
 	simcluster.InPushWorld(t, []string{"iad", "iad", "iad"}, nil, func(t *testing.T, w *simcluster.PushWorld) {
