@@ -37,7 +37,7 @@ const (
 	// burst, delays single samples although the node has time to spare, and throttling would gain nothing.
 	lastingSamples = 4
 	// The commit window grows from minWindow to maxWindow.
-	minWindow, maxWindow = 10 * time.Millisecond, 25 * time.Millisecond
+	minWindow, maxWindow = 25 * time.Millisecond, 40 * time.Millisecond
 	// maxStretch is the factor on intervals at the highest level. At batchLevel, batchStretch is that on
 	// batches, and updateStretch that on clients' updates.
 	maxStretch, batchStretch, updateStretch = 8, 5, 3

@@ -28,7 +28,7 @@ func TestARecallIsQuietOnlyForNotifiedDevices(t *testing.T) {
 	st.reset()
 	healthy, failing := &deviceState{device: device{name: "healthy"}}, &deviceState{device: device{name: "failing"}}
 	c := st.changed(5, 6)
-	st.sending([]*change{c})
+	st.sending([]*change{c}, time.Now())
 	m := &message{change: c, version: c.version, seq: 6}
 	m.record(healthy, time.Time{})
 	m.record(failing, time.Now())
