@@ -9,10 +9,23 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 )
 
+// onDemand has patterns for the modules that the chat imports dynamically, without their extensions.
+var onDemand = []string{
+	"admin",
+	"calls",
+	`chat[/\\]invitation`,
+	`chat[/\\]settings`,
+	"chinese",
+	"encryption-views",
+	"invite",
+	"notifier",
+	"views",
+}
+
 // chatChunks keeps the chat's first load small. esbuild has no option that assigns modules to chunks:
 // it makes a chunk for each set of entry points from which a module is reachable.
 var chatChunks = api.Plugin{Name: "chat-chunks", Setup: func(b api.PluginBuild) {
-	b.OnLoad(api.OnLoadOptions{Filter: `[/\\](views|encryption-views|notifier|calls|invite|admin|chinese)\.tsx?$`}, importApp)
+	b.OnLoad(api.OnLoadOptions{Filter: `[/\\](` + strings.Join(onDemand, "|") + `)\.tsx?$`}, importApp)
 	b.OnResolve(api.OnResolveOptions{Filter: `/sdk/react/src/labels/zh$`}, separateInstance)
 	b.OnResolve(api.OnResolveOptions{Filter: `^\.\./hooks/search\.js$`}, separateInstance)
 }}
@@ -24,8 +37,9 @@ func importApp(args api.OnLoadArgs) (api.OnLoadResult, error) {
 	if err != nil {
 		return api.OnLoadResult{}, err
 	}
-	app, err := filepath.Abs("src/chat/app.tsx")
-	contents := fmt.Sprintf("%s\nimport %q\n", source, app)
+	chat, err := filepath.Abs("src/chat")
+	app, signIn := filepath.Join(chat, "app.tsx"), filepath.Join(chat, "signin.tsx")
+	contents := fmt.Sprintf("%s\nimport %q\nimport %q\n", source, app, signIn)
 	return api.OnLoadResult{Contents: &contents, Loader: api.LoaderDefault}, err
 }
 

@@ -5,7 +5,7 @@ import {
   type Components,
   IconButton,
   LabelsProvider,
-  Settings,
+  onDemand,
   Sidebar,
   StarlingProvider,
   useClient,
@@ -21,13 +21,12 @@ import { type Account, cacheOptions, draftStorage, saveName, stayChanges, stayin
 import { messageLink, useAddress } from './address'
 import { AdminButton } from './admin-button'
 import { Badge } from './badge'
-import { DeviceSettings, settingsOpen } from './device'
-import { OtherDevices } from './devices'
 import { storedFlag } from './flag'
 import { InviteButton } from './invite-buttons'
 import { followSession } from './nodes'
-import { NotificationOffer } from './notification-views'
+import { NotificationOffer } from './notification-offer'
 import { useNotifications } from './notifications'
+import { settingsOpen } from './settings-state'
 import { useUnread } from './unread'
 import { labels, say } from './words'
 
@@ -43,12 +42,7 @@ const components: Components = {
       <Badge />
     </Sidebar>
   ),
-  Settings: () => (
-    <Settings>
-      <DeviceSettings />
-      <OtherDevices />
-    </Settings>
-  ),
+  Settings: onDemand(() => import('./settings').then((module) => module.PageSettings)),
 }
 
 interface Props {

@@ -1,26 +1,11 @@
-import { signal } from '@preact/signals'
 import { FormDialog, useCache, useClient, useOverlays } from '@starling-im/react'
-import { type ReactNode, useLayoutEffect } from 'react'
-import { isVerified, notifying, remember, savedAccount, signOut, staying } from './account'
+import type { ReactNode } from 'react'
+import { isVerified, savedAccount, signOut, staying } from './account'
 import { LanguageChoice } from './language-choice'
 import { NotificationSwitches } from './notification-views'
 import { unsubscribe } from './notifications'
+import { setStaying, settingsOpen, useCountedAsOpen } from './settings-state'
 import { say } from './words'
-
-/** The number of open dialogs that belong to the settings. */
-export const settingsOpen = signal(0)
-
-export function useCountedAsOpen(): void {
-  useLayoutEffect(() => {
-    settingsOpen.value++
-    return () => void settingsOpen.value--
-  }, [])
-}
-
-const setStaying = (stay: boolean) => remember(stay, notifying.peek())
-
-// An installed app starts without the storage of the tab that installed it.
-addEventListener('appinstalled', () => setStaying(true))
 
 /** The settings that apply only to this browser. */
 export function DeviceSettings(): ReactNode {

@@ -3,11 +3,9 @@ import { isOpaque } from '../../../sdk/react/src/core/names'
 import { localStore } from '../storage'
 import type { Account } from './account'
 import { LanguageChoice } from './language-choice'
-import { post } from './secret'
+import { nonceKey, post } from './secret'
 import { SignIn } from './signin'
 import { say } from './words'
-
-const nonceKey = 'invitation nonce'
 
 const browsers = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrome|CriOS/, Safari: /Safari/ }
 const systems = { iPhone: /iPhone/, iPad: /iPad/, Android: /Android/, Windows: /Windows/, Mac: /Mac/, ChromeOS: /CrOS/, Linux: /Linux/ }
@@ -27,9 +25,6 @@ async function redeem(secret: string): Promise<Account | Refusal> {
   if (!response.ok) throw new Error(answer.message)
   return answer
 }
-
-/** Call it once the device's secret is saved. */
-export const forgetNonce = (): void => localStore.setItem(nonceKey, '')
 
 const readableId = (user = '') => (isOpaque(user) ? '' : user)
 

@@ -2,7 +2,7 @@ import { onDemand, useOverlays, usePermissions } from '@starling-im/react'
 import type { ReactNode } from 'react'
 import { Icon } from '../../../sdk/react/src/components/icon'
 import { savedAccount } from './account'
-import { useCountedAsOpen } from './device'
+import { useCountedAsOpen } from './settings-state'
 import { say } from './words'
 
 const AddDevice = onDemand(() => import('./invite').then((module) => module.AddDevice))

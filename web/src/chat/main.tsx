@@ -25,9 +25,8 @@ import {
 } from './account'
 import { keepDestination, restoreDestination } from './address'
 import { App } from './app'
-import { ConfirmSwitch, Invitation, forgetNonce } from './invitation'
 import { unsubscribe } from './notifications'
-import { invitationOf, invitedUser, signInId } from './secret'
+import { forgetNonce, invitationOf, invitedUser, signInId } from './secret'
 import { connectOptions } from './servers'
 import { SignIn } from './signin'
 import { loadWords } from './words'
@@ -41,7 +40,9 @@ const clearFragment = () => history.replaceState(null, '', location.pathname + l
 
 async function maySwitchTo(user: string, app?: string): Promise<boolean> {
   const from = displacedUser(user, app)
-  return !from || new Promise((resolve) => show(<ConfirmSwitch from={from} to={user} onAnswer={resolve} />))
+  if (!from) return true
+  const { ConfirmSwitch } = await import('./invitation')
+  return new Promise((resolve) => show(<ConfirmSwitch from={from} to={user} onAnswer={resolve} />))
 }
 
 /** Waits until the user has accepted the invitation in the address, unless this device has done so before. */
@@ -50,6 +51,7 @@ async function acceptInvitation(): Promise<Account | undefined> {
   if (!invitation) return
   if (own && own === signInId(invitation.code)) return void clearFragment()
   if (!(await maySwitchTo(invitedUser(invitation.code)))) return void clearFragment()
+  const { Invitation } = await import('./invitation')
   return new Promise<Account>((resolve) => show(<Invitation {...invitation} onAccepted={resolve} />)).finally(clearFragment)
 }
 

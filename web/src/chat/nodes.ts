@@ -36,18 +36,18 @@ export function nearestOptions(token: string): { nearest: true; shortcut?: Promi
   return { nearest: true, shortcut }
 }
 
-/** With other nodes the chat outlives its origin, which alone serves its scripts. */
-function storeAllScripts(): void {
-  setTimeout(() => knownOrigins().length > 1 && navigator.serviceWorker?.controller?.postMessage('store all'), storeDelay)
+/** With other nodes the chat outlives its origin, which alone serves its scripts. Otherwise it stores only those for offline use. */
+function storeScripts(): void {
+  setTimeout(() => navigator.serviceWorker?.controller?.postMessage(knownOrigins().length > 1 ? 'store all' : 'store views'), storeDelay)
 }
 
-navigator.serviceWorker?.addEventListener('controllerchange', storeAllScripts)
+navigator.serviceWorker?.addEventListener('controllerchange', storeScripts)
 
 /** Keeps `sessionOrigin` current until the returned function is called. */
 export function followSession(client: Client): () => void {
   const update = async () => {
     sessionOrigin = await (client as Client & { at(path: string): Promise<string> }).at('') // the SDK's declarations leave it out
-    storeAllScripts()
+    storeScripts()
   }
   if (client.state === 'connected') void update()
   return client.on('node', update)

@@ -1,8 +1,7 @@
 import type { Client } from '@starling-im/client'
-import { useClient, useConversations } from '@starling-im/react'
-import { type ReactNode, useEffect, useState } from 'react'
+import { type ReactNode, useState } from 'react'
 import { notifying, staying } from './account'
-import { storedFlag } from './flag'
+import { declined, setDeclined } from './notification-offer'
 import { type Obstacle, type PushState, disableNotifications, enableNotifications, obstacle, pushState, setSilent, silent } from './notifications'
 import { say } from './words'
 
@@ -21,20 +20,12 @@ const explanations: Record<Obstacle | PushState, string> = {
 
 const staysSignedIn = 'You stay signed in on this browser while notifications are on.'
 
-const [declined, setDeclined] = storedFlag(`notifications declined:${location.pathname}`)
-
 const hasOutcome = () => notifying.value || !!obstacle.value
 const explanation = () => say(explanations[obstacle.value ?? pushState.value])
 
-/** Offers notifications once the user has sent or missed a message. Browsers block a page that asks for permission by itself. */
-export function NotificationOffer(): ReactNode {
-  const me = useClient()?.user
-  const { conversations, unread } = useConversations()
-  const [step, setStep] = useState<'waiting' | 'offered' | 'accepted' | 'closed'>('waiting')
-  const chatting = unread > 0 || conversations.some(({ last }) => last && last.user === me)
-  useEffect(() => {
-    if (chatting && step === 'waiting') setStep('offered')
-  }, [chatting, step])
+/** Asks whether to turn notifications on, and explains the outcome. */
+export function Offer(): ReactNode {
+  const [step, setStep] = useState<'offered' | 'accepted' | 'closed'>('offered')
   const close = () => {
     setDeclined(!notifying.value)
     setStep('closed')

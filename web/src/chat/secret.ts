@@ -1,6 +1,6 @@
 // The requests of a device that has a secret. docs/guide/sign-in.md describes them.
 import { StarlingError } from '@starling-im/client'
-import { sessionStore } from '../storage'
+import { localStore, sessionStore } from '../storage'
 import { askAnyNode, sessionOrigin } from './nodes'
 
 /** How long a node may take, in milliseconds. */
@@ -65,3 +65,8 @@ export function invitationOf(hash: string): { code: string; automatic: boolean }
   const code = (params.get('login') ?? params.get('invite'))?.trim()
   return code ? { code, automatic: params.has('login') && beganLogin } : undefined
 }
+
+export const nonceKey = 'invitation nonce'
+
+/** Call it once the device's secret is saved. */
+export const forgetNonce = (): void => localStore.setItem(nonceKey, '')

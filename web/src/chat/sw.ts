@@ -35,8 +35,10 @@ async function store(names: string[]): Promise<void> {
   await (await caches.open(cacheName)).addAll(names.map((name) => new Request(scope + name, { integrity: BUILD.files[name] })))
 }
 
-async function storeMissing(): Promise<void> {
-  for (const name in BUILD.files) if (!(await caches.match(scope + name, { cacheName, ignoreVary: true }))) await store([name])
+async function storeMissing(pattern: RegExp): Promise<void> {
+  for (const name in BUILD.files) {
+    if (pattern.test(name) && !(await caches.match(scope + name, { cacheName, ignoreVary: true }))) await store([name])
+  }
 }
 
 async function dropOtherReleases(): Promise<void> {
@@ -63,7 +65,11 @@ async function respond(event: WorkerEvent, name: string): Promise<Response> {
 
 self.addEventListener('install', (event) => event.waitUntil(store(BUILD.core).then(() => self.skipWaiting())))
 self.addEventListener('activate', (event) => event.waitUntil(dropOtherReleases().then(() => self.clients.claim())))
-self.addEventListener('message', (event) => event.data === 'store all' && event.waitUntil(storeMissing()))
+self.addEventListener('message', (event) => {
+  if (event.data === 'store all') event.waitUntil(storeMissing(/./))
+  // Finding a conversation and signing out must work offline, also if the user has never done so before.
+  if (event.data === 'store views') event.waitUntil(storeMissing(/^app-(views|settings|chunk)-/))
+})
 self.addEventListener('fetch', (event) => {
   const { url, method } = event.request
   const name = url.slice(scope.length).replace(/[?#].*/, '')

@@ -15,6 +15,4 @@ export { ChannelBrowser, IncomingWebhooks, NewChannel, SavedMessages, StatusDial
 export { Chat, type ChatProps } from './chat.js'
 export { Invitation, type InvitationProps } from './invitation.js'
 export { type ChatLocation, useRoomName } from './listing.js'
-export { PeoplePicker, type PeoplePickerProps } from './people-picker.js'
-export { BlockedUsers, ProfileEditor, Settings, type SettingsProps } from './settings.js'
 export { Sidebar, type SidebarProps } from './sidebar.js'

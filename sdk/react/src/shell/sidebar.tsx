@@ -14,11 +14,9 @@ import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { moveFocus } from '../ui/dialog.js'
 import { useOverlays } from '../ui/overlays.js'
-import { ChannelBrowser, NewConversation, SavedMessages, ThreadList } from '../views/index.js'
+import { ChannelBrowser, Finder, NewConversation, SavedMessages, Settings, ThreadList } from '../views/index.js'
 import { UnreadCount } from './excerpt.js'
-import { Finder } from './finder.js'
 import { type ChatLocation, ListingContext } from './listing.js'
-import { Settings } from './settings.js'
 
 export interface SidebarProps {
   /** The room that is open. */

@@ -26,6 +26,8 @@ export const SavedMessages = view('SavedMessages')
 export const StatusDialog = view('StatusDialog')
 
 // `Chat` loads these on demand. The package exports their own modules, which also render on a server.
+export const Finder = deferred('Finder')
+export const Settings = view('Settings')
 export const Members = deferred('Members')
 export const NewConversation = deferred('NewConversation')
 export const NotificationSettings = deferred('NotificationSettings')

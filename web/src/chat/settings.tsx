@@ -1,0 +1,17 @@
+import type { ReactNode } from 'react'
+// Through the kit's index, the dialog would be part of the first load.
+import { Settings } from '../../../sdk/react/src/shell/settings'
+import { DeviceSettings } from './device'
+import { OtherDevices } from './devices'
+
+export { Offer } from './notification-views'
+
+/** The kit's settings with those of the page. */
+export function PageSettings(): ReactNode {
+  return (
+    <Settings>
+      <DeviceSettings />
+      <OtherDevices />
+    </Settings>
+  )
+}
