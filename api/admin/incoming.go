@@ -38,7 +38,16 @@ type CreateIncomingWebhookArgs struct {
 	// Replace is the ID of a webhook that the caller takes over. It gets a new ID and URL, and keeps its
 	// user, name and avatar, so Name and Avatar are ignored. This needs feature level 6.
 	Replace string `arg:"optional"`
+	// Format is WebhookSlack or WebhookMattermost. The default is the replaced webhook's, or else Slack's.
+	Format string `arg:"optional"`
 }
+
+// The formats of an incoming webhook's payloads.
+const (
+	WebhookSlack = "slack"
+	// WebhookMattermost reads texts as Markdown, and links every typed mention. It needs feature level 7.
+	WebhookMattermost = "mattermost"
+)
 
 // DeleteIncomingWebhookArgs are the arguments of [DeleteIncomingWebhook].
 type DeleteIncomingWebhookArgs struct {
@@ -60,6 +69,8 @@ type IncomingWebhook struct {
 	Stopped string `json:"stopped,omitzero"`
 	// Path is that of its secret URL on any node. Only CreateIncomingWebhook returns it.
 	Path string `json:"path,omitzero"`
+	// Format is WebhookMattermost, or "" for Slack's format.
+	Format string `json:"format,omitzero"`
 }
 
 // The values of IncomingWebhook.Stopped.

@@ -85,6 +85,7 @@ func (s *Service) Run(ctx context.Context) error {
 			readRooms = true
 			s.channels.expire(channelLife)
 			s.rosters.expire(refreshAge)
+			s.rateNotices.expire(refreshAge)
 		}
 	}
 }

@@ -69,7 +69,10 @@ func (s *Service) backend(p relay.Peer) admin.Caller {
 }
 
 func (h webhook) describe(p admin.Profile) admin.IncomingWebhook {
-	return admin.IncomingWebhook{ID: h.ID, User: h.user(), Name: p.Name, Avatar: p.Avatar, Creator: h.Creator, Created: h.Created}
+	return admin.IncomingWebhook{
+		ID: h.ID, User: h.user(), Name: p.Name, Avatar: p.Avatar, Creator: h.Creator, Created: h.Created,
+		Format: h.Format,
+	}
 }
 
 // list handles admin.IncomingWebhooks.
@@ -143,6 +146,9 @@ func (s *Service) create(ctx context.Context, p relay.Peer, a admin.CreateIncomi
 	if h.FirstID, err = s.checkTakeOver(p.App, all, a); err != nil {
 		return none, err
 	}
+	if h.Format, err = s.storedFormat(cmp.Or(a.Format, all[a.Replace].Format)); err != nil {
+		return none, err
+	}
 	isReplaced := func(other webhook) bool { return other.user() == h.user() }
 	if err := s.checkLimits(p.App, slices.DeleteFunc(slices.Collect(maps.Values(all)), isReplaced), h); err != nil { // before it has a profile
 		return none, err
@@ -170,6 +176,17 @@ func (s *Service) create(ctx context.Context, p relay.Peer, a admin.CreateIncomi
 	created := h.describe(profile)
 	created.Path = pathPrefix + url.PathEscape(p.App) + "/" + h.ID + "/" + secret
 	return created, nil
+}
+
+// storedFormat checks the name of a payload format, and returns it as a webhook's record has it.
+func (s *Service) storedFormat(name string) (string, error) {
+	switch name {
+	case "", admin.WebhookSlack:
+		return "", nil
+	case admin.WebhookMattermost:
+		return name, s.cfg.Cluster.Require(directory.LevelRelease07, "a webhook in Mattermost's format")
+	}
+	return "", wire.Errorf(wire.CodeBadRequest, "invalid webhook format %.40q: must be slack or mattermost", name)
 }
 
 // checkTakeOver returns the first ID of the webhook that a request replaces, or "" if it replaces none.

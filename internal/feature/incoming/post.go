@@ -30,8 +30,8 @@ const (
 	maxPayloadBytes = 256 << 10
 	// maxConcurrentParses limits the payloads that a node converts at once. One can take 20 MiB.
 	maxConcurrentParses = 2
-	// A webhook may post postBurst messages through a node, and then one per postInterval.
-	postBurst, postInterval = 100, time.Second
+	// A node takes postBurst requests for a webhook, and then one per postInterval. They can share messages.
+	postBurst, postInterval = 1000, 50 * time.Millisecond
 	// postTimeout covers a failover, and is within the server's limit for a response.
 	postTimeout = 8 * time.Second
 	// roleTimeout limits one attempt to read the creator's role, so that the next finds a new leader.
@@ -85,7 +85,17 @@ func (s *Service) post(r *http.Request) answer {
 		return noWebhook
 	case !hmac.Equal(h.Hash, hashOf(r.PathValue("secret"))):
 		return wrongSecret
-	case !s.posts.Allow(h.ID):
+	}
+	a := s.accept(ctx, r, app, h)
+	if a == tooOften {
+		s.notifyRate(ctx, app, h)
+	}
+	return a
+}
+
+// accept reads and delivers a request that has the webhook's secret.
+func (s *Service) accept(ctx context.Context, r *http.Request, app string, h webhook) answer {
+	if !s.posts.Allow(h.ID) {
 		return tooOften
 	}
 	connlimit.Authenticated(ctx)
@@ -103,6 +113,9 @@ func (s *Service) post(r *http.Request) answer {
 	}
 	post, err := func() (slacktext.Post, error) {
 		defer func() { <-s.parsing }()
+		if h.Format == admin.WebhookMattermost {
+			return slacktext.ParseMattermost(payloadOf(r, body))
+		}
 		return slacktext.ParseWebhook(payloadOf(r, body))
 	}()
 	post.Text = strings.Clone(room.Shorten(post.Text, room.ContentBytes)) // frees the rest
@@ -129,7 +142,11 @@ func (s *Service) deliver(ctx context.Context, id room.ID, h webhook, post slack
 		return notItsRoom
 	}
 	s.resolveMentions(ctx, id, &post)
-	c := commandOf(id.App, h, post)
+	return s.publish(ctx, id.App, h, post)
+}
+
+func (s *Service) sendPost(ctx context.Context, app string, h webhook, post slacktext.Post) answer {
+	c := commandOf(app, h, post)
 	if c.Validate() != nil {
 		return invalid
 	}

@@ -65,8 +65,11 @@ type Service struct {
 	cfg                       Config
 	stored                    *appstore.Document[document, map[string]webhook] // the view is by ID
 	posts, creations, lookups *keylimit.Limiter
-	parsing                   chan struct{} // a semaphore, which bounds the memory of all posts
-	channels                  cache[bool]   // see isForOthers
+	messages                  *keylimit.Limiter
+	batches                   batches
+	rateNotices               cache[struct{}] // the webhooks whose room has a recent notice
+	parsing                   chan struct{}   // a semaphore, which bounds the memory of all posts
+	channels                  cache[bool]     // see isForOthers
 	rosters                   cache[roster]
 	revoked                   chan struct{} // holds a token after a revocation that may have ended a webhook
 }
@@ -93,6 +96,9 @@ type webhook struct {
 	// its room has the notice.
 	Stopped  string `json:"stopped,omitzero"`
 	Notified bool   `json:"notified,omitzero"`
+
+	// Format is admin.WebhookMattermost, which needs feature level 7, or "" for Slack's format.
+	Format string `json:"format,omitzero"`
 }
 
 func (h webhook) user() string { return admin.WebhookUserPrefix + cmp.Or(h.FirstID, h.ID) }
@@ -113,6 +119,7 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, posts: keylimit.New(postInterval, postBurst), creations: keylimit.New(creationInterval, creationBurst), revoked: make(chan struct{}, 1),
 		lookups: keylimit.New(lookupInterval, lookupBurst), parsing: make(chan struct{}, maxConcurrentParses),
+		messages: keylimit.New(messageInterval, messageBurst), batches: batches{open: map[string]*batch{}},
 	}
 	s.stored = appstore.NewDocument(cfg.Store, appstore.DocumentConfig[document, map[string]webhook]{
 		Name: "incoming-webhooks", Title: "incoming webhooks", Decode: decode, View: byID, Merge: s.merge, MaxConflictDelay: 8 * cluster.RetryDelay,

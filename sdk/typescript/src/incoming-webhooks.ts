@@ -12,6 +12,16 @@ export interface IncomingWebhook {
   created_ms: number
   /** Why its URL does not work. */
   stopped?: 'creator_revoked' | 'creator_not_admin' | 'exposed'
+  /** Absent for Slack's format. */
+  format?: 'mattermost'
+}
+
+export interface NewWebhook {
+  name: string
+  /** An image or an https URL. */
+  avatar?: Blob | string
+  /** Reads texts as Markdown and links typed mentions, as Mattermost does. This needs feature level 7. */
+  format?: 'mattermost'
 }
 
 /** A new webhook. Its address is a secret, and cannot be read again. */
@@ -26,11 +36,12 @@ export function listWebhooks(client: Client, room: string, signal?: AbortSignal)
   return client.query('rooms.webhooks', [room], signal)
 }
 
-/** Creates a webhook. `avatar` is an image or an https URL. */
-export async function createWebhook(client: Client, room: string, { name, avatar = '' }: { name: string; avatar?: Blob | string }, signal?: AbortSignal): Promise<CreatedWebhook> {
+/** Creates a webhook. */
+export async function createWebhook(client: Client, room: string, { name, avatar = '', format }: NewWebhook, signal?: AbortSignal): Promise<CreatedWebhook> {
   const picture = typeof avatar === 'string' ? avatar : await encodeAvatar(avatar)
   const origin = await client.at('', signal)
-  const created = await client.query<Omit<CreatedWebhook, 'url'>>('rooms.webhooks.create', [room, name, picture], signal)
+  const args = format ? [room, name, picture, '', format] : [room, name, picture] // older nodes refuse further arguments
+  const created = await client.query<Omit<CreatedWebhook, 'url'>>('rooms.webhooks.create', args, signal)
   return { ...created, url: origin + created.path }
 }
 

@@ -114,14 +114,18 @@ func TestIncomingWebhookRightsAndLimits(t *testing.T) {
 		}
 		asks(wire.CodeTooMany, owner, ".create", "ops", "x")
 		for range 120 {
-			d.Posts("(200|429)", hook.Path, anAlert)
+			d.Posts("200", hook.Path, anAlert)
 			d.Posts("403", other.Path+"A", anAlert) // guesses do not use up the limit
 		}
-		d.Posts("429 rate_limited", hook.Path, anAlert)
-		time.Sleep(2 * time.Second)
-		d.Posts("200", hook.Path, anAlert)
-		for range 5 {
-			d.Posts("200", other.Path, anAlert)
+		takes := func(path string) time.Duration {
+			start := time.Now()
+			for range 5 {
+				d.Posts("200", path, anAlert)
+			}
+			return time.Since(start)
+		}
+		if limited, free := takes(hook.Path), takes(other.Path); limited < 4*time.Second || free > time.Second {
+			t.Errorf("five posts take %v above the rate, and %v below it", limited, free)
 		}
 		deleteWebhook(t, ann, "ops", hook.ID, true)
 		d.Posts("404 no_service", hook.Path, anAlert)

@@ -54,7 +54,7 @@ func (a *app) listWebhooksCommand() *cobra.Command {
 
 func (a *app) createWebhookCommand() *cobra.Command {
 	var u cli.UserFlags
-	var avatar string
+	var avatar, format string
 	cmd := &cobra.Command{
 		Use: "create ROOM NAME", Short: "Create an incoming webhook and print its URL",
 		Long: `Create an incoming webhook, whose messages appear under NAME. Its URL is printed only
@@ -62,11 +62,14 @@ once; keep it secret. The URL's path works on every node.`,
 		Example: "  edge-node rooms webhooks create ops Alertmanager",
 		Args:    cli.RequireArgs("ROOM", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.createWebhook(cmd, &u, admin.CreateIncomingWebhookArgs{Room: args[0], Name: args[1], Avatar: avatar})
+			hook := admin.CreateIncomingWebhookArgs{Room: args[0], Name: args[1], Avatar: avatar, Format: format}
+			return a.createWebhook(cmd, &u, hook)
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
 	cmd.Flags().StringVar(&avatar, "avatar", "", "https URL of the webhook's avatar")
+	cmd.Flags().StringVar(&format, "format", "",
+		"format of the payloads: slack (the default), or mattermost for Markdown with typed mentions")
 	return cmd
 }
 

@@ -27,6 +27,16 @@ func New(interval time.Duration, burst int) *Limiter {
 // Allow counts a request, and reports whether it is within the limit.
 func (l *Limiter) Allow(key string) bool { return l.bucket(key).Allow() }
 
+// Reserve counts a request that may start after the returned delay. It counts none if that exceeds maxDelay.
+func (l *Limiter) Reserve(key string, maxDelay time.Duration) (delay time.Duration, ok bool) {
+	reservation := l.bucket(key).Reserve()
+	if delay = reservation.Delay(); delay > maxDelay {
+		reservation.Cancel()
+		return 0, false
+	}
+	return delay, true
+}
+
 // IsOpen reports whether Allow would succeed.
 func (l *Limiter) IsOpen(key string) bool { return l.bucket(key).Tokens() >= 1 }
 

@@ -57,6 +57,8 @@ func blockTexts(texts []string, block any) []string {
 	switch b := block.(type) {
 	case string:
 		return append(texts, b)
+	case float64:
+		return append(texts, numberText(b))
 	case []any:
 		for _, child := range b {
 			texts = blockTexts(texts, child)
@@ -65,7 +67,11 @@ func blockTexts(texts []string, block any) []string {
 		if text, ok := elementText(b); ok {
 			return append(texts, text)
 		}
-		for _, key := range []string{"title", "text", "fields", "elements", "rows", "accessory", "url", "image_url", "video_url"} {
+		for _, key := range textKeys(b) {
+			if rows, isList := b[key].([]any); isList && key == "rows" {
+				texts = rowTexts(texts, rows)
+				continue
+			}
 			texts = blockTexts(texts, b[key])
 		}
 	}
@@ -79,6 +85,8 @@ func elementText(element map[string]any) (string, bool) {
 	switch field("type") {
 	case "text", "raw_text":
 		return styled(field("text"), element["style"]), true
+	case "raw_number":
+		return cmp.Or(field("text"), inner("value")), true
 	case "markdown":
 		text, _ := element["text"].(string)
 		return protectMarkdown(text), true
@@ -86,7 +94,7 @@ func elementText(element map[string]any) (string, bool) {
 		return escapeAngles(inner("text")), true
 	case "link":
 		return link(field("url"), field("text")), true
-	case "button":
+	case "button", "workflow_button":
 		return link(field("url"), inner("text")), true
 	case "image":
 		return link(field("image_url"), cmp.Or(inner("title"), field("alt_text"))), true
@@ -102,6 +110,8 @@ func elementText(element map[string]any) (string, bool) {
 		return "<!" + field("range") + ">", true
 	case "emoji":
 		return ":" + field("name") + ":", true
+	case "team":
+		return "", true
 	case "date":
 		return field("fallback"), true
 	case "header":

@@ -19,13 +19,21 @@ func outside(pattern *regexp.Regexp, text string, convert func(string) string) s
 	return out.String() + convert(text[done:])
 }
 
-// linkNames turns typed broadcasts into Slack's markup, and adds the other typed mentions to p.Names.
-func (p *Post) linkNames(markup string) string {
+// The typed names that mention everyone, and their markup.
+var (
+	slackBroadcasts      = map[string]string{"here": "<!here>", "channel": "<!channel>", "everyone": "<!everyone>"}
+	mattermostBroadcasts = map[string]string{"here": "<!here>", "channel": "<!channel>", "all": "<!channel>"}
+)
+
+func (p *Post) linkNames(markup string) string { return p.linkTyped(markup, slackBroadcasts) }
+
+// linkTyped turns typed broadcasts into Slack's markup, and adds the other typed mentions to p.Names.
+func (p *Post) linkTyped(markup string, broadcasts map[string]string) string {
 	return outside(verbatim, markup, func(text string) string {
 		return typedMention.ReplaceAllStringFunc(text, func(found string) string {
 			before, name, _ := strings.Cut(found, "@")
-			if name == "here" || name == "channel" || name == "everyone" {
-				return before + "<!" + name + ">"
+			if broadcast, isBroadcast := broadcasts[name]; isBroadcast {
+				return before + broadcast
 			}
 			p.Names = append(p.Names, name)
 			return found

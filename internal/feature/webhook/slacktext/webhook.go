@@ -50,14 +50,22 @@ type message struct {
 	Mrkdwn         literal
 }
 
-// markup returns all texts of a message in Slack's markup, and adds their typed mentions to post.
-func (in message) markup(post *Post) (string, error) {
+// prepare calls prepareBlocks for all of a message's blocks.
+func (in message) prepare(post *Post) error {
 	richTexts := post.prepareBlocks(in.Blocks, false)
 	for _, attachment := range in.Attachments {
 		richTexts += post.prepareBlocks(attachment.Blocks, false)
 	}
 	if richTexts > maxRichTexts {
-		return "", ErrInvalidPayload
+		return ErrInvalidPayload
+	}
+	return nil
+}
+
+// markup returns all texts of a message in Slack's markup, and adds their typed mentions to post.
+func (in message) markup(post *Post) (string, error) {
+	if err := in.prepare(post); err != nil {
+		return "", err
 	}
 	if in.Mrkdwn == "false" {
 		in.Text = withoutFormatting(in.Text)
@@ -104,7 +112,9 @@ func (in message) color() string {
 }
 
 // ParseWebhook converts the JSON payload of an incoming webhook; see also [RepairJSON].
-func ParseWebhook(payload []byte) (Post, error) {
+func ParseWebhook(payload []byte) (Post, error) { return parse(payload, message.markup) }
+
+func parse(payload []byte, markupOf func(message, *Post) (string, error)) (Post, error) {
 	var in message
 	if payload = RepairJSON(payload); !isShallowJSON(payload) || json.Unmarshal(payload, &in) != nil {
 		return Post{}, ErrInvalidPayload
@@ -113,7 +123,7 @@ func ParseWebhook(payload []byte) (Post, error) {
 		return Post{}, ErrTooManyAttachments
 	}
 	post := Post{Username: in.Username, Channel: string(in.Channel), Color: in.color()}
-	markup, err := in.markup(&post)
+	markup, err := markupOf(in, &post)
 	if err != nil {
 		return Post{}, err
 	}

@@ -3,6 +3,7 @@ package slacktext
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -78,6 +79,39 @@ func TestRichTextIsKeptOnce(t *testing.T) {
 	for text, want := range map[string]string{"": words, standIn: words, words + " ": words + " ", "New report": "New report\n" + words} {
 		if got := WithBlocks(text, blocks); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestUnknownBlocksKeepTheirText(t *testing.T) {
+	for block, want := range map[string]string{
+		`{"type":"card","block_id":"b1","body":{"type":"mrkdwn","text":"*Failed*"},"subtitle":"shop","title":"Backup",
+		"actions":[{"type":"button","text":"Open","url":"https://a.test","value":"v"}]}`: "Backup\nshop\n**Failed**\n[Open](https://a.test)",
+		`{"type":"table","column_settings":[{"align":"left"}],"rows":[[{"type":"raw_text","text":"Host"},"Load"],
+		[{"type":"raw_text","text":"db1"},{"type":"raw_number","value":1.5}]]}`: "Host | Load\ndb1 | 1.5",
+		`{"type":"future","on":true,"parts":[{"type":"gauge","note":"full","used":97}]}`:             "full\n97",
+		`{"type":"section","text":"Pick","accessory":{"type":"static_select","initial_option":"a"}}`: "Pick",
+	} {
+		if got, err := ParseWebhook([]byte(`{"blocks":[` + block + `]}`)); err != nil || got.Text != want {
+			t.Errorf("got %q and %v, want %q", got.Text, err, want)
+		}
+	}
+}
+
+func TestParseMattermost(t *testing.T) {
+	const markdown = "*a* **b** ~~c~~ &lt; 1 < 2\n> quote\nnext\n```go\nx := <-c // @all :fire:\n```\n`<!all>` [d](https://a.test/@e)"
+	for text, want := range map[string]Post{
+		markdown:                     {Text: markdown},
+		"@all :fire: @bob":           {Text: "@channel 🔥 @bob", Names: []string{"bob"}, Everyone: true},
+		"<!all> <https://a.test|go>": {Text: "@channel [go](https://a.test)", Everyone: true},
+		"@here <@u1>":                {Text: "@here @u1", Mentions: []string{"u1"}, Everyone: true, Here: true},
+	} {
+		quoted, _ := json.Marshal(text)
+		for _, payload := range []string{`{"text":%s}`, `{"attachments":[{"text":%s}]}`, `{"attachments":[{"fields":[{"value":%s}]}]}`} {
+			got, err := ParseMattermost(fmt.Appendf(nil, payload, quoted))
+			if err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("%s: got %+v and %v, want %+v", payload, got, err, want)
+			}
 		}
 	}
 }

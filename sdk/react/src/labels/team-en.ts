@@ -56,6 +56,7 @@ export const teamLabels = {
   webhooksHint: 'Tools that post to Slack can post to this room with a webhook’s URL.',
   webhookName: 'Name',
   webhookPicture: 'Picture (optional)',
+  webhookForMattermost: 'The tool is set up for Mattermost',
   createWebhook: 'Create webhook',
   webhookStopped: 'Stopped',
   takeOverWebhook: 'Take over',

@@ -53,6 +53,7 @@ export const chineseTeamLabels: typeof teamLabels = {
   webhooksHint: '能向 Slack 发消息的工具，可通过 Webhook 地址向此房间发消息。',
   webhookName: '名称',
   webhookPicture: '头像（选填）',
+  webhookForMattermost: '该工具是按 Mattermost 配置的',
   createWebhook: '创建 Webhook',
   webhookStopped: '已停用',
   takeOverWebhook: '接管',

@@ -33,6 +33,7 @@ export function IncomingWebhooks({ room }: Parts['IncomingWebhooks']): ReactNode
     const webhook = await createWebhook(connected(client), room, {
       name: String(form.get('name')).trim(),
       avatar: picture.size ? picture : '',
+      format: form.has('mattermost') ? 'mattermost' : undefined,
     })
     setCreated(webhook)
     setWebhooks((old) => [...old, webhook])
@@ -68,6 +69,10 @@ export function IncomingWebhooks({ room }: Parts['IncomingWebhooks']): ReactNode
           <label className="starling-labelled">
             {labels.webhookPicture}
             <input className="starling-input" name="picture" type="file" accept="image/*" />
+          </label>
+          <label className="starling-inline">
+            <input name="mattermost" type="checkbox" />
+            {labels.webhookForMattermost}
           </label>
           <button type="submit" className="starling-button" disabled={busy}>
             {labels.createWebhook}
