@@ -84,6 +84,7 @@ func TestBundleRecordsOneCPUProfileAtATime(t *testing.T) {
 	}
 	expect(bundle("--cpu", "1s"), exitUsage, "--cpu needs --data")
 	expect(bundle("--cpu", "121s", "--data", node), exitUsage, "between 0 and 2m0s")
+	expect(bundle("--cpu", "2m", "--data", node, "--to", node), exitFailed, "exists") // at once
 	ended := make(chan string)
 	for range 2 {
 		go func() { ended <- bundle("--cpu", "2m", "--data", node) }()

@@ -123,6 +123,9 @@ func (a *app) bundle(ctx context.Context, to string, cpu time.Duration) error {
 	if err != nil {
 		return err
 	}
+	if err := checkBundleFile(to); err != nil {
+		return err
+	}
 	var profile bundlePart
 	if cpu > 0 {
 		profile = a.profileCPU(ctx, cpu)

@@ -54,6 +54,18 @@ func writeBundle(to string, now time.Time, parts []bundlePart) (name string, siz
 	return name, size, nil
 }
 
+// checkBundleFile fails if the named file cannot be created, so that no profile is recorded in vain.
+func checkBundleFile(name string) error {
+	if name == "" {
+		return nil
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Close(), os.Remove(name))
+}
+
 // pack writes the parts that were fetched to an archive.
 func pack(to io.Writer, folder string, now time.Time, parts []bundlePart) error {
 	packed := gzip.NewWriter(to)
