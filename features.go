@@ -72,6 +72,8 @@ func (a *assembly) preSendSteps() []router.Step {
 		a.forwards.PreSend(),
 		// Filters, beforeSend functions and pre-send hooks may rewrite or reject the content.
 		a.webhooks.PreSend(),
+		// A channel's name is checked as it will be stored.
+		a.channels.PreSend(),
 		// Linking a file gives the room access to it, so it must see only the approved content.
 		a.attachments.PreSend(),
 		// Mutes also cover invitations, and the text of joins and leaves.
@@ -312,6 +314,7 @@ func (a *assembly) buildConversations() {
 	})
 	a.channels = add(a, channels.New(channels.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Index: a.index, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
+		ShowRoom: details.Show, Record: a.audit.Record,
 	}))
 	a.incoming = add(a, incoming.New(incoming.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,

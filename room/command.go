@@ -158,7 +158,7 @@ type Command struct {
 	Content     string
 	Detail      *Detail // optional fields; may be nil
 	// Access is the room type in a Create. In other commands, Open allows the command to create a
-	// missing room as an open room.
+	// missing room as an open room. For Group in a Set, see [Command.IfPrivate].
 	Access Access
 	// Placement is the directory's placement version with which the command was routed, or [Exists]
 	// or [Staying]. In Renew it is the group's new epoch, in Adopt the seq before the first event,
@@ -318,7 +318,7 @@ func (c *Command) wellFormed() *Refusal {
 	if r := c.checkDetail(); r != nil || c.Detail == nil {
 		return r
 	}
-	return cmp.Or(c.wellFormedVisibility(), c.wellFormedMLS())
+	return cmp.Or(c.wellFormedVisibility(), c.wellFormedArchive(), c.wellFormedMLS())
 }
 
 func checkName(what, name string, max int) *Refusal {

@@ -15,7 +15,7 @@ type Detail struct {
 	Thread  uint64 // the seq of the root message of this message's thread
 
 	Subject string // the user concerned; on a Message, Edit or Leave it needs Command.Rank Owner
-	Role    Role   // the role that Appoint gives to Subject
+	Role    Role   // the role that Appoint gives to Subject; in a Set, see SettingArchived
 	Until   uint64 // Unix milliseconds: end of a Mute (0 = unmute), send time of a Later, time of a Seen
 	Key     string // a reaction, the name of a setting, or the Command.Signer of a Later
 	Undo    bool   // reverses the command: removes a reaction, a pin or a ban
@@ -253,7 +253,7 @@ var fieldRules = [...]fieldRule{
 	Ban:     {required: bits(fieldSubject), optional: bits(fieldUndo, fieldSilent)},
 	Mute:    {required: bits(fieldSubject), optional: bits(fieldUntil)},
 	Appoint: {required: bits(fieldSubject, fieldRole)},
-	Set:     {required: bits(fieldKey), optional: bits(fieldVisibility)},
+	Set:     {required: bits(fieldKey), optional: bits(fieldVisibility, fieldRole)},
 	News:    {required: bits(fieldConversation), optional: bits(fieldSilent, fieldThreadCounts)},
 	Mark:    {required: bits(fieldConversation, fieldKey), optional: bits(fieldThreadCounts)},
 	Later:   {required: bits(fieldConversation, fieldUntil), optional: messageFields | bits(fieldKey)},

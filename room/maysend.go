@@ -5,7 +5,7 @@ package room
 // Slow mode is not considered.
 func MayConverse(r Reader, id ID, user string, now int64) bool {
 	s, ok := Load(r, id)
-	if !ok {
+	if !ok || s.Archived {
 		return false
 	}
 	stored := loadStanding(r, appendMemberKey(nil, id, user))

@@ -67,7 +67,8 @@ func (d *Detail) deletes(by Kind, e *Event, f *Fold) bool {
 	case d.Undo:
 		return e.Kind == React && e.User == d.Subject
 	case d.Key != "":
-		return e.Kind == Set && e.User == d.Subject && e.Detail.Key == d.Key && e.Detail.Visibility == 0 && e.Content+e.Removed != ""
+		isValue := e.Kind == Set && e.Detail.Visibility == 0 && !e.Archives() && e.Content+e.Removed != ""
+		return isValue && e.User == d.Subject && e.Detail.Key == d.Key
 	}
 	is := isLiveMessage(e, f)
 	if by == Expire || d.Subject != "" {

@@ -38,6 +38,9 @@ const (
 	RecordKeyPackages = "key-packages"
 	// RecordE2EEBackup names the files with the user's backup of decrypted messages. It needs feature level 6.
 	RecordE2EEBackup = "e2ee-backup"
+	// RecordNameLocks, in the inbox of a system user, has the locks on the names of public channels. It needs
+	// feature level 7.
+	RecordNameLocks = "name-locks"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
@@ -45,6 +48,7 @@ const (
 	MaxBlocks              = 1000
 	MaxDevices             = 25
 	MaxSignIns             = 32
+	MaxNameLocks           = 64
 	maxProfileRecords      = 8
 	maxNotificationRecords = 8
 	maxSubjectRecords      = 20_000
@@ -58,7 +62,7 @@ var recordLimits = map[string]int{
 	RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords,
 	RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1, RecordAccount: 1, RecordSubjects: maxSubjectRecords,
 	RecordSaved: maxSavedRecords, RecordE2EEDevices: maxE2EEDeviceRecords, RecordKeyPackages: maxKeyPackageRecords,
-	RecordE2EEBackup: maxE2EEBackupRecords,
+	RecordE2EEBackup: maxE2EEBackupRecords, RecordNameLocks: MaxNameLocks,
 }
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes

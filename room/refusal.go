@@ -31,6 +31,7 @@ const (
 const (
 	reasonBanned   = "banned"
 	reasonSlowMode = "slow_mode"
+	reasonArchived = "archived"
 )
 
 // Refusal is the error for a rejected command. A refused command is guaranteed to have had no

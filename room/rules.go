@@ -23,12 +23,15 @@ func (s *State) applyRules(c *Command, ts int64, f Facts) (Person, *Refusal) {
 	if c.Kind == Create {
 		return Person{}, refuse(CodeExists, "room %s already exists", c.ID.Room)
 	}
-	if c.Kind.isMessage() && c.Detail == nil && !s.Marked && s.Slow == 0 && s.Needs(Message) <= Outsider {
+	if c.Kind.isMessage() && c.Detail == nil && !s.Marked && !s.Archived && s.Slow == 0 && s.Needs(Message) <= Outsider {
 		return Person{}, nil // nothing needs to be looked up
 	}
 	command := *c // a copy, so that c does not escape to the heap on the fast path above
 	me := actor{Standing: s.standing(c.ID, c.User, f.Standing), Command: &command, ts: ts, facts: f}
 	me.effectiveRole = max(me.Role, c.Rank)
+	if r := s.checkArchived(&me); r != nil {
+		return Person{}, r
+	}
 	switch {
 	case c.Kind == Join:
 		return s.join(&me)

@@ -41,7 +41,8 @@ func checkSetting(name, value string) *Refusal {
 }
 
 // IsRule reports whether the server enforces a room setting, such as slow mode or retention. Other
-// settings, such as the title, are only data for users and apps. [SettingHistory] is an exception.
+// settings, such as the title, are only data for users and apps. [SettingHistory] and
+// [SettingArchived] are exceptions.
 func IsRule(name string) bool {
 	return name == settingSlow || name == SettingHold || name == SettingKeep || name == SettingMessages || name == SettingReceipts || strings.HasPrefix(name, settingNeeds)
 }
@@ -97,6 +98,10 @@ func (s *State) set(me *actor) *Refusal {
 		if r := s.setVisibility(me); r != nil {
 			return r
 		}
+	} else if d.Key == SettingArchived {
+		if r := s.setArchived(me); r != nil {
+			return r
+		}
 	} else if d.Key == settingSlow {
 		n, err := strconv.ParseUint(me.Content, 10, 32)
 		if me.Content != "" && (err != nil || n > maxSlowSeconds) {
@@ -116,5 +121,5 @@ func (s *State) set(me *actor) *Refusal {
 	case !has:
 		s.Settings++
 	}
-	return nil
+	return s.checkPrivate(me.Command)
 }

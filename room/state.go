@@ -102,6 +102,7 @@ type Rules struct {
 
 	HidesHistory bool // new members get a floor; see SettingHistory
 	Encrypted    bool // the room is end-to-end encrypted; see MLSGroup
+	Archived     bool // the room takes no new content; see SettingArchived
 }
 
 // Outcome is the result of [State.Apply].
@@ -252,6 +253,7 @@ func (s State) Check() error {
 //   - 4: format 3 with Cut before Stay.
 //   - 5: format 4, for a room with HidesHistory.
 //   - 6: format 4, for a room with Encrypted.
+//   - 7: format 4, for a room with Archived.
 const (
 	stateVersion = 1
 	stateBytes   = 1 + 1 + 4 + 8 + 8 + 8 + 32
@@ -261,15 +263,19 @@ const (
 	cutVersion   = 4
 	hidesVersion = 5
 	e2eeVersion  = 6
+
+	archivedVersion = 7
 )
 
 // The bits that encode the booleans of Rules.
-const isMarked, isDeleted, hidesHistory, isEncrypted = 1, 2, 4, 8
+const isMarked, isDeleted, hidesHistory, isEncrypted, isArchived = 1, 2, 4, 8, 16
 
 // Append appends the encoding of s to dst.
 func (s State) Append(dst []byte) []byte {
 	version := byte(stateVersion)
-	if s.Encrypted {
+	if s.Archived {
+		version = archivedVersion
+	} else if s.Encrypted {
 		version = e2eeVersion
 	} else if s.HidesHistory {
 		version = hidesVersion
@@ -289,7 +295,7 @@ func (s State) Append(dst []byte) []byte {
 	switch version {
 	case stayVersion:
 		dst = binary.BigEndian.AppendUint32(dst, s.Stay)
-	case cutVersion, hidesVersion, e2eeVersion:
+	case cutVersion, hidesVersion, e2eeVersion, archivedVersion:
 		dst = binary.AppendUvarint(dst, s.Cut)
 		fallthrough
 	case rulesVersion:
@@ -312,6 +318,9 @@ func (r *Rules) append(dst []byte) []byte {
 	if r.Encrypted {
 		is |= isEncrypted
 	}
+	if r.Archived {
+		is |= isArchived
+	}
 	for _, n := range [...]uint64{r.Uncounted, uint64(r.Slow), is, uint64(r.Pins), uint64(r.Settings)} {
 		dst = binary.AppendUvarint(dst, n)
 	}
@@ -327,7 +336,7 @@ func decodeRules(s *scanner) (r Rules) {
 	r = Rules{Uncounted: s.number(), Slow: uint32(s.number())}
 	is := s.number()
 	r.Marked, r.Deleted, r.HidesHistory = is&isMarked != 0, is&isDeleted != 0, is&hidesHistory != 0
-	r.Encrypted = is&isEncrypted != 0
+	r.Encrypted, r.Archived = is&isEncrypted != 0, is&isArchived != 0
 	r.Pins, r.Settings = uint8(s.number()), uint8(s.number())
 	for len(s.rest) > 0 {
 		if k, role := s.number(), s.number(); k < uint64(ruledKinds) {
@@ -347,7 +356,7 @@ func DecodeState(b []byte) (State, error) {
 	if len(b) > stateBytes && b[0] >= rulesVersion {
 		size = len(b)
 	}
-	if r := checkFormat("state", b, e2eeVersion, size); r != nil {
+	if r := checkFormat("state", b, archivedVersion, size); r != nil {
 		return State{}, r
 	}
 	s := State{
@@ -361,7 +370,7 @@ func DecodeState(b []byte) (State, error) {
 	switch b[0] {
 	case stayVersion:
 		s.Stay = binary.BigEndian.Uint32(b[stateBytes:])
-	case rulesVersion, cutVersion, hidesVersion, e2eeVersion:
+	case rulesVersion, cutVersion, hidesVersion, e2eeVersion, archivedVersion:
 		rest, cut := scanner{rest: b[stateBytes:]}, uint64(0)
 		if b[0] >= cutVersion {
 			cut = rest.number()

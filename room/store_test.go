@@ -283,7 +283,7 @@ func TestNewerFormatPanics(t *testing.T) {
 		state   []byte
 		command []byte
 	}{
-		"state":   {bytes.Repeat([]byte{e2eeVersion + 1}, stateBytes), good.Append(nil)},
+		"state":   {bytes.Repeat([]byte{archivedVersion + 1}, stateBytes), good.Append(nil)},
 		"command": {nil, newerFormat},
 		"large":   {nil, append(newerFormat, make([]byte, commandBytes)...)},
 		"kind":    {nil, newerKind.Append(nil)},

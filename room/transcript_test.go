@@ -190,6 +190,8 @@ func (s *fixture) do(t *testing.T, line string) []string {
 		return s.send(s.changeCommand(verb, strings.SplitN(rest, " ", 4)))
 	case "visibility", "add":
 		return s.sendVisibility(verb, rest)
+	case "archive", "if-private":
+		return s.sendChannelSetting(verb, rest)
 	case "tell":
 		return s.updateInboxes(t)
 	case "erasing":

@@ -63,6 +63,9 @@ const (
 	ReasonSlowMode      = "slow_mode"      // the room's slow mode makes the user wait
 	ReasonSessionsEnded = "sessions_ended" // the app has just revoked the user's tokens
 	ReasonRenewable     = "renewable"      // nobody has distrusted the revoked encryption device, so it may get new keys
+	ReasonArchived      = "archived"       // the room is archived for everyone
+	ReasonNameTaken     = "name_taken"     // another public channel of the team has the name
+	ReasonNameUnchecked = "name_unchecked" // the node cannot check that a public channel's name is free
 )
 
 // outcomeUnknown are the codes after which a send may still have taken effect.

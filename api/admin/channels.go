@@ -24,6 +24,8 @@ type Channel struct {
 	Topic   string `json:"topic,omitzero"` // or else the description
 	Members uint32 `json:"members"`
 	Joined  bool   `json:"joined,omitzero"` // the caller is a member
+	// Archived means that the channel takes no new content until an admin reopens it.
+	Archived bool `json:"archived,omitzero"`
 }
 
 // ChannelPage is the result of [Channels].

@@ -31,6 +31,8 @@ type RoomShown struct {
 	HidesHistory bool `json:"hides_history,omitzero"`
 	// Encrypted means that the room is end-to-end encrypted.
 	Encrypted bool `json:"encrypted,omitzero"`
+	// Archived means that the room takes no new content until an admin reopens it.
+	Archived bool `json:"archived,omitzero"`
 	// Self is the calling user, without metadata, whichever page lists them. Servers get none.
 	Self *PersonInfo `json:"self,omitempty"`
 }

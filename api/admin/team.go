@@ -18,7 +18,7 @@ var (
 	// TeamSuspend is [SuspendUser] for a person who is no administrator. It hands over no private room, and
 	// lifts only the suspensions that administrators have made at feature level 7 or above.
 	TeamSuspend = Define[TeamSuspendArgs, TeamHandover](Spec{Name: "team.suspend", Permission: roomManage, Audit: AuditAllArgs})
-	// TeamSetChannel changes the title or the topic of a public channel.
+	// TeamSetChannel changes the title or the topic of a public channel, or archives or reopens it.
 	TeamSetChannel = Define[TeamSetChannelArgs, struct{}](Spec{Name: "team.channels.set", Permission: roomManage, Audit: AuditFirstArg})
 	// TeamSetRole changes the role of a public channel's member.
 	TeamSetRole = Define[TeamSetRoleArgs, struct{}](Spec{Name: "team.channels.role", Permission: roomManage, Audit: AuditAllArgs})
@@ -77,7 +77,7 @@ type TeamChannelArgs struct {
 // TeamSetChannelArgs are the arguments of [TeamSetChannel].
 type TeamSetChannelArgs struct {
 	Room  string
-	Name  string // title or topic
+	Name  string // title, topic or archived_for_all
 	Value string `arg:"optional"` // "" removes the setting
 }
 

@@ -21,6 +21,9 @@ type ChannelsArgs struct {
 	Exact  bool `arg:"flag=exact"`
 	// Browse accepts a replica that has recently heard from its leader. It needs feature level 6.
 	Browse bool `arg:"flag=browse"`
+	// Digest says that Query is the digest of a name, and asks only for the IDs of the channels that have
+	// it. It needs feature level 7.
+	Digest bool `arg:"flag=digest"`
 }
 
 // FoundChannels is the result of Channels.

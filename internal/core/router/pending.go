@@ -136,7 +136,7 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		done(nil, err)
 		return
 	}
-	if err := rt.resolveVisibility(&c); err != nil {
+	if err := cmp.Or(rt.resolveVisibility(&c), rt.resolveArchive(&c)); err != nil {
 		done(nil, err)
 		return
 	}

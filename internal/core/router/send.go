@@ -45,6 +45,9 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 		err = rt.resolveVisibility(&c)
 	}
 	if err == nil {
+		err = rt.resolveArchive(&c)
+	}
+	if err == nil {
 		err = rt.checkDefaultLevel(&c)
 	}
 	if err == nil && c.SetsNotifications() {

@@ -133,7 +133,7 @@ func (cs *catalogs) build(c *catalog) {
 	err := cs.cfg.Index.ScanRooms(cs.cfg.Tasks.Context(), c.group, selection, func(rooms []room.Info) (bool, error) {
 		var ids []string
 		for _, info := range rooms {
-			if isPublic(&info.State) {
+			if info.State.Public() {
 				ids = append(ids, info.ID.Room)
 			}
 		}

@@ -18,17 +18,29 @@ func (s *Service) askReplica(ctx context.Context, args peerop.ChannelsArgs) (fou
 	if !untrusted || args.Query == "" {
 		return query.CallLeader(ctx, s.cfg.Registry, args.Group, peerop.Channels, args)
 	}
-	copies := slices.DeleteFunc(slices.Clone(cl.Replicas(args.Group).Learners), cl.InSite)
-	if len(copies) == 0 {
+	if len(s.copiesOf(args.Group)) == 0 {
 		return s.askWithoutQuery(ctx, args)
 	}
+	return s.askCopy(ctx, args)
+}
+
+// copiesOf returns the nodes outside sites that have a copy of a site's group.
+func (s *Service) copiesOf(group uint32) []string {
+	return slices.DeleteFunc(slices.Clone(s.cfg.Cluster.Replicas(group).Learners), s.cfg.Cluster.InSite)
+}
+
+// askCopy asks a copy of a site's group.
+func (s *Service) askCopy(ctx context.Context, args peerop.ChannelsArgs) (found peerop.FoundChannels, err error) {
+	cl, copies := s.cfg.Cluster, s.copiesOf(args.Group)
+	site, _ := cl.State().SiteOfGroup(args.Group)
 	i := slices.IndexFunc(copies, func(node string) bool { return node == cl.Node || s.cfg.Router.Reaches(node) })
 	if i < 0 {
 		return found, wire.Errorf(wire.CodeUnavailable, "no copy of group %d is reachable", args.Group)
 	}
 	found, err = query.Call(ctx, s.cfg.Registry, copies[i], peerop.Channels, args)
-	// The site writes the copy's log, so it can invent rooms there.
-	found.Channels = slices.DeleteFunc(found.Channels, func(c admin.Channel) bool { return !site.Names(c.Room) })
+	if site.Limited { // it writes the copy's log, so it can invent rooms there
+		found.Channels = slices.DeleteFunc(found.Channels, func(c admin.Channel) bool { return !site.Names(c.Room) })
+	}
 	return found, err
 }
 

@@ -33,7 +33,7 @@ func (s *Service) readMoving(r consensus.Reader, a peerop.ChannelsArgs, matches 
 		return nil
 	}
 	for _, t := range replica.Departed(r, a.App) {
-		if !isPublic(&t.State) || room.NodesOnly(t.ID.Room) || c.RemoteSite(t.To) != "" {
+		if !t.State.Public() || room.NodesOnly(t.ID.Room) || c.RemoteSite(t.To) != "" {
 			continue
 		}
 		channel, visible := describeState(r, s.cfg.Keys.Decrypter(t.ID).Decode, t.ID, &t.State, a.Reader)
@@ -81,6 +81,7 @@ func (s *Service) follow(ctx context.Context, a peerop.ChannelsArgs, m movingCha
 	case inTransit:
 		return peerop.FoundChannels{Channels: []admin.Channel{m.Channel}}
 	}
+	a.Digest = false
 	a.Query, a.Exact, a.Cursor, a.Limit = "#"+m.Room, true, "", admin.MaxChannelPage
 	return s.askGroup(ctx, m.to, a)
 }

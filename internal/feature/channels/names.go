@@ -36,6 +36,8 @@ func normalize(name string) string {
 type filter struct {
 	words []string
 	exact *position // if set, either of its fields must be equal instead
+	// digest, if set, must be that of the name instead. It has no index, because channels are rarely named.
+	digest string
 }
 
 func newFilter(query string, exact bool) filter {
@@ -46,6 +48,9 @@ func newFilter(query string, exact bool) filter {
 }
 
 func (f filter) matches(p *position) bool {
+	if f.digest != "" {
+		return p.digest() == f.digest
+	}
 	if f.exact != nil {
 		return p.name == f.exact.name || p.room == f.exact.room
 	}

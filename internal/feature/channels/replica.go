@@ -35,7 +35,10 @@ func (s *Service) listHere(ctx context.Context, _ relay.Peer, a peerop.ChannelsA
 	if err := s.checkCurrent(ctx, a); err != nil {
 		return found, err
 	}
-	wanted := newFilter(a.Query, a.Exact)
+	if a.Digest && a.Reader == "" { // no text is returned, so residency hides no channel
+		a.Region = s.cfg.Cluster.Region
+	}
+	wanted := filterOf(a)
 	matches := func(c admin.Channel) bool {
 		p := positionOf(c.Room, c.Title)
 		return wanted.matches(&p) && p.compare(&after) > 0
@@ -47,12 +50,24 @@ func (s *Service) listHere(ctx context.Context, _ relay.Peer, a peerop.ChannelsA
 	if err == nil && len(moving) > 0 {
 		found = s.withMoving(ctx, found, a, moving, matches)
 	}
+	if a.Digest {
+		for i, c := range found.Channels {
+			found.Channels[i] = admin.Channel{Room: c.Room}
+		}
+	}
 	return found, err
+}
+
+func filterOf(a peerop.ChannelsArgs) filter {
+	if a.Digest {
+		return filter{digest: a.Query}
+	}
+	return newFilter(a.Query, a.Exact)
 }
 
 func (s *Service) readPage(r consensus.Reader, c *catalog, a peerop.ChannelsArgs, after position) peerop.FoundChannels {
 	found := peerop.FoundChannels{Incomplete: c.full}
-	for p := range c.names.find(newFilter(a.Query, a.Exact), after) {
+	for p := range c.names.find(filterOf(a), after) {
 		id := room.ID{App: a.App, Room: p.room}
 		if !s.cfg.Cluster.AllowsTransit(id, a.Group, a.Region) {
 			continue
@@ -92,12 +107,14 @@ func describeState(r room.Reader, decode replica.Decoder, id room.ID, state *roo
 		topic = settingOf(r, decode, id, state, "description", maxTopicBytes)
 	}
 	title := settingOf(r, decode, id, state, "title", maxTitleBytes)
-	return admin.Channel{Room: id.Room, Title: title, Topic: topic, Members: state.Members, Joined: role >= room.Member}, role != room.Banned
+	return admin.Channel{
+		Room: id.Room, Title: title, Topic: topic, Members: state.Members, Joined: role >= room.Member, Archived: state.Archived,
+	}, role != room.Banned
 }
 
 func loadPublic(r room.Reader, id room.ID) (room.State, bool) {
 	state, ok := room.Load(r, id)
-	return state, ok && isPublic(&state) && !room.NodesOnly(id.Room)
+	return state, ok && state.Public() && !room.NodesOnly(id.Room)
 }
 
 func settingOf(r room.Reader, decode replica.Decoder, id room.ID, state *room.State, name string, maxBytes int) string {

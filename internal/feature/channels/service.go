@@ -5,7 +5,9 @@
 // search for an exact name follows a Raft barrier. Browsing asks a near replica, which refuses if it is
 // more than two seconds behind. A search in the copy of a limited site can lag further (limitedsites.go).
 //
-// Its cluster tests are in test/mesh/messaging/channels_test.go.
+// In a team's app, a pre-send step keeps the names of public channels unique (unique.go).
+//
+// Its cluster tests are in test/mesh/messaging/channels_test.go and test/mesh/access/team_channels_*_test.go.
 package channels
 
 import (
@@ -36,17 +38,23 @@ type Config struct {
 	Tasks    *tasks.Group
 	Log      *slog.Logger
 	Usage    *usage.Meter
+	// ShowRoom is rooms.Service.Show, and Record is audit.Log.Record.
+	ShowRoom func(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error)
+	Record   func(app string, e admin.AuditEntry)
 }
 
 // Service serves the list of channels.
 type Service struct {
 	cfg      Config
 	catalogs *catalogs
+	turns    turns
 }
 
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, catalogs: newCatalogs(cfg)}
+	s.turns.last, s.turns.known = map[room.ID]*turn{}, map[room.ID]bool{}
+	cfg.Cluster.OnAppEnded(s.turns.forgetRooms)
 	query.Handle(cfg.Registry, admin.Channels, s.list)
 	query.Handle(cfg.Registry, peerop.Channels, s.listHere)
 	return s
@@ -58,9 +66,4 @@ func (s *Service) Run(ctx context.Context) error {
 		s.catalogs.sweep()
 	}
 	return nil
-}
-
-// isPublic is false for deleted rooms too, because nobody may read those.
-func isPublic(state *room.State) bool {
-	return state.Access != room.Direct && state.Access != room.Inbox && max(state.Needs(room.Reading), state.Needs(room.Join)) <= room.Outsider
 }

@@ -33,7 +33,9 @@ func (p *Policy) CheckNames(c *room.Command) error {
 }
 
 // standardNames are the types and settings that the SDKs use, whatever an app's lists contain.
-var standardNames = map[string]bool{"": true, "text": true, "markdown": true, "file": true, "title": true, "picture": true}
+var standardNames = map[string]bool{
+	"": true, "text": true, "markdown": true, "file": true, "title": true, "picture": true, room.SettingArchived: true,
+}
 
 // CheckName returns an error if a filter matches a name that is not a hash or a UUID.
 func (p *Policy) CheckName(what, name string) error {

@@ -212,6 +212,9 @@ func answerTo(err error) answer {
 	if err == nil {
 		return posted
 	}
+	if wire.AsError(err).Reason == wire.ReasonArchived {
+		return roomDeleted // Slack's answer for an archived channel
+	}
 	switch wire.Code(err) {
 	case wire.CodeBadRequest, wire.CodeTooLarge:
 		return invalid

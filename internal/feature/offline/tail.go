@@ -142,7 +142,7 @@ func (t *tail) withdraw(e room.Event) bool {
 	case room.Describe:
 		t.dropMetadata(cmp.Or(d.Subject, e.User))
 	case room.Set:
-		if room.IsRule(d.Key) || d.Key == room.SettingHistory {
+		if room.IsRule(d.Key) || d.Key == room.SettingHistory || d.Key == room.SettingArchived {
 			t.doubt()
 		}
 	default:

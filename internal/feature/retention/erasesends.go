@@ -175,7 +175,7 @@ func (s *Service) eraseSends(ctx context.Context, sender sendID, ids map[string]
 
 // hasErasableContent is false for room rules, which outlast the user who set them.
 func hasErasableContent(e *room.Event) bool {
-	isRule := e.Kind == room.Set && (room.IsRule(e.Detail.Key) || e.Detail.Key == room.SettingNotify)
+	isRule := e.Kind == room.Set && (room.IsRule(e.Detail.Key) || e.Detail.Key == room.SettingNotify || e.Archives())
 	return e.Removed == "" && !isRule && !slices.Contains([]room.Kind{room.Create, room.Commit}, e.Kind)
 }
 

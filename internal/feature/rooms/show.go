@@ -63,7 +63,7 @@ func (s *Service) describe(r consensus.Reader, id room.ID, after, reader string)
 	floor := state.Floor(r, id, reader)
 	shown := admin.RoomShown{
 		Room: id.Room, Access: state.Access.String(), Seq: state.Head, Messages: state.Head - state.Uncounted,
-		Members: state.Members, HidesHistory: state.HidesHistory, Encrypted: state.Encrypted,
+		Members: state.Members, HidesHistory: state.HidesHistory, Encrypted: state.Encrypted, Archived: state.Archived,
 		Pinned: slices.DeleteFunc(room.Pinned(r, id), func(seq uint64) bool { return seq < floor }),
 	}
 	if reader != "" {

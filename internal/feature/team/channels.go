@@ -59,14 +59,19 @@ func (s *Service) submit(ctx context.Context, c room.Command) error {
 	return err
 }
 
-// change runs a command in a public channel with an owner's rights, and audits it. The channel may become
-// private in between, so no command may give anyone access.
-func (s *Service) change(ctx context.Context, p relay.Peer, name string, c room.Command, audited admin.AuditEntry) (none struct{}, _ error) {
+// runAsOwner runs a command in a public channel with an owner's rights. The channel may become private in
+// between, so no command may give anyone access.
+func (s *Service) runAsOwner(ctx context.Context, p relay.Peer, name string, c room.Command) error {
 	if err := s.checkPublic(ctx, p.App, p.User, name); err != nil {
-		return none, err
+		return err
 	}
 	c.ID, c.User, c.Sender, c.ClientMsgID, c.Rank = room.ID{App: p.App, Room: name}, p.User, p.User, rand.Text(), room.Owner
-	if err := s.submit(ctx, c); err != nil {
+	return s.submit(ctx, c)
+}
+
+// change is runAsOwner with an entry in the audit log.
+func (s *Service) change(ctx context.Context, p relay.Peer, name string, c room.Command, audited admin.AuditEntry) (none struct{}, _ error) {
+	if err := s.runAsOwner(ctx, p, name, c); err != nil {
 		return none, err
 	}
 	audited.By, audited.Fields["room"] = p.User, name
@@ -76,8 +81,11 @@ func (s *Service) change(ctx context.Context, p relay.Peer, name string, c room.
 
 // setChannel handles admin.TeamSetChannel.
 func (s *Service) setChannel(ctx context.Context, p relay.Peer, a admin.TeamSetChannelArgs) (none struct{}, _ error) {
+	if a.Name == room.SettingArchived { // package channels audits it, whoever does it
+		return none, s.runAsOwner(ctx, p, a.Room, room.Command{Kind: room.Set, Content: a.Value, Detail: &room.Detail{Key: a.Name}})
+	}
 	if a.Name != "title" && a.Name != "topic" {
-		return none, wire.Errorf(wire.CodeBadRequest, "invalid setting %.40q: must be title or topic", a.Name)
+		return none, wire.Errorf(wire.CodeBadRequest, "invalid setting %.40q: must be title, topic or %s", a.Name, room.SettingArchived)
 	}
 	value, err := s.cfg.Filter(p.App, a.Value) // the command's rank would exempt it
 	if err != nil {

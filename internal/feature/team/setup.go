@@ -21,7 +21,7 @@ func (s *Service) setUpChannels(ctx context.Context, p relay.Peer, name string, 
 	app, _ := s.cfg.Cluster.State().App(name)
 	for channel := range strings.SplitSeq(cmp.Or(app.DefaultRooms, firstChannel), ",") {
 		switch err := s.createChannel(ctx, room.ID{App: name, Room: channel}, result.User); wire.Code(err) {
-		case wire.CodeExists, wire.CodeDeleted, wire.CodeTooOld:
+		case wire.CodeExists, wire.CodeDeleted, wire.CodeTooOld, wire.CodeConflict: // the last if another channel has the name
 		default:
 			if err != nil {
 				return err

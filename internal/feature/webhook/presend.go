@@ -103,7 +103,8 @@ func hasUserText(c *room.Command) bool {
 	case room.Message, room.Action, room.Edit:
 		return true
 	case room.Set:
-		return c.Content != "" && !room.IsRule(c.Detail.Key) && c.Detail.Key != room.SettingHistory
+		key := c.Detail.Key
+		return c.Content != "" && !room.IsRule(key) && key != room.SettingHistory && key != room.SettingArchived
 	}
 	return c.Content != ""
 }

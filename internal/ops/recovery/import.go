@@ -85,6 +85,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(events, needsLevel7) {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease07, "restoring rooms of that level"); err != nil {
+			return err
+		}
+	}
 	for i := range events {
 		e := &events[i]
 		e.DropSignIn(id) // no backup can know whether it has ended since; see admin.RestoreSignIns
@@ -97,6 +102,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 		s.cfg.Keys.Ring().SealEvent(id, e, s.cfg.Cluster.Now())
 	}
 	return s.storePart(ctx, p, state, events, result)
+}
+
+// needsLevel7 reports whether only a cluster at feature level 7 can import an event.
+func needsLevel7(e room.Event) bool {
+	return e.Archives() || e.Kind == room.Record && e.Detail != nil && e.Detail.Key == room.RecordNameLocks
 }
 
 // level5Data lists the events that only a cluster at feature level 5 can import.

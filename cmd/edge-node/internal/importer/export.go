@@ -58,6 +58,8 @@ type Export struct {
 	claim     *client.Message               // records the user IDs; see checkMapping
 	downloads []workspace.File
 
+	cannotArchive bool // Check has found a feature level below 7
+
 	mu    sync.Mutex
 	stage string
 	share float64

@@ -84,6 +84,7 @@ func (c *converter) run(ctx context.Context) error {
 		c.deleteRoots()
 		c.deleteRecorded()
 		c.handleMissing()
+		c.setArchived()
 	}
 	return c.err
 }

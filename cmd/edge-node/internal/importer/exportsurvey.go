@@ -52,7 +52,10 @@ func (x *Export) adapt(ctx context.Context, c *client.Client) (err error) {
 		return err
 	}
 	s.omitErased(erased)
-	if kept || len(x.erased) > 0 || len(x.placed) > 0 {
+	if err := x.checkArchiving(ctx, c); err != nil {
+		return err
+	}
+	if kept || x.cannotArchive || len(x.erased) > 0 || len(x.placed) > 0 {
 		if err := x.planRooms(ctx); err != nil {
 			return err
 		}

@@ -191,6 +191,8 @@ to or above your own.`,
 		}),
 		a.setRoomCommand(),
 		a.setMemberCommand(),
+		a.archiveRoomCommand(),
+		a.reopenRoomCommand(),
 		a.deleteRoomCommand(),
 	}
 }
@@ -200,7 +202,7 @@ func (a *app) deleteRoomCommand() *cobra.Command {
 	cmd := a.actionCommand(action{
 		use: "delete ROOM", short: "Delete a room and its messages", kind: client.KindDelete,
 		long: `Delete a room and its messages. Only the room's owner or the app's backend can do this.
-You cannot undo the deletion or reuse the room's name.
+You cannot undo the deletion or reuse the room's ID.
 
 Subscribers are notified, and the messages are unreadable at once. This command does not
 wait for the purge from disk, which follows within two hours, or after a week if a webhook
@@ -289,6 +291,8 @@ meaning:
   history_visibility
                   "joined" hides a group's earlier messages from users who join
                   from now on; the default is "all"
+  archived_for_all
+                  "true" archives the room; see "edge-node rooms archive"
   needs.KIND      minimum role for an action: read, message, react, join, pin,
                   invite, kick, ban, mute, appoint, set, recall (delete messages
                   of other users) or everyone (mention all members)`,

@@ -34,7 +34,11 @@ contain each of its words.`,
 				a.Warn("there are more channels: continue with " + shellcmd.Format("--cursor %s", page.Cursor))
 			}
 			return cli.PrintTable(a.App, page.Channels, "ROOM TITLE MEMBERS TOPIC", func(c admin.Channel) []any {
-				return []any{cli.Printable(c.Room), cli.Printable(c.Title), c.Members, cli.Printable(c.Topic)}
+				topic := cli.Printable(c.Topic)
+				if c.Archived {
+					topic = strings.TrimSpace("(archived) " + topic)
+				}
+				return []any{cli.Printable(c.Room), cli.Printable(c.Title), c.Members, topic}
 			})
 		},
 	}

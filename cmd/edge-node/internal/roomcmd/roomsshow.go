@@ -85,6 +85,9 @@ func (a *app) printRoom(r *admin.RoomShown) error {
 	if r.Encrypted {
 		fmt.Fprintln(a.Stdout, "  end-to-end encrypted")
 	}
+	if r.Archived {
+		fmt.Fprintln(a.Stdout, "  archived for everyone")
+	}
 	for _, s := range r.Settings {
 		fmt.Fprintf(a.Stdout, "  %s = %s\n", cli.Printable(s.Name), cli.Printable(s.Value))
 		if s.Name == "history_visibility" && s.Value != "all" && !r.HidesHistory {

@@ -23,6 +23,8 @@ var columns = map[string]Kind{
 	"RecordProfile": notACredential, "RecordBlocks": notACredential, "RecordNotifications": notACredential, "RecordHome": notACredential,
 	"RecordRegion": notACredential, "RecordSaved": notACredential, "RecordE2EEBackup": notACredential,
 	"bots": notACredential, "functions": notACredential, "push settings": notACredential, "single sign-on settings": notACredential,
+	"RecordNameLocks": notACredential,
+
 	"web certificates": notACredential,
 }
 

@@ -166,9 +166,7 @@ func (r *reader) addChannel(in channel) error {
 	} else if in.Type != "P" {
 		r.Changed["channels of an unknown type become private"]++
 	}
-	if in.Archived != 0 {
-		r.Changed["archived channels become ordinary rooms"]++
-	}
+	c.Archived = in.Archived != 0
 	return nil
 }
 

@@ -183,9 +183,7 @@ func (r *reader) addChannel(folder string, kind workspace.Kind, in channel) erro
 		c.Kind, r.names[in.ID] = workspace.Public, in.Name
 	}
 	c.Title, c.Topic, c.Purpose, c.Admins = in.Name, in.Topic.Value, in.Purpose.Value, []string{in.Creator}
-	if in.Archived {
-		r.Changed["archived channels become ordinary rooms"]++
-	}
+	c.Archived = in.Archived
 	return nil
 }
 

@@ -50,6 +50,7 @@ type Channel struct {
 	Kind                  Kind
 	Created               int64 // Unix microseconds; 0 if unknown
 	Undated               bool  // Finish has estimated Created
+	Archived              bool
 	Members, Admins       []string
 	FormerNames           []string
 	Deleted               map[int64]bool // the times of the messages whose deletion the export records
