@@ -41,6 +41,10 @@ const (
 	// RecordNameLocks, in the inbox of a system user, has the locks on the names of public channels. It needs
 	// feature level 7.
 	RecordNameLocks = "name-locks"
+	// RecordRecovery has the hash of the user's recovery code. RecordMailedCodes has those of the codes that were
+	// mailed to sign in or to verify an address. Both need feature level 7.
+	RecordRecovery    = "recovery"
+	RecordMailedCodes = "mailed-codes"
 )
 
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
@@ -63,6 +67,7 @@ var recordLimits = map[string]int{
 	RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1, RecordAccount: 1, RecordSubjects: maxSubjectRecords,
 	RecordSaved: maxSavedRecords, RecordE2EEDevices: maxE2EEDeviceRecords, RecordKeyPackages: maxKeyPackageRecords,
 	RecordE2EEBackup: maxE2EEBackupRecords, RecordNameLocks: MaxNameLocks,
+	RecordRecovery: 1, RecordMailedCodes: 2,
 }
 
 // PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
@@ -79,11 +84,15 @@ func (c Command) IfVersion(seq uint64) Command {
 	return c
 }
 
-// DropSignIn removes the value of an event of the inbox id if it is a record of RecordSignIns or
-// RecordKeyPackages, which may have been used up since a backup. An import then takes it for a replaced record.
+// usedUpRecords are the collections whose records may have been used up since a backup.
+var usedUpRecords = []string{RecordSignIns, RecordKeyPackages, RecordRecovery, RecordMailedCodes}
+
+// DropSignIn removes the value of an event of the inbox id if it is a record of RecordSignIns, RecordKeyPackages,
+// RecordRecovery or RecordMailedCodes, which may have been used up since a backup. An import then takes it for a
+// replaced record.
 func (e *Event) DropSignIn(id ID) {
 	hasValue := e.Kind == Record && e.Detail != nil && e.Content != ""
-	if hasValue && (e.Detail.Key == RecordSignIns || e.Detail.Key == RecordKeyPackages) {
+	if hasValue && slices.Contains(usedUpRecords, e.Detail.Key) {
 		e.strip(id)
 	}
 }

@@ -92,6 +92,8 @@ func (s *Service) predatesSignOut(c Credential) bool {
 		return false
 	case c.Kind == accessend.Sessions: // a token works again after a suspension
 		return s.revokedAt(c.App, c.User) > c.Seen
+	case accessend.Suspension.Effect(c.Kind) == accessend.Paused: // unlike a token, it outlives a revocation's Until
+		return max(s.cfg.Revocations.DisconnectedAt(c.App, c.User), s.revokedAt(c.App, c.User)) > c.Seen
 	}
 	return s.SignedOutAt(c.App, c.User) > c.Seen
 }

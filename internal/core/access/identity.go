@@ -26,6 +26,8 @@ type Sources struct {
 	SingleSignOn interface {
 		// SettingsID is "" unless an app has valid settings.
 		SettingsID(app string) string
+		// HasAccount reports whether a user belongs to an account at the app's identity provider.
+		HasAccount(ctx context.Context, app, user string) (bool, error)
 	}
 	SignIns SignIns
 }
@@ -72,6 +74,16 @@ func (s *Service) CheckAdminMayInvite(ctx context.Context, app, user string) err
 		return wire.Errorf(wire.CodeForbidden, "administrators cannot invite users to an app with single sign-on")
 	}
 	return err
+}
+
+// HasSingleSignOn answers from this node's copy of an app's settings.
+func (s *Service) HasSingleSignOn(app string) bool {
+	return s.sources.SingleSignOn.SettingsID(app) != ""
+}
+
+// UsesSingleSignOn reports whether an identity provider decides about a user's access. It reads the user's inbox.
+func (s *Service) UsesSingleSignOn(ctx context.Context, app, user string) (bool, error) {
+	return s.sources.SingleSignOn.HasAccount(ctx, app, user)
 }
 
 // WatchSignIn calls ended once the sign-in of a credential ends. The credential must have one.

@@ -43,6 +43,7 @@ type Config struct {
 type Revocations interface {
 	Ready(app string) error
 	RevokedAt(app, user string, now int64) int64
+	DisconnectedAt(app, user string) int64
 	SignedOutAt(app, user string) int64
 	SignedOut(app, user, id string) bool
 	Suspended(app, user string) bool

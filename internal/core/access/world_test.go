@@ -21,6 +21,7 @@ const now = 1000
 type fakeLog struct {
 	Revocations
 	revoked, signedOut map[string]int64
+	disconnected       map[string]int64
 	suspended          map[string]bool
 	removed            []entry.ID
 	notReady           error
@@ -28,8 +29,11 @@ type fakeLog struct {
 
 func (l *fakeLog) Ready(string) error                      { return l.notReady }
 func (l *fakeLog) RevokedAt(_, user string, _ int64) int64 { return l.revoked[user] }
-func (l *fakeLog) SignedOutAt(_, user string) int64        { return l.signedOut[user] }
-func (l *fakeLog) Suspended(_, user string) bool           { return l.suspended[user] }
+func (l *fakeLog) DisconnectedAt(_, user string) int64     { return l.disconnected[user] }
+func (l *fakeLog) SignedOutAt(_, user string) int64 {
+	return max(l.signedOut[user], l.disconnected[user])
+}
+func (l *fakeLog) Suspended(_, user string) bool { return l.suspended[user] }
 func (l *fakeLog) SignedOut(_, user, id string) bool {
 	return slices.Contains(l.removed, entry.DeviceID(user, id))
 }

@@ -49,6 +49,13 @@ func (m *Mirror) ErasedAt(app, user string, now int64) int64 {
 	return at
 }
 
+// DisconnectedAt returns the time of a user's last revocation, even if it has expired, or 0. It leaves out
+// suspensions. It needs the log, to which nodes copy the directory's revocations.
+func (m *Mirror) DisconnectedAt(app, user string) int64 {
+	found := m.about(app, user)
+	return max(found.revocation.At, found.erasure.At, m.cfg.Cluster.State().Expelled(app, user, 0))
+}
+
 // SignedOutAt returns the time of a user's last revocation or change of suspension, or 0.
 func (m *Mirror) SignedOutAt(app, user string) int64 {
 	found := m.about(app, user)

@@ -34,7 +34,7 @@ const (
 var (
 	errInvalid    = wire.Errorf(wire.CodeUnauthenticated, "the invitation or device secret is not valid: check that it is complete, or sign in again")
 	errBadRequest = wire.Errorf(wire.CodeBadRequest, "the body must be a JSON object with secret and, to redeem it, a random nonce of at least %d bytes and a device name of at most %d without control characters", minNonceBytes, maxDeviceNameBytes)
-	errNoAction   = wire.Errorf(wire.CodeNotFound, "unknown action: must be redeem, token, link, invite or end")
+	errNoAction   = wire.Errorf(wire.CodeNotFound, "unknown action: must be redeem, token, link, invite, end or another in the guide to sign-ins")
 	errTooOften   = wire.Errorf(wire.CodeRateLimited, "too many sign-in requests: retry in a second")
 )
 
@@ -60,7 +60,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if err := s.serve(w, r); err != nil {
 		e := wire.AsError(err)
-		w.WriteHeader(cmp.Or(statuses[e], http.StatusServiceUnavailable))
+		w.WriteHeader(cmp.Or(statuses[e], returnStatuses[e], http.StatusServiceUnavailable))
 		body := map[string]string{"code": e.Code, "message": e.Message}
 		if e.Reason != "" {
 			body["reason"] = e.Reason
@@ -70,6 +70,9 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
+	if handle, ok := returnActions[r.PathValue("action")]; ok {
+		return s.serveReturn(w, r, handle)
+	}
 	var body struct{ Secret, Nonce, Device, Name string }
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInRequestBytes)).Decode(&body) != nil {
 		return errBadRequest
@@ -89,8 +92,8 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	switch r.PathValue("action") {
 	case "redeem":
-		if len(body.Nonce) < minNonceBytes || len(body.Device) > maxDeviceNameBytes || strings.ContainsFunc(body.Device, unicode.IsControl) {
-			return errBadRequest
+		if err := checkNewDevice(body.Nonce, body.Device); err != nil {
+			return err
 		}
 		device, token, err := s.redeem(ctx, c, body.Nonce, body.Device)
 		return respond(w, map[string]string{"app": c.app, "user": c.user, "secret": s.format(device), "token": token}, err)
@@ -121,6 +124,13 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return errNoAction
+}
+
+func checkNewDevice(nonce, name string) error {
+	if len(nonce) < minNonceBytes || len(name) > maxDeviceNameBytes || strings.ContainsFunc(name, unicode.IsControl) {
+		return errBadRequest
+	}
+	return nil
 }
 
 // respond writes a result unless there is an error, which it returns.

@@ -181,7 +181,8 @@ var errFull = wire.Errorf(wire.CodeTooMany, "the user has %d devices, which is t
 
 // full reports whether next would displace a device. Only the user's own login may do that.
 func (s *Service) full(records []record, next record) bool {
-	return next.Provider == "" && len(records) >= room.MaxSignIns && !slices.ContainsFunc(records, func(rec record) bool { return rec.Used == 0 || !s.valid(rec) })
+	ownLogin := next.Provider != "" || next.Used != 0
+	return !ownLogin && len(records) >= room.MaxSignIns && !slices.ContainsFunc(records, func(rec record) bool { return rec.Used == 0 || !s.valid(rec) })
 }
 
 // makeSpace removes one sign-in of a user who is at the limit: one that has ended, or else the oldest

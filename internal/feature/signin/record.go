@@ -49,8 +49,10 @@ func (r record) credential() access.Credential {
 	return access.Credential{Kind: accessend.Invitations, App: r.app, User: r.user, ID: r.id, Stamp: stamp}
 }
 
-// read returns the records that r selects, oldest first, and the epoch of their inbox.
-func (s *Service) read(ctx context.Context, r ref, linearizable bool) (records []record, epoch uint64, _ error) {
+// readEvents returns the events of the records that r selects in a collection, and the epoch of their inbox.
+func (s *Service) readEvents(
+	ctx context.Context, r ref, collection string, linearizable bool,
+) (_ []room.Event, epoch uint64, _ error) {
 	if err := s.checkReady(); err != nil {
 		return nil, 0, err
 	}
@@ -60,19 +62,25 @@ func (s *Service) read(ctx context.Context, r ref, linearizable bool) (records [
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	events, page, err := s.cfg.Router.RecordsWithPage(ctx, r.app, r.user, room.RecordSignIns, r.id, linearizable)
+	events, page, err := s.cfg.Router.RecordsWithPage(ctx, r.app, r.user, collection, r.id, linearizable)
 	if page.GetBarred() {
 		return nil, 0, errNotOwnUser
 	}
+	return events, page.GetEpoch(), err
+}
+
+// read returns the sign-ins that r selects, oldest first, and the epoch of their inbox.
+func (s *Service) read(ctx context.Context, r ref, linearizable bool) (records []record, epoch uint64, _ error) {
+	events, epoch, err := s.readEvents(ctx, r, room.RecordSignIns, linearizable)
 	for _, e := range events {
-		rec, err := s.decode(r, e, page.Epoch)
+		rec, err := s.decode(r, e, epoch)
 		if err != nil {
 			return nil, 0, err
 		}
 		records = append(records, rec)
 	}
 	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.Created, b.Created) })
-	return records, page.GetEpoch(), err
+	return records, epoch, err
 }
 
 var errNotOwnUser = wire.Errorf(wire.CodeForbidden, "this limited site is not the user's home: use another node")

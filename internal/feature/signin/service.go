@@ -4,6 +4,8 @@
 // gives a device a secret, which it exchanges for ordinary tokens. These name the sign-in, and the
 // nodes at which they are in use watch its record. See docs/adr/0057-device-sign-ins.md.
 //
+// A user without a device returns with a recovery code (recovery.go).
+//
 // Its tests run on clusters, in test/mesh/access/signin_*.go.
 package signin
 
@@ -75,6 +77,8 @@ type Access interface {
 	Check(access.Credential) error
 	CheckUser(app, user string) error
 	CheckAdminMayInvite(ctx context.Context, app, user string) error
+	HasSingleSignOn(app string) bool
+	UsesSingleSignOn(ctx context.Context, app, user string) (bool, error)
 	RevokedAt(app, user string) time.Time
 	SignedOutAt(app, user string) int64
 }
@@ -112,6 +116,7 @@ func New(cfg Config) *Service {
 			accessend.Erasure:    access.ByErasure,
 		},
 	})
+	cfg.Access.Register(access.Column{Kind: accessend.RecoveryCodes})
 	cfg.Directory.Watch(dirsync.Watcher{After: s.directoryChanged})
 	return s
 }

@@ -97,6 +97,20 @@ func (s *Service) bindingOf(ctx context.Context, app, user string) (b binding, e
 	return b, err
 }
 
+// HasAccount reports whether a user is bound to an account, in an app that still has a provider. Only then
+// does it need current settings, which an offline site may lack.
+func (s *Service) HasAccount(ctx context.Context, app, user string) (bool, error) {
+	b, err := s.bindingOf(ctx, app, user)
+	if err != nil || b.Hash == "" || b.Hash == nobody {
+		return false, err
+	}
+	if err := s.providers.Ready(ctx, app); err != nil {
+		return false, err
+	}
+	p, ok := s.providers.Get(app)
+	return ok && p.ID != "", nil
+}
+
 // userOf returns the user who is bound to an account, or "".
 func (s *Service) userOf(ctx context.Context, app string, a account) (string, binding, error) {
 	pointer, _, err := s.readRecord(ctx, app, a.shard(), room.RecordSubjects, a.Hash)

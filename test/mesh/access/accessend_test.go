@@ -30,6 +30,9 @@ type origin struct {
 	device simcluster.SignedDevice
 	peer   relay.Peer
 	name   string
+
+	inviter       simcluster.SignInDesk
+	recoveryCodes map[string]string // by user
 }
 
 func newOrigin(w *simcluster.PushWorld, key edge.Key) origin {
@@ -37,7 +40,8 @@ func newOrigin(w *simcluster.PushWorld, key edge.Key) origin {
 	inviter := desk
 	inviter.API = w.Backend(key, simcluster.Server, 0)
 	device := desk.Redeems(inviter.InvitationByBackend("alice", 0))
-	return origin{w, desk, device, relay.Peer{App: "demo", User: "alice", SignIn: device.ID(), Signer: directory.Fingerprint(key.Secret)}, key.ID}
+	peer := relay.Peer{App: "demo", User: "alice", SignIn: device.ID(), Signer: directory.Fingerprint(key.Secret)}
+	return origin{w, desk, device, peer, key.ID, inviter, map[string]string{}}
 }
 
 func mustCall[A, R any](w *simcluster.PushWorld, p relay.Peer, op admin.Op[A, R], args A) R {
@@ -108,6 +112,18 @@ var credentials = map[accessend.Kind]func(origin, accessend.Way) (works func() b
 			return err == nil
 		}
 	},
+	accessend.RecoveryCodes: func(o origin, way accessend.Way) func() bool {
+		user, device := "alice", o.device
+		if way == accessend.LeakedKey { // a user has only one code
+			user = "invited-by-" + o.name
+			device = o.desk.Redeems(o.inviter.InvitationByBackend(user, 0))
+		}
+		if o.recoveryCodes[user] == "" {
+			o.recoveryCodes[user] = makeRecoveryCode(o.desk, device)
+		}
+		body := fmt.Sprintf(`{"secret":%q,"nonce":"0123456789abcdef"}`, o.recoveryCodes[user])
+		return func() bool { return o.status("/v1/sign-in/recover", "none", body) == http.StatusOK }
+	},
 	accessend.Ownership: func(o origin, _ accessend.Way) func() bool {
 		return func() bool { return roleIn(o.PushWorld, "ops", "bob") != "owner" }
 	},
@@ -168,6 +184,7 @@ func TestEachWayOfEndingAccessFollowsTheTable(t *testing.T) {
 		t.Run(string(way), func(t *testing.T) {
 			withLeaver(t, func(t *testing.T, w *simcluster.PushWorld) {
 				named, other := newOrigin(w, w.AddKey("demo", "second")), newOrigin(w, w.Key)
+				other.recoveryCodes = named.recoveryCodes
 				probes := map[accessend.Kind][2]func() bool{}
 				for _, kind := range accessend.Kinds {
 					if credentials[kind] == nil || endings[way] == nil {

@@ -34,6 +34,7 @@ const (
 	Webhooks          Kind = "webhooks"
 	Ownership         Kind = "ownership"
 	AdminRole         Kind = "administrator role"
+	RecoveryCodes     Kind = "recovery codes"
 )
 
 // An Effect is a cell of the table.
@@ -53,16 +54,18 @@ const (
 // Ways and Kinds have the order of the table's rows and columns.
 var (
 	Ways  = []Way{SignOut, Disconnect, Transfer, Suspension, LeakedKey, Erasure}
-	Kinds = [...]Kind{Sessions, PushDevices, EncryptionDevices, Invitations, Webhooks, Ownership, AdminRole}
+	Kinds = [...]Kind{
+		Sessions, PushDevices, EncryptionDevices, Invitations, Webhooks, Ownership, AdminRole, RecoveryCodes,
+	}
 )
 
 var table = map[Way][len(Kinds)]Effect{
-	SignOut:    {EndedForDevice, EndedForDevice, EndedForDevice, EndedForDevice, Kept, Kept, Kept},
-	Disconnect: {Ended, Ended, Ended, Ended, Ended, Kept, Ended},
-	Transfer:   {Ended, Ended, Ended, Ended, Ended, Kept, Ended},
-	Suspension: {Ended, Paused, Ended, Ended, Ended, HandedOverIfPublic, Ended},
-	LeakedKey:  {EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey, Kept, EndedForKey},
-	Erasure:    {Ended, Ended, Ended, Ended, Ended, HandedOver, Ended},
+	SignOut:    {EndedForDevice, EndedForDevice, EndedForDevice, EndedForDevice, Kept, Kept, Kept, Kept},
+	Disconnect: {Ended, Ended, Ended, Ended, Ended, Kept, Ended, Ended},
+	Transfer:   {Ended, Ended, Ended, Ended, Ended, Kept, Ended, Ended},
+	Suspension: {Ended, Paused, Ended, Ended, Ended, HandedOverIfPublic, Ended, Paused},
+	LeakedKey:  {EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey},
+	Erasure:    {Ended, Ended, Ended, Ended, Ended, HandedOver, Ended, Ended},
 }
 
 // Effect returns a cell, or "" if the table lacks it.
