@@ -44,6 +44,10 @@ type Conversation struct {
 	// UnreadReplies counts the unread replies in the room's followed threads, without those that
 	// Unread counts. UnreadThreads counts the threads with any unread reply.
 	UnreadReplies, UnreadThreads int
+
+	// ReturnAfter, set together with Archived, lets a direct message or a mention after this seq bring
+	// the conversation back. With 0, or below feature level 7, it stays archived.
+	ReturnAfter uint64
 	// Stale is set if the room or the inbox is unreachable, so that the entry is not current.
 	Stale   bool
 	version uint64
@@ -177,7 +181,7 @@ func (c *Conversation) wire() *wire.Conversation {
 	}
 	out := &wire.Conversation{
 		Room: c.Room, ReadSeq: c.Read, ReadMessages: c.readMessages, DeliveredSeq: c.Delivered, Unread: c.MarkedUnread, Pinned: c.Pinned, Archived: c.Archived,
-		Hidden: c.Hidden, Notify: c.Notify,
+		Hidden: c.Hidden, Notify: c.Notify, ReturnAfter: c.ReturnAfter,
 	}
 	if !c.MutedUntil.IsZero() {
 		out.MutedUntilMs = c.MutedUntil.UnixMilli()
@@ -194,7 +198,7 @@ func conversationOf(c *wire.Conversation) *Conversation {
 		MarkedUnread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, Hidden: c.Hidden, readMessages: c.ReadMessages, Deleted: c.Deleted,
 		Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
 		Last: glimpseOf(c.Last), UnreadReplies: int(c.UnreadReplies), UnreadThreads: int(c.UnreadThreads), Notify: c.Notify,
-		Stale: c.Stale, version: c.Version,
+		Stale: c.Stale, version: c.Version, ReturnAfter: c.ReturnAfter,
 	}
 	if c.MutedUntilMs != 0 {
 		out.MutedUntil = time.UnixMilli(c.MutedUntilMs)

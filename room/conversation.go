@@ -53,6 +53,9 @@ type Conversation struct {
 	// Notify is the notification level, such as NotifyMentions; "" = the user's default. In an
 	// update, it is the room's default if that is not NotifyAll.
 	Notify string
+	// ReturnAfter, if not 0, limits Archived: a direct message or a mention after this seq brings the
+	// conversation back. It needs feature level 7.
+	ReturnAfter uint64
 }
 
 // Glimpse is the preview of a room's last message in a conversation list.
@@ -94,8 +97,11 @@ func (c *Conversation) Unreads() uint64 {
 	return c.Count - c.ReadCount - own
 }
 
-// Quiet reports whether the conversation is archived, or muted at now (Unix milliseconds).
-func (c *Conversation) Quiet(now int64) bool { return c.Archived || int64(c.Muted) > now }
+// Quiet reports whether the conversation is archived, or muted at now (Unix milliseconds). A direct
+// conversation with ReturnAfter does not count as archived, because any new message brings it back.
+func (c *Conversation) Quiet(now int64) bool {
+	return c.Archived && !c.ReturnsWithAnyMessage() || int64(c.Muted) > now
+}
 
 // Over reports whether the user is no longer in the room: they left or were removed, or the room
 // was deleted.
@@ -106,7 +112,7 @@ func (c Conversation) merge(n *Conversation) Conversation {
 	switch {
 	case n.Epoch != c.Epoch && c.Head > 0: // events that the user has read may have been lost
 		c.Read, c.ReadCount, c.Delivered = min(c.Read, n.Head), min(c.ReadCount, n.Count), min(c.Delivered, n.Head)
-		c.Hidden = c.Hidden.upto(n.Head)
+		c.Hidden, c.ReturnAfter = c.Hidden.upto(n.Head), min(c.ReturnAfter, n.Head)
 		lost := func(seq uint64) bool { return seq > n.OwnUpto }
 		c.Head, c.Own, c.Mentions = 0, withoutSeqs(c.Own, lost), withoutSeqs(c.Mentions, lost)
 		if lost(c.OwnUpto) || n.OwnUpto == 0 {
@@ -170,7 +176,10 @@ func (c Conversation) mark(key string, n *Conversation) (Conversation, *Refusal)
 	case MarkPinned:
 		c.Pinned = n.Pinned
 	case MarkArchived:
-		c.Archived = n.Archived
+		c.Archived, c.ReturnAfter = n.Archived, 0
+		if n.Archived && n.ReturnAfter > 0 {
+			c.ReturnAfter = max(n.ReturnAfter, c.Read) // another device may have seen more
+		}
 	case MarkMuted:
 		c.Muted = n.Muted
 	case MarkNotify:
@@ -194,7 +203,7 @@ func (c *Conversation) wellFormed() *Refusal {
 	}
 	l := &c.Last
 	switch {
-	case c.Count > c.Head || c.ReadCount > c.Read || max(c.Head, c.Read, c.Delivered) >= lastSeq:
+	case c.Count > c.Head || c.ReadCount > c.Read || max(c.Head, c.Read, c.Delivered, c.ReturnAfter) >= lastSeq:
 		return refuse(CodeBadRequest, "invalid conversation: it has more messages than events, or its seq is out of range")
 	case c.Role > Owner, c.Access > Inbox:
 		return refuse(CodeBadRequest, "unknown role or room type: %v, %v", c.Role, c.Access)
@@ -219,7 +228,11 @@ func (c *Conversation) append(dst []byte) []byte {
 			yes |= 1 << i
 		}
 	}
-	dst = binary.AppendUvarint(dst, yes)
+	if c.ReturnAfter > 0 {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, yes|hasReturnAfter), c.ReturnAfter)
+	} else {
+		dst = binary.AppendUvarint(dst, yes)
+	}
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.Role)), uint64(c.Access))
 	for _, n := range c.numbers() {
 		dst = binary.AppendUvarint(dst, *n)
@@ -245,6 +258,9 @@ func decodeConversation(b string) *Conversation {
 		*b = yes&(1<<i) != 0
 	}
 	c.Notify = notifyLevels[yes>>notifyShift&3]
+	if yes&hasReturnAfter != 0 {
+		c.ReturnAfter = s.number()
+	}
 	c.Role, c.Access = Role(s.number()), Access(s.number())
 	for _, n := range c.numbers() {
 		*n = s.number()

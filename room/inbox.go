@@ -68,6 +68,7 @@ func (c *Command) mergeInboxState(f Facts, ts int64, next uint64) (merged *Comma
 		is, r = was.mark(c.Detail.Key, n)
 		n = new(Conversation) // the other fields of a client's Mark do not count
 	}
+	is.storeReturn(&was, n)
 	raised := is.updateAlerts(&was, n, ts, next)
 	if is.Epoch == was.Epoch && is.Head == was.Head {
 		is.Last, is.Title, is.Picture = was.Last, was.Title, was.Picture // they may have been re-encrypted or erased

@@ -212,7 +212,7 @@ func ThreadCountsByRoom(r Reader, inbox ID) map[string]ThreadCounts {
 // conversations that are archived, or muted at now (Unix milliseconds).
 func ThreadBadge(r Reader, decode func([]byte) (Event, error), inbox ID, now int64) (unread uint64) {
 	for room, n := range ThreadCountsByRoom(r, inbox) {
-		if c, _ := ConversationOf(r, decode, inbox, room); !c.Quiet(now) {
+		if c, _ := ConversationOf(r, decode, inbox, room); !c.Archived && !c.Quiet(now) {
 			unread += n.Replies
 		}
 	}

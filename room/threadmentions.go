@@ -10,6 +10,9 @@ func (m *Machine) commitThread(s Store, inbox *cached, c *Command) Result {
 	n := c.Detail.ThreadState
 	was, _ := ThreadOf(s, m.cfg.Decode, inbox.id, n.Room, n.Root)
 	result := m.commit(s, inbox, c)
+	if result.Refusal == nil {
+		m.returnForReply(s, inbox, c)
+	}
 	entry, seq := ConversationOf(s, m.cfg.Decode, inbox.id, n.Room)
 	if result.Refusal != nil || len(entry.Mentions) == 0 {
 		return result
@@ -24,13 +27,19 @@ func (m *Machine) commitThread(s Store, inbox *cached, c *Command) Result {
 		return result
 	}
 	entry.Unmentions, entry.Mentions, entry.Alerts = entry.Mentions, withoutSeqs(entry.Mentions, read), nil
-	// The entry's text needs a salt that cannot be derived later. That of the replaced event is deleted now.
-	replaced, _ := m.read(s, inbox.id, seq)
-	salt := withSalt(withSalt([PrintBytes]byte{}, c.Salt), replaced.Salt)
+	salt := m.replacementSalt(s, inbox.id, seq, c)
 	m.commit(s, inbox, &Command{
-		ID: inbox.id, User: c.User, Kind: News, Rank: Owner, Detail: &Detail{Conversation: &entry, Silent: true}, Consumers: c.Consumers, Salt: string(salt[:]),
+		ID: inbox.id, User: c.User, Kind: News, Rank: Owner, Detail: &Detail{Conversation: &entry, Silent: true}, Consumers: c.Consumers, Salt: salt,
 	})
 	return result
+}
+
+// replacementSalt returns the salt for an entry that replaces the inbox event seq because of another command.
+// The entry's text needs a salt that cannot be derived later. That of the replaced event is deleted now.
+func (m *Machine) replacementSalt(s Store, inbox ID, seq uint64, cause *Command) string {
+	replaced, _ := m.read(s, inbox, seq)
+	salt := withSalt(withSalt([PrintBytes]byte{}, cause.Salt), replaced.Salt)
+	return string(salt[:])
 }
 
 // orphaned reports whether d belongs to a reply that shows only in a thread whose root is deleted.

@@ -2300,7 +2300,10 @@ type Conversation struct {
 	Version uint64 `protobuf:"varint,43,opt,name=version,proto3" json:"version,omitempty"`
 	// Derived lists only: the room is unreachable, so this is its last known
 	// state, and the preview may have no text.
-	Stale         bool `protobuf:"varint,44,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,44,opt,name=stale,proto3" json:"stale,omitempty"`
+	// With archived: a direct message or a mention after this seq brings the
+	// conversation back. 0 keeps it archived, as do feature levels below 7.
+	ReturnAfter   uint64 `protobuf:"varint,45,opt,name=return_after,json=returnAfter,proto3" json:"return_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2550,6 +2553,13 @@ func (x *Conversation) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *Conversation) GetReturnAfter() uint64 {
+	if x != nil {
+		return x.ReturnAfter
+	}
+	return 0
 }
 
 // Glimpse is a message preview for conversation lists, with at most 200 bytes
@@ -7033,7 +7043,7 @@ const file_im_proto_rawDesc = "" +
 	"\treasoning\x18\x04 \x01(\tR\treasoning\x12\x12\n" +
 	"\x04data\x18\x05 \x01(\tR\x04data\x12!\n" +
 	"\finput_tokens\x18\x06 \x01(\rR\vinputTokens\x12#\n" +
-	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\x9c\a\n" +
+	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\xbf\a\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12%\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x11.starling.v1.RoleR\x04role\x12\x14\n" +
@@ -7066,7 +7076,8 @@ const file_im_proto_rawDesc = "" +
 	"\x0eunread_replies\x18) \x01(\x04R\runreadReplies\x12%\n" +
 	"\x0eunread_threads\x18* \x01(\x04R\runreadThreads\x12\x18\n" +
 	"\aversion\x18+ \x01(\x04R\aversion\x12\x14\n" +
-	"\x05stale\x18, \x01(\bR\x05stale\"\x9e\x01\n" +
+	"\x05stale\x18, \x01(\bR\x05stale\x12!\n" +
+	"\freturn_after\x18- \x01(\x04R\vreturnAfter\"\x9e\x01\n" +
 	"\aGlimpse\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +

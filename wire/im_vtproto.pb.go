@@ -1693,6 +1693,13 @@ func (m *Conversation) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReturnAfter != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReturnAfter))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xe8
+	}
 	if m.Stale {
 		i--
 		if m.Stale {
@@ -6724,6 +6731,9 @@ func (m *Conversation) SizeVT() (n int) {
 	}
 	if m.Stale {
 		n += 3
+	}
+	if m.ReturnAfter != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReturnAfter))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13320,6 +13330,25 @@ func (m *Conversation) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Stale = bool(v != 0)
+		case 45:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReturnAfter", wireType)
+			}
+			m.ReturnAfter = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReturnAfter |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -94,7 +94,7 @@ func ConversationOf(c *room.Conversation) *Conversation {
 		Room: c.Room, Role: Role(c.Role), Epoch: c.Epoch, HeadSeq: c.Head, Messages: c.Count, Kept: c.Kept, ReadSeq: c.Read, ReadMessages: c.ReadCount,
 		DeliveredSeq: c.Delivered, UnreadMessages: c.Unreads(), Mentions: c.Mentions, Own: c.Own, OwnMore: c.OwnMore, OwnUpto: c.OwnUpto,
 		Unread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, MutedUntilMs: int64(c.Muted), Notify: c.Notify, Hidden: c.Hidden, Deleted: c.Deleted, Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
-		Alerts: c.Alerts, AlertsChanged: c.AlertsChanged,
+		Alerts: c.Alerts, AlertsChanged: c.AlertsChanged, ReturnAfter: c.ReturnAfter,
 	}
 	if l := c.Last; l.Seq != 0 {
 		out.Last = &Glimpse{Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, TsMs: int64(l.TS), Preview: l.Preview, Origin: l.Origin}
@@ -115,6 +115,8 @@ func (c *Conversation) Known() *room.Conversation {
 		Unread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, Muted: uint64(c.MutedUntilMs), Notify: c.Notify, Hidden: c.Hidden, Deleted: c.Deleted,
 		Access: room.Access(min(uint32(c.Access), 255)), Title: c.Title, Picture: c.Picture, Alerts: c.Alerts, AlertsChanged: c.AlertsChanged,
 		Last: room.Glimpse{Seq: l.GetSeq(), User: l.GetUser(), Type: l.GetType(), Text: l.GetText(), TS: uint64(l.GetTsMs()), Preview: l.GetPreview(), Origin: l.GetOrigin()},
+
+		ReturnAfter: c.ReturnAfter,
 	}
 }
 

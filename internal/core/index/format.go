@@ -27,7 +27,7 @@ const (
 var tables = []byte{tableKey, tableHeader, tablePage, tableTag, tableRoom, tableWord}
 
 // formatVersion covers all tables, and the meaning of all keys. An index of another version is built anew.
-const formatVersion = 3
+const formatVersion = 4
 
 func appKey(table byte, app string) []byte { return append(append([]byte{table}, app...), 0) }
 

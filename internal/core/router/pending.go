@@ -132,6 +132,7 @@ func (rt *Router) overtakesPending(c *room.Command) (user string, overtakes bool
 // Accept is [Router.Submit] for a command that may be stored on this node until
 // its room is reachable. The final outcome of a stored command goes to later.
 func (rt *Router) Accept(c room.Command, generation uint64, done Done, later func(*wire.Ack, error) bool) {
+	rt.dropReturnAfter(&c)
 	if err := rt.cfg.Keys.Require(&c); err != nil {
 		done(nil, err)
 		return

@@ -34,6 +34,7 @@ type outstanding struct {
 // Send sends a command to the group of its room, bypassing the pre-send steps.
 // Sends that arrive during a lookup of the room are queued and keep their order.
 func (rt *Router) Send(c room.Command, generation uint64, done Done) {
+	rt.dropReturnAfter(&c)
 	err := rt.cfg.Keys.Require(&c)
 	if rt.cfg.Cluster.State().Deleted(c.ID.App) {
 		err = cluster.NoApp(c.ID.App)

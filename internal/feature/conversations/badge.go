@@ -123,14 +123,14 @@ func (s *Service) recount(ctx context.Context, q UnreadQuery, t *tally) (unknown
 
 func (t *tally) sum(recent []Recent, unknown []string, now int64) Unread {
 	total := Unread{Rooms: unknown}
-	add := func(name string, messages uint64, r *roomTally) {
-		if total.Rooms = append(total.Rooms, name); !r.archived && r.mutedUntil <= now {
+	add := func(name string, messages uint64, archived bool, r *roomTally) {
+		if total.Rooms = append(total.Rooms, name); !archived && r.mutedUntil <= now {
 			total.Badge += messages
 		}
 	}
 	for name, r := range t.rooms {
 		if r.unread > 0 {
-			add(name, r.unread, r)
+			add(name, r.unread, r.archived, r)
 		}
 	}
 	for _, news := range recent {
@@ -141,7 +141,7 @@ func (t *tally) sum(recent []Recent, unknown []string, now int64) Unread {
 		total.Stale = total.Stale || r.head < news.Deletion
 		for _, seq := range news.Unread {
 			if seq > max(r.head, r.read) {
-				add(news.Room, 1, r)
+				add(news.Room, 1, r.archived && !r.returns, r)
 			}
 		}
 	}

@@ -152,11 +152,17 @@ type membership struct {
 
 // conversation returns the best known state of a derived item.
 func (s *Service) conversation(ctx context.Context, it *item) *room.Conversation {
+	c := it.withoutBlockedPreview(s.derivedState(ctx, it))
+	c.ReturnIfDue() // last, because a blocked user's mention must not count
+	return c
+}
+
+func (s *Service) derivedState(ctx context.Context, it *item) *room.Conversation {
 	if it.stale() {
-		return it.withoutBlockedPreview(s.lastKnownState(it))
+		return s.lastKnownState(it)
 	}
 	if it.result.Entry == nil {
-		return it.withoutBlockedPreview(it.stored.Detail.Conversation.Known())
+		return it.stored.Detail.Conversation.Known()
 	}
 	c := &it.result.Entry.Conversation
 	c.Room = it.id.Room // a site has no say in other rooms
@@ -169,7 +175,7 @@ func (s *Service) conversation(ctx context.Context, it *item) *room.Conversation
 		b, _ := wire.ConversationOf(&known).MarshalVT()
 		s.lastKnown.put(membership{it.id, it.User}, b, len(b))
 	}
-	return it.withoutBlockedPreview(c)
+	return c
 }
 
 // lastKnownState returns the stored entry, with any later state of its room that this node has seen.

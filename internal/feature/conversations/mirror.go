@@ -221,7 +221,7 @@ func (b *base) advance(it *item, m *mirror) (result peerop.DerivedEntry, ok bool
 // copyMarks copies the fields that only the user sets.
 func copyMarks(to, from *room.Conversation) {
 	to.Delivered, to.Unread, to.Pinned, to.Archived = from.Delivered, from.Unread, from.Pinned, from.Archived
-	to.Muted, to.Hidden, to.Notify = from.Muted, from.Hidden, from.Notify
+	to.Muted, to.Hidden, to.Notify, to.ReturnAfter = from.Muted, from.Hidden, from.Notify, from.ReturnAfter
 }
 
 // fromMirror derives a watched item without a request, if it can.

@@ -109,7 +109,7 @@ func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) ([
 func (s *Service) badge(rows []row) (messages uint64) {
 	now := s.cfg.Cluster.Now().UnixMilli()
 	for _, r := range rows {
-		if !r.conversation.Quiet(now) {
+		if !r.conversation.Archived && !r.conversation.Quiet(now) {
 			messages += r.conversation.Unreads()
 		}
 	}

@@ -31,7 +31,8 @@ type roomTally struct {
 	stored         string // encoded, without texts
 	seq, read      uint64
 	ts, mutedUntil int64
-	archived       bool
+	archived       bool // until the derived entry shows that the conversation has returned
+	returns        bool // the next message ends archived
 
 	changes      *atomic.Uint32
 	seen         uint32  // changes plus badges.resets, before the room was read
@@ -49,7 +50,7 @@ func (s *Service) newRoomTally(app string, e *wire.Event) *roomTally {
 	stored := wire.EncodeEvent(&wire.Event{Seq: e.Seq, TsMs: e.TsMs, Detail: &wire.Detail{Conversation: wire.ConversationOf(c)}})
 	return &roomTally{
 		stored: string(stored), seq: e.Seq, read: c.Read, ts: e.TsMs, mutedUntil: int64(c.Muted), archived: c.Archived,
-		changes: s.badges.counter(room.ID{App: app, Room: c.Room}),
+		returns: c.ReturnsWithAnyMessage(), changes: s.badges.counter(room.ID{App: app, Room: c.Room}),
 	}
 }
 
@@ -160,8 +161,8 @@ func (s *Service) count(ctx context.Context, t *tally, rooms []recounted) (unkno
 		}
 		it.result.Mentions = nil // they change no count
 		if c := s.conversation(ctx, it.item); !it.stale() || c.Head > r.head {
-			changed = changed || r.unread != c.Unreads()
-			r.head, r.unread = c.Head, c.Unreads()
+			changed = changed || r.unread != c.Unreads() || r.archived != c.Archived
+			r.head, r.unread, r.archived = c.Head, c.Unreads(), c.Archived
 		}
 	}
 	return unknown, changed

@@ -8,7 +8,7 @@ import (
 )
 
 type searchMessagesInput struct {
-	Query     string `json:"query" jsonschema:"Words that must all occur, \"a phrase\", prefix*, -excluded, and the filters from:USER, mentions:USER, in:ROOM, has:link, has:file, is:pinned, is:thread, is:dm, before:YYYY-MM-DD, after:YYYY-MM-DD (days in UTC)."`
+	Query     string `json:"query" jsonschema:"Words that must all occur, \"a phrase\", prefix*, -excluded, and the filters from:USER, mentions:USER, in:ROOM, has:link, has:file, is:pinned, is:thread, is:dm, is:mention, before:YYYY-MM-DD, after:YYYY-MM-DD (days in UTC)."`
 	Limit     uint32 `json:"limit,omitempty" jsonschema:"The most messages to return: 20 by default, at most 100."`
 	PageToken string `json:"page_token,omitempty" jsonschema:"The next_page_token of the previous page."`
 	ActAs     string `json:"act_as,omitempty" jsonschema:"Searches with the rights of this user. Only for backend tokens."`

@@ -106,7 +106,7 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 
 // needsLevel7 reports whether only a cluster at feature level 7 can import an event.
 func needsLevel7(e room.Event) bool {
-	return e.Archives() || e.Kind == room.Record && e.Detail != nil && e.Detail.Key == room.RecordNameLocks
+	return e.Detail.HasReturnAfter() || e.Archives() || e.Kind == room.Record && e.Detail != nil && e.Detail.Key == room.RecordNameLocks
 }
 
 // level5Data lists the events that only a cluster at feature level 5 can import.

@@ -34,7 +34,7 @@ Without it, the command searches the whole app. A message must match all parts o
 
   word  "a phrase"  prefix*  -excluded
   from:USER  mentions:USER  in:ROOM    (USER can be me)
-  has:link  has:file  is:pinned  is:thread  is:dm
+  has:link  has:file  is:pinned  is:thread  is:dm  is:mention
   before:DAY  after:DAY  on:DAY        (DAY is YYYY-MM-DD)
 
 Symbols count if the query has them, as in C++ or #harvest. Standard error names what

@@ -19,6 +19,7 @@ const (
 	keySender
 	keyMention
 	keyProperty
+	keyEveryone
 )
 
 // Keys calls add for each key under which an index must list a message, for some more than once.
@@ -26,6 +27,9 @@ func Keys(m *Message, add func(key uint64)) {
 	add(key(keySender, m.Sender))
 	for _, user := range m.Mentions {
 		add(key(keyMention, user))
+	}
+	if m.Everyone != 0 {
+		add(key(keyEveryone, ""))
 	}
 	passages := appendPassages(make([]passage, 0, 2), m)
 	for rest := m.properties(^property(0), passages); rest != 0; rest &= rest - 1 {
@@ -104,7 +108,10 @@ func (q *Query) findNeeds() (needs [][]uint64) {
 	for _, users := range q.mentions {
 		needs = append(needs, keys(keyMention, users))
 	}
-	for rest := q.with &^ isDirect; rest != 0; rest &= rest - 1 {
+	if q.with&isMention != 0 {
+		needs = append(needs, []uint64{key(keyMention, q.me), key(keyEveryone, "")})
+	}
+	for rest := q.with &^ unindexed; rest != 0; rest &= rest - 1 {
 		needs = append(needs, []uint64{propertyKey(rest & -rest)})
 	}
 	return needs

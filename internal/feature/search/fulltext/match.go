@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/starling-im/starling/room"
 )
 
 // MaxHighlights limits the ranges of one hit.
@@ -16,6 +18,9 @@ type Message struct {
 	Texts    []string
 	Sender   string
 	Mentions []string
+	// Everyone is the lowest role that the message mentions, or 0. Before Match, the caller clears it
+	// unless it includes the user who searches.
+	Everyone room.Role
 
 	HasFile, Pinned, InThread bool
 	// Structured means that an app renders the first text. If that is JSON, only its strings count.
@@ -98,7 +103,10 @@ func excludes[T string | []byte](m *Matcher, text T) bool {
 func (m *Matcher) Match(msg *Message) bool {
 	q := m.q
 	mentioned := func(user string) bool { return slices.Contains(msg.Mentions, user) }
+	mentionsMe := q.AsksForMentions() && msg.Sender != q.me && (msg.Everyone != 0 || mentioned(q.me))
 	switch {
+	case q.with&isMention != 0 && !mentionsMe, q.without&isMention != 0 && mentionsMe:
+		return false
 	case len(q.from) > 0 && !slices.Contains(q.from, msg.Sender), slices.Contains(q.notFrom, msg.Sender):
 		return false
 	case slices.ContainsFunc(q.notMentions, mentioned), slices.ContainsFunc(q.mentions, func(users []string) bool { return !slices.ContainsFunc(users, mentioned) }):
@@ -107,7 +115,7 @@ func (m *Matcher) Match(msg *Message) bool {
 		return false
 	}
 	switch m.passages = appendPassages(m.passages[:0], msg); {
-	case msg.properties(q.with, m.passages) != q.with&^isDirect, msg.properties(q.without, m.passages) != 0:
+	case msg.properties(q.with, m.passages) != q.with&^unindexed, msg.properties(q.without, m.passages) != 0:
 		return false
 	case len(q.terms) == 0:
 		return true

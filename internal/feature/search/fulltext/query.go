@@ -39,6 +39,7 @@ type Query struct {
 	// Parts are the words, phrases and filters in their order.
 	Parts []Part
 
+	me            string
 	terms         []term
 	words         int
 	notIn         []string
@@ -58,10 +59,15 @@ const (
 	isPinned
 	isThread
 	isDirect
+	isMention
+
+	// unindexed are the properties that depend on the room or on who searches.
+	unindexed = isDirect | isMention
 )
 
 var properties = map[string]property{
 	"has:link": hasLink, "has:file": hasFile, "is:pinned": isPinned, "is:thread": isThread, "is:dm": isDirect,
+	"is:mention": isMention,
 }
 
 var filterNames = []string{"from", "in", "mentions", "has", "is", "before", "after", "on"}
@@ -80,7 +86,7 @@ func ParseFor(me, text string, zone *time.Location, named ...[]string) (*Query, 
 	case strings.TrimSpace(text) == "":
 		return nil, errors.New("the query is empty: give a word, a phrase or a filter such as from:alice")
 	}
-	q := &Query{Until: math.MaxInt64}
+	q := &Query{Until: math.MaxInt64, me: me}
 	for n, rest := 0, strings.TrimSpace(text); rest != ""; n++ {
 		if n == MaxTerms {
 			return nil, fmt.Errorf("the query has more than %d words, phrases and filters", MaxTerms)
@@ -127,6 +133,9 @@ func (q *Query) AllowsRoom(room string, direct bool) bool {
 	}
 	return (len(q.In) == 0 || slices.Contains(q.In, room)) && !slices.Contains(q.notIn, room)
 }
+
+// AsksForMentions reports whether the query has is:mention, and so depends on Message.Everyone.
+func (q *Query) AsksForMentions() bool { return (q.with|q.without)&isMention != 0 }
 
 // Quote returns a value in a form that a filter such as from: takes literally.
 func Quote(value string) string {
@@ -213,7 +222,7 @@ func (q *Query) addFilter(p part, values []string, zone *time.Location) error {
 		is, known := properties[p.filter+":"+strings.ToLower(p.value)]
 		switch {
 		case !known:
-			return fmt.Errorf("unknown filter %.40q: use has:link, has:file, is:pinned, is:thread or is:dm", p.filter+":"+p.value)
+			return fmt.Errorf("unknown filter %.40q: use has:link, has:file, is:pinned, is:thread, is:dm or is:mention", p.filter+":"+p.value)
 		case p.negated:
 			q.without |= is
 		default:

@@ -120,7 +120,7 @@ func describe(said *room.Said, m *fulltext.Message) (isFile bool) {
 		}
 	}
 	if d := said.Detail; d != nil {
-		m.Mentions, m.InThread = d.Mentions, d.Thread != 0
+		m.Mentions, m.Everyone, m.InThread = d.Mentions, d.Everyone, d.Thread != 0
 		attachments, _ := room.ParseAttachments(d.Attachments) // they were checked when the message was sent
 		for _, a := range attachments {
 			m.Texts = append(m.Texts, a.Name)

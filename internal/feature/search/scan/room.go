@@ -26,6 +26,8 @@ type roomScan struct {
 	seek bool
 	// authorized is the digest of the state in which the reader's access was checked.
 	authorized [32]byte
+	// me is the membership of the user who searches, if a mention of everyone matters to the query and to the room.
+	me room.Standing
 
 	// blocks may have hits in the room's state as of the job's view with this number.
 	blocks index.Blocks
@@ -167,6 +169,9 @@ func (j *job) matchBlock(s *roomScan, in *blockReader) (finished bool) {
 		}
 		for _, text := range j.message.Texts {
 			matched += len(text)
+		}
+		if s.me.Role < j.message.Everyone || p.Seq < s.me.Joined {
+			j.message.Everyone = 0
 		}
 		if !j.matcher.Match(&j.message) {
 			continue

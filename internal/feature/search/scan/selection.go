@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"container/heap"
 	"slices"
 	"strings"
@@ -207,5 +208,8 @@ func (j *job) authorize(r room.Reader, s *roomScan, state *room.State) bool {
 		return false
 	}
 	s.authorized, s.floor = state.Digest, max(state.Cut, state.Floor(r, s.id, j.req.Reader))
+	if j.query.AsksForMentions() && !index.IsOpen(state) {
+		s.me = state.StandingOf(r, s.id, cmp.Or(j.req.Me, j.req.Reader))
+	}
 	return true
 }

@@ -511,6 +511,7 @@ extension Wire {
         var unreadThreads: Int = 0
         var version: Int = 0
         var stale: Bool = false
+        var returnAfter: Int = 0
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&room)
@@ -544,6 +545,7 @@ extension Wire {
             case 42: try r.int64(&unreadThreads)
             case 43: try r.int64(&version)
             case 44: try r.bool(&stale)
+            case 45: try r.int64(&returnAfter)
             default: try r.skip()
             }
         }
@@ -579,6 +581,7 @@ extension Wire {
             w.int64(42, unreadThreads)
             w.int64(43, version)
             w.bool(44, stale)
+            w.int64(45, returnAfter)
         }
     }
 
