@@ -44,6 +44,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/channels"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/e2ee"
+	"github.com/starling-im/starling/internal/feature/email"
 	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -148,6 +149,7 @@ type assembly struct {
 	tenants     *tenant.Service
 	signIns     *signin.Service
 	sso         *sso.Service
+	email       *email.Service
 	team        *team.Service
 	handover    *handover.Service
 	channels    *channels.Service
@@ -222,6 +224,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 			Ready: a.ready, Mesh: a.mesh, Hub: a.hub, Signals: a.signals, Backend: a.backend(), Metrics: a.status.MetricsHandler(),
 			Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream,
 			Directory: a.directory, Store: a.store, Keys: a.keys, PKI: a.pki, OpenExports: a.recovery.OpenExports,
+			Email: a.email,
 		})
 	}
 	return a, nil

@@ -80,9 +80,9 @@ type Config struct {
 	// HookNetworks are for backends that are not on the public internet.
 	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of all rooms except those of sites; default: the data folders of each room's replicas"`
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
-	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks, bots, functions, knowledge bases and push notifications may call, such as 10.0.0.0/8"`
+	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks, bots, functions, knowledge bases, email and push notifications may call, such as 10.0.0.0/8"`
 	// HookProxy is for networks that allow outbound requests only through a proxy.
-	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots, functions, knowledge bases, push notifications and link previews; the address rules still apply"`
+	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots, functions, knowledge bases, email, push notifications and link previews; the address rules still apply"`
 	// LinkPreviewNetworks is separate from HookNetworks, because any user can choose the URL of a preview.
 	LinkPreviewNetworks []string `koanf:"link_preview_networks,omitempty" help:"private networks whose pages get link previews, such as 10.1.2.0/24; users can then read their titles, descriptions and images"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.

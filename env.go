@@ -30,6 +30,9 @@ type Env struct {
 	Admin net.Listener
 	// Transport fetches issuers' key sets and calls hooks. If nil, defaults are used.
 	Transport http.RoundTripper
+	// PrintMail, if set, receives the mails of apps without an email relay, including their
+	// sign-in codes. It is for development, and must be safe for concurrent use.
+	PrintMail io.Writer
 	// Files is the process's limit of open files and sockets, or 0 for none.
 	// TCP clients leave enough of them for the store and for other nodes.
 	Files int

@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/access"
+	"github.com/starling-im/starling/internal/core/outgoing"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
@@ -19,6 +20,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/e2ee"
 	"github.com/starling-im/starling/internal/feature/e2eebackup"
+	"github.com/starling-im/starling/internal/feature/email"
 	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -138,6 +140,7 @@ func (a *assembly) buildFeatures() error {
 		Annotate: func(app string, group uint32, updates []room.Command) { a.fanout.Annotate(app, group, updates) },
 	}))
 	a.buildOnline()
+	a.buildEmail()
 	a.buildPush()
 	a.buildWebhooks()
 	a.buildTeam()
@@ -275,6 +278,19 @@ func (a *assembly) buildOnline() {
 		Whereabouts: func(ctx context.Context, app, user string) geo.Whereabouts {
 			return a.locality.Whereabouts(ctx, app, user)
 		},
+	}))
+}
+
+func (a *assembly) buildEmail() {
+	gate, _ := outgoing.Unwrap(a.env.Transport)
+	dial := a.hooks.DialMail
+	if dial == nil {
+		dial = hook.NewDialer(networks(a.cfg.HookNetworks), a.cfg.hookProxy(), a.env.Transport)
+	}
+	a.email = add(a, email.New(email.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Access: a.access, Registry: a.registry, Router: a.router,
+		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Dial: dial, HTTP: a.outbound, Gate: gate,
+		Print: a.env.PrintMail, PrintOrigin: "https://" + a.cfg.Listen,
 	}))
 }
 

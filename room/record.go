@@ -30,6 +30,8 @@ const (
 	// of system users, maps such accounts to users. Both need feature level 5.
 	RecordAccount  = "account"
 	RecordSubjects = "subjects"
+	// RecordEmail has the user's verified email address. It needs feature level 7.
+	RecordEmail = "email"
 	// RecordSaved refers to the messages that the user has saved. It needs feature level 5.
 	RecordSaved = "saved"
 	// RecordE2EEDevices has the public keys of the user's devices for end-to-end encryption, and the
@@ -47,6 +49,9 @@ const (
 	RecordMailedCodes = "mailed-codes"
 )
 
+// AccountsUserPrefix and two hexadecimal digits name the system users whose inboxes have RecordSubjects.
+const AccountsUserPrefix = "starling/accounts/"
+
 // Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
 const (
 	MaxBlocks              = 1000
@@ -63,6 +68,7 @@ const (
 )
 
 var recordLimits = map[string]int{
+	RecordEmail:   1,
 	RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords,
 	RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1, RecordAccount: 1, RecordSubjects: maxSubjectRecords,
 	RecordSaved: maxSavedRecords, RecordE2EEDevices: maxE2EEDeviceRecords, RecordKeyPackages: maxKeyPackageRecords,

@@ -1,5 +1,5 @@
-// Package failures tracks the webhooks, bots, functions and push providers that keep failing on a
-// node, so that the health check can name them.
+// Package failures tracks the webhooks, bots, functions, push providers and email relays that keep
+// failing on a node, so that the health check can name them.
 package failures
 
 import (
@@ -19,6 +19,7 @@ const (
 	Bot      = "bot"
 	Function = "function"
 	Push     = "push" // named by the provider
+	Email    = "email"
 )
 
 const (

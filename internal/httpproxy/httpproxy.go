@@ -48,11 +48,19 @@ func connect(c net.Conn, proxy *url.URL, addr string) (net.Conn, error) {
 	if answer.StatusCode/100 != 2 {
 		return nil, fmt.Errorf("got status %s for CONNECT %s", answer.Status, addr)
 	}
-	if r.Buffered() > 0 { // in TLS and HTTP, the client sends first
-		return nil, fmt.Errorf("unexpected data after the response to CONNECT %s", addr)
+	if r.Buffered() > 0 { // in SMTP, the server sends first
+		return bufferedConn{c, r}, nil
 	}
 	return c, nil
 }
+
+// bufferedConn is a tunnel whose first bytes have arrived with the proxy's response.
+type bufferedConn struct {
+	net.Conn
+	buffer *bufio.Reader
+}
+
+func (c bufferedConn) Read(p []byte) (int, error) { return c.buffer.Read(p) }
 
 // responseBuffer is the size in bytes of the buffer for the proxy's response.
 const responseBuffer = 4 << 10

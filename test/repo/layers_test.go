@@ -198,7 +198,8 @@ var importers = map[string][]string{
 	"github.com/nlnwa/whatwg-url":            {"internal/feature/function/sandbox"},
 	"github.com/ledongthuc/pdf":              {"internal/feature/knowledge/doctext"},
 	"github.com/coreos/go-oidc/v3":           {"internal/feature/sso"},
-	"golang.org/x/oauth2":                    {"internal/feature/sso"},
+	"golang.org/x/oauth2":                    {"internal/feature/sso", "internal/feature/email"},
+	"github.com/wneessen/go-mail":            {"internal/feature/email"},
 	"github.com/prometheus/client_model":     {"internal/metric"},
 	"github.com/caddyserver/certmagic":       {"internal/ops/webcert"},
 	"go.uber.org/zap":                        {"internal/ops/webcert"}, // certmagic logs through it
@@ -234,7 +235,7 @@ var importers = map[string][]string{
 	// concurrency helpers
 	"golang.org/x/sync": {"files", "blob", "internal/core/router", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/e2eebackup", "internal/feature/incoming", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
-	"golang.org/x/net": {"mesh", "internal/feature/filter/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
+	"golang.org/x/net": {"mesh", "internal/feature/email", "internal/feature/filter/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
 	// each has its own rate limits
 	"golang.org/x/time": {"mesh", "relay", "edge", "internal/*/*"},
 	// the latter serves /metrics

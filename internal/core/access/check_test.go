@@ -36,22 +36,22 @@ var clauses = map[string]struct {
 	// want has a letter of results for each column of the table.
 	want string
 }{
-	"nothing":                {func(*world) {}, "........"},
-	"removal":                {func(w *world) { w.remove(ofKind("")) }, "xxxxxxxx"},
-	"sign-out of its actor":  {func(w *world) { w.log.signedOut["actor"] = 1 }, "xxxxxxxx"},
-	"sign-out of its device": {func(w *world) { w.remove(Credential{User: "alice", ID: "phone"}) }, "rrrr...."},
-	"leaked key":             {func(w *world) { w.app.DeletedKeys = leakedKey }, "ee.ee.ee"},
-	"leaked operator key":    {func(w *world) { w.system.DeletedKeys = leakedKey }, "ee.ee.ee"},
-	"stolen site":            {func(w *world) { w.salt = "new" }, "e.eeeeee"},
-	"later app":              {func(w *world) { w.app.ID = "second" }, "rrrrrrrr"},
-	"stored revocation":      {func(w *world) { w.log.revoked["alice"] = 11 }, "r.rrr.rr"},
-	"revocation not stored":  {func(w *world) { w.pending.list = append(w.pending.list, pendingAt(11)) }, "r.rrr.rr"},
-	"expired revocation":     {func(w *world) { w.log.disconnected = map[string]int64{"alice": 11} }, "..rrr.rr"},
-	"lifted suspension":      {func(w *world) { w.log.signedOut["alice"] = 11 }, "..rrr.r."},
-	"unfinished ending":      {func(w *world) { w.unfinished = map[string]int64{"alice": 11} }, "..rrr.r."},
-	"earlier revocation":     {func(w *world) { w.log.revoked["alice"] = 10 }, "........"},
-	"suspension":             {func(w *world) { w.log.suspended["alice"] = true }, "ssssssss"},
-	"log not received":       {func(w *world) { w.log.notReady = errNotReady }, "????????"},
+	"nothing":                {func(*world) {}, "........."},
+	"removal":                {func(w *world) { w.remove(ofKind("")) }, "xxxxxxxxx"},
+	"sign-out of its actor":  {func(w *world) { w.log.signedOut["actor"] = 1 }, "xxxxxxxxx"},
+	"sign-out of its device": {func(w *world) { w.remove(Credential{User: "alice", ID: "phone"}) }, "rrrr....."},
+	"leaked key":             {func(w *world) { w.app.DeletedKeys = leakedKey }, "ee.ee.eee"},
+	"leaked operator key":    {func(w *world) { w.system.DeletedKeys = leakedKey }, "ee.ee.eee"},
+	"stolen site":            {func(w *world) { w.salt = "new" }, "e.eeeeeee"},
+	"later app":              {func(w *world) { w.app.ID = "second" }, "rrrrrrrrr"},
+	"stored revocation":      {func(w *world) { w.log.revoked["alice"] = 11 }, "r.rrr.rrr"},
+	"revocation not stored":  {func(w *world) { w.pending.list = append(w.pending.list, pendingAt(11)) }, "r.rrr.rrr"},
+	"expired revocation":     {func(w *world) { w.log.disconnected = map[string]int64{"alice": 11} }, "..rrr.rrr"},
+	"lifted suspension":      {func(w *world) { w.log.signedOut["alice"] = 11 }, "..rrr.r.."},
+	"unfinished ending":      {func(w *world) { w.unfinished = map[string]int64{"alice": 11} }, "..rrr.r.."},
+	"earlier revocation":     {func(w *world) { w.log.revoked["alice"] = 10 }, "........."},
+	"suspension":             {func(w *world) { w.log.suspended["alice"] = true }, "sssssssss"},
+	"log not received":       {func(w *world) { w.log.notReady = errNotReady }, "?????????"},
 }
 
 var results = map[byte]error{

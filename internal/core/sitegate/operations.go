@@ -48,6 +48,8 @@ var appRules = []rule{
 	ofApp(peerop.FinishLogin, fromSite),
 	ofApp(peerop.BindLogin, fromSite),
 	ofApp(peerop.RefreshLogin, fromSite),
+	ofApp(peerop.SendMail, bothWays),
+	ofApp(peerop.TryRelay, toSite),
 	ofApp(peerop.EraseFiles, bothWays),
 	ofApp(peerop.LocateFile, bothWays),
 	ofApp(peerop.FileRooms, bothWays),

@@ -19,7 +19,7 @@ import (
 // a user who is gone.
 var ownCollections = []string{
 	room.RecordProfile, room.RecordBlocks, room.RecordDevices, room.RecordNotifications, room.RecordSignIns,
-	room.RecordSaved, room.RecordE2EEBackup,
+	room.RecordSaved, room.RecordE2EEBackup, room.RecordEmail,
 }
 
 // isNewUsers reports whether an inbox event after the erasure belongs to the ID's next user.

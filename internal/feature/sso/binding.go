@@ -22,7 +22,7 @@ import (
 const (
 	bindingFormat       = 1
 	bindingName         = "sso"
-	shardPrefix, shards = "starling/accounts/", 256
+	shardPrefix, shards = room.AccountsUserPrefix, 256
 	// bindingTimeout limits the reads and writes of one step.
 	bindingTimeout = 4 * time.Second
 )

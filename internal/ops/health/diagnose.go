@@ -77,6 +77,7 @@ var catalog = []kind{
 	{"webhook_failing", runbooks + "StarlingHooksFail.md", false},
 	{"function_failing", guide + "failing-bots-and-functions", false},
 	{"bot_failing", guide + "failing-bots-and-functions", false},
+	{"email_failing", guide + "failing-email-relays", false},
 	{"push_failing", guide + "failing-push-providers", false},
 	{"leadership_shifted", guide + "move-leadership-off-a-degrading-node", false},
 	{"placement_unsettled", guide + "dependence-on-one-region", false},

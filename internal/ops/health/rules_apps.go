@@ -158,6 +158,7 @@ var failureCauses = map[string]string{
 	failures.Bot:      "The model server is down or refuses the requests. edge-node bots test shows its answer.",
 	failures.Function: "The function throws, or exceeds a limit. Fix it, or roll it back.",
 	failures.Push:     "The provider is down, or refuses the app's key or its devices. edge-node push test USER shows its answer.",
+	failures.Email:    "The SMTP relay is down, or refuses the app. edge-node email test ADDRESS shows its answer.",
 }
 
 // showFailure returns the command that shows why something of a kind in failureCauses fails.
@@ -167,6 +168,8 @@ func showFailure(kind, app, name string) string {
 		return shellcmd.Format("edge-node webhooks list %s", app) // the list shows each hook's last error
 	case failures.Bot:
 		return shellcmd.Format("edge-node bots show %s %s", app, name)
+	case failures.Email:
+		return shellcmd.Format("edge-node email show --app %s", app)
 	case failures.Function:
 		return shellcmd.Format("edge-node functions logs %s %s", app, name)
 	}

@@ -106,7 +106,9 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 
 // needsLevel7 reports whether only a cluster at feature level 7 can import an event.
 func needsLevel7(e room.Event) bool {
-	return e.Detail.HasReturnAfter() || e.Archives() || e.Kind == room.Record && e.Detail != nil && e.Detail.Key == room.RecordNameLocks
+	collections := []string{room.RecordNameLocks, room.RecordEmail}
+	isRecord := e.Kind == room.Record && e.Detail != nil && slices.Contains(collections, e.Detail.Key)
+	return isRecord || e.Detail.HasReturnAfter() || e.Archives()
 }
 
 // level5Data lists the events that only a cluster at feature level 5 can import.

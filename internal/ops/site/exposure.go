@@ -14,6 +14,7 @@ import (
 var storedSecrets = []struct{ document, what, command string }{
 	{"bots", "the API keys, headers and tool secrets of its bots", "edge-node bots put"},
 	{"calls/turn-secret", "the secret of its TURN server", "edge-node apps set --turn-secret-file"},
+	{"email/settings", "the passwords of its email relays, which are now off", "edge-node email setup"},
 	{"functions", "the secrets of its functions", "edge-node functions secrets set"},
 	{"push", "its push credentials", "edge-node push setup"},
 	{appstore.LoginSettings, "the client secret and refresh tokens of its single sign-on, which is now off", "edge-node sso put"},

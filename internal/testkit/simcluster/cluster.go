@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/feature/email/emailtest"
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/internal/testkit/testhook"
@@ -71,6 +72,8 @@ type World struct {
 	Log slog.Handler
 	// Transport is the transport of clients (default: QUIC).
 	Transport string
+	// Mail is the email relay that nodes reach at any address; see SetUpEmail.
+	Mail emailtest.Relay
 
 	// Enrolled holds what the nodes of sites got when they joined. siteSubnets maps the subnet of
 	// their addresses to their site. UplinkRTT replaces DefaultUplinkRTT; set it before adding a site.
@@ -245,6 +248,7 @@ func (w *World) Start(id string) {
 	setup := &NodeSetup{Config: cfg, Env: starling.Env{Conn: w.Net.Conn(self.Addr), HTTP: w.Net.Listen(self.Addr), FS: w.Disks[id], Now: w.Clocks[id].now, Log: log, Version: "sim" + w.Releases[id]}}
 	setup.Env.Hooks, setup.ReadClocks = &setup.Hooks, w.Clocks[id].read
 	setup.InitialLevelOnly, setup.Config.MaxFeatureLevel = w.Releases[id] != "", w.MaxFeatureLevel
+	setup.DialMail = w.Mail.Dial
 	if w.Before != nil {
 		w.Before(setup)
 	}

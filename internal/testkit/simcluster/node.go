@@ -62,6 +62,9 @@ func NewTestNode(cfg starling.Config, env starling.Env) (*TestNode, error) {
 	if hooks.OpenBucket == nil {
 		hooks.OpenBucket = refuseBucket
 	}
+	if _, confined := env.Transport.(*egress.Allowlist); hooks.DialMail == nil && !confined {
+		hooks.DialMail = refuseMail
+	}
 	hooks.OnAssembled = func(parts testhook.Parts) { n.Parts = parts }
 	env.Hooks = &hooks
 	var err error

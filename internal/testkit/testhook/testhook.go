@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/upstream"
+	"github.com/starling-im/starling/internal/feature/email"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 )
@@ -88,6 +89,9 @@ type Hooks struct {
 	// OpenBucket replaces blob.NewBucket for attachments.
 	OpenBucket func(address, endpoint string) (blob.Store, error)
 
+	// DialMail replaces the connections to email relays, and their address rules.
+	DialMail func(ctx context.Context, addr string, useTLS bool) (net.Conn, error)
+
 	// OnAssembled is called by starling.New with the node's components.
 	OnAssembled func(Parts)
 }
@@ -113,6 +117,7 @@ type Parts struct {
 	Directory *dirsync.Directory
 	Store     *appstore.Store
 	PKI       PKI
+	Email     *email.Service
 
 	// OpenExports returns the number of snapshot exports in progress.
 	OpenExports func() int

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/access/accessend"
 	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/pushtest"
@@ -123,6 +124,20 @@ var credentials = map[accessend.Kind]func(origin, accessend.Way) (works func() b
 		}
 		body := fmt.Sprintf(`{"secret":%q,"nonce":"0123456789abcdef"}`, o.recoveryCodes[user])
 		return func() bool { return o.status("/v1/sign-in/recover", "none", body) == http.StatusOK }
+	},
+	accessend.EmailAddress: func(o origin, way accessend.Way) func() bool {
+		user, s := "alice", o.First().Parts.Email
+		if way == accessend.LeakedKey { // a user has only one address
+			user = "mailed-by-" + o.name
+		}
+		o.SetUpEmail("demo")
+		stamp := access.Stamp{Signers: []string{o.peer.Signer}}
+		ok(o.T, s.Verify(o.T.Context(), "demo", user, user+"@example.com", stamp))
+		return func() bool {
+			owner, err := s.Owner(o.T.Context(), "demo", user+"@example.com")
+			ok(o.T, err)
+			return owner == user
+		}
 	},
 	accessend.Ownership: func(o origin, _ accessend.Way) func() bool {
 		return func() bool { return roleIn(o.PushWorld, "ops", "bob") != "owner" }

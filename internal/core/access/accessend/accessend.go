@@ -35,6 +35,7 @@ const (
 	Ownership         Kind = "ownership"
 	AdminRole         Kind = "administrator role"
 	RecoveryCodes     Kind = "recovery codes"
+	EmailAddress      Kind = "email address"
 )
 
 // An Effect is a cell of the table.
@@ -56,16 +57,17 @@ var (
 	Ways  = []Way{SignOut, Disconnect, Transfer, Suspension, LeakedKey, Erasure}
 	Kinds = [...]Kind{
 		Sessions, PushDevices, EncryptionDevices, Invitations, Webhooks, Ownership, AdminRole, RecoveryCodes,
+		EmailAddress,
 	}
 )
 
 var table = map[Way][len(Kinds)]Effect{
-	SignOut:    {EndedForDevice, EndedForDevice, EndedForDevice, EndedForDevice, Kept, Kept, Kept, Kept},
-	Disconnect: {Ended, Ended, Ended, Ended, Ended, Kept, Ended, Ended},
-	Transfer:   {Ended, Ended, Ended, Ended, Ended, Kept, Ended, Ended},
-	Suspension: {Ended, Paused, Ended, Ended, Ended, HandedOverIfPublic, Ended, Paused},
-	LeakedKey:  {EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey},
-	Erasure:    {Ended, Ended, Ended, Ended, Ended, HandedOver, Ended, Ended},
+	SignOut:    {EndedForDevice, EndedForDevice, EndedForDevice, EndedForDevice, Kept, Kept, Kept, Kept, Kept},
+	Disconnect: {Ended, Ended, Ended, Ended, Ended, Kept, Ended, Ended, Ended},
+	Transfer:   {Ended, Ended, Ended, Ended, Ended, Kept, Ended, Ended, Ended},
+	Suspension: {Ended, Paused, Ended, Ended, Ended, HandedOverIfPublic, Ended, Paused, Paused},
+	LeakedKey:  {EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey, Kept, EndedForKey, EndedForKey, EndedForKey},
+	Erasure:    {Ended, Ended, Ended, Ended, Ended, HandedOver, Ended, Ended, Ended},
 }
 
 // Effect returns a cell, or "" if the table lacks it.

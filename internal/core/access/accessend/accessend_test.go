@@ -19,6 +19,7 @@ const notACredential Kind = "none"
 var columns = map[string]Kind{
 	"RecordSignIns": Invitations, "RecordDevices": PushDevices, "RecordE2EEDevices": EncryptionDevices, "RecordKeyPackages": EncryptionDevices,
 	"RecordAccount": Sessions, "RecordSubjects": Sessions, "incoming webhooks": Webhooks, "administrators": AdminRole,
+	"RecordEmail": EmailAddress, "email settings": EmailAddress,
 	"RecordRecovery": RecoveryCodes, "RecordMailedCodes": Invitations,
 
 	"RecordProfile": notACredential, "RecordBlocks": notACredential, "RecordNotifications": notACredential, "RecordHome": notACredential,
