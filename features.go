@@ -190,6 +190,7 @@ func (a *assembly) buildSignIns() {
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router, Hub: a.hub, Keyring: a.keyring, Tasks: &a.tasks, Log: a.log,
 		Homes: a.homes, Local: a.local, TokenLife: a.cfg.tokenLife(), ClaimLimited: a.homes.ClaimLimited, Access: a.access,
 		Users: a.usage.Users(), Filter: a.filters.Text, Record: a.audit.Record, E2EE: a.e2ee,
+		Team: a.team, Email: a.email,
 	}))
 }
 

@@ -24,6 +24,8 @@ const (
 	RecordHome = "home"
 	// RecordSignIns has the signed-in devices and open invitations. It needs feature level 4.
 	RecordSignIns = "sign-ins"
+	// RecordInvitation says whether the user has accepted an invitation. It needs feature level 7.
+	RecordInvitation = "invitation"
 	// RecordRegion has the region where the user connects. It needs feature level 5.
 	RecordRegion = "region"
 	// RecordAccount binds the user to an account of an identity provider. RecordSubjects, in the inboxes
@@ -68,7 +70,7 @@ const (
 )
 
 var recordLimits = map[string]int{
-	RecordEmail:   1,
+	RecordEmail: 1, RecordInvitation: 1,
 	RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices, RecordNotifications: maxNotificationRecords,
 	RecordHome: 1, RecordSignIns: MaxSignIns, RecordRegion: 1, RecordAccount: 1, RecordSubjects: maxSubjectRecords,
 	RecordSaved: maxSavedRecords, RecordE2EEDevices: maxE2EEDeviceRecords, RecordKeyPackages: maxKeyPackageRecords,

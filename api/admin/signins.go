@@ -3,6 +3,10 @@ package admin
 var (
 	// CreateInvitation creates a link that signs one device in to an app's web chat.
 	CreateInvitation = Define[CreateInvitationArgs, Invitation](Spec{Name: "signins.invite", Permission: AppManage, Audit: AuditLeadingArgs})
+	// MailInvitation mails such a link, and shows it to nobody. Accepting it verifies the address.
+	MailInvitation = Define[MailInvitationArgs, MailedInvitation](Spec{
+		Name: "signins.mail", Permission: AppManage, Audit: AuditLeadingArgs,
+	})
 	// SignIns returns a user's devices and open invitations, oldest first.
 	SignIns = Define[SignInsArgs, []SignIn](Spec{Name: "signins", Permission: RoomRead})
 	// EndSignIn signs a device out or cancels an invitation, and reports whether it existed.
@@ -25,6 +29,27 @@ type Invitation struct {
 	ID      string `json:"id"`
 	URL     string `json:"url"`
 	Expires int64  `json:"expires_ms"`
+}
+
+// MailInvitationArgs are the arguments of [MailInvitation]. The audit log has the first three.
+type MailInvitationArgs struct {
+	App     string `arg:"app"`
+	User    string
+	ValidS  uint32 // 0 = the default
+	Address string
+	Home    string `arg:"optional"` // becomes the user's home
+	Name    string `arg:"optional"` // becomes the user's display name
+	// NewOnly skips a user who has signed in before or has another invitation, and a mail that is still valid.
+	NewOnly bool `arg:"flag=new-only"`
+}
+
+// MailedInvitation is the result of [MailInvitation].
+type MailedInvitation struct {
+	User    string `json:"user"`
+	Address string `json:"address"`
+	Expires int64  `json:"expires_ms,omitzero"`
+	// Skipped says why NewOnly has prevented the mail.
+	Skipped string `json:"skipped,omitzero"`
 }
 
 // SignInsArgs are the arguments of [SignIns].

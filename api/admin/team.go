@@ -18,6 +18,19 @@ var (
 	// TeamSuspend is [SuspendUser] for a person who is no administrator. It hands over no private room, and
 	// lifts only the suspensions that administrators have made at feature level 7 or above.
 	TeamSuspend = Define[TeamSuspendArgs, TeamHandover](Spec{Name: "team.suspend", Permission: roomManage, Audit: AuditAllArgs})
+	// TeamInvitations tells for each of some users whether they have accepted an invitation.
+	TeamInvitations = Define[TeamInvitationsArgs, []InvitationState](Spec{
+		Name: "team.invitations", Permission: roomManage,
+	})
+	// TeamAddAdministrator gives the role to a person who has signed in. It may be repeated.
+	TeamAddAdministrator = Define[TeamUserArgs, struct{}](Spec{
+		Name: "team.admins.add", Permission: roomManage, Audit: AuditAllArgs,
+	})
+	// TeamRemoveAdministrator takes the role from anyone but the last administrator, and returns the
+	// administrators whom that user has appointed. It may be repeated.
+	TeamRemoveAdministrator = Define[TeamUserArgs, []Administrator](Spec{
+		Name: "team.admins.remove", Permission: roomManage, Audit: AuditAllArgs,
+	})
 	// TeamSetChannel changes the title or the topic of a public channel, or archives or reopens it.
 	TeamSetChannel = Define[TeamSetChannelArgs, struct{}](Spec{Name: "team.channels.set", Permission: roomManage, Audit: AuditFirstArg})
 	// TeamSetRole changes the role of a public channel's member.
@@ -36,6 +49,36 @@ type AdministratorArgs struct {
 type Administrator struct {
 	User  string `json:"user"`
 	Since int64  `json:"since_ms"`
+	// AppointedBy is the administrator who has appointed the user, as long as that one has the role.
+	AppointedBy string `json:"appointed_by,omitzero"`
+}
+
+// TeamUserArgs are the arguments of [TeamAddAdministrator] and [TeamRemoveAdministrator].
+type TeamUserArgs struct {
+	User string
+}
+
+// TeamInvitationsArgs are the arguments of [TeamInvitations].
+type TeamInvitationsArgs struct {
+	Users []string `arg:"min=1,max=50"`
+}
+
+// The values of InvitationState.State.
+const (
+	InvitationAccepted = "accepted" // the user has signed in
+	InvitationOpen     = "invited"
+	InvitationUnsent   = "unsent"  // the relay has not taken the mail
+	InvitationExpired  = "expired" // or canceled
+	InvitationNone     = "none"    // such as a user of an import
+)
+
+// InvitationState tells how far one user's invitation has come.
+type InvitationState struct {
+	User string `json:"user"`
+	// State is "" if the user's inbox is unreachable.
+	State string `json:"state"`
+	// Renewable means that the caller can have the invitation mailed again, or get a new link for it.
+	Renewable bool `json:"renewable,omitzero"`
 }
 
 // AddedAdministrator is the result of [AddAdministrator].

@@ -96,6 +96,9 @@ func (s *Service) redeem(ctx context.Context, invitation code, nonce, name strin
 		if err := s.checkSponsor(ctx, invitation, rec); err != nil {
 			return err
 		}
+		if err := s.accept(ctx, &rec); err != nil {
+			return err
+		}
 		if decrypt(invitation.providerKey(), rec.Provider, &p) {
 			rec.Provider = encrypt(device.providerKey(), p)
 		}

@@ -45,6 +45,8 @@ var statuses = map[*wire.Error]int{
 	errInvalid: http.StatusUnauthorized, ErrEnded: http.StatusUnauthorized, access.ErrSuspended: http.StatusUnauthorized,
 	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
 	errLinkOfLogin: http.StatusForbidden, errNoInvites: http.StatusForbidden, errNoChatPage: http.StatusForbidden, errBadName: http.StatusBadRequest,
+	errOnlyAdmins: http.StatusForbidden, errBadAddress: http.StatusBadRequest, errNoInvitee: http.StatusNotFound,
+	errBadList: http.StatusBadRequest, errLevelTooLow: http.StatusConflict,
 	errTooManyNew: http.StatusTooManyRequests, errDailyLimit: http.StatusConflict, errFull: http.StatusConflict,
 }
 
@@ -73,7 +75,10 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	if handle, ok := returnActions[r.PathValue("action")]; ok {
 		return s.serveReturn(w, r, handle)
 	}
-	var body struct{ Secret, Nonce, Device, Name string }
+	if r.PathValue("action") == "read-list" {
+		return s.serveList(w, r)
+	}
+	var body struct{ Secret, Nonce, Device, Name, Email, Renew, Language string }
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInRequestBytes)).Decode(&body) != nil {
 		return errBadRequest
 	}
@@ -108,7 +113,9 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 		invitation, err := s.linkDevice(ctx, c)
 		return respond(w, invitation, err)
 	case "invite":
-		invitation, err := s.inviteColleague(ctx, c, body.Name)
+		invitation, err := s.inviteColleague(ctx, c, colleague{
+			name: body.Name, address: body.Email, user: body.Renew, nonce: body.Nonce, language: body.Language,
+		})
 		return respond(w, invitation, err)
 	case "end":
 		_, err = s.removeIf(ctx, c.ref, func(rec record) bool {

@@ -30,6 +30,9 @@ const (
 	maxOriginBytes = 300
 )
 
+// patient waits for the uplink, which a site lacks just after it has joined. Other requests of clients do not.
+var patient = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second}
+
 // Invitation describes a new sign-in.
 type Invitation struct {
 	App, User string
@@ -44,6 +47,8 @@ type Invitation struct {
 
 	name, by string // a display name for the user, and who gives it
 	sponsor  *sponsor
+	first    bool   // see record.First
+	address  string // see record.Address
 }
 
 // Invite stores an invitation, and returns its secret code.
@@ -52,21 +57,28 @@ func (s *Service) Invite(ctx context.Context, i Invitation) (string, error) {
 	return text, err
 }
 
+var errNarrowToken = wire.Errorf(wire.CodeForbidden,
+	"an invitation gives all of a user's rights, so it needs a token with all scopes in all rooms")
+
+func errChatPageOff(app string) error {
+	return wire.Errorf(wire.CodeConflict, "the chat page of app %q is off: turn it on with `%s`", app,
+		shellcmd.Format("edge-node apps set %s --chat-page", app))
+}
+
 // createInvitation handles admin.CreateInvitation.
 func (s *Service) createInvitation(ctx context.Context, p relay.Peer, a admin.CreateInvitationArgs) (none admin.Invitation, _ error) {
 	app, exists := s.cfg.Cluster.State().App(a.App)
 	origin := strings.TrimSuffix(a.Origin, "/")
 	switch u, err := url.Parse(origin); {
 	case p.Lacks != 0 || p.Rooms != "":
-		return none, wire.Errorf(wire.CodeForbidden, "an invitation gives all of a user's rights, so it needs a token with all scopes in all rooms")
+		return none, errNarrowToken
 	case err != nil || u.Host == "" || origin != "https://"+u.Host || len(origin) > maxOriginBytes:
 		return none, wire.Errorf(wire.CodeBadRequest, "invalid origin %.100q: must be https://HOST or https://HOST:PORT", a.Origin)
 	case exists && !app.Takes(origin):
 		return none, wire.Errorf(wire.CodeConflict, "app %q does not accept the origin %s: add it with `%s`", a.App,
 			origin, shellcmd.Format("edge-node apps set %s --origins", a.App))
 	case exists && !app.ChatPage:
-		return none, wire.Errorf(wire.CodeConflict, "the chat page of app %q is off: turn it on with `%s`", a.App,
-			shellcmd.Format("edge-node apps set %s --chat-page", a.App))
+		return none, errChatPageOff(a.App)
 	}
 	text, rec, err := s.inviteNamed(ctx, Invitation{
 		App: a.App, User: a.User, Home: a.Home, Life: time.Duration(a.ValidS) * time.Second, Signer: p.Signer, name: a.Name, by: query.CallerName(p),
@@ -80,23 +92,30 @@ func (s *Service) createInvitation(ctx context.Context, p relay.Peer, a admin.Cr
 // inviteNamed is invite, and then gives the user the invitation's name, if it has one.
 func (s *Service) inviteNamed(ctx context.Context, i Invitation) (string, record, error) {
 	text, rec, err := s.invite(ctx, i)
-	if err != nil || i.name == "" {
+	if err != nil {
 		return text, rec, err
 	}
-	backend := s.cfg.Registry.As(relay.Peer{App: i.App, User: i.by, ActAs: true})
-	if _, err := admin.SetProfile.Call(ctx, backend, admin.SetProfileArgs{User: i.User, Update: admin.ProfileUpdate{Name: &i.name}}); err != nil {
+	if err := s.setName(ctx, i); err != nil {
 		_ = s.remove(ctx, rec.ref) // nobody has its code
 		return "", rec, err
 	}
 	return text, rec, nil
 }
 
+func (s *Service) setName(ctx context.Context, i Invitation) error {
+	if i.name == "" {
+		return nil
+	}
+	backend := s.cfg.Registry.As(relay.Peer{App: i.App, User: i.by, ActAs: true})
+	update := admin.SetProfileArgs{User: i.User, Update: admin.ProfileUpdate{Name: &i.name}}
+	_, err := admin.SetProfile.Call(ctx, backend, update)
+	return err
+}
+
 func (s *Service) invite(request context.Context, i Invitation) (text string, rec record, err error) {
 	if err := s.checkInvitation(i); err != nil {
 		return "", rec, err
 	}
-	// Unlike other requests of clients, it waits for the uplink, which a site lacks just after it has joined.
-	patient := retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second}
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), requestTimeout)
 	defer cancel()
 	defer context.AfterFunc(request, cancel)()
@@ -112,6 +131,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 		Created: max(s.cfg.Cluster.Now().UnixMilli(), stamp.Seen+1),
 		Expires: s.cfg.Cluster.Clock.Latest().Add(cmp.Or(i.Life, defaultInvitationLife)).UnixMilli(),
 		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
+		First:   i.first, Address: i.address,
 	}
 	if i.sponsor != nil {
 		rec.Sponsor = encrypt(c.sponsorKey(), i.sponsor)

@@ -28,6 +28,10 @@ type record struct {
 	Signer   string `json:"signer,omitzero"`   // see Invitation.Signer
 	Provider string `json:"provider,omitzero"` // encrypted with code.providerKey
 	Sponsor  string `json:"sponsor,omitzero"`  // of an open invitation; encrypted with code.sponsorKey
+	// First means that the invitation works only as its user's first sign-in. Address is where it was
+	// mailed. Both need feature level 7; see Service.accept.
+	First   bool   `json:"first,omitzero"`
+	Address string `json:"address,omitzero"`
 	// Undated means that Created may be too early, because the node doubted its time.
 	Undated bool `json:"undated,omitzero"`
 	// Seen is that of its access.Stamp.

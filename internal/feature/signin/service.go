@@ -4,6 +4,7 @@
 // gives a device a secret, which it exchanges for ordinary tokens. These name the sign-in, and the
 // nodes at which they are in use watch its record. See docs/adr/0057-device-sign-ins.md.
 //
+// Colleagues are invited by link or by mail, and again until they accept (colleague.go, invitee.go).
 // A user without a device returns with a recovery code (recovery.go).
 //
 // Its tests run on clusters, in test/mesh/access/signin_*.go.
@@ -25,8 +26,10 @@ import (
 	"github.com/starling-im/starling/internal/core/revocations"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/e2ee"
+	"github.com/starling-im/starling/internal/feature/email"
 	"github.com/starling-im/starling/internal/feature/home"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
+	"github.com/starling-im/starling/internal/feature/team"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/usage/keylimit"
 	"github.com/starling-im/starling/internal/retry"
@@ -58,6 +61,8 @@ type Config struct {
 	Keyring     *keyring.Ring
 	Homes       *home.Service
 	E2EE        *e2ee.Service
+	Email       *email.Service
+	Team        *team.Service
 	Local       *localstore.Store
 	Tasks       *tasks.Group
 	Log         *slog.Logger
@@ -105,6 +110,8 @@ func New(cfg Config) *Service {
 	}
 	s.untilLeak, s.leak = context.WithCancel(context.Background())
 	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
+	query.Handle(cfg.Registry, admin.MailInvitation, s.mailInvitation)
+	cfg.Team.ReadInvitationsWith(s.invitationState)
 	query.Handle(cfg.Registry, admin.SignIns, s.list)
 	query.Handle(cfg.Registry, admin.EndSignIn, s.end)
 	query.Handle(cfg.Registry, admin.RestoreSignIns, s.restore)
@@ -113,7 +120,7 @@ func New(cfg Config) *Service {
 		Steps: access.Steps{
 			accessend.Disconnect: s.signOutUser,
 			accessend.Suspension: s.signOutUser,
-			accessend.Erasure:    access.ByErasure,
+			accessend.Erasure:    s.releaseAddress,
 		},
 	})
 	cfg.Access.Register(access.Column{Kind: accessend.RecoveryCodes})

@@ -2,15 +2,12 @@ package signin
 
 import (
 	"context"
-	"crypto/rand"
-	"fmt"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -42,14 +39,16 @@ type sponsor struct {
 // sponsored is the response to the actions link and invite.
 type sponsored struct {
 	User    string `json:"user"`
-	ID      string `json:"id"`
-	Code    string `json:"code"`
-	Expires int64  `json:"expires_ms"`
+	ID      string `json:"id,omitzero"`
+	Code    string `json:"code,omitzero"`
+	Expires int64  `json:"expires_ms,omitzero"`
+	// Status is that of a colleague. Only statusLink comes with a Code.
+	Status string `json:"status,omitzero"`
 }
 
 // linkDevice invites another device of the same user.
 func (s *Service) linkDevice(ctx context.Context, c code) (none sponsored, _ error) {
-	device, err := s.admitSponsor(ctx, c)
+	device, err := s.admitSponsor(ctx, c, false)
 	if err != nil {
 		return none, err
 	}
@@ -57,37 +56,6 @@ func (s *Service) linkDevice(ctx context.Context, c code) (none sponsored, _ err
 		return none, errLinkOfLogin
 	}
 	return s.inviteFor(ctx, device, Invitation{User: c.user, Life: linkLife})
-}
-
-// inviteColleague invites a new user. The ID is random, because a chosen one could belong to someone
-// else, now or after an import or a single sign-on.
-func (s *Service) inviteColleague(ctx context.Context, c code, name string) (none sponsored, _ error) {
-	device, err := s.admitSponsor(ctx, c)
-	if err != nil {
-		return none, err
-	}
-	if err := s.checkInviter(ctx, c.app, c.user, errNoInvites); err != nil {
-		return none, err
-	}
-	i := Invitation{User: newUserID(), by: c.user}
-	if i.name, err = s.checkName(c.app, name); err != nil {
-		return none, err
-	}
-	if s.cfg.Users.Take(usage.Invitations, c.app, c.user, 1) != nil {
-		return none, errDailyLimit
-	}
-	if s.cfg.Cluster.AtSite() {
-		i.Home = s.cfg.Cluster.Region
-	}
-	invitation, err := s.inviteFor(ctx, device, i)
-	if wire.Code(err) == wire.CodeBadRequest { // the profile has further rules
-		return none, errBadName
-	}
-	if err != nil {
-		return none, err
-	}
-	s.cfg.Record(c.app, admin.AuditEntry{By: c.user, Action: "CreateInvitation", Fields: map[string]string{"user": i.User}})
-	return invitation, nil
 }
 
 // checkInviter returns refusal unless the app's setting or the user's role allows inviting colleagues.
@@ -114,16 +82,8 @@ func (s *Service) checkName(app, name string) (string, error) {
 	return name, err
 }
 
-// newUserID returns a UUID of version 4, which clients know not to show as a name.
-func newUserID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
 // admitSponsor returns the record of a device that could get a token now.
-func (s *Service) admitSponsor(ctx context.Context, c code) (record, error) {
+func (s *Service) admitSponsor(ctx context.Context, c code, forColleague bool) (record, error) {
 	if _, err := s.exchange(ctx, c); err != nil {
 		return record{}, err
 	}
@@ -133,16 +93,23 @@ func (s *Service) admitSponsor(ctx context.Context, c code) (record, error) {
 	if err := s.cfg.Cluster.Require(directory.LevelRelease05, "an invitation by a user"); err != nil { // older nodes ignore the sponsor
 		return record{}, err
 	}
-	if !s.bySponsor.Allow(c.app + "/" + c.user) {
+	// An administrator invites a whole team at once. The daily limit and that of the role's check still apply.
+	exempt := forColleague && s.cfg.Team.IsAdmin(c.app, c.user)
+	if !exempt && !s.bySponsor.Allow(c.app+"/"+c.user) {
 		return record{}, errTooManyNew
 	}
 	device, _, err := s.readDevice(ctx, c)
 	return device, err
 }
 
-func (s *Service) inviteFor(ctx context.Context, device record, i Invitation) (sponsored, error) {
+// sponsoredBy returns the invitation as one that a device creates.
+func (i Invitation) sponsoredBy(device record) Invitation {
 	i.App, i.Signer, i.sponsor = device.app, device.Signer, &sponsor{device.user, device.id}
-	text, rec, err := s.inviteNamed(ctx, i)
+	return i
+}
+
+func (s *Service) inviteFor(ctx context.Context, device record, i Invitation) (sponsored, error) {
+	text, rec, err := s.inviteNamed(ctx, i.sponsoredBy(device))
 	return sponsored{User: i.User, ID: rec.id, Code: text, Expires: rec.Expires}, err
 }
 

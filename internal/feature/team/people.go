@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// maxConcurrentLookups limits the rooms of a handover that are looked up at once.
+// maxConcurrentLookups limits the rooms of a handover, or the invitations, that are looked up at once.
 const maxConcurrentLookups = 16
 
 // users handles admin.TeamUsers.
@@ -30,6 +30,39 @@ func (s *Service) users(ctx context.Context, p relay.Peer, a admin.ListUsersArgs
 	return result, nil
 }
 
+// An InvitationReader returns the state of a user's invitation, as the administrator named by sees it.
+type InvitationReader func(ctx context.Context, app, user, by string) (admin.InvitationState, error)
+
+// ReadInvitationsWith must be called before the node runs.
+func (s *Service) ReadInvitationsWith(read InvitationReader) { s.invitationOf = read }
+
+// invitations handles admin.TeamInvitations. It is not a part of admin.TeamUsers, because it reads each
+// user's inbox, and the page needs it only for the rows that it shows.
+func (s *Service) invitations(
+	ctx context.Context, p relay.Peer, a admin.TeamInvitationsArgs,
+) ([]admin.InvitationState, error) {
+	for _, user := range a.Users {
+		if err := s.checkPerson(p.App, user); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	states := make([]admin.InvitationState, len(a.Users))
+	var lookups sync.WaitGroup
+	slots := make(chan struct{}, maxConcurrentLookups)
+	for i, user := range a.Users {
+		slots <- struct{}{}
+		lookups.Go(func() {
+			defer func() { <-slots }()
+			states[i], _ = s.invitationOf(ctx, p.App, user, p.User) // an offline site must not hide the others
+			states[i].User = user
+		})
+	}
+	lookups.Wait()
+	return states, nil
+}
+
 // suspend handles admin.TeamSuspend. It spares all administrators, so that two cannot lock each other out.
 // The caller has no say in who gets a public room: package handover chooses among its members.
 func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.TeamSuspendArgs) (none admin.TeamHandover, _ error) {
@@ -37,7 +70,7 @@ func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.TeamSuspend
 		return none, err
 	}
 	if s.IsAdmin(p.App, a.User) {
-		return none, wire.Errorf(wire.CodeForbidden, "%q is an administrator: an operator must remove the role first", a.User)
+		return none, wire.Errorf(wire.CodeForbidden, "%q is an administrator: remove the role first", a.User)
 	}
 	switch known, err := s.cfg.Known(ctx, p.App, a.User); {
 	case err != nil:

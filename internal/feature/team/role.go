@@ -27,11 +27,17 @@ func (s *Service) hasEnded(app string, r record) bool {
 	return access.Ended(s.cfg.Access.Check(r.credential(app)))
 }
 
+func (s *Service) isValid(app string, r record) bool { return !r.Removed && !s.hasEnded(app, r) }
+
 // find returns a user's valid grant in this node's copy.
 func (s *Service) find(app, user string) (record, bool) {
 	all, _ := s.stored.Get(app)
+	return s.findIn(all, app, user)
+}
+
+func (s *Service) findIn(all []record, app, user string) (record, bool) {
 	for _, r := range all {
-		if r.User == user && !s.hasEnded(app, r) {
+		if r.User == user && s.isValid(app, r) {
 			return r, true
 		}
 	}
@@ -60,13 +66,25 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]ad
 		return nil, err
 	}
 	all, _ := s.stored.Get(a.App)
+	valid := s.validOf(a.App, all)
 	list := []admin.Administrator{}
-	for _, r := range all {
-		if !s.hasEnded(a.App, r) {
-			list = append(list, admin.Administrator{User: r.User, Since: r.Created})
+	for _, r := range valid {
+		row := admin.Administrator{User: r.User, Since: r.Created}
+		if i := slices.IndexFunc(valid, func(by record) bool { return r.isAppointedBy(by.User) }); i >= 0 {
+			row.AppointedBy = valid[i].User
 		}
+		list = append(list, row)
 	}
 	return list, nil
+}
+
+func (s *Service) validOf(app string, all []record) []record {
+	return slices.DeleteFunc(slices.Clone(all), func(r record) bool { return !s.isValid(app, r) })
+}
+
+// checkCandidate refuses a user who cannot have the role, whoever wants to give it.
+func (s *Service) checkCandidate(app, user string) error {
+	return cmp.Or(s.checkPerson(app, user), s.cfg.Access.CheckUser(app, user))
 }
 
 // checkPerson refuses an ID that no person can sign in with.
@@ -89,7 +107,7 @@ func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AdministratorAr
 	if err := s.prepare(ctx, a.App); err != nil {
 		return result, err
 	}
-	if err := cmp.Or(s.checkPerson(a.App, a.User), s.cfg.Access.CheckUser(a.App, a.User)); err != nil {
+	if err := s.checkCandidate(a.App, a.User); err != nil {
 		return result, err
 	}
 	result.User = a.User
@@ -122,14 +140,18 @@ func (s *Service) remove(ctx context.Context, p relay.Peer, a admin.Administrato
 	if !found {
 		return false, nil
 	}
-	now := s.cfg.Cluster.Clock.Latest()
-	removal := access.Removal(r.credential(a.App), now, now.AddDate(removalYears, 0, 0))
-	if err := s.cfg.Revocations.Append(ctx, a.App, removal); err != nil {
+	if err := s.logRemoval(ctx, a.App, r); err != nil {
 		return false, err
 	}
 	s.cfg.Record(a.App, admin.AuditEntry{By: p.User, Action: "RemoveAdministrator", Fields: map[string]string{"user": a.User}})
 	s.forget(ctx, a.App, a.User)
 	return true, nil
+}
+
+// logRemoval ends a grant in the revocation log, so that no restore or recovery brings it back.
+func (s *Service) logRemoval(ctx context.Context, app string, r record) error {
+	now := s.cfg.Cluster.Clock.Latest()
+	return s.cfg.Revocations.Append(ctx, app, access.Removal(r.credential(app), now, now.AddDate(removalYears, 0, 0)))
 }
 
 // erased is the access.Step that removes an erased user's ID from the document.
@@ -153,12 +175,16 @@ func (s *Service) forget(ctx context.Context, app, user string) {
 
 // replace stores the grants in place of a user's records, and drops all records that have ended.
 func (s *Service) replace(ctx context.Context, app, user string, grants ...record) error {
-	return s.stored.Update(ctx, app, func(d *document) error {
-		others := slices.DeleteFunc(d.Admins, func(r record) bool { return r.User == user || s.hasEnded(app, r) })
-		if len(others)+len(grants) > maxAdmins {
-			return wire.Errorf(wire.CodeTooMany, "app %q has %d administrators, which is the limit: remove one first", app, maxAdmins)
-		}
-		d.Format, d.Admins = format, append(others, grants...)
-		return nil
-	})
+	return s.stored.Update(ctx, app, func(d *document) error { return s.replaceIn(d, app, user, grants...) })
+}
+
+// replaceIn keeps a removed record until the revocation log has its removal.
+func (s *Service) replaceIn(d *document, app, user string, grants ...record) error {
+	isObsolete := func(r record) bool { return r.User == user && !r.Removed || s.hasEnded(app, r) }
+	others := slices.DeleteFunc(d.Admins, isObsolete)
+	if len(others)+len(grants) > maxAdmins {
+		return wire.Errorf(wire.CodeTooMany, "app %q has %d administrators, which is the limit: remove one first", app, maxAdmins)
+	}
+	d.Format, d.Admins = format, append(others, grants...)
+	return nil
 }

@@ -64,6 +64,7 @@ type Config struct {
 type Access interface {
 	Register(access.Column)
 	Stamp(app, user string, signers ...string) access.Stamp
+	StampFor(ctx context.Context, p relay.Peer) (access.Stamp, error)
 	Check(access.Credential) error
 	CheckUser(app, user string) error
 	IsBotOrGuest(app, user string) (bool, error)
@@ -74,6 +75,8 @@ type Service struct {
 	cfg    Config
 	stored *appstore.Document[document, []record]
 	calls  *keylimit.Limiter
+
+	invitationOf InvitationReader
 }
 
 // document is the stored form of an app's administrators, oldest first. It needs feature level 6.
@@ -91,10 +94,19 @@ type record struct {
 	Seen   int64  `json:"seen,omitzero"`
 	Signer string `json:"signer,omitzero"`
 	Salt   string `json:"salt,omitzero"`
+
+	// The other fields need feature level 7.
+
+	// Appointer is the result of appointerHash if an administrator has made the grant, and Signers are
+	// then the keys by which that one had access.
+	Appointer string   `json:"appointer,omitzero"`
+	Signers   []string `json:"signers,omitzero"`
+	// Removed means that an administrator has ended the role, and the revocation log may not say so yet.
+	Removed bool `json:"removed,omitzero"`
 }
 
 func (r record) credential(app string) access.Credential {
-	stamp := access.Stamp{Seen: r.Seen, Signers: []string{r.Signer}, Salt: r.Salt}
+	stamp := access.Stamp{Seen: r.Seen, Signers: append([]string{r.Signer}, r.Signers...), Salt: r.Salt}
 	return access.Credential{Kind: accessend.AdminRole, App: app, User: r.User, ID: r.ID, Stamp: stamp}
 }
 
@@ -108,6 +120,9 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, admin.AddAdministrator, s.add)
 	query.Handle(cfg.Registry, admin.RemoveAdministrator, s.remove)
 	handle(s, admin.TeamUsers, s.users)
+	handle(s, admin.TeamInvitations, s.invitations)
+	handle(s, admin.TeamAddAdministrator, s.appoint)
+	handle(s, admin.TeamRemoveAdministrator, s.dismiss)
 	handle(s, admin.TeamSuspend, s.suspend)
 	handle(s, admin.TeamSetChannel, s.setChannel)
 	handle(s, admin.TeamSetRole, s.setRole)

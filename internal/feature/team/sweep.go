@@ -37,7 +37,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 // sweep does nothing unless this node is the app's coordinator.
 func (s *Service) sweep(ctx context.Context, app string, all []record) {
-	hasEnded := slices.ContainsFunc(all, func(r record) bool { return s.hasEnded(app, r) })
+	hasEnded := slices.ContainsFunc(all, func(r record) bool { return !s.isValid(app, r) })
 	if !hasEnded || s.cfg.Cluster.State().Restoring(app) {
 		return
 	}
@@ -48,7 +48,7 @@ func (s *Service) sweep(ctx context.Context, app string, all []record) {
 	defer cancel()
 	err := s.sync(ctx, app)
 	if err == nil {
-		err = s.replace(ctx, app, "")
+		err = s.completeRemovals(ctx, app, all)
 	}
 	if err != nil {
 		s.cfg.Log.Debug("cannot delete the records of former administrators yet", "app", app, "code", wire.Code(err))

@@ -106,7 +106,7 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 
 // needsLevel7 reports whether only a cluster at feature level 7 can import an event.
 func needsLevel7(e room.Event) bool {
-	collections := []string{room.RecordNameLocks, room.RecordEmail}
+	collections := []string{room.RecordNameLocks, room.RecordEmail, room.RecordInvitation}
 	isRecord := e.Kind == room.Record && e.Detail != nil && slices.Contains(collections, e.Detail.Key)
 	return isRecord || e.Detail.HasReturnAfter() || e.Archives()
 }

@@ -3,7 +3,7 @@ import type { ReactNode } from 'react'
 import { Icon } from '../../../sdk/react/src/components/icon'
 import { say } from './words'
 
-const Administration = onDemand(() => import('./admin').then((module) => module.Administration))
+export const Administration = onDemand(() => import('./admin').then((module) => module.Administration))
 
 /** It is empty unless the user is one of the app's administrators. */
 export function AdminButton(): ReactNode {

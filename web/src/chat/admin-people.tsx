@@ -1,26 +1,17 @@
-import type { Profile } from '@starling-im/client/profiles'
-import { Avatar, Dialog, Problem, useAction, useProfile, useRoom } from '@starling-im/react'
-import { type ReactNode, useState } from 'react'
+import { Avatar, Dialog, Problem, useAction, usePermissions, useProfile, useRoom } from '@starling-im/react'
+import { type ReactNode, useRef, useState } from 'react'
+import { Icon } from '../../../sdk/react/src/components/icon'
 import { handleOf, shortId } from '../../../sdk/react/src/core/names'
 import { printable } from '../../../sdk/react/src/core/text'
+import { savedAccount } from './account'
+import { inviteAll, useBatch } from './admin-batch'
 import { ChannelView } from './admin-channels'
+import { InviteList } from './admin-invite'
 import { Confirm, List, type Open, type Page, useCall } from './admin-parts'
+import { Appoint, Dismiss } from './admin-roles'
+import { type InvitationState, type Person, type Roster, loadRoster } from './admin-roster'
 import { say } from './admin-words'
 import { InviteButton } from './invite-buttons'
-
-interface Person {
-  user: string
-  name: string
-  deactivated: boolean
-  administrator: boolean
-  suspendedByOperator: boolean
-}
-
-interface UserPage extends Omit<Page<Person>, 'rows'> {
-  users: Profile[]
-  administrators?: string[]
-  suspended_by_operator?: string[]
-}
 
 /** What became of a leaver's rooms. It names only public channels. */
 interface Handover {
@@ -31,52 +22,88 @@ interface Handover {
   incomplete?: boolean
 }
 
+/** The rows that are shown at a time. A node reads the invitation of each. */
+const rowsPerPage = 50
+
+const invitationLabels = {
+  accepted: 'Joined',
+  invited: 'Invited',
+  unsent: 'Invitation not sent',
+  expired: 'Invitation expired or canceled',
+  none: 'Not invited yet',
+  '': 'Status unknown',
+}
+
+/** Whether this device can create invitations. */
+const useMayInvite = () => usePermissions().invite && !!savedAccount()?.secret
+
 export function PeopleList({ open }: { open: Open }): ReactNode {
   const call = useCall()
+  const mayInvite = useMayInvite()
+  const batch = useBatch()
+  const loaded = useRef<{ text: string; roster: Promise<Roster> }>(undefined)
+  const [cut, setCut] = useState(false)
   const load = async (text: string, cursor: string): Promise<Page<Person>> => {
-    const { users, administrators = [], suspended_by_operator = [], ...page } = await call<UserPage>('team.users', text, cursor)
-    const rows = users.map(({ user, name, deactivated }) => ({
-      user,
-      name: printable(name ?? '') || shortId(user),
-      deactivated: !!deactivated,
-      administrator: administrators.includes(user),
-      suspendedByOperator: suspended_by_operator.includes(user),
-    }))
-    return { ...page, rows }
+    if (!cursor || loaded.current?.text !== text) loaded.current = { text, roster: loadRoster(call, text) }
+    const { people, incomplete, cut } = await loaded.current.roster
+    const end = Number(cursor) + rowsPerPage
+    const shown = people.slice(Number(cursor), end)
+    const states = shown.length > 0 ? await call<InvitationState[]>('team.invitations', ...shown.map(({ user }) => user)) : []
+    setCut(cut)
+    return { rows: shown.map((person, i) => ({ ...person, invitation: states[i] })), cursor: end < people.length ? String(end) : '', incomplete }
   }
   return (
     <>
       <List search={say('Find a person')} load={load}>
         {(person) => <PersonRow key={person.user} person={person} open={open} />}
       </List>
+      {cut && <p className="starling-hint">{say('There are too many people to list. Search for a name.')}</p>}
       <InviteButton />
+      {mayInvite && (
+        <button className="starling-option starling-browse" onClick={() => open(<InviteList open={open} />)}>
+          <Icon name="people" />
+          {say(batch ? 'Show the new invitations' : 'Invite a list of people')}
+        </button>
+      )}
     </>
   )
 }
 
 function PersonRow({ person, open }: { person: Person; open: Open }): ReactNode {
-  const { user, name, deactivated, administrator, suspendedByOperator } = person
-  const action = say(deactivated ? 'Reactivate' : 'Deactivate')
-  const View = deactivated ? Reactivate : Deactivate
+  const { user, name, deactivated, administrator, suspendedByOperator, invitation } = person
+  const mayInvite = useMayInvite()
+  const action = (label: string, onClick: () => void) => (
+    <button className="starling-button" data-variant="quiet" aria-label={`${say(label)}: ${name}`} onClick={onClick}>
+      {say(label)}
+    </button>
+  )
+  const view = (label: string, View: typeof Deactivate) => action(label, () => open(<View person={person} open={open} />))
+  const inviteAgain = () => {
+    inviteAll([{ renew: user, name }])
+    open(<InviteList open={open} />)
+  }
+  const hasJoined = invitation?.state === 'accepted'
+  const status = say(deactivated ? 'Deactivated' : invitationLabels[invitation?.state ?? ''])
   return (
-    <li className="starling-inline">
+    <li className="starling-inline person">
       <span className="starling-option">
         <Avatar user={user} />
         <span className="starling-lines">
           <bdi className="starling-title">{name}</bdi>
           <span className="starling-preview">
-            {deactivated && <b>{say('Deactivated')} · </b>}
-            <bdi>{handleOf(user)}</bdi>
+            {administrator && <b>{say('Administrator')} · </b>}
+            {hasJoined && !deactivated ? status : <b>{status}</b>} · <bdi>{handleOf(user)}</bdi>
           </span>
         </span>
       </span>
-      {administrator || suspendedByOperator ? (
-        <span className="starling-hint">{say(administrator ? 'Administrator' : 'Only the operator can reactivate')}</span>
-      ) : (
-        <button className="starling-button" data-variant="quiet" aria-label={`${action}: ${name}`} onClick={() => open(<View person={person} open={open} />)}>
-          {action}
-        </button>
-      )}
+      <span className="admin-actions">
+        {!deactivated && mayInvite && invitation?.renewable && action('Invite again', inviteAgain)}
+        {!deactivated && !administrator && hasJoined && view('Make administrator', Appoint)}
+        {administrator && view('Remove role', Dismiss)}
+        {!deactivated && !administrator && view('Deactivate', Deactivate)}
+        {deactivated && !suspendedByOperator && view('Reactivate', Reactivate)}
+        {suspendedByOperator && <span className="starling-hint">{say('Only the operator can reactivate')}</span>}
+      </span>
     </li>
   )
 }

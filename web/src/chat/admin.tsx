@@ -2,12 +2,14 @@
 import { Dialog } from '@starling-im/react'
 import { type ReactNode, useState } from 'react'
 import { ChannelList } from './admin-channels'
+import { InviteList } from './admin-invite'
+import type { Open } from './admin-parts'
 import { PeopleList } from './admin-people'
 import { say } from './admin-words'
 
 /** An imported style sheet would become part of the first load. */
 const style = `
-.starling-dialog:has(.admin) { width: min(560px, 100vw - 24px) }
+.starling-dialog:has(.admin) { width: min(640px, 100vw - 24px) }
 .admin { display: grid; grid-template-columns: minmax(0, 1fr); gap: 12px; overflow-wrap: anywhere }
 .admin .starling-tabs { padding: 0 }
 .admin h3 { font-size: 1em; font-weight: 600 }
@@ -17,14 +19,25 @@ const style = `
 .admin .starling-browse { padding-block: 10px 0 }
 .admin .starling-buttons { flex-wrap: wrap }
 .admin .starling-channels.short { height: auto; max-height: 32dvh }
+.admin .person { flex-wrap: wrap; gap: 0 8px }
+.admin .person > .starling-option { flex: 1 1 220px; min-width: 0; width: auto }
+.admin-actions { display: flex; flex-wrap: wrap; gap: 6px; align-items: center; margin-inline-start: auto }
+.admin-actions .starling-button { padding-inline: 10px; font-size: 0.9em }
+.admin-lines { display: grid; flex: 1; justify-items: start; padding-block: 4px }
+.admin-lines > :not(:first-child), .admin .skipped { font-size: 0.9em }
+.admin .invitees label { align-items: center }
+.admin .skipped { max-height: 16dvh; overflow-y: auto }
+.admin .skipped li { min-height: 0 }
+.admin textarea { height: auto; resize: vertical }
 `
 
 const tabs = ['People', 'Channels'] as const
 
 /** The lists of people and channels, or in their place the view that one of them has opened. */
-export function Administration(): ReactNode {
+export function Administration({ inviting }: { inviting?: boolean }): ReactNode {
   const [tab, setTab] = useState<(typeof tabs)[number]>('People')
-  const [view, open] = useState<ReactNode>()
+  const open: Open = (next) => setView(next)
+  const [view, setView] = useState<ReactNode>(inviting ? <InviteList open={open} /> : undefined)
   return (
     <>
       <style>{style}</style>

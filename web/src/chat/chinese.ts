@@ -84,6 +84,7 @@ export const words = {
   'Your colleague’s name': '同事的姓名',
   'This creates a new account. Someone who already has one, for example from an import, needs a link from the operator of the server.':
     '这会创建一个新账号。已有账号（例如导入的账号）的同事需要由服务器运维人员邀请。',
+  'Use email or a list': '通过邮件或名单邀请',
   'Create invitation': '创建邀请',
   'This link works once, until {}. Send it to {}.': '此链接在 {} 之前有效，只能使用一次。请将它发送给 {}。',
   'You may not invite people. Ask an administrator.': '你无权邀请他人，请联系管理员。',

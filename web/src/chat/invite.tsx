@@ -1,10 +1,11 @@
 // The dialogs in which users create invitations. They load on demand, with the QR code library.
-import { Dialog, Problem, copyText, useAction, useClient } from '@starling-im/react'
+import { Dialog, Problem, copyText, useAction, useClient, useOverlays, usePermissions } from '@starling-im/react'
 import { generate } from 'lean-qr'
 import { toSvgDataURL } from 'lean-qr/extras/svg'
 import { type ReactNode, useEffect, useMemo, useState } from 'react'
 import { savedAccount } from './account'
 import { pageUrl } from './address'
+import { Administration } from './admin-button'
 import { post } from './secret'
 import { listSignIns } from './signins'
 import { day, say } from './words'
@@ -117,6 +118,8 @@ function DeviceCode({ invitation, onRenew }: { invitation: Created; onRenew(): v
 
 /** Creates a new user, and an invitation for them. */
 export function InviteColleague(): ReactNode {
+  const { show } = useOverlays()
+  const { administer } = usePermissions() as { administer?: boolean }
   const [name, setName] = useState('')
   const [invitation, setInvitation] = useState<Created>()
   const [run, error, busy] = useAction()
@@ -154,6 +157,11 @@ export function InviteColleague(): ReactNode {
           </p>
           <Problem error={error} />
           <div className="starling-buttons">
+            {administer && (
+              <button type="button" className="starling-button" data-variant="quiet" onClick={() => show(<Administration inviting />)}>
+                {say('Use email or a list')}
+              </button>
+            )}
             <button className="starling-button" disabled={busy || !name.trim()}>
               {say('Create invitation')}
             </button>

@@ -4,7 +4,7 @@ import { localStore, sessionStore } from '../storage'
 import { askAnyNode, sessionOrigin } from './nodes'
 
 /** How long a node may take, in milliseconds. */
-const timeouts = { redeem: 20_000, link: 20_000, invite: 20_000, token: 10_000, end: 5000 }
+const timeouts = { redeem: 20_000, link: 20_000, invite: 30_000, 'read-list': 20_000, token: 10_000, end: 5000 }
 
 /** Returns the ID that an invitation shares with the device secret that it becomes. */
 export const signInId = (secret?: string): string | undefined => secret?.split('.')[3]

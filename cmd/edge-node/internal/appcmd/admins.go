@@ -17,7 +17,8 @@ func (a *app) adminsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "admins", Short: "Manage the administrators of a team",
 		Long: `Manage the users who administer an app in its chat page. They invite and deactivate
-people, and manage public channels. The role reads no private room.`,
+people, manage public channels, and appoint and remove each other. The role reads no
+private room.`,
 		Example: "  edge-node apps admins list myapp",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -93,17 +94,27 @@ func printAdded(w io.Writer, added admin.AddedAdministrator) {
 func (a *app) adminsRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove APP USER", Short: "Take the administrator's role from a user",
-		Long:    "Take the administrator's role from a user, also in open sessions. The user stays signed\nin, and keeps their roles in rooms.",
+		Long:    "Take the administrator's role from a user, also in open sessions. The user stays signed\nin, and keeps their roles in rooms. A warning names each administrator whom they appointed.",
 		Example: "  edge-node apps admins remove myapp alice",
 		Args:    cli.RequireArgs("APP", "USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			before, err := cli.CallOp(cmd.Context(), a.App, admin.Administrators, admin.AppArgs{App: args[0]})
+			if err != nil {
+				return err
+			}
 			removed, err := cli.CallOp(cmd.Context(), a.App, admin.RemoveAdministrator, admin.AdministratorArgs{App: args[0], User: args[1]})
 			switch {
 			case err != nil:
 				return err
 			case !removed:
 				return wire.Errorf(wire.CodeNotFound, "%q is not an administrator of app %q", args[1], args[0])
-			case a.JSON:
+			}
+			for _, other := range before {
+				if other.AppointedBy == args[1] {
+					a.Warn(fmt.Sprintf("%q has appointed %q, who stays an administrator", args[1], other.User))
+				}
+			}
+			if a.JSON {
 				return a.PrintJSON(map[string]string{"removed": args[1]})
 			}
 			_, err = fmt.Fprintf(a.Stdout, "%s is no longer an administrator.\n", cli.Printable(args[1]))

@@ -17,10 +17,14 @@ func (a *app) inviteCommand() *cobra.Command {
 	var request admin.CreateInvitationArgs
 	var valid time.Duration
 	var qr, asAdmin bool
+	var address string
 	cmd := &cobra.Command{
 		Use: "invite APP USER...", Short: "Print invitations that keep a device signed in to an app's chat page",
 		Long: `Print one link for each user, in order. A link signs one device in, which then stays
 signed in. Keep it secret until it is used.
+
+--email mails the link through the app's relay instead of printing it. Accepting it
+verifies the address, and replaces the user's earlier one.
 
 On a node of a site, or with --site, the site becomes the users' home, so that they stay
 signed in while it is offline.
@@ -28,14 +32,17 @@ signed in while it is offline.
 --admin makes the users administrators; see "edge-node apps admins". An app's first one
 also becomes the owner of the default rooms that do not exist yet. If the app has no
 default rooms, the channel "general" becomes one.`,
-		Example: "  edge-node apps invite myapp alice bob --data ./node\n  edge-node apps invite myapp alice --admin\n  edge-node apps invite myapp carol --name 'Carol Diaz' --qr",
+		Example: "  edge-node apps invite myapp alice bob --data ./node\n  edge-node apps invite myapp alice --admin\n  edge-node apps invite myapp carol --name 'Carol Diaz' --qr" +
+			"\n  edge-node apps invite myapp dan --email dan@example.org",
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) < 2:
 				return cli.Usagef("give an app and at least one user: edge-node apps invite APP USER")
 			case request.Name != "" && len(args) > 2:
 				return cli.Usagef("--name needs exactly one user")
-			case request.Home != "" && request.Origin == "":
+			case address != "" && (len(args) > 2 || qr || request.Origin != ""):
+				return cli.Usagef("--email needs exactly one user, and neither --qr nor --url")
+			case request.Home != "" && request.Origin == "" && address == "":
 				return cli.Usagef("--site needs --url with the address at which browsers reach the site")
 			case valid < time.Second:
 				return cli.Usagef("invalid --valid %v: must be at least 1s", valid)
@@ -46,6 +53,10 @@ default rooms, the channel "general" becomes one.`,
 			request.App, request.ValidS = args[0], uint32(min(valid/time.Second, math.MaxUint32))
 			if err := a.completeInvitation(cmd.Context(), &request); err != nil {
 				return err
+			}
+			if address != "" {
+				request.User = args[1]
+				return a.mailInvitation(cmd.Context(), request, address, asAdmin)
 			}
 			for _, request.User = range args[1:] {
 				if err := a.printInvitation(cmd.Context(), request, qr, asAdmin); err != nil {
@@ -59,6 +70,7 @@ default rooms, the channel "general" becomes one.`,
 	cmd.Flags().StringVar(&request.Home, "site", "", "site that becomes the users' home (default: the site of the node, if any)")
 	cmd.Flags().StringVar(&request.Origin, "url", "", "URL at which browsers reach the cluster (default: the address that a node advertises to clients)")
 	cmd.Flags().DurationVar(&valid, "valid", 7*24*time.Hour, "time in which a link can be used, at most 720h")
+	cmd.Flags().StringVar(&address, "email", "", "address to which the link is mailed")
 	cmd.Flags().BoolVar(&qr, "qr", false, "also print each link as a QR code")
 	cmd.Flags().BoolVar(&asAdmin, "admin", false, "make the users administrators of the team")
 	return cmd
@@ -94,5 +106,22 @@ func (a *app) printInvitation(ctx context.Context, request admin.CreateInvitatio
 		}
 	}
 	_, err = fmt.Fprintln(a.Stdout, invitation.URL)
+	return err
+}
+
+func (a *app) mailInvitation(ctx context.Context, r admin.CreateInvitationArgs, address string, asAdmin bool) error {
+	mailed, err := cli.CallOp(ctx, a.App, admin.MailInvitation, admin.MailInvitationArgs{
+		App: r.App, User: r.User, ValidS: r.ValidS, Address: address, Home: r.Home, Name: r.Name,
+	})
+	if err == nil && asAdmin {
+		err = a.addInvitedAdmin(ctx, r.App, r.User)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot invite %q: %w", r.User, err)
+	case a.JSON:
+		return a.PrintJSON(mailed)
+	}
+	_, err = fmt.Fprintf(a.Stdout, "Mailed an invitation for %s to %s.\n", cli.Printable(r.User), cli.Printable(mailed.Address))
 	return err
 }

@@ -27,6 +27,8 @@ IDs with --user-id or --users, and check with --dry-run who will be able to read
 --download also fetches Slack's files and avatars. A later export, with the same flags,
 updates the rooms, and keeps what users have changed or deleted there since. Messages
 that it lacks stay: --dry-run lists them, and --delete-missing deletes them.
+--invite then mails an invitation to each active member who has never signed in, and lists
+whom it skipped and why. Repeat the command to retry failed mails.
 
 Any other FILE has one JSON event per line, or a JSON array. It can be compressed with
 gzip, and "-" means standard input. The events of each room must be in time order. You
@@ -130,7 +132,7 @@ func (a *app) importFile(ctx context.Context, o *importOptions, path string) (er
 		return a.importExport(ctx, o, export, opts, connect)
 	}
 	if o.export != (exportFlags{}) {
-		return cli.Usagef("--users, --user-id, --room-prefix, --delete-missing, --download, --skip-failed-downloads, --public-teams and --private need a complete Slack or Mattermost export, but %s is not one", path)
+		return cli.Usagef("--users, --user-id, --room-prefix, --delete-missing, --invite, --download, --skip-failed-downloads, --public-teams and --private need a complete Slack or Mattermost export, but %s is not one", path)
 	}
 	return a.importEvents(ctx, o, src, opts, connect)
 }

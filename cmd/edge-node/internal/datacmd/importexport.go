@@ -27,7 +27,7 @@ type exportFlags struct {
 	table, userID, roomPrefix   string
 	private, deleteMissing      bool
 	publicTeams                 string
-	skipFailed                  bool
+	skipFailed, invite          bool
 	folder, tokenFile, networks string
 }
 
@@ -42,6 +42,7 @@ func (f *exportFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.skipFailed, "skip-failed-downloads", false, "go on even if many downloads in a row fail; a later import adds those files")
 	cli.Must(cmd.RegisterFlagCompletionFunc("public-teams", cobra.FixedCompletions([]string{"all", "none"}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.Flags().BoolVar(&f.deleteMissing, "delete-missing", false, "delete the messages of earlier imports that the export lacks; list them first with --dry-run")
+	cmd.Flags().BoolVar(&f.invite, "invite", false, "then mail an invitation to each of an export's active members who has never signed in")
 	cmd.Flags().StringVar(&f.folder, "download", "", "download a Slack export's files and avatars into this folder, and import them")
 	cmd.Flags().StringVar(&f.tokenFile, "slack-token-file", "", "file with a Slack token that has the scope files:read, if the export's links need one")
 	cmd.Flags().StringVar(&f.networks, "download-networks", "", "private networks that --download may reach, separated by commas, such as 10.1.0.0/16")
@@ -93,6 +94,9 @@ func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Ex
 	if err != nil {
 		return err
 	}
+	if o.export.invite {
+		plan.Invitations = x.PlanInvitations()
+	}
 	if o.dryRun {
 		return a.printPlan(plan)
 	}
@@ -109,7 +113,42 @@ func (a *app) importExport(ctx context.Context, o *importOptions, x *importer.Ex
 	if result.LeftOut, result.Changed = plan.LeftOut, plan.Changed; !a.JSON {
 		a.printLosses(plan)
 	}
-	return a.reportImport(result, err)
+	if err != nil || !o.export.invite {
+		return a.reportImport(result, err)
+	}
+	return a.inviteImported(ctx, c, x, plan.Invitations, result)
+}
+
+// inviteImported reports an import, and the invitations that it mails. It mails none after an incomplete
+// import, which may not have restricted its guests yet.
+func (a *app) inviteImported(
+	ctx context.Context, c *client.Client, x *importer.Export, invitations []importer.Invitation, result importer.Result,
+) error {
+	if result.Failures > 0 {
+		return fmt.Errorf("%w, so nobody was invited", a.reportImport(result, nil))
+	}
+	stop := a.ShowProgress("import", x.Progress)
+	err := x.Invite(ctx, c, invitations)
+	stop()
+	result.Invitations = invitations
+	return errors.Join(a.reportImport(result, nil), a.printInvitations(invitations, "mailed"), err)
+}
+
+// printInvitations prints nothing with --json, where the invitations are a part of the result.
+func (a *app) printInvitations(invitations []importer.Invitation, success string) error {
+	if a.JSON || len(invitations) == 0 {
+		return nil
+	}
+	return cli.PrintTable(a.App, invitations, "USER EMAIL INVITATION", func(i importer.Invitation) []any {
+		outcome := success
+		switch {
+		case i.Skipped != "":
+			outcome = "skipped: " + i.Skipped
+		case i.Failed != "":
+			outcome = "failed: " + i.Failed
+		}
+		return []any{cli.Printable(i.User), cli.Printable(i.Email), cli.Printable(outcome)}
+	})
 }
 
 // checkCluster runs the check that precedes an import. A dry run also works while the cluster is down, with a warning.
@@ -193,11 +232,12 @@ func (a *app) printPlan(p *importer.Plan) error {
 	})
 	fmt.Fprintln(a.Stdout)
 	missingErr := a.printMissing(p.Missing)
+	invitationsErr := a.printInvitations(p.Invitations, "to be mailed, unless the account is in use")
 	a.printLosses(p)
 	if p.New != p.Events {
 		fmt.Fprintf(a.Stdout, "new since the earlier import: %s\n", cli.Plural(p.New, "event"))
 	}
-	return errors.Join(usersErr, roomsErr, missingErr, a.printValid(p.Summary))
+	return errors.Join(usersErr, roomsErr, missingErr, invitationsErr, a.printValid(p.Summary))
 }
 
 func (a *app) printMissing(missing []importer.MissingMessage) error {

@@ -28,6 +28,8 @@ type Plan struct {
 	New    int     `json:"new_events"` // what the import will send
 	// Missing has the messages that ExportOptions.DeleteMissing applies to, by room and seq.
 	Missing []MissingMessage `json:"missing,omitempty"`
+	// Invitations is for the caller to set; see Export.PlanInvitations.
+	Invitations []Invitation `json:"invitations,omitempty"`
 	losses
 }
 

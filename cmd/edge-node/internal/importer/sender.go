@@ -22,6 +22,8 @@ type Result struct {
 	// LeftOut and Changed are those of an export's Plan.
 	LeftOut map[string]int `json:"left_out,omitempty"`
 	Changed map[string]int `json:"changed,omitempty"`
+	// Invitations are those of Export.Invite.
+	Invitations []Invitation `json:"invitations,omitempty"`
 }
 
 // Failure is a line that the cluster rejected.

@@ -17,6 +17,8 @@ const notACredential Kind = "none"
 
 // columns classifies each collection of a user's records, and each document of an app.
 var columns = map[string]Kind{
+	"RecordInvitation": Invitations,
+
 	"RecordSignIns": Invitations, "RecordDevices": PushDevices, "RecordE2EEDevices": EncryptionDevices, "RecordKeyPackages": EncryptionDevices,
 	"RecordAccount": Sessions, "RecordSubjects": Sessions, "incoming webhooks": Webhooks, "administrators": AdminRole,
 	"RecordEmail": EmailAddress, "email settings": EmailAddress,
