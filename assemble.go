@@ -223,8 +223,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 		env.Hooks.OnAssembled(testhook.Parts{
 			Ready: a.ready, Mesh: a.mesh, Hub: a.hub, Signals: a.signals, Backend: a.backend(), Metrics: a.status.MetricsHandler(),
 			Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream,
-			Directory: a.directory, Store: a.store, Keys: a.keys, PKI: a.pki, OpenExports: a.recovery.OpenExports,
-			Email: a.email,
+			Directory: a.directory, Store: a.store, Keys: a.keys, PKI: a.pki, OpenExports: a.recovery.OpenExports, Email: a.email,
 		})
 	}
 	return a, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/doctorcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/emailcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/forecastcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/functioncmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
@@ -82,6 +83,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(roomcmd.Commands(a.App)...)
 	root.AddCommand(appcmd.Commands(a.App)...)
 	root.AddCommand(pushcmd.Commands(a.App)...)
+	root.AddCommand(emailcmd.Commands(a.App)...)
 	root.AddCommand(botcmd.Commands(a.App)...)
 	root.AddCommand(knowledgecmd.Commands(a.App)...)
 	root.AddCommand(functioncmd.Commands(a.App)...)

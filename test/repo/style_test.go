@@ -36,6 +36,7 @@ var skips = map[string]string{
 	"cmd/edge-node/llama_e2e_test.go:startLlama":           "the test needs llama.cpp's server and a model file: need_llama in .ci/tools",
 	"cmd/edge-node/netns_linux_test.go:newLAN":             "only root may make network namespaces, with the tools of Debian's iproute2 and nftables",
 	"deploy/canary/prometheus_test.go:started":             "only a real Prometheus can evaluate the queries: Debian's package prometheus",
+	"web/e2e/mailpit_test.go:startMailpit":                 "the test needs a real SMTP server: need_mailpit in .ci/tools",
 	"web/e2e/mesh_test.go:startMesh":                       "only a real browser can render the pages: Debian's chromium",
 	"web/e2e/setup_test.go:setUp":                          "only a real browser shows that it trusts the local CA: Debian's chromium and libnss3-tools",
 	"web/e2e/downscale_test.go:TestSDKDownscalesAvatars":   "only a real browser has a canvas: Debian's chromium",

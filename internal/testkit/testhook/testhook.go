@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
@@ -18,7 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/upstream"
-	"github.com/starling-im/starling/internal/feature/email"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 )
@@ -117,10 +118,23 @@ type Parts struct {
 	Directory *dirsync.Directory
 	Store     *appstore.Store
 	PKI       PKI
-	Email     *email.Service
+	Email     Email
 
 	// OpenExports returns the number of snapshot exports in progress.
 	OpenExports func() int
+}
+
+// Email is a part of email.Service, which this package may not import.
+type Email interface {
+	Enabled(ctx context.Context, app string) bool
+	ChatURL(ctx context.Context, app string) string
+	Delay(app string) (time.Duration, bool)
+	Send(ctx context.Context, app string, m peerop.Mail) error
+	Verify(ctx context.Context, app, user, address string, stamp access.Stamp) error
+	Forget(ctx context.Context, app, user string) error
+	Address(ctx context.Context, app, user string) (string, error)
+	Owner(ctx context.Context, app, address string) (string, error)
+	Holder(ctx context.Context, app, address string) (string, access.Stamp, error)
 }
 
 // PKI is a part of pki.Manager, which is in a higher layer.

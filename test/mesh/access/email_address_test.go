@@ -87,8 +87,8 @@ func TestEmailAddressChangesAndEnds(t *testing.T) {
 		verifyAddress(w, "iad-1", "ann", "ann.new@example.com")
 		verifyAddress(w, "fra-1", "bob", "ann.old@example.com")
 		for _, region := range []string{"iad", "fra"} {
-			w.MoveDemoRoom(room.InboxID("ann"), region)
-			expectOwner(w, "iad-1", "ann.new@example.com", "ann")
+			w.MoveDemoRoom(room.InboxID("bob"), region)
+			expectOwner(w, "iad-1", "ann.old@example.com", "bob")
 		}
 		if where := w.Found("ann.new@"); len(where) > 0 {
 			t.Errorf("the address is stored in the clear in %v", where)
@@ -112,7 +112,6 @@ func TestEmailAddressChangesAndEnds(t *testing.T) {
 			t.Errorf("there are %d pointers for one address", n)
 		}
 		simcluster.EraseUser(t, simcluster.Operating{World: w}, "ann")
-		time.Sleep(time.Minute)
 		records, err := w.First().Parts.Router.Records(t.Context(), "demo", "ann", room.RecordEmail, "", true)
 		if n := countEmailPointers(w); n+len(records) > 0 || err != nil {
 			t.Errorf("the erasure has left %d pointers and %d records, %v", n, len(records), err)

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/email"
 	"github.com/starling-im/starling/internal/feature/email/emailtest"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
+	"github.com/starling-im/starling/internal/testkit/testhook"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
@@ -31,7 +32,7 @@ func withRelay(t *testing.T, regions []string, test func(*testing.T, *simcluster
 	})
 }
 
-func emailAt(w *simcluster.World, node string) *email.Service { return w.Nodes[node].Node.Parts.Email }
+func emailAt(w *simcluster.World, node string) testhook.Email { return w.Nodes[node].Node.Parts.Email }
 
 func mailFrom(w *simcluster.World, node, to string) error {
 	return emailAt(w, node).Send(w.T.Context(), "demo", email.Message{To: to, Subject: "Hello"})
@@ -96,6 +97,28 @@ func TestEmailNeedsItsFeatureLevel(t *testing.T) {
 		defer w.StopAll()
 		time.Sleep(15 * time.Second)
 		expectMailError(t, putRelay(w, "", func(*admin.EmailSettings) {}), false, "needs feature level 7")
+	})
+}
+
+func TestEmailIsPrintedUntilThereIsARelay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, printed := simcluster.NewWorld(t, "fra"), new(bytes.Buffer)
+		w.Before = func(n *simcluster.NodeSetup) { n.Env.PrintMail = printed }
+		w.StartAll()
+		defer w.StopAll()
+		time.Sleep(15 * time.Second)
+		ok(t, mailFrom(w, "fra-1", "ann@example.com"))
+		verifyAddress(w, "fra-1", "ann", "ann@example.com")
+		if _, mayMail := emailAt(w, "fra-1").Delay("demo"); !mayMail || !emailAt(w, "fra-1").Enabled(t.Context(), "demo") {
+			t.Error("email is off")
+		}
+		w.SetUpEmail("demo")
+		ok(t, mailFrom(w, "fra-1", "bob@example.com"))
+		expectOwner(w, "fra-1", "ann@example.com", "ann")
+		if text := printed.String(); !strings.Contains(text, "To: ann@") || strings.Contains(text, "bob@") {
+			t.Errorf("the node has printed %q", text)
+		}
 	})
 }
 

@@ -52,7 +52,7 @@ func (r *inProcess) run(ctx context.Context) error {
 	var work sync.WaitGroup
 	for i, cfg := range r.plan.Configs {
 		work.Go(func() {
-			if err := nodecmd.RunNode(ctx, cfg, r.plan.Bound[i], log); err != nil {
+			if err := nodecmd.RunDevNode(ctx, cfg, r.plan.Bound[i], log, r.app.Stderr); err != nil {
 				cancel(fmt.Errorf("%s: %w", cfg.Node, err))
 			}
 		})
@@ -76,7 +76,8 @@ func newProcesses(a *app, plan *Plan, o Options) *Processes {
 	for i, n := range plan.Peers {
 		plan.Bound[i].Close()
 		cfg.Children = append(cfg.Children, children.Child{
-			Name: n.ID, Path: path, Args: []string{"run", "--config", plan.ConfigFile(i)}, Env: OwnEnv(os.Environ()),
+			Name: n.ID, Path: path, Env: OwnEnv(os.Environ()),
+			Args: []string{"run", "--config", plan.ConfigFile(i), "--" + nodecmd.PrintMailFlag},
 		})
 	}
 	return &Processes{children.New(cfg)}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -53,6 +54,8 @@ and watchdog notifications. SIGHUP reloads its certificates and keys, but no set
 	}
 	cmd.Flags().StringVar(&path, "config", "", "YAML configuration file")
 	cli.Must(cmd.MarkFlagFilename("config", "yaml", "yml"))
+	cmd.Flags().Bool(PrintMailFlag, false, "print the mails of apps without a relay; dev passes it to its child processes")
+	cli.Must(cmd.Flags().MarkHidden(PrintMailFlag))
 	settingFlags(cmd.Flags())
 	join.flags(cmd.Flags())
 	cli.Must(cmd.MarkFlagFilename("token-file"))
@@ -93,7 +96,11 @@ func (a *app) run(cmd *cobra.Command, path string, join joinOptions) error {
 	if doubt := listenWarning(path, l.Config); doubt != "" {
 		log.Warn(doubt)
 	}
-	err = runNode(cmd.Context(), l.Config, bound, log, hangups)
+	var mails io.Writer
+	if prints, _ := cmd.Flags().GetBool(PrintMailFlag); prints {
+		mails = a.Stderr
+	}
+	err = runNode(cmd.Context(), l.Config, bound, log, hangups, mails)
 	if errors.Is(err, mesh.ErrSameNode) {
 		return &RefusedError{err}
 	}
@@ -214,10 +221,20 @@ func inUse(addr string, err error) error {
 
 // RunNode runs a node on its sockets until ctx ends or the node fails.
 func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger) error {
-	return runNode(ctx, cfg, bound, log, nil)
+	return runNode(ctx, cfg, bound, log, nil, nil)
 }
 
-func runNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, hangups <-chan os.Signal) error {
+// PrintMailFlag makes the command run do what RunDevNode does.
+const PrintMailFlag = "print-mail"
+
+// RunDevNode is like RunNode, and prints the mails of apps without a relay.
+func RunDevNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, mails io.Writer) error {
+	return runNode(ctx, cfg, bound, log, nil, mails)
+}
+
+func runNode(
+	ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, hangups <-chan os.Signal, mails io.Writer,
+) error {
 	admin, err := ListenAdmin(cfg.Data)
 	if err != nil { // for example, the path is too long for a socket
 		log.Warn("cannot open the admin socket; commands cannot reach this node with --data", "err", err)
@@ -234,7 +251,7 @@ func runNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
-		Files: openFileLimit(), Short: shortOfMemory(log), Usage: processUsage,
+		Files: openFileLimit(), Short: shortOfMemory(log), Usage: processUsage, PrintMail: mails,
 		Broken:         exit.diskFailed,
 		FunctionWorker: functionWorker,
 	}
