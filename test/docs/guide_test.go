@@ -52,6 +52,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/operate.md":         operate,
 	"docs/guide/run-a-node.md":      runANode,
 	"docs/guide/sites.md":           addASite,
+	"docs/guide/residency.md":       func(*testing.T, *document) {}, // see the tests of confine in test/mesh/regions
 	"docs/guide/sso.md":             func(*testing.T, *document) {}, // see TestKeycloak in web/e2e
 	"docs/guide/sizing.md":          measureSize,
 	"docs/guide/search.md":          searchMessages,
@@ -146,7 +147,7 @@ func runANode(t *testing.T, page *document) {
 	for _, id := range []string{"fra-1", "iad-1", "sin-1"} {
 		members.wait(t, id)
 	}
-	run("itself").end(t)
+	awaitLinks(t, func() *terminal { return run("itself") }).end(t)
 	run("token").end(t)
 	run("issuer").end(t)
 	issuers := run("issuers")

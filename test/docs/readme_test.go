@@ -309,3 +309,16 @@ func (x *terminal) pid(t *testing.T, node string) string {
 	}
 	return m[1]
 }
+
+// awaitLinks repeats "edge-node check" while a node does not respond, and returns the last run.
+// A node that has just started is ready before it has a link to every other.
+func awaitLinks(t *testing.T, check func() *terminal) *terminal {
+	t.Helper()
+	for late := time.Now().Add(patience); ; time.Sleep(again) {
+		x := check()
+		<-x.ended // the command has its own timeout
+		if !strings.Contains(x.text(), "not responding") || time.Now().After(late) {
+			return x
+		}
+	}
+}

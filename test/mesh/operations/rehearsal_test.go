@@ -234,7 +234,7 @@ func TestUndeleteSucceedsOrFails(t *testing.T) {
 			time.Sleep(wait)
 			w.MustBackUp(archive)
 			_, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, o)
-			if err == nil || !strings.Contains(err.Error(), "spare cluster") || w.First().Directory().Restoring("demo") {
+			if err == nil || !strings.Contains(err.Error(), "in a new cluster") || w.First().Directory().Restoring("demo") {
 				t.Errorf("after %v, the cluster that has deleted the room returns %v", wait, err)
 			}
 		}

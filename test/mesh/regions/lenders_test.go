@@ -99,7 +99,11 @@ func TestDoctorSuggestsNearerLender(t *testing.T) {
 		w.awaitReplicas("syd", "[fra-1 sin-1 syd-1] []")
 		w.expect(w.finding("lenders_far"), "region syd", "edge-node regions lenders syd nrt,fra,sin")
 
-		w.expect(call(w, admin.SetLenders, lenders("syd", "nrt fra sin")), "To:[syd nrt sin]")
+		plan := call(w, admin.SetLenders, lenders("syd", "nrt fra sin"))
+		for _, move := range plan.Moves {
+			slices.Sort(move.To) // voters have no order
+		}
+		w.expect(plan, "To:[nrt sin syd]")
 		w.awaitReplicas("syd", "[nrt-1 sin-1 syd-1] []")
 		w.expectNoFinding("lenders_far")
 
