@@ -30,7 +30,7 @@ const (
 )
 
 // joiners are the characters that do not end a word.
-var joiners = strings.NewReplacer("'", "", "’", "", "\u200b", "")
+var joiners = strings.NewReplacer("'", "", "’", "", "‘", "", "ʼ", "", "`", "", "\u200b", "")
 
 // digest identifies the names that count as the same. As in a #name in the web chat, punctuation only
 // separates words. It is a hash, so that a check takes no title out of the regions that may have it.
@@ -176,7 +176,7 @@ func (n *naming) claim(ctx context.Context, c room.Command, title string) (_ roo
 // end of the outage, and hold back their later sends.
 func (n *naming) unchecked(app string, cause error) error {
 	n.cfg.Log.Debug("cannot check the name of a channel", "app", app, "err", cause)
-	if code := wire.Code(cause); code != wire.CodeUnavailable && !wire.AsError(cause).Retryable {
+	if e := wire.AsError(cause); !e.Retryable && !e.Unknown() {
 		return cause
 	}
 	const text = "cannot check that the channel's name is free, because node %s does not reach all of the cluster: retry later"

@@ -87,6 +87,8 @@ export interface RoomInfo {
   hides_history?: boolean
   /** The room is end-to-end encrypted. */
   encrypted?: boolean
+  /** The room takes no new content until an admin reopens it: the setting `archived_for_all` is `true`. */
+  archived?: boolean
   /** The user's own role and mute, on every page. Nodes before 0.4.0 omit it. */
   self?: { user: string; role: Role; joined_seq?: number; floor_seq?: number; muted_until_ms?: number }
 }

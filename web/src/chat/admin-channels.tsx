@@ -3,9 +3,10 @@ import type { Channel, ChannelPage } from '@starling-im/client/channels'
 import { Avatar, Dialog, Problem, useAction, useProfile, useRoom } from '@starling-im/react'
 import { type ReactNode, useState } from 'react'
 import { Identity } from '../../../sdk/react/src/components/avatar'
-import { channelName, shortId } from '../../../sdk/react/src/core/names'
-import { atLeast, settingOf } from '../../../sdk/react/src/core/rights'
+import { channelName, hasName, shortId } from '../../../sdk/react/src/core/names'
+import { archivedSetting, atLeast, settingOf } from '../../../sdk/react/src/core/rights'
 import { printable } from '../../../sdk/react/src/core/text'
+import { archiveLevel, useFeatureLevel } from '../../../sdk/react/src/hooks/permissions'
 import { ChannelOption } from '../../../sdk/react/src/shell/channel-option'
 import { Confirm, List, type Open, type Page, useCall } from './admin-parts'
 import { say } from './admin-words'
@@ -68,6 +69,7 @@ export function ChannelView({ room, open, back }: { room: string; open: Open; ba
     <Dialog title={`#${name}`}>
       <div className="admin">
         {info && <ChannelForm room={room} title={title || room} topic={saved.topic ?? settingOf(info, 'topic') ?? ''} onSaved={setSaved} />}
+        {info && <Archiving room={room} archived={!!info.archived} />}
         <h3>{say('Members')}</h3>
         <List load={loadMembers}>{(member) => <MemberRow key={member.user} room={room} {...member} />}</List>
         <div className="starling-buttons">
@@ -92,7 +94,7 @@ function ChannelForm({ room, title, topic, onSaved }: Texts & { room: string; on
   const save = async () => {
     if (next.title !== title) {
       const { channels } = await call<ChannelPage>('channels', next.title, '', '', 'exact')
-      if (channels.some((other) => other.room !== room)) throw new Error(say('Another channel has this name.'))
+      if (channels.some((other) => other.room !== room && hasName(other, next.title))) throw new Error(say('Another channel has this name.'))
       await call('team.channels.set', room, 'title', next.title)
     }
     if (next.topic !== topic) await call('team.channels.set', room, 'topic', next.topic)
@@ -128,6 +130,31 @@ function ChannelForm({ room, title, topic, onSaved }: Texts & { room: string; on
       </div>
       <Problem error={error} />
     </form>
+  )
+}
+
+/** Archives a channel for everyone, or reopens it. Each undoes the other, so neither asks first. */
+function Archiving({ room, archived: loaded }: { room: string; archived: boolean }): ReactNode {
+  const call = useCall()
+  const [run, error, busy] = useAction()
+  const [saved, setSaved] = useState<boolean>()
+  const archived = saved ?? loaded
+  const toggle = () => run(() => call('team.channels.set', room, archivedSetting, archived ? '' : 'true').then(() => setSaved(!archived)))
+  if (useFeatureLevel() < archiveLevel) return null
+  return (
+    <>
+      <div className="starling-inline">
+        <span className="starling-hint" style={{ flex: 1 }} role="status">
+          {archived
+            ? say('This channel is archived. It can be read and searched, but no person or webhook can write there.')
+            : say('An archived channel can be read and searched, but no person or webhook can write there.')}
+        </span>
+        <button className="starling-button" data-variant="quiet" disabled={busy} onClick={toggle}>
+          {archived ? say('Reopen channel') : say('Archive channel')}
+        </button>
+      </div>
+      <Problem error={error} />
+    </>
   )
 }
 

@@ -110,6 +110,11 @@ const chinese: Record<string, string> = {
   Moderator: '协管员',
   Member: '成员',
   Removed: '移出频道',
+  'Archive channel': '归档频道',
+  'Reopen channel': '重新开放频道',
+  'An archived channel can be read and searched, but no person or webhook can write there.': '归档后的频道仍可阅读和搜索，但任何人或 Webhook 都无法发言。',
+  'This channel is archived. It can be read and searched, but no person or webhook can write there.':
+    '此频道已归档，仍可阅读和搜索，但任何人或 Webhook 都无法发言。',
   'Delete channel': '删除频道',
   'Delete #{}?': '删除 #{}？',
   'This deletes the channel and its messages for everyone. It cannot be undone.': '这会为所有人删除该频道及其消息，且无法撤销。',

@@ -16,13 +16,14 @@ const maxShownMute = 366 * 86_400_000
 /** Returns why the user cannot write in a room, or undefined if they can. */
 export function useWriteBarrier(room: string): ReactNode {
   const labels = useLabels()
-  const { rights, removed, unavailable, mutedUntil, encrypted, otherUser = '' } = useRoom(room)
+  const { info, rights, removed, unavailable, mutedUntil, encrypted, otherUser = '' } = useRoom(room)
   const { reason } = useConnection()
   const client = useClient()
   const other = useProfile(otherUser)
   if (useBlocks().blocked.has(otherUser)) return <Blocked user={otherUser} />
   if (reason) return labels[reason]
   if (other.profile?.deactivated) return labels.deactivatedUser(other.name)
+  if (info?.archived) return labels.roomArchived
   if (encrypted && !encryptionOf(client)) return labels.encryptedRoom
   if (rights.send) return undefined
   if (rights.join) return <Join room={room} text={removed ? labels.removedFromRoom : labels.notAMember} />

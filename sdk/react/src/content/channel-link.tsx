@@ -1,8 +1,8 @@
-import { listChannels } from '@starling-im/client/channels'
+import { type ChannelPage, listChannels } from '@starling-im/client/channels'
 import { type ReactNode, useEffect } from 'react'
 import { useLabels } from '../components/labels.js'
 import { isListed } from '../core/inbox.js'
-import { channelName } from '../core/names.js'
+import { channelName, hasName } from '../core/names.js'
 import { useChannels } from '../hooks/channels.js'
 import { inboxes } from '../hooks/conversations.js'
 import { connected, useClient } from '../hooks/provider.js'
@@ -16,6 +16,9 @@ export const channelPattern = /(?<![&#])#(?=[\d_-]{0,20}\p{L})([\p{L}\p{M}\p{N}_
 
 /** An unknown name may be that of a new channel, so the list is loaded again at the next multiple of this many milliseconds. */
 const reloadInterval = 5000
+
+/** How long a click waits for the current owner of a name that the page already knows, in milliseconds. */
+const lookupTimeout = 1500
 
 type Named = { room: string; title?: string }
 
@@ -39,7 +42,7 @@ export function ChannelLink({ name }: { name: string }): ReactNode {
   return onOpenRoom ? <ResolvedLink name={name} onOpen={onOpenRoom} /> : `#${name}`
 }
 
-/** All links share the first page of public channels. If there are more, a click looks the name up, so that no text can cause many requests. */
+/** All links share the first page of public channels. Only a click looks the name up, so that no text can cause many requests. */
 function ResolvedLink({ name, onOpen }: { name: string; onOpen(room: string): void }): ReactNode {
   const labels = useLabels()
   const client = useClient()
@@ -59,7 +62,15 @@ function ResolvedLink({ name, onOpen }: { name: string; onOpen(room: string): vo
   }, [recheck])
   if (unknown) return `#${name}`
   const open = async () => {
-    const found = room ?? (await listChannels(connected(client), { query: name, exact: true })).channels[0]?.room
+    // Since the list was loaded, the name may have passed to another channel.
+    const signal = room ? AbortSignal.timeout(lookupTimeout) : undefined
+    const { channels } = await listChannels(connected(client), { query: name, exact: true, signal }).catch((error): ChannelPage => {
+      if (!room) throw error
+      return { channels: [] }
+    })
+    const named = channels.filter((channel) => hasName(channel, name))
+    // Of older duplicates, the one that has had the name from its start wins.
+    const found = (named.find((channel) => channel.room === channelName(name)) ?? named[0])?.room ?? room ?? channels[0]?.room
     if (!found) throw new Error(labels.noChannels)
     onOpen(found)
   }

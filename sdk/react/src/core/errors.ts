@@ -2,7 +2,8 @@ import type { StarlingError } from '@starling-im/client'
 import { isOpaque, shortId } from './names.js'
 
 type ErrorLabels = Partial<
-  Record<'suspended' | 'youAreBanned' | 'slowMode' | 'youAreMuted' | 'notAMember' | 'roomDeleted' | 'storageCleared', string>
+  Record<'suspended' | 'youAreBanned' | 'slowMode' | 'youAreMuted' | 'notAMember' | 'roomDeleted' | 'storageCleared', string> &
+    Record<'roomArchived' | 'nameUnavailable' | 'nameUnchecked', string>
 >
 
 /**
@@ -15,6 +16,9 @@ export function errorText(error: Error | undefined, labels: ErrorLabels, me?: st
     suspended: labels.suspended,
     banned: labels.youAreBanned,
     slow_mode: labels.slowMode,
+    archived: labels.roomArchived,
+    name_taken: labels.nameUnavailable,
+    name_unchecked: labels.nameUnchecked,
     muted: labels.youAreMuted,
     not_member: labels.notAMember,
     deleted: labels.roomDeleted,

@@ -84,5 +84,9 @@ export const channelName = (title: string): string =>
       .match(/[\p{L}\p{M}\p{N}_]+/gu) ?? []
   ).join('-')
 
+/** Whether a channel has a name. Its ID counts only while it has no title. */
+export const hasName = ({ room, title }: { room: string; title?: string }, name: string): boolean =>
+  channelName(title || room) === channelName(name)
+
 /** Whether two characters belong to one word. */
 export const joins = (pair: string): boolean => /^[\p{L}\p{M}\p{N}]{2}$/u.test(pair) && !unspaced.test(pair)

@@ -42,6 +42,9 @@ export const atLeast = (role: Role | undefined, least: string): boolean => rank(
 export const settingOf = (info: RoomInfo | undefined, name: string): string | undefined =>
   info?.settings?.find((s) => s.name === name)?.value
 
+/** The setting that archives a room for everyone. */
+export const archivedSetting = 'archived_for_all'
+
 /** A larger room without the setting notifies only of mentions. */
 const maxNotifiedMembers = 100
 
@@ -89,16 +92,18 @@ export function rightsOf(
   const may = (action: Action) => roleAllows(info, role, action)
   const manages = (action: Action) => token.manage && may(action)
   const outranks = (member: Member) => role === 'owner' || rank(member.role) < rank(role)
-  const writes = (action: Action) => token.send && !muted && (!(info?.self || (info && role)) || may(action))
-  const rename = hasMembers(info) && !muted && manages('set')
+  const open = !muted && !info?.archived
+  const writes = (action: Action) => token.send && open && (!(info?.self || (info && role)) || may(action))
+  const maintains = hasMembers(info) && (open || atLeast(role, 'admin'))
+  const rename = maintains && manages('set')
   return {
     send: writes('message'),
     react: writes('react'),
-    pin: !muted && manages('pin'),
+    pin: open && manages('pin'),
     moderate: token.send && may('recall'),
-    join: hasMembers(info) && token.join && !atLeast(role, 'member') && may('join'),
+    join: hasMembers(info) && token.join && !info?.archived && !atLeast(role, 'member') && may('join'),
     leave: hasMembers(info) && token.join && atLeast(role, 'member'),
-    invite: hasMembers(info) && !muted && manages('invite'),
+    invite: maintains && manages('invite'),
     rename,
     administer: rename && atLeast(role, 'admin'),
     remove: (member) => hasMembers(info) && manages('kick') && outranks(member) && atLeast(member.role ?? 'member', 'invited'),

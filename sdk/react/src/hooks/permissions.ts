@@ -41,5 +41,8 @@ export const usePermissions = (room = ''): KnownPermissions => useSharedStore(st
 /** The feature level of saved messages and incoming webhooks. */
 export const teamLevel = 5
 
+/** The feature level of rooms that are archived for everyone. */
+export const archiveLevel = 7
+
 /** Returns the cluster's feature level, or 0 with a node before 0.5.0. */
 export const useFeatureLevel = (): number => usePermissions().feature_level ?? 0

@@ -181,6 +181,7 @@ const baseLabels = {
     if (kind === 'set' && key === 'history_visibility') {
       return `${user} ${content === 'joined' ? 'hid the history from' : 'opened the history to'} new members`
     }
+    if (kind === 'set' && key === 'archived_for_all') return `${user} ${content ? 'archived' : 'reopened'} this room for everyone`
     if (kind === 'set' && key === 'topic') return content ? `${user} set the topic: ${content}` : `${user} cleared the topic`
     if (kind === 'set') return content ? `${user} set ${key} to ${content}` : `${user} cleared ${key}`
     return undefined

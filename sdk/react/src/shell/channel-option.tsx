@@ -10,15 +10,16 @@ export const nameOfChannel = ({ room, title = '' }: Channel): string => printabl
 /** A public channel in a list. */
 export function ChannelOption({ channel, onClick }: { channel: Channel; onClick(): void }): ReactNode {
   const labels = useLabels()
-  const { members, topic = '' } = channel
+  const { members, topic = '', archived } = channel
+  const details = [archived && labels.archived, members && labels.memberCount(members), printable(topic)]
   return (
     <button type="button" className="starling-option" onClick={onClick}>
       <span className="starling-tool">
-        <Icon name="hash" />
+        <Icon name={archived ? 'archive' : 'hash'} />
       </span>
       <span className="starling-lines">
         <bdi className="starling-title">{nameOfChannel(channel)}</bdi>
-        <span className="starling-preview">{[members && labels.memberCount(members), printable(topic)].filter(Boolean).join(' · ')}</span>
+        <span className="starling-preview">{details.filter(Boolean).join(' · ')}</span>
       </span>
     </button>
   )

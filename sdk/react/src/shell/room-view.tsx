@@ -12,17 +12,17 @@ import { Thread } from '../components/thread.js'
 import { Markdown } from '../content/markdown.js'
 import { isListed } from '../core/inbox.js'
 import type { ChatMessage } from '../core/message.js'
-import { atLeast, settingOf } from '../core/rights.js'
+import { archivedSetting, atLeast, settingOf } from '../core/rights.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { useConversation, useConversations } from '../hooks/conversations.js'
 import { useMessages } from '../hooks/messages.js'
-import { teamLevel, usePermissions } from '../hooks/permissions.js'
+import { archiveLevel, teamLevel, usePermissions } from '../hooks/permissions.js'
 import { useIsPlain } from '../hooks/plain.js'
 import { useGuessedMentions } from '../hooks/profiles.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { useRoom } from '../hooks/room.js'
 import { useView } from '../ui/back.js'
-import { anchorOf, Dialog, Menu, type MenuItem } from '../ui/dialog.js'
+import { anchorOf, Dialog, FormDialog, Menu, type MenuItem } from '../ui/dialog.js'
 import { isTouch, useBeforePaint, useStable } from '../ui/effects.js'
 import { useOverlays } from '../ui/overlays.js'
 import { IncomingWebhooks, Members, NotificationSettings, PinnedMessages, ProfileCard, TopicDialog } from '../views/index.js'
@@ -209,7 +209,7 @@ function RoomMenu({ room, other = '', anchor, first }: { room: string; other?: s
   const { show, attempt } = useOverlays()
   const { pinned, muted, archived } = useConversations().conversations.find((c) => c.room === room) ?? {}
   const block = useBlockItem(other)
-  const { rights, role, encrypted } = useRoom(room)
+  const { info, rights, role, encrypted } = useRoom(room)
   const { manage, feature_level = 0 } = usePermissions(room)
   const isAdmin = manage && !other && atLeast(role, 'admin')
   const mark = (change: Mark) => () => attempt(() => connected(client).room(room).mark(change).committed)
@@ -232,6 +232,16 @@ function RoomMenu({ room, other = '', anchor, first }: { room: string; other?: s
   if (rights.rename) items.push({ icon: 'edit', label: labels.editTopic, run: () => show(<TopicDialog room={room} />) })
   if (isAdmin && !encrypted && feature_level >= teamLevel) {
     items.push({ icon: 'link', label: labels.webhooks, run: () => show(<IncomingWebhooks room={room} />) })
+  }
+  if (isAdmin && feature_level >= archiveLevel) {
+    const set = (value: string) => () => connected(client).room(room).set(archivedSetting, value).committed
+    const confirmation = (
+      <FormDialog title={labels.archiveForAll} submit={labels.archiveForAll} onSubmit={set('true')}>
+        <p>{labels.archiveWarning}</p>
+      </FormDialog>
+    )
+    const label = info?.archived ? labels.reopenForAll : labels.archiveForAll
+    items.push({ icon: 'lock', label, run: () => (info?.archived ? attempt(set('')) : show(confirmation)) })
   }
   return <Menu anchor={anchor} items={other ? [...items, block] : items} />
 }

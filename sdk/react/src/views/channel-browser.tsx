@@ -28,6 +28,7 @@ export function ChannelBrowser({ onOpen }: Parts['ChannelBrowser']): ReactNode {
       await connected(client).room(room).join().committed
       if (dialog?.isConnected) open(room)
     })
+  const archivedLast = [...channels].sort((a, b) => Number(!!a.archived) - Number(!!b.archived))
   const empty = channels.length === 0 && !hasMore && !error
   return (
     <Dialog title={labels.channels}>
@@ -44,7 +45,7 @@ export function ChannelBrowser({ onOpen }: Parts['ChannelBrowser']): ReactNode {
         />
         <div className="starling-channels">
           <ul>
-            {channels.map((channel) => (
+            {archivedLast.map((channel) => (
               <ChannelRow key={channel.room} channel={channel} onOpen={open} onJoin={may.join && !busy ? join : undefined} />
             ))}
           </ul>
@@ -79,9 +80,8 @@ function ChannelRow({ channel, onOpen, onJoin }: RowProps): ReactNode {
   return (
     <li className="starling-inline">
       <ChannelOption channel={channel} onClick={() => onOpen(channel.room)} />
-      {channel.joined ? (
-        <span className="starling-hint">{labels.joined}</span>
-      ) : (
+      {channel.joined && <span className="starling-hint">{labels.joined}</span>}
+      {!channel.joined && !channel.archived && (
         <button
           type="button"
           className="starling-button"
