@@ -55,6 +55,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/incoming"
 	"github.com/starling-im/starling/internal/feature/limited"
+	"github.com/starling-im/starling/internal/feature/missed"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/profile"
@@ -170,6 +171,7 @@ type assembly struct {
 	e2ee        *e2ee.Service
 	calls       *call.Service
 	push        *push.Service
+	missed      *missed.Service
 	pushSender  *provider.Sender
 	profiles    *profile.Service
 	homes       *home.Service

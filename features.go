@@ -33,6 +33,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/limited"
 	"github.com/starling-im/starling/internal/feature/linkpreview"
+	"github.com/starling-im/starling/internal/feature/missed"
 	"github.com/starling-im/starling/internal/feature/moderation"
 	"github.com/starling-im/starling/internal/feature/offline"
 	"github.com/starling-im/starling/internal/feature/online"
@@ -142,6 +143,7 @@ func (a *assembly) buildFeatures() error {
 	a.buildOnline()
 	a.buildEmail()
 	a.buildPush()
+	a.buildMissed()
 	a.buildWebhooks()
 	a.buildTeam()
 	a.buildSignIns()
@@ -309,8 +311,17 @@ func (a *assembly) buildPush() {
 		Cluster: a.cluster, Access: a.access, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress, Pressure: a.pressure, Online: a.online,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
+		Email: a.email,
 	})
 	add(a, a.push)
+}
+
+func (a *assembly) buildMissed() {
+	a.missed = missed.New(missed.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
+		Consumers: a.consumers, Email: a.email, Profiles: a.profiles, Lists: a.lists, Push: a.push,
+		Offline: a.peers.Offline,
+	})
 }
 
 func (a *assembly) buildWebhooks() {

@@ -78,7 +78,7 @@ func (a *assembly) buildListeners() error {
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug, ServeClock: a.timeSync.ServeHTTP,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.webCerts.Certificate, ACMEChallenge: a.webCerts.Challenge,
 		CertificateHashes: shortLived.Hashes, ClientAddr: a.webCerts.ClientAddr, Nearest: a.nearest, Alternates: a.drain.Alternates,
-		Waiting: a.catchUp.Waiting, SignIn: a.signIns, RenewPush: a.push.ServeRenewal,
+		Waiting: a.catchUp.Waiting, SignIn: a.signIns, RenewPush: a.push.ServeRenewal, Unsubscribe: a.missed.ServeUnsubscribe,
 		ServeLogin: a.sso.ServeChat, ServeTURN: a.calls.Relay().ServeConn, Incoming: a.incoming,
 	}))
 	return nil

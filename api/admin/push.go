@@ -245,7 +245,16 @@ type PushPreferences struct {
 	Level string `json:"level,omitempty"`
 	// QuietHours is nil if there are none. In a change, a pointer to the zero value removes them.
 	QuietHours *QuietHours `json:"quiet_hours,omitempty"`
+	// Email is EmailOn or EmailOff, for mails about unread mentions and direct messages. In a result, it is
+	// empty unless the app has email and the user a verified address.
+	Email string `json:"email,omitempty"`
 }
+
+// The values of PushPreferences.Email.
+const (
+	EmailOn  = "on"
+	EmailOff = "off"
+)
 
 // QuietHours is a daily period without notifications. It may span midnight.
 type QuietHours struct {

@@ -95,7 +95,7 @@ func init() {
 	for _, name := range []string{
 		peerop.Usage.Name, peerop.UserOnline.Name, peerop.ConnectedUsers.Name, peerop.DisconnectUser.Name, peerop.EraseUser.Name, peerop.EraseFiles.Name,
 		peerop.ListFiles.Name, peerop.DeleteUnusedFile.Name, peerop.HandOverAlerts.Name, peerop.ReleaseDevice.Name, peerop.PushResults.Name, admin.MoveRoom.Name,
-		peerop.HandOverRooms.Name,
+		peerop.HandOverRooms.Name, peerop.HandOverMissed.Name,
 	} {
 		limitedRules[name] = limitedRule{toSite: anyArgs[*wire.Query]}
 	}

@@ -75,6 +75,7 @@ var appRules = []rule{
 	ofApp(peerop.PushConfigured, bothWays),
 	ofApp(peerop.ReleaseDevice, bothWays),
 	ofApp(peerop.HandOverAlerts, bothWays),
+	ofApp(peerop.HandOverMissed, bothWays),
 	ofApp(peerop.PushResults, bothWays),
 	ofApp(peerop.ClaimUsers, fromSite),
 	ofApp(peerop.HomeOfUser, fromSite),

@@ -133,6 +133,12 @@ func (s *Service) Delay(app string) (delay time.Duration, mayBeEnabled bool) {
 	return cmp.Or(delay, defaultDelay), len(v.keys) > 0 && (len(v.relays) > 0 || s.cfg.Print != nil)
 }
 
+// Current reports whether Delay reflects every change that this node's directory announces.
+func (s *Service) Current(app string) bool { return s.stored.Current(app) }
+
+// Ready waits until Current is true.
+func (s *Service) Ready(ctx context.Context, app string) error { return s.stored.Ready(ctx, app) }
+
 // viewOf returns an app's settings. With an error, they may be outdated.
 func (s *Service) viewOf(ctx context.Context, app string) (view, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)

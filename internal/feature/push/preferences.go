@@ -24,6 +24,8 @@ const quietRecord = "quiet_hours"
 type preferences struct {
 	level string // "" = the user has chosen none
 	quiet notify.QuietHours
+
+	noEmail bool
 }
 
 // decodePreferences returns what a user's records say.
@@ -35,6 +37,8 @@ func decodePreferences(records []room.Event) admin.PushPreferences {
 			p.Level = e.Type
 		case quietRecord:
 			_ = json.Unmarshal([]byte(e.Content), &p.QuietHours) // an unreadable record means none
+		case emailRecord:
+			p.Email = admin.EmailOff
 		}
 	}
 	return p
@@ -46,6 +50,7 @@ func localPreferences(r room.Reader, decode func([]byte) (room.Event, error), in
 		return p
 	}
 	stored := decodePreferences(room.Records(r, decode, inbox, room.RecordNotifications, "", wire.PageEvents))
+	p.noEmail = stored.Email == admin.EmailOff
 	if p.level = stored.Level; stored.QuietHours != nil {
 		p.quiet, _ = notify.ParseQuietHours(*stored.QuietHours) // fails only if this node lacks the time zone
 	}
@@ -81,8 +86,12 @@ func (s *Service) getPreferences(ctx context.Context, p relay.Peer, a admin.GetP
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	records, err := s.cfg.Router.Records(ctx, p.App, user, room.RecordNotifications, "", true)
+	if err != nil {
+		return none, err
+	}
 	stored := decodePreferences(records)
 	stored.Level = cmp.Or(stored.Level, room.NotifyAll)
+	stored.Email, err = s.emailPreference(ctx, p.App, user, stored.Email)
 	return stored, err
 }
 
@@ -127,9 +136,18 @@ func preferenceCommands(app, user string, change admin.PushPreferences) (command
 	default:
 		return nil, wire.Errorf(wire.CodeBadRequest, "unknown notification level %.40q: use all, mentions or none", change.Level)
 	}
+	switch change.Email {
+	case "":
+	case admin.EmailOn:
+		put(emailRecord, "", "")
+	case admin.EmailOff:
+		commands = append(commands, TurnOffEmail(app, user))
+	default:
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid email preference %.40q: use on or off", change.Email)
+	}
 	switch q := change.QuietHours; {
-	case q == nil && change.Level == "":
-		return nil, wire.Errorf(wire.CodeBadRequest, "the request changes no preference: set level or quiet_hours")
+	case q == nil && len(commands) == 0:
+		return nil, wire.Errorf(wire.CodeBadRequest, "the request changes no preference: set level, quiet_hours or email")
 	case q == nil:
 	case *q == admin.QuietHours{}:
 		put(quietRecord, "", "")

@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
+	"github.com/starling-im/starling/internal/feature/email"
 	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push/announce"
@@ -61,6 +62,7 @@ type Config struct {
 	Log       *slog.Logger
 
 	Setup    *setup.Service
+	Email    *email.Service
 	Profiles *profile.Service
 	Lists    *conversations.Service
 	Online   *online.Service

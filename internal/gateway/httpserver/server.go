@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/function/inbound"
 	"github.com/starling-im/starling/internal/feature/incoming"
+	"github.com/starling-im/starling/internal/feature/missed"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/signin"
@@ -92,6 +93,8 @@ type Config struct {
 	SignIn http.Handler
 	// RenewPush serves service workers under push.RenewPattern.
 	RenewPush http.HandlerFunc
+	// Unsubscribe serves the links in mails under missed.UnsubscribePath.
+	Unsubscribe http.HandlerFunc
 	// Incoming serves incoming webhooks under incoming.Pattern.
 	Incoming http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
@@ -178,6 +181,8 @@ func (s *Server) Open() error {
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle(signin.Pattern, allowAnyOrigin(s.cfg.SignIn))
 	mux.Handle(push.RenewPattern, allowAnyOrigin(s.cfg.RenewPush))
+	mux.Handle("GET "+missed.UnsubscribePath, s.cfg.Unsubscribe)
+	mux.Handle("POST "+missed.UnsubscribePath, s.cfg.Unsubscribe)
 	mux.Handle(incoming.Pattern, s.cfg.Incoming)
 	mux.HandleFunc("GET /{$}", s.serveBareAddress)
 	mux.Handle(inbound.Pattern, s.cfg.Functions)

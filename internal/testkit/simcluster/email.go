@@ -15,7 +15,12 @@ import (
 // until the nodes have the settings.
 func (w *World) SetUpEmail(app string) {
 	w.T.Helper()
-	q := admin.PutEmail.Query(admin.PutEmailArgs{App: app, Settings: emailtest.Settings(), To: "operator@example.com"})
+	w.setUpEmail(app, emailtest.Settings())
+}
+
+func (w *World) setUpEmail(app string, settings admin.EmailSettings) {
+	w.T.Helper()
+	q := admin.PutEmail.Query(admin.PutEmailArgs{App: app, Settings: settings, To: "operator@example.com"})
 	OK(w.T, w.Ask(w.First().id, q.What, new(admin.EmailRelay), q.Args...))
 	time.Sleep(2 * time.Second)
 	w.Mail.Clear()

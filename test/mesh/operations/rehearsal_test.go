@@ -3,6 +3,7 @@ package operations_test
 import (
 	"context"
 	"crypto/rand"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -71,6 +72,10 @@ func startRehearsalWorld(t *testing.T) *rehearsalWorld {
 	w.Survive, w.Before = geo.SurviveNone, func(n *simcluster.NodeSetup) {
 		useWeb(n)
 		useBucket(n)
+		n.DialMail = func(ctx context.Context, addr string, useTLS bool) (net.Conn, error) {
+			w.outside.record(addr)
+			return w.Mail.Dial(ctx, addr, useTLS)
+		}
 		web := n.Env.Transport
 		n.OpenBucket = func(_, _ string) (blob.Store, error) { return w.outside, nil }
 		n.Env.Transport = simcluster.Tripper(func(r *http.Request) (*http.Response, error) {
@@ -88,6 +93,8 @@ func startRehearsalWorld(t *testing.T) *rehearsalWorld {
 func (w *rehearsalWorld) setUpEffects() {
 	w.push.Configure(w.push.Providers.Setup())
 	w.push.Device("bob", "apns")
+	w.SetUpMissedMail(time.Minute)
+	w.VerifyEmails("bob")
 	w.PutBot(admin.Bot{Name: "helper"})
 	w.Deploy("echo", pausedFunction)
 	hooks := []directory.Hook{
@@ -134,6 +141,7 @@ func (w *rehearsalWorld) expectEffects(when string, want []string) {
 // of a cluster in use.
 func (w *rehearsalWorld) backUpProduction(archive *backup.Archive) (*backup.Manifest, []string) {
 	w.setUpEffects()
+	w.outside.take() // the test mail
 	w.provoke(0)
 	alice := w.Dial("alice", 0)
 	defer alice.Close()
@@ -145,8 +153,8 @@ func (w *rehearsalWorld) backUpProduction(archive *backup.Archive) (*backup.Mani
 	m := w.MustBackUp(archive)
 	w.SendLabeled(alice, "album", "newer than the backup")
 	effects := w.outside.take()
-	if len(effects) != 6 {
-		w.T.Fatalf("production has reached %q, want APNs, the model, two hooks, the link and the bucket", effects)
+	if len(effects) != 7 {
+		w.T.Fatalf("production has reached %q, want APNs, SMTP, the model, two hooks, the link and the bucket", effects)
 	}
 	return m, effects
 }

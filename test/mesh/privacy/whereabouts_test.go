@@ -87,7 +87,7 @@ func TestTextIsOnlyWhereItMayBe(t *testing.T) {
 		w.readEverywhere(open.name)
 		w.readEverywhere(restricted.name)
 		_ = w.session.Conn.CloseWithError(0, "")
-		time.Sleep(time.Minute) // for inboxes, webhooks, push and the index
+		time.Sleep(time.Minute) // for inboxes, webhooks, push, mails and the index
 
 		open.expectRefused()
 		for _, r := range []*markedRoom{restricted, vault} {
@@ -111,6 +111,7 @@ func TestTextIsOnlyWhereItMayBe(t *testing.T) {
 		}
 		check("at first", first)
 		w.checkPassedOn(encrypted)
+		w.checkMailed(open, restricted, vault, encrypted)
 
 		w.replaceVoter(restricted.name, first, second)
 		w.closeRegion("lhr")
@@ -162,6 +163,8 @@ func (w *whereabouts) addFeatures() {
 	d := w.Providers.NewDevice(push.WebPush)
 	w.Call("RegisterPushDevice", `{"user":"odo","device":"laptop","provider":"webpush","address":%q,"p256dh":%q,"auth":%q}`,
 		d.Address, d.P256dh, d.Auth)
+	w.SetUpMissedMail(20 * time.Second)
+	w.VerifyEmails("odo")
 	w.PutBot(admin.Bot{Name: "clerk"})
 	w.Deploy("notes", copyingFunction)
 	mira := admin.AdministratorArgs{App: "demo", User: "mira"}

@@ -9,6 +9,7 @@ export const teamLabels = {
   /** Replaces texts of encrypted rooms, which are Chinese if `locale` is, and otherwise English. */
   encryption: {} as Partial<EncryptionLabels>,
   deactivated: 'Deactivated',
+  notifyByEmail: 'Email me unread mentions and direct messages',
   deactivatedUser: (name: string) => `${name} is deactivated and reads no messages.`,
   notLoaded: 'This view could not be loaded. Check your connection and reload the page.',
   youAreBanned: 'You are banned from this room',

@@ -38,13 +38,13 @@ function RoomLevel({ room, stored }: { room: string; stored: NotifyLevel | 'defa
 
 function Defaults(): ReactNode {
   const labels = useLabels()
-  // A stored level overrides the defaults of rooms, so a change of the quiet hours must not send it.
-  const [stored, change, error, saving] = useSetting<PushPreferences & { levelChosen?: boolean }>(
+  // A stored level overrides the defaults of rooms, so a change sends only its own preference.
+  const [stored, change, error, saving] = useSetting<PushPreferences & { changed?: keyof PushPreferences }>(
     getPreferences,
-    (client, { level, levelChosen, quiet_hours = null }) => setPreferences(client, levelChosen ? { level } : { quiet_hours }),
+    (client, { changed = 'level', ...chosen }) => setPreferences(client, { [changed]: chosen[changed] ?? null }),
   )
   const hours = stored?.quiet_hours
-  const setHours = (quiet_hours?: QuietHours) => stored && change({ ...stored, quiet_hours, levelChosen: false })
+  const setHours = (quiet_hours?: QuietHours) => stored && change({ ...stored, quiet_hours, changed: 'quiet_hours' })
   const night = () => ({ start: '22:00', end: '07:00', time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone })
   const options = { all: labels.notifyAll, mentions: labels.notifyMentionsAndDirect, none: labels.notifyNone }
   return (
@@ -53,7 +53,7 @@ function Defaults(): ReactNode {
       options={options}
       value={stored?.level}
       saving={saving}
-      onChange={(level) => change({ ...stored, level, levelChosen: true })}
+      onChange={(level) => change({ ...stored, level, changed: 'level' })}
     >
       <label className="starling-choice">
         <input type="checkbox" checked={!!hours} onChange={() => setHours(hours ? undefined : night())} />
@@ -73,6 +73,16 @@ function Defaults(): ReactNode {
           ))}
           <span className="starling-hint">{hours.time_zone}</span>
         </div>
+      )}
+      {stored?.email && (
+        <label className="starling-choice">
+          <input
+            type="checkbox"
+            checked={stored.email === 'on'}
+            onChange={({ target }) => change({ ...stored, email: target.checked ? 'on' : 'off', changed: 'email' })}
+          />
+          {labels.notifyByEmail}
+        </label>
       )}
       <Problem error={error} />
     </Choices>

@@ -14,6 +14,8 @@ export interface PushPreferences {
   /** Applies to conversations without a level of their own, which `room.mark({ notify })` sets. */
   level: NotifyLevel
   quiet_hours?: QuietHours
+  /** Mails about unread mentions and direct messages. Absent unless the app has email and the user a verified address. */
+  email?: 'on' | 'off'
 }
 
 /** Returns the user's default notification level and quiet hours. */
@@ -22,6 +24,6 @@ export function getPreferences(client: Client, signal?: AbortSignal): Promise<Pu
 }
 
 /** Changes the given preferences, and returns all. `quiet_hours: null` removes the quiet hours. */
-export function setPreferences(client: Client, change: { level?: NotifyLevel; quiet_hours?: QuietHours | null }, signal?: AbortSignal): Promise<PushPreferences> {
+export function setPreferences(client: Client, change: { level?: NotifyLevel; quiet_hours?: QuietHours | null; email?: 'on' | 'off' }, signal?: AbortSignal): Promise<PushPreferences> {
   return client.query('push.preferences.set', [JSON.stringify(change.quiet_hours === null ? { ...change, quiet_hours: {} } : change)], signal)
 }
