@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/feature/webhook/slacktext"
 	"github.com/starling-im/starling/room"
 )
@@ -84,7 +85,7 @@ func (s *Service) sendBatch(ctx context.Context, app string, h webhook, b *batch
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline) // others wait, if this client leaves
 	defer cancel()
-	time.Sleep(delay)
+	backoff.Sleep(ctx, delay)
 
 	s.batches.mu.Lock()
 	if s.batches.open[h.ID] == b {

@@ -45,7 +45,7 @@ func TestSlackBlocksAndCards(t *testing.T) {
 		{`"text":"typed &lt;@U1&gt;","blocks":[` + rich + `]`, "typed <@U1>"},
 		{`"blocks":[` + rich + `]`, "@ann <@U1> https://example.org🎉"},
 		{`"attachments":[{"fallback":"none","blocks":[` + section + `]}]`, "disk full"},
-		{`"text":"t","blocks":[{"type":"table","rows":[[{"text":"a"},{"text":"b"}]]}]`, "t\na\nb"},
+		{`"text":"t","blocks":[{"type":"table","rows":[[{"text":"a"},{"text":"b"}]]}]`, "t\na | b"},
 		{`"attachments":[{"text":"load","image_url":"https://example.org/a.png","footer":"db1"}]`, "load\nhttps://example.org/a.png\ndb1"},
 		{`"attachments":[{"is_share":true,"author_name":"Bob","text":"hi","files":[{"name":"a.pdf"}]}]`, "Bob\nhi\n(file not imported: a.pdf)"},
 		{`"text":"see","attachments":[{"is_share":true,"private_channel_prompt":true,"text":"secret"}]`, "see"},
