@@ -99,7 +99,7 @@ func TestStopAndRegenerate(t *testing.T) {
 	model := startModel(t)
 	c := startChatWithBot(t, model.url)
 	zoeTab := c.open(zoe, teamRoom)
-	zoeTab.typeIn(".starling-sidebar > input", "@assistant\r")
+	zoeTab.typeIn(".starling-find > input", "@assistant\r")
 	zoeTab.until("is in it", `() => document.querySelector('.starling-room h1')?.textContent === 'assistant'`)
 	zoeTab.say("tell me a story")
 	request := model.next()

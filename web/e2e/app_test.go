@@ -166,3 +166,25 @@ func TestSignIn(t *testing.T) {
 	p.say("with a renewed token")
 	p.shows("[data-status=sent]", "with a renewed token")
 }
+
+// The finder and the settings load on demand, but work offline also if they have never been opened.
+func TestUnusedViewsWorkOffline(t *testing.T) {
+	t.Parallel()
+	c := startChat(t)
+	browser, err := startChromium(t.Context(), c.node.trusting)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newTab(t, browser, "the tab", c.link(zoe, teamRoom))
+	p.rooms(teamTitle)
+	p.until("has stored the views", `async () => {
+		const name = (await caches.keys()).find((name) => name.startsWith('starling-page'))
+		const files = name ? await (await caches.open(name)).keys() : []
+		return ['app-settings-', 'app-views-'].every((file) => files.some(({url}) => url.includes(file)))
+	}`)
+	c.node.stop()
+	p.typeIn(".starling-find > input", teamTitle)
+	p.shows(".starling-finder", teamTitle)
+	p.settings()
+	p.sees("Stay signed in")
+}

@@ -16,6 +16,8 @@ export interface Conversation {
   picture: string
   /** The `seq` of the latest event that the inbox knows. */
   head: number
+  /** The number of messages up to `head`. To read them all, pass `{ seq: head, uncounted: head - messages }` to {@link Room.markRead}. */
+  messages?: number
   /**
    * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
    * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON. A pending direct message has the `seq` 0.
@@ -73,8 +75,12 @@ export interface Thread {
   roomUnreadThreads: number
 }
 
-/** One change to the user's view of a conversation. See {@link Room.mark}. */
-export type Mark = { unread: boolean } | { pinned: boolean } | { archived: boolean } | { muted: Date | undefined } | { notify: NotifyLevel | undefined }
+/**
+ * One change to the user's view of a conversation. See {@link Room.mark}. From feature level 7, a direct message or a
+ * mention after the `seq` `returnAfter` brings an archived conversation back. Without it, the conversation stays archived.
+ */
+export type Mark =
+  { unread: boolean } | { pinned: boolean } | { archived: boolean; returnAfter?: number } | { muted: Date | undefined } | { notify: NotifyLevel | undefined }
 
 const previewOf = (g: Revealed<Glimpse>) => ({ seq: Number(g.seq), user: g.user, type: g.type, text: g.text, preview: g.preview || g.text, time: new Date(Number(g.tsMs)), ...g.local })
 
@@ -89,6 +95,7 @@ export function threadOf(t: ThreadState): Thread {
 export function conversationOf(c: WireConversation): Conversation {
   const is: Conversation = {
     room: c.room, role: roles.of(c.role), access: accesses.of(c.access), title: c.title, picture: c.picture, head: Number(c.headSeq),
+    messages: Number(c.messages),
     unread: Number(c.unreadMessages), mentions: c.mentions.map(Number), read: Number(c.readSeq), delivered: Number(c.deliveredSeq),
     markedUnread: c.unread, pinned: c.pinned, archived: c.archived, deleted: c.deleted,
     hidden: c.hidden.flatMap((first, i) => (i % 2 === 0 ? [[Number(first), Number(c.hidden[i + 1])] as const] : [])),
@@ -105,5 +112,6 @@ export function conversationOf(c: WireConversation): Conversation {
 /** The name of a mark, and the fields of the conversation that say it. */
 export function markOf(mark: Mark): [key: string, fields: MessageInitShape<typeof ConversationSchema>] {
   if ('muted' in mark) return ['muted', { mutedUntilMs: BigInt(mark.muted?.getTime() ?? 0) }]
+  if ('archived' in mark) return ['archived', { archived: mark.archived, returnAfter: BigInt(mark.returnAfter ?? 0) }]
   return [Object.keys(mark)[0] ?? '', mark]
 }

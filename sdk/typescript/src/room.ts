@@ -348,7 +348,7 @@ export class Room extends Emitter<RoomEvents> {
   }
 
   /** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
-  markRead(upto: RoomEvent): Outgoing {
+  markRead(upto: Pick<RoomEvent, 'seq' | 'uncounted'>): Outgoing {
     const [mark, say] = [this.#mark('read', readUpto(upto)), () => this.#signals.say({ readSeq: BigInt(upto.seq) })]
     if (this.client.hooks?.held.has(mark)) mark.committed.then(say, () => {}) // the room first learns what the device cannot read
     else say()
@@ -381,7 +381,7 @@ export class Room extends Emitter<RoomEvents> {
 }
 
 /** Who has read up to an event has read so many messages. */
-const readUpto = (e: RoomEvent) => ({ readSeq: BigInt(e.seq), readMessages: BigInt(e.seq - e.uncounted) })
+const readUpto = (e: Pick<RoomEvent, 'seq' | 'uncounted'>) => ({ readSeq: BigInt(e.seq), readMessages: BigInt(e.seq - e.uncounted) })
 
 /** Returns the room ID of a user's inbox. Subscribe to it like any room: {@link RoomEvent.conversation} carries each update. */
 export const inboxOf = (user: string): string => `inbox/${user}`

@@ -38,7 +38,13 @@ export const ConversationList = replaceable('ConversationList', function Convers
   const { sections } = useContext(ListingContext)
   const row = (c: ConversationItem) => (
     <li key={c.room}>
-      <button type="button" aria-current={c.room === selected} data-unread={isUnread(c)} onClick={() => onSelect(c.room)}>
+      <button
+        type="button"
+        aria-current={c.room === selected}
+        data-room={c.room}
+        data-unread={isUnread(c)}
+        onClick={() => onSelect(c.room)}
+      >
         <ConversationSummary conversation={c} online={presence.get(c.otherUser ?? '') === 'online'} compact={sections} />
       </button>
     </li>

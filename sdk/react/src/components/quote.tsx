@@ -2,7 +2,7 @@ import type { ReactNode } from 'react'
 import { encryptionOf } from '../core/encryption.js'
 import { namedMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
-import { printable, withoutMarkup } from '../core/text.js'
+import { hasRightToLeft, isolateTokens, printable, withoutMarkup } from '../core/text.js'
 import { isPlainWord, useGuessedMentions, useProfile, useProfiles } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { useLabels } from './labels.js'
@@ -36,12 +36,19 @@ export function usePlainText(message: ChatMessage): string {
   return message.deleted ? deleted : text || message.attachments.map((file) => file.name).join(', ')
 }
 
+/** Is `usePlainText` for display: its mentions and channels leave the order of right-to-left text alone. */
+export function useShownText(message: ChatMessage): string {
+  const plain = usePlainText(message)
+  const isolated = usePlainText({ ...message, text: isolateTokens(message.text) })
+  return hasRightToLeft(plain) ? isolated : plain
+}
+
 /** The first line of a message, under a title or the name of its author. */
 export function Quote({ message, title }: { message: ChatMessage; title?: string }): ReactNode {
   const { name } = useProfile(message.user)
   return (
     <span className="starling-quote">
-      <bdi>{title ?? name}</bdi> <span dir="auto">{withoutMarkup(usePlainText(message).slice(0, maxQuote))}</span>
+      <bdi>{title ?? name}</bdi> <span dir="auto">{withoutMarkup(useShownText(message).slice(0, maxQuote))}</span>
     </span>
   )
 }

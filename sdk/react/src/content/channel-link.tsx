@@ -39,7 +39,7 @@ function lookUp(list: object, rooms: () => readonly Named[], name: string): stri
 /** `#name` in a message. It is plain text if there is no such channel, or the list cannot open rooms. */
 export function ChannelLink({ name }: { name: string }): ReactNode {
   const { onOpenRoom } = useList()
-  return onOpenRoom ? <ResolvedLink name={name} onOpen={onOpenRoom} /> : `#${name}`
+  return <bdi>{onOpenRoom ? <ResolvedLink name={name} onOpen={onOpenRoom} /> : `#${name}`}</bdi>
 }
 
 /** All links share the first page of public channels. Only a click looks the name up, so that no text can cause many requests. */

@@ -100,11 +100,18 @@ function withMentions(text: string, pattern: RegExp): ReactNode {
   for (const { 0: whole, 1: mentioned, 2: channel, index } of text.matchAll(pattern)) {
     parts.push(text.slice(at, index))
     if (channel) parts.push(<ChannelLink name={channel} />)
-    else parts.push(mentioned ? <Mention user={mentioned.slice(1)} /> : <b className="starling-mention">{whole}</b>)
+    else parts.push(mentioned ? <Mention user={mentioned.slice(1)} /> : <Everyone word={whole} />)
     at = index + whole.length
   }
   return at === 0 ? text : join([...parts, text.slice(at)])
 }
+
+/** Like every mention and channel link, it has its own direction, so that it does not decide that of the text. */
+const Everyone = ({ word }: { word: string }): ReactNode => (
+  <b className="starling-mention">
+    <bdi>{word}</bdi>
+  </b>
+)
 
 export const Mention = replaceable('Mention', function Mention({ user }): ReactNode {
   const mentioned = useProfile(user)
@@ -112,7 +119,7 @@ export const Mention = replaceable('Mention', function Mention({ user }): ReactN
   const isMe = useClient()?.user === user
   // Without a full member list, any `@word` is sent as a mention, though it may be nobody's ID.
   const isText = isOpaque(user) ? isPlainWord(mentioned) : !profile?.known
-  if (!isMe && isText) return `@${printable(user)}`
+  if (!isMe && isText) return <bdi>@{printable(user)}</bdi>
   return (
     <b className="starling-mention" data-me={isMe}>
       <bdi title={handleOf(user)}>@{name}</bdi>

@@ -44,6 +44,8 @@ export const emptyInbox: InboxState = { byRoom: new Map(), hasMore: false, loadi
 
 /** The user's conversations, kept current. */
 export class Inbox extends Store<InboxState> {
+  /** The cursor of the second page, or 0. A conversation that changes leaves the pages from there on. */
+  secondPage = 0
   readonly #client: Client
   readonly #watchList: typeof watchConversations
   readonly #cache?: MessageCache
@@ -128,6 +130,7 @@ export class Inbox extends Store<InboxState> {
       this.#expectUnread(page.unread, page.conversations)
       this.#from = page.first
       this.#floor = page.cut + 1
+      this.secondPage = page.first > this.#floor ? page.first : 0
       const live = [...this.#entries.values()].filter((c) => c.version && c !== before.get(c.room))
       this.#show([...live, ...page.conversations.map((c) => keepPreview(c, this.state.byRoom.get(c.room)))], page)
       this.#watch?.abort()

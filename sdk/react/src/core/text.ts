@@ -5,6 +5,13 @@ export function printable(text: string): string {
   return text.replace(hidden, (c) => (c < ' ' ? String.fromCharCode(0x2400 + c.charCodeAt(0)) : '\ufffd'))
 }
 
+/** Whether a text has a character of a right-to-left script. */
+export const hasRightToLeft = (text: string): boolean => /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc]/.test(text)
+
+/** Keeps each `@word` and `#word` from deciding the direction of a text that is shown with `unicode-bidi: plaintext`. */
+export const isolateTokens = (text: string): string =>
+  text.replace(/(?<![\w/])[@＠#][\p{L}\p{M}\p{N}_.:|@+-]{0,128}[\p{L}\p{M}\p{N}_]/gu, '\u2068$&\u2069')
+
 /** Returns a hue from 0 to 359 that depends only on an ID, for avatars without an image. */
 export function hueOf(id: string): number {
   let hue = 7

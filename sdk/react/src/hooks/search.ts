@@ -1,6 +1,8 @@
 import type { Client } from '@starling-im/client'
 import { type Hit, searchPage } from '@starling-im/client/search'
-import { Store } from '../core/store.js'
+import { useEffect, useRef } from 'react'
+import { coalesced, Store } from '../core/store.js'
+import { useConversations } from './conversations.js'
 import { useClient } from './provider.js'
 import { useRefresh } from './refresh.js'
 import { SharedStores, useSharedStore } from './shared.js'
@@ -12,6 +14,8 @@ const maxEmptyPages = 10
 const maxHits = 500
 /** The most requests that a refresh repeats. */
 const maxRefreshedPages = 25
+/** The time from a new mention to the refresh, in milliseconds. */
+const changeDelay = 500
 
 interface SearchState {
   /** Newest first. An edit or a deletion repeats the search. */
@@ -40,6 +44,7 @@ class Search extends Store<SearchState> {
   readonly abort = new AbortController()
   #cursor = ''
   #busy = false
+  #timer?: ReturnType<typeof setTimeout>
   /** The number of pages that the hits are from. */
   #pages = 0
 
@@ -78,7 +83,19 @@ class Search extends Store<SearchState> {
   }
 
   /** Reads the pages again, and shows the old hits meanwhile. */
-  async refresh(): Promise<void> {
+  readonly refresh = coalesced(this.abort.signal, () => this.#readAgain())
+
+  /** Refreshes soon, once no page is loading. The delay lets replicas catch up, and makes a burst of calls one refresh. */
+  expectChange(): void {
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined
+      if (this.abort.signal.aborted) return
+      if (this.state.loading) this.expectChange()
+      else void this.refresh()
+    }, changeDelay)
+  }
+
+  async #readAgain(): Promise<void> {
     const before = this.state
     const options = { room: this.room, signal: this.abort.signal }
     const hits: Hit[] = []
@@ -119,4 +136,26 @@ export function useSearch(query: string, room = ''): SearchResults {
   )
   const load = (restart: boolean) => async () => searches.peek(client, text, room)?.load(restart)
   return { ...state, loading: state.loading && !!text, loadMore: load(false), reload: load(true) }
+}
+
+const mentionsQuery = 'is:mention'
+
+/** Finds the messages that mention the user, and adds new ones. The inbox may miss one that is read at once in the open `room`. */
+export function useMentions(room?: string): SearchResults {
+  const client = useClient()
+  const results = useSearch(mentionsQuery)
+  const mentioning = useConversations().conversations.filter(({ mentions }) => mentions.length > 0)
+  const unread = JSON.stringify(mentioning.map(({ room, mentions }) => [room, mentions]).sort())
+  const known = useRef(unread)
+  useEffect(() => {
+    if (known.current !== unread) searches.peek(client, mentionsQuery, '')?.expectChange()
+    known.current = unread
+  }, [client, unread])
+  useEffect(() => {
+    if (!client || !room) return
+    return client.room(room).on('event', ({ mentions, everyone }) => {
+      if (everyone || mentions?.includes(client.user)) searches.peek(client, mentionsQuery, '')?.expectChange()
+    })
+  }, [client, room])
+  return results
 }

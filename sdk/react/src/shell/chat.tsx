@@ -12,6 +12,7 @@ import { useBackButton, useView } from '../ui/back.js'
 import { useBeforePaint, useStable } from '../ui/effects.js'
 import { UIProvider, type UIProviderProps } from '../ui/provider.js'
 import { MessageSearch } from '../views/index.js'
+import { useReturnedFocus } from './focus.js'
 import { type ChatLocation, ListingContext, useListing, type Visits } from './listing.js'
 import type { MessageSearchProps } from './message-search.js'
 import { RoomView } from './room-view.js'
@@ -82,6 +83,11 @@ function Panes(props: ChatProps): ReactNode {
     if (next !== room) onRoomChange?.(next)
   })
   useBeforePaint(() => location && onOpen(location), [location, onOpen])
+  const rememberFocus = useReturnedFocus(element, room, !!search)
+  const openSearch = (request: MessageSearchProps['request']) => {
+    rememberFocus()
+    setSearch({ request, inFront: true })
+  }
   const covered = !!search?.inFront
   useView(!!search && (covered || !room), () => setSearch(undefined))
   useBackButton(!!backButton)
@@ -99,7 +105,7 @@ function Panes(props: ChatProps): ReactNode {
             {search ? (
               <MessageSearch request={search.request} room={room} onSelect={onOpen} onClose={() => setSearch(undefined)} />
             ) : (
-              <Sidebar selected={room} onSelect={onOpen} onSearch={(query) => setSearch({ request: { query }, inFront: true })} />
+              <Sidebar selected={room} onSelect={onOpen} onSearch={(query) => openSearch({ query })} />
             )}
           </div>
           <View open={given === undefined && onePane && !!room} onClose={onOpen} />
@@ -108,7 +114,7 @@ function Panes(props: ChatProps): ReactNode {
               key={room}
               {...{ room, headingLevel, onePane, covered, onOpen, onLastMessage, messageLink }}
               jump={jump?.room === room ? jump : undefined}
-              onSearch={() => setSearch({ request: { room }, inFront: true })}
+              onSearch={() => openSearch({ room })}
             />
           ) : (
             <div className="starling-room starling-placeholder">

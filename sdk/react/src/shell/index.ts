@@ -11,7 +11,16 @@ export { copyText } from '../ui/clipboard.js'
 export { Dialog, FormDialog } from '../ui/dialog.js'
 export { onDemand } from '../ui/on-demand.js'
 export { useOverlays } from '../ui/overlays.js'
-export { ChannelBrowser, IncomingWebhooks, NewChannel, SavedMessages, StatusDialog, TopicDialog } from '../views/index.js'
+export {
+  ChannelBrowser,
+  IncomingWebhooks,
+  MarkAllReadDialog,
+  MentionList,
+  NewChannel,
+  SavedMessages,
+  StatusDialog,
+  TopicDialog,
+} from '../views/index.js'
 export { Chat, type ChatProps } from './chat.js'
 export { Invitation, type InvitationProps } from './invitation.js'
 export { type ChatLocation, useRoomName } from './listing.js'

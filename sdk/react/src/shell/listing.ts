@@ -6,7 +6,7 @@ import { encryptedPlaceholder } from '../core/encryption.js'
 import { otherUser } from '../core/inbox.js'
 import { namedMentions, withoutCutMention, withoutMentionedIds } from '../core/mentions.js'
 import { atLeast } from '../core/rights.js'
-import { printable } from '../core/text.js'
+import { hasRightToLeft, isolateTokens, printable } from '../core/text.js'
 import { type ConversationItem, inboxes, useConversation, useConversations } from '../hooks/conversations.js'
 import { useGuessedMentions } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
@@ -90,5 +90,7 @@ export function useNamedExcerpt(text: string, encrypted: boolean | undefined): s
 export function useNamer(text: string): (part: string) => string {
   const profiles = useGuessedMentions(text)
   const ids = profiles.map(({ user }) => user)
-  return (part) => printable(namedMentions(part, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
+  const named = (part: string) => printable(namedMentions(part, ids, (id) => profiles[ids.indexOf(id)]?.name ?? id))
+  const isMixed = hasRightToLeft(named(text))
+  return (part) => named(isMixed || hasRightToLeft(part) ? isolateTokens(part) : part)
 }

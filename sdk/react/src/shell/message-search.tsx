@@ -129,7 +129,7 @@ function statusOf(labels: AllLabels, { loading, hits, hasMore, incomplete, warni
   return warnings.join('; ') || (hits.length > 0 || hasMore || error ? '' : labels.noResults)
 }
 
-function Result({ hit, onSelect }: { hit: Hit } & Pick<MessageSearchProps, 'onSelect'>): ReactNode {
+export function Result({ hit, unread, onSelect }: { hit: Hit; unread?: boolean } & Pick<MessageSearchProps, 'onSelect'>): ReactNode {
   const labels = useLabels()
   const { room, seq, thread, user } = hit.event
   const { name } = useListedLook(room)
@@ -145,7 +145,7 @@ function Result({ hit, onSelect }: { hit: Hit } & Pick<MessageSearchProps, 'onSe
   const highlights = shown.highlights.map(({ start, end }) => ({ start: around(start)?.start ?? start, end: around(end)?.end ?? end }))
   const parts = splitHighlights({ ...shown, highlights }).map((part) => ({ ...part, text: named(part.text) }))
   return (
-    <li>
+    <li data-unread={unread}>
       <Excerpt
         user={user}
         time={timeOf(hit.event)}

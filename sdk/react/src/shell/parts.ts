@@ -35,5 +35,8 @@ export interface ShellParts {
   TopicDialog: { room: string }
   IncomingWebhooks: { room: string }
   SavedMessages: ThreadListProps
+  /** `room` is the open room, whose new mentions then appear at once. */
+  MentionList: ThreadListProps & { room?: string }
+  MarkAllReadDialog: object
   StatusDialog: object
 }

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Problem, useAction } from '../components/problem.js'
-import { usePlainText } from '../components/quote.js'
+import { useShownText } from '../components/quote.js'
 import type { ChatMessage } from '../core/message.js'
 import { connected, useClient } from '../hooks/provider.js'
 import { usePins, useRoom } from '../hooks/room.js'
@@ -53,4 +53,4 @@ export const PinnedMessages = replaceable('PinnedMessages', function PinnedMessa
   )
 })
 
-const PlainText = ({ message }: { message: ChatMessage }): ReactNode => usePlainText(message)
+const PlainText = ({ message }: { message: ChatMessage }): ReactNode => useShownText(message)

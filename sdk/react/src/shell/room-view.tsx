@@ -207,7 +207,7 @@ function RoomMenu({ room, other = '', anchor, first }: { room: string; other?: s
   const labels = useLabels()
   const client = useClient()
   const { show, attempt } = useOverlays()
-  const { pinned, muted, archived } = useConversations().conversations.find((c) => c.room === room) ?? {}
+  const { pinned, muted, archived, head } = useConversations().conversations.find((c) => c.room === room) ?? {}
   const block = useBlockItem(other)
   const { info, rights, role, encrypted } = useRoom(room)
   const { manage, feature_level = 0 } = usePermissions(room)
@@ -227,7 +227,7 @@ function RoomMenu({ room, other = '', anchor, first }: { room: string; other?: s
       label: muted ? labels.unmute : labels.mute,
       run: mark({ muted: muted ? undefined : new Date(Date.now() + muteDuration) }),
     },
-    { icon: 'archive', label: archived ? labels.unarchive : labels.archive, run: mark({ archived: !archived }) },
+    { icon: 'archive', label: archived ? labels.unarchive : labels.archive, run: mark({ archived: !archived, returnAfter: head }) },
   ]
   if (rights.rename) items.push({ icon: 'edit', label: labels.editTopic, run: () => show(<TopicDialog room={room} />) })
   if (isAdmin && !encrypted && feature_level >= teamLevel) {

@@ -8,13 +8,22 @@ import { useLabels } from '../components/labels.js'
 import { isComposing } from '../core/text.js'
 import { useConversations, useFurtherConversations } from '../hooks/conversations.js'
 import { useFollowedThreads } from '../hooks/followed-threads.js'
-import { teamLevel, useFeatureLevel, usePermissions } from '../hooks/permissions.js'
+import { mentionsLevel, teamLevel, useFeatureLevel, usePermissions } from '../hooks/permissions.js'
 import { useProfile } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { replaceable } from '../ui/components.js'
 import { moveFocus } from '../ui/dialog.js'
 import { useOverlays } from '../ui/overlays.js'
-import { ChannelBrowser, Finder, NewConversation, SavedMessages, Settings, ThreadList } from '../views/index.js'
+import {
+  ChannelBrowser,
+  Finder,
+  MarkAllReadDialog,
+  MentionList,
+  NewConversation,
+  SavedMessages,
+  Settings,
+  ThreadList,
+} from '../views/index.js'
 import { UnreadCount } from './excerpt.js'
 import { type ChatLocation, ListingContext } from './listing.js'
 
@@ -29,7 +38,7 @@ export interface SidebarProps {
   children?: ReactNode
 }
 
-type Tab = 'chats' | 'threads' | 'savedMessages' | 'archived'
+type Tab = 'chats' | 'threads' | 'savedMessages' | 'archived' | 'mentions'
 
 /** The first pane of `Chat`: conversations, followed threads, and a field to find or start a conversation. */
 export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSelect, onSearch, tools, children }): ReactNode {
@@ -47,6 +56,11 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
   const open = (room: string) => {
     setText('')
     onSelect({ room })
+  }
+  const hasMentions = useFeatureLevel() >= mentionsLevel
+  const toggleMentions = () => {
+    setText('')
+    setTab(tab === 'mentions' && !typed ? 'chats' : 'mentions')
   }
   const onKeyDown = (event: KeyboardEvent) => {
     if (isComposing(event.nativeEvent)) return
@@ -73,16 +87,20 @@ export const Sidebar = replaceable('Sidebar', function Sidebar({ selected, onSel
           <IconButton icon="compose" label={labels.newConversation} onClick={() => show(<NewConversation onCreated={open} />)} />
         )}
       </div>
-      <input
-        ref={field}
-        type="search"
-        className="starling-input"
-        placeholder={labels.findConversation}
-        aria-label={labels.findConversation}
-        value={text}
-        onChange={(event) => setText(event.target.value)}
-        onKeyDown={onKeyDown}
-      />
+      <div className="starling-find">
+        <input
+          ref={field}
+          type="search"
+          className="starling-input"
+          placeholder={labels.findConversation}
+          aria-label={labels.findConversation}
+          value={text}
+          onChange={(event) => setText(event.target.value)}
+          onKeyDown={onKeyDown}
+        />
+        {hasMentions && <IconButton icon="at" label={labels.mentions} aria-pressed={tab === 'mentions'} onClick={toggleMentions} />}
+        <IconButton icon="seen" label={labels.markAllRead} aria-haspopup="dialog" onClick={() => show(<MarkAllReadDialog />)} />
+      </div>
       {!selected && <ConnectionBanner />}
       {uplink.offline && (
         <p className="starling-banner" role="status">
@@ -109,6 +127,7 @@ function TabContent({ tab, selected, onSelect }: { tab: Tab } & Pick<SidebarProp
   useFurtherConversations(tab === 'archived')
   if (tab === 'threads') return <ThreadList onSelect={onSelect} />
   if (tab === 'savedMessages') return <SavedMessages onSelect={onSelect} />
+  if (tab === 'mentions') return <MentionList room={selected} onSelect={onSelect} />
   const open = (room: string) => onSelect({ room })
   return (
     <>
@@ -132,7 +151,9 @@ function Tabs({ tab, onChange }: { tab: Tab; onChange(tab: Tab): void }): ReactN
   const labels = useLabels()
   const { conversations, unread, hasMore } = useConversations()
   const { unreadThreads, error } = useFollowedThreads()
-  const counts = { chats: unread, threads: unreadThreads, savedMessages: 0, archived: 0 }
+  // Other apps and earlier releases archive for good, so such a conversation does not return by itself.
+  const archived = conversations.filter((c) => c.archived && (c.mentions.length > 0 || (c.otherUser && c.unread > 0))).length
+  const counts = { chats: unread, threads: unreadThreads, savedMessages: 0, archived }
   const unsupported = error && 'code' in error && error.code === 'unsupported'
   const savedMessages = useFeatureLevel() >= teamLevel
   const shown = { chats: true, threads: !unsupported, savedMessages, archived: hasMore || conversations.some((c) => c.archived) }

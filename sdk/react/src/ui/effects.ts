@@ -23,6 +23,13 @@ export function restoreFocus(opener: Element | null | undefined): void {
   opener.focus({ preventScroll: true })
 }
 
+/** Focuses the first of the matching elements that can take the focus, unless another element has it. */
+export function keepFocusIn(chat: Element | null | undefined, selector: string): void {
+  for (const element of chat?.querySelectorAll<HTMLElement>(selector) ?? []) {
+    if (document.activeElement === document.body) element.focus({ preventScroll: true })
+  }
+}
+
 /** Returns a ref, and whether its element has come into view. */
 export function useAppeared<E extends Element>(): [ref: (element: E | null) => void, appeared: boolean] {
   const [element, ref] = useState<E | null>(null)

@@ -2,7 +2,7 @@ import { type ReactNode, useEffect, useRef, useState } from 'react'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { isComposing } from '../core/text.js'
-import { restoreFocus } from './effects.js'
+import { keepFocusIn, restoreFocus } from './effects.js'
 
 interface PanelProps {
   title: string
@@ -22,8 +22,13 @@ export function Panel({ title, onClose, closeLabel, tools, className = '', child
   const [opener] = useState(() => globalThis.document?.activeElement)
   useEffect(() => {
     if (!panel.current?.contains(document.activeElement)) panel.current?.focus({ preventScroll: true })
-    // Removing the panel leaves the focus on the body.
-    return () => queueMicrotask(() => document.activeElement === document.body && restoreFocus(opener))
+    const chat = panel.current?.closest('.starling-chat, .starling-layout')
+    // Removing the panel leaves the focus on the body. The opener may be gone, or a link may have opened the panel.
+    return () =>
+      queueMicrotask(() => {
+        if (document.activeElement === document.body) restoreFocus(opener)
+        keepFocusIn(chat, '.starling-header button')
+      })
   }, [opener])
   return (
     <section

@@ -22,6 +22,10 @@ export const TopicDialog = view('TopicDialog')
 export const IncomingWebhooks = view('IncomingWebhooks')
 /** The messages that the user has saved. */
 export const SavedMessages = view('SavedMessages')
+/** The messages that mention the user, newest first. */
+export const MentionList = view('MentionList')
+/** A dialog that marks all conversations and threads as read, as far as they were listed when it opened. */
+export const MarkAllReadDialog = view('MarkAllReadDialog')
 /** A dialog that sets the user's status. */
 export const StatusDialog = view('StatusDialog')
 
