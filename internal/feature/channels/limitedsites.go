@@ -24,12 +24,12 @@ func (s *Service) askReplica(ctx context.Context, args peerop.ChannelsArgs) (fou
 	return s.askCopy(ctx, args)
 }
 
-// copiesOf returns the nodes outside sites that have a copy of a site's group.
+// copiesOf returns the nodes outside sites that have a copy of a group.
 func (s *Service) copiesOf(group uint32) []string {
 	return slices.DeleteFunc(slices.Clone(s.cfg.Cluster.Replicas(group).Learners), s.cfg.Cluster.InSite)
 }
 
-// askCopy asks a copy of a site's group.
+// askCopy asks a copy of a group.
 func (s *Service) askCopy(ctx context.Context, args peerop.ChannelsArgs) (found peerop.FoundChannels, err error) {
 	cl, copies := s.cfg.Cluster, s.copiesOf(args.Group)
 	site, _ := cl.State().SiteOfGroup(args.Group)

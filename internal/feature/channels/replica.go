@@ -20,7 +20,8 @@ func (s *Service) checkCurrent(ctx context.Context, a peerop.ChannelsArgs) error
 	host, hasReplica := s.cfg.Replicas.Host(), s.cfg.Replicas.Has(a.Group)
 	isCopy := s.cfg.Cluster.RemoteSite(a.Group) != ""
 	isRecent := a.Browse && s.cfg.Replicas.CheckRecent(a.Group) == nil
-	if hasReplica && (isCopy || isRecent) {
+	standsIn := a.Browse && a.Digest // for a group that is cut off; see findNamesakes
+	if hasReplica && (isCopy || isRecent || standsIn) {
 		return nil
 	}
 	return host.Barrier(ctx, a.Group)

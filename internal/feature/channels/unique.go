@@ -206,20 +206,21 @@ func (s *Service) isTaken(ctx context.Context, args peerop.ChannelsArgs, own str
 	return false, err
 }
 
-// findNamesakes asks one group. A site that is offline must not stop everyone else from naming channels.
-// It cannot name any itself meanwhile, so the copy of its group stands in.
+// findNamesakes asks one group. A site or a region that is offline must not stop everyone else from naming
+// channels. Without the lock it cannot name any itself, so the copy of its group stands in.
 func (s *Service) findNamesakes(ctx context.Context, group uint32, args peerop.ChannelsArgs) peerop.FoundChannels {
 	found := s.askGroup(ctx, group, args)
-	switch {
-	case !found.Incomplete:
-	case s.cfg.Cluster.RemoteSite(group) != "":
-		ctx, cancel := context.WithTimeout(ctx, groupTimeout)
-		defer cancel()
-		args.Group = group
-		found, _ = s.askCopy(ctx, args)
-		found.Incomplete = false
-	default: // a channel was renamed during the read, or an election has outlasted groupTimeout
-		found = s.askGroup(ctx, group, args)
+	if !found.Incomplete {
+		return found
 	}
+	ofSite := s.cfg.Cluster.RemoteSite(group) != ""
+	if !ofSite && !s.cfg.Router.GroupCutOff(group) { // a rename during the read, or a slow election
+		return s.askGroup(ctx, group, args)
+	}
+	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
+	defer cancel()
+	args.Group, args.Browse = group, true
+	found, err := s.askCopy(ctx, args)
+	found.Incomplete = !ofSite && (found.Incomplete || err != nil) // a site need not have a copy
 	return found
 }
