@@ -19,6 +19,9 @@ const secretLength = 26
 // returnRequest is the body of any of returnActions.
 type returnRequest struct {
 	Secret, Nonce, Device string
+	App, Address, Code    string
+	// Language is that of a mail: "zh", or else English.
+	Language string
 
 	http *http.Request
 }
@@ -30,12 +33,25 @@ var returnActions = map[string]returnAction{
 	"account":       ofDevice((*Service).describeAccount),
 	"recovery-code": ofDevice((*Service).replaceRecoveryCode),
 	"recover":       (*Service).recoverAccount,
+
+	"methods":        (*Service).describeMethods,
+	"mail-code":      (*Service).requestSignInCode,
+	"mail-redeem":    (*Service).redeemSignInCode,
+	"address-code":   ofDevice((*Service).requestAddressCode),
+	"address-verify": ofDevice((*Service).verifyAddress),
+	"address-remove": ofDevice((*Service).removeAddress),
 }
 
 // returnStatuses continues statuses.
 var returnStatuses = map[*wire.Error]int{
 	errNoRecovery: http.StatusUnauthorized,
 	errUsesLogin:  http.StatusForbidden,
+
+	errWrongCode:    http.StatusUnauthorized,
+	errNoEmail:      http.StatusForbidden,
+	errUnmailable:   http.StatusBadRequest,
+	errAddressTaken: http.StatusConflict,
+	errMailsUsedUp:  http.StatusConflict,
 }
 
 func (s *Service) serveReturn(w http.ResponseWriter, r *http.Request, handle returnAction) error {
@@ -78,6 +94,10 @@ type account struct {
 	// Recovery means that the user can have a recovery code. RecoveryCreated is 0 unless they have one.
 	Recovery        bool  `json:"recovery,omitzero"`
 	RecoveryCreated int64 `json:"recovery_created_ms,omitzero"`
+	// Email means that the user can verify an address, and EmailSignIn that it gets sign-in codes.
+	Email       bool   `json:"email,omitzero"`
+	EmailSignIn bool   `json:"email_sign_in,omitzero"`
+	Address     string `json:"address,omitzero"`
 }
 
 func (s *Service) describeAccount(ctx context.Context, device record, _ returnRequest) (any, error) {
@@ -93,16 +113,25 @@ func (s *Service) describeAccount(ctx context.Context, device record, _ returnRe
 	}
 	err = s.refuseLoginDevice(ctx, device)
 	a.SingleSignOn = err == errUsesLogin
-	switch {
-	case a.SingleSignOn, !s.cfg.Cluster.Supports(directory.LevelRelease07):
-		return a, nil
-	case err != nil:
+	if err != nil && !a.SingleSignOn {
 		return nil, err
 	}
-	rec, err := s.readRecovery(ctx, device.app, device.user)
-	a.Recovery = true
-	if s.checkRecovery(rec) == nil {
-		a.RecoveryCreated = rec.Created
+	if !s.cfg.Cluster.Supports(directory.LevelRelease07) {
+		return a, nil
+	}
+	if !a.SingleSignOn {
+		rec, err := s.readRecovery(ctx, device.app, device.user)
+		if err != nil {
+			return nil, err
+		}
+		if s.checkRecovery(rec) == nil {
+			a.RecoveryCreated = rec.Created
+		}
+		a.Recovery, a.Email, a.EmailSignIn = true, s.hasEmail(ctx, device.app), s.signsInByEmail(ctx, device.app)
+	}
+	a.Address, err = s.cfg.Email.Address(ctx, device.app, device.user)
+	if s.cfg.Cluster.AtSite() { // one that lacks the app's latest email settings must still offer a recovery code
+		return a, nil
 	}
 	return a, err
 }

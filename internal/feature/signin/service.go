@@ -5,7 +5,7 @@
 // nodes at which they are in use watch its record. See docs/adr/0057-device-sign-ins.md.
 //
 // Colleagues are invited by link or by mail, and again until they accept (colleague.go, invitee.go).
-// A user without a device returns with a recovery code (recovery.go).
+// A user without a device returns with a recovery code (recovery.go) or a mailed code (mailcode.go).
 //
 // Its tests run on clusters, in test/mesh/access/signin_*.go.
 package signin
@@ -96,6 +96,9 @@ type Service struct {
 
 	bySecret, byAddress, bySponsor *keylimit.Limiter
 
+	byRecipient *keylimit.Limiter
+	codeMails   chan struct{} // holds a token for each sign-in code that is being mailed
+
 	mu         sync.Mutex
 	exchanging map[ref]chan struct{} // closed when the exchange ends
 	untilLeak  context.Context       // ends when a key is marked as leaked
@@ -108,6 +111,7 @@ func New(cfg Config) *Service {
 		cfg: cfg, queued: make(chan struct{}, 1), exchanging: map[ref]chan struct{}{},
 		bySecret: keylimit.New(signInInterval, signInBurst), byAddress: keylimit.New(signInInterval, signInBurst), bySponsor: keylimit.New(sponsorInterval, sponsorBurst),
 	}
+	s.byRecipient, s.codeMails = keylimit.New(addressInterval, addressBurst), make(chan struct{}, maxConcurrentCodeMails)
 	s.untilLeak, s.leak = context.WithCancel(context.Background())
 	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
 	query.Handle(cfg.Registry, admin.MailInvitation, s.mailInvitation)
