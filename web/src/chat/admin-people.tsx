@@ -113,7 +113,9 @@ function Reactivate({ person, open }: { person: Person; open: Open }): ReactNode
   return (
     <Confirm
       title={say('Reactivate {}?', person.name)}
-      text={say('Their devices stay signed out. They return with single sign-on, or with a new link from the operator of the server.')}
+      text={say(
+        'Their devices stay signed out. They return with their recovery code, a code by email or single sign-on. Without these, they need a link from the operator of the server.',
+      )}
       submit={say('Reactivate')}
       action={() => call('team.suspend', person.user, 'undo').then(() => open())}
       onCancel={() => open()}

@@ -90,8 +90,8 @@ const chinese: Record<string, string> = {
   Reactivate: '恢复',
   'Only the operator can reactivate': '仅运维人员可以恢复',
   'Reactivate {}?': '恢复 {}？',
-  'Their devices stay signed out. They return with single sign-on, or with a new link from the operator of the server.':
-    '对方的设备仍处于退出状态，需通过单点登录或服务器运维人员提供的新链接重新登录。',
+  'Their devices stay signed out. They return with their recovery code, a code by email or single sign-on. Without these, they need a link from the operator of the server.':
+    '对方的设备仍处于退出状态，可通过恢复码、邮件验证码或单点登录重新登录，否则需要服务器运维人员提供新链接。',
   '{} is deactivated': '{} 已停用',
   'No room needed a new owner.': '没有需要移交的会话。',
   'Passed to {}': '已移交给 {}',

@@ -26,6 +26,7 @@ import { InviteButton } from './invite-buttons'
 import { followSession } from './nodes'
 import { NotificationOffer } from './notification-offer'
 import { useNotifications } from './notifications'
+import { RecoveryReminder } from './recovery-reminder'
 import { settingsOpen } from './settings-state'
 import { useUnread } from './unread'
 import { labels, say } from './words'
@@ -38,6 +39,7 @@ const components: Components = {
     <Sidebar {...props} tools={<IconButton icon="theme" label={`${say('Theme')}: ${say(theme.value)}`} onClick={nextTheme} />}>
       <InviteButton />
       <AdminButton />
+      <RecoveryReminder />
       <NotificationOffer />
       <Badge />
     </Sidebar>

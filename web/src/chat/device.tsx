@@ -4,6 +4,7 @@ import { isVerified, savedAccount, signOut, staying } from './account'
 import { LanguageChoice } from './language-choice'
 import { NotificationSwitches } from './notification-views'
 import { unsubscribe } from './notifications'
+import { LastDeviceWarning } from './recovery'
 import { setStaying, settingsOpen, useCountedAsOpen } from './settings-state'
 import { say } from './words'
 
@@ -44,6 +45,7 @@ function SignOut(): ReactNode {
   return (
     <FormDialog title={say('Sign out')} submit={say('Sign out')} danger onSubmit={submit}>
       <p>{say('Your drafts, unsent messages and saved conversations will be removed from this device.')}</p>
+      <LastDeviceWarning />
     </FormDialog>
   )
 }

@@ -1,48 +1,23 @@
 import { type ReactNode, useEffect, useState } from 'react'
-import { isOpaque } from '../../../sdk/react/src/core/names'
-import { localStore } from '../storage'
 import type { Account } from './account'
 import { LanguageChoice } from './language-choice'
-import { nonceKey, post } from './secret'
+import { newDevice } from './new-device'
+import { post } from './secret'
 import { SignIn } from './signin'
 import { say } from './words'
 
-const browsers = { Edge: /Edg/, Firefox: /Firefox|FxiOS/, Chrome: /Chrome|CriOS/, Safari: /Safari/ }
-const systems = { iPhone: /iPhone/, iPad: /iPad/, Android: /Android/, Windows: /Windows/, Mac: /Mac/, ChromeOS: /CrOS/, Linux: /Linux/ }
-const deviceName = () =>
-  [browsers, systems].flatMap((names) => Object.entries(names).find(([, pattern]) => pattern.test(navigator.userAgent))?.[0] ?? []).join(', ')
+export { ConfirmSwitch } from './new-device'
+export { ReturnButtons } from './return'
 
 type Refusal = 'invitation-used' | 'invitation-expired' | 'invitation-invalid'
 const refusals: Record<string, Refusal> = { conflict: 'invitation-used', token_expired: 'invitation-expired' }
 
-/** The stored nonce lets this browser, and no other, try again after a lost response. */
 async function redeem(secret: string): Promise<Account | Refusal> {
-  const nonce = localStore.getItem(nonceKey) || crypto.getRandomValues(new BigUint64Array(3)).join('-')
-  localStore.setItem(nonceKey, nonce)
-  const response = await post('redeem', { secret, nonce, device: deviceName() })
+  const response = await post('redeem', { secret, ...newDevice() })
   const answer = await response.json()
   if ([400, 401].includes(response.status)) return refusals[answer.code] ?? 'invitation-invalid'
   if (!response.ok) throw new Error(answer.message)
   return answer
-}
-
-const readableId = (user = '') => (isOpaque(user) ? '' : user)
-
-/** Asks before a link, which anyone can send, signs this device's user out. */
-export function ConfirmSwitch({ from, to, onAnswer }: { from: Partial<Account>; to: string; onAnswer(confirmed: boolean): void }): ReactNode {
-  const names = [from.name || readableId(from.user) || say('you'), readableId(to) || say('another user')]
-  return (
-    <div className="starling starling-placeholder signin">
-      <h1>{say('This link is for another account')}</h1>
-      <p className="starling-hint">{say('It signs {} out on this device, and signs {} in. To go back, you may need a new invitation.', ...names)}</p>
-      <button className="starling-button" onClick={() => onAnswer(false)}>
-        {say('Keep my account')}
-      </button>
-      <button className="starling-link" onClick={() => onAnswer(true)}>
-        {say('Switch account')}
-      </button>
-    </div>
-  )
 }
 
 /** Waits for a click, so that a mail scanner that runs the page does not use the invitation up. */

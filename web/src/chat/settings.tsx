@@ -3,8 +3,10 @@ import type { ReactNode } from 'react'
 import { Settings } from '../../../sdk/react/src/shell/settings'
 import { DeviceSettings } from './device'
 import { OtherDevices } from './devices'
+import { RecoverySettings } from './recovery'
 
 export { Offer } from './notification-views'
+export { RecoveryOffer } from './recovery'
 
 /** The kit's settings with those of the page. */
 export function PageSettings(): ReactNode {
@@ -12,6 +14,7 @@ export function PageSettings(): ReactNode {
     <Settings>
       <DeviceSettings />
       <OtherDevices />
+      <RecoverySettings />
     </Settings>
   )
 }

@@ -1,4 +1,4 @@
-import { type ReactNode, useState } from 'react'
+import { type ReactNode, useEffect, useState } from 'react'
 import { useSingleSignOn } from '../sso'
 import { LanguageChoice } from './language-choice'
 import { endFailed } from './secret'
@@ -22,6 +22,13 @@ function SingleSignOn(): ReactNode {
       </button>
     )
   )
+}
+
+/** The buttons for a recovery code and for a mailed code. They load on demand, with their forms. */
+function WaysBack(): ReactNode {
+  const [buttons, setButtons] = useState<ReactNode>()
+  useEffect(() => void import('./invitation').then(({ ReturnButtons }) => setButtons(<ReturnButtons />), console.warn), [])
+  return buttons
 }
 
 /** The page without a user. It takes a pasted link, because an installed app has no address bar. */
@@ -71,6 +78,7 @@ export function SignIn({ state, onSignOut }: { onSignOut?(): void; state: 'conne
           <button className="starling-button">{say('Sign in')}</button>
         </form>
       )}
+      {state !== 'suspended' && <WaysBack />}
       {(state === 'refused' || state === 'suspended') && (
         <button className="starling-link" onClick={() => location.reload()}>
           {say('Retry')}
