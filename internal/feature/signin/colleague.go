@@ -38,11 +38,11 @@ const (
 )
 
 var (
-	errOnlyAdmins  = wire.Errorf(wire.CodeForbidden, "only administrators may invite by address, or invite a person again")
-	errBadAddress  = wire.Errorf(wire.CodeBadRequest, "email must be one address, such as ann@example.org, and excludes renew")
+	errOnlyAdmins  = wire.Errorf(wire.CodeForbidden, "only administrators may invite by address, or again")
+	errBadAddress  = wire.Errorf(wire.CodeBadRequest, "email must be one valid address, and excludes renew")
 	errNoInvitee   = wire.Errorf(wire.CodeNotFound, "the app has no such user")
-	errBadList     = wire.Errorf(wire.CodeBadRequest, "the body must be a JSON object of at most 256 KiB with secret and text")
-	errLevelTooLow = wire.Errorf(wire.CodeConflict, "this needs feature level 7: ask the operator to complete the upgrade")
+	errBadList     = wire.Errorf(wire.CodeBadRequest, "the body must be JSON with secret and text, up to 256 KiB")
+	errLevelTooLow = wire.Errorf(wire.CodeConflict, "this needs feature level 7: the upgrade is not complete")
 )
 
 // colleague is whom a device wants to invite: a new person, or with user one who has yet to accept.

@@ -211,7 +211,8 @@ func (s *Service) invitationState(ctx context.Context, app, user, by string) (st
 }
 
 func (v invitee) hasSignedIn(records []record) bool {
-	return v.Accepted != "" || v.wasOnline || slices.ContainsFunc(records, func(rec record) bool { return rec.Used != 0 })
+	isDevice := func(rec record) bool { return rec.Used != 0 }
+	return v.Accepted != "" || v.wasOnline || slices.ContainsFunc(records, isDevice)
 }
 
 func (s *Service) isOpen(v invitee, rec record) bool {

@@ -14,7 +14,11 @@ import (
 // Administrators appoint and remove each other. Each change checks the caller's role again in the document
 // that it replaces, so changes take effect in one order: of two who remove each other, the second is refused.
 
-var errLastAdmin = wire.Errorf(wire.CodeConflict, "the last administrator cannot be removed: appoint another one first")
+var (
+	errLastAdmin   = wire.Errorf(wire.CodeConflict, "the last administrator cannot be removed: appoint another first")
+	errNarrowToken = wire.Errorf(wire.CodeForbidden,
+		"naming an administrator needs a token with all scopes in all rooms")
+)
 
 // appointerHash stands for an appointer in a grant, so that the document keeps no ID of an erased user.
 func appointerHash(grant, user string) string { return directory.Fingerprint([]byte(grant + user)) }
@@ -27,7 +31,7 @@ func (s *Service) appoint(ctx context.Context, p relay.Peer, a admin.TeamUserArg
 		return none, err
 	}
 	if p.Lacks != 0 || p.Rooms != "" {
-		return none, wire.Errorf(wire.CodeForbidden, "naming an administrator needs a token with all scopes in all rooms")
+		return none, errNarrowToken
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -69,7 +73,7 @@ func (s *Service) checkAppointee(ctx context.Context, p relay.Peer, user string)
 	}
 	invitation, err := s.invitationOf(ctx, p.App, user, p.User)
 	if err == nil && invitation.State != admin.InvitationAccepted {
-		return wire.Errorf(wire.CodeConflict, "%q has not signed in yet, and cannot become an administrator before", user)
+		return wire.Errorf(wire.CodeConflict, "%q must sign in before becoming an administrator", user)
 	}
 	return err
 }

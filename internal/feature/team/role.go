@@ -102,7 +102,7 @@ func (s *Service) checkPerson(app, user string) error {
 // add handles admin.AddAdministrator.
 func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AdministratorArgs) (result admin.AddedAdministrator, _ error) {
 	if p.Lacks != 0 || p.Rooms != "" {
-		return result, wire.Errorf(wire.CodeForbidden, "naming an administrator needs a token with all scopes in all rooms")
+		return result, errNarrowToken
 	}
 	if err := s.prepare(ctx, a.App); err != nil {
 		return result, err
@@ -183,7 +183,8 @@ func (s *Service) replaceIn(d *document, app, user string, grants ...record) err
 	isObsolete := func(r record) bool { return r.User == user && !r.Removed || s.hasEnded(app, r) }
 	others := slices.DeleteFunc(d.Admins, isObsolete)
 	if len(others)+len(grants) > maxAdmins {
-		return wire.Errorf(wire.CodeTooMany, "app %q has %d administrators, which is the limit: remove one first", app, maxAdmins)
+		return wire.Errorf(wire.CodeTooMany,
+			"app %q has %d administrators, which is the limit: remove one first", app, maxAdmins)
 	}
 	d.Format, d.Admins = format, append(others, grants...)
 	return nil

@@ -38,14 +38,16 @@ func TestAdministratorsAppointAndRemove(t *testing.T) {
 		expectAnswer(t, ann, wire.CodeConflict, "team.admins.remove ann")
 		expectAnswer(t, ann, "", "team.suspend di")
 		for user, code := range map[string]string{
-			"waiting": wire.CodeConflict, "nobody": wire.CodeConflict, "di": wire.CodeForbidden, "webhook:a": wire.CodeBadRequest,
+			"waiting": wire.CodeConflict, "nobody": wire.CodeConflict,
+			"di": wire.CodeForbidden, "webhook:a": wire.CodeBadRequest,
 		} {
 			expectAnswer(t, ann, code, "team.admins.add "+user)
 		}
 		expectAnswer(t, ann, "", "team.admins.add bob")
 		expectAnswer(t, bob, "", "team.admins.add cy")
 		expectAnswer(t, ann, "", "team.admins.add cy") // it stays bob's appointment
-		if list := simcluster.OperateFirst(w, admin.Administrators, admin.AppArgs{App: "demo"}); list[2].AppointedBy != "bob" {
+		list := simcluster.OperateFirst(w, admin.Administrators, admin.AppArgs{App: "demo"})
+		if list[2].AppointedBy != "bob" {
 			t.Errorf("the administrators are %+v", list)
 		}
 		for range 2 {
@@ -55,13 +57,15 @@ func TestAdministratorsAppointAndRemove(t *testing.T) {
 			}
 		}
 		expectAnswer(t, bob, wire.CodeForbidden, "team.users")
-		if stored, _, err := w.First().Store().Get("demo", "administrators"); err != nil || strings.Contains(string(stored), `"bob"`) {
+		stored, _, err := w.First().Store().Get("demo", "administrators")
+		if err != nil || strings.Contains(string(stored), `"bob"`) {
 			t.Errorf("the former administrator is still stored: %s, %v", stored, err)
 		}
 		expectAnswer(t, ann, "", "team.admins.remove ann")
 		expectAdmins(w, "cy")
 
-		log, err := admin.AuditEntries.Call(t.Context(), w.First().Parts.Registry.As(simcluster.PushBackend), admin.AuditEntriesArgs{})
+		backend := w.First().Parts.Registry.As(simcluster.PushBackend)
+		log, err := admin.AuditEntries.Call(t.Context(), backend, admin.AuditEntriesArgs{})
 		ok(t, err)
 		var got []string
 		for _, e := range slices.Backward(log.Entries) {
@@ -69,7 +73,8 @@ func TestAdministratorsAppointAndRemove(t *testing.T) {
 				got = append(got, e.By+" "+verb+" "+e.Fields["user"])
 			}
 		}
-		if want := []string{"ann Add bob", "bob Add cy", "ann Remove bob", "ann Remove ann"}; !slices.Equal(got[1:], want) {
+		want := []string{"ann Add bob", "bob Add cy", "ann Remove bob", "ann Remove ann"}
+		if !slices.Equal(got[1:], want) {
 			t.Errorf("the audit log has %q, want the first grant and %q", got, want)
 		}
 	})
@@ -131,7 +136,8 @@ func TestAppointmentsAndMailsEndWithALeakedKey(t *testing.T) {
 		expectAnswer(t, colleagueAt(w, "cy", 0), "", "team.admins.add di")
 
 		w.ConsoleOperate("apps.keys.put", rand.Text(), system.Name, "next")
-		simcluster.OperateFirst(w, admin.DeleteAppKey, admin.DeleteAppKeyArgs{ID: rand.Text(), App: system.Name, Key: key.ID, Leaked: true})
+		leak := admin.DeleteAppKeyArgs{ID: rand.Text(), App: system.Name, Key: key.ID, Leaked: true}
+		simcluster.OperateFirst(w, admin.DeleteAppKey, leak)
 		time.Sleep(5 * time.Second)
 		expectAdmins(w, "ann")
 		ann.Asks("401", "redeem", mailedInvitation(w, "intruder@x.org"))

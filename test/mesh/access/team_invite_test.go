@@ -44,7 +44,8 @@ func (x inviter) invites(status, members string) (got invited) {
 	x.T.Helper()
 	body := x.posts("200", "invite", members)
 	_ = json.Unmarshal([]byte(body), &got) // the status shows a failure
-	if !regexp.MustCompile("^("+status+")$").MatchString(got.Status) || strings.Contains(body, "s1.") != (got.Status == "link") {
+	hasSecret := strings.Contains(body, "s1.")
+	if !regexp.MustCompile("^("+status+")$").MatchString(got.Status) || hasSecret != (got.Status == "link") {
 		x.T.Errorf("inviting %s: got %s, want the status %s", members, body, status)
 	}
 	return got
@@ -61,7 +62,8 @@ func mailedInvitation(w *simcluster.World, address string) string {
 	if len(mails) == 0 {
 		w.T.Fatalf("%s has no mail", address)
 	}
-	link := regexp.MustCompile(`(?m)^https://chat\.example\.com/chat/demo/#invite=(\S+)`).FindStringSubmatch(mails[len(mails)-1].Text)
+	pattern := regexp.MustCompile(`(?m)^https://chat\.example\.com/chat/demo/#invite=(\S+)`)
+	link := pattern.FindStringSubmatch(mails[len(mails)-1].Text)
 	if link == nil {
 		w.T.Fatalf("the mail has no link: %s", mails[len(mails)-1].Text)
 	}
@@ -78,7 +80,8 @@ func expectVerified(w *simcluster.World, user, want string) {
 // expectInvitation checks what the administrator ann sees, such as "invited renewable".
 func expectInvitation(w *simcluster.World, user, want string) {
 	w.T.Helper()
-	states, err := admin.TeamInvitations.Call(w.T.Context(), annAt(w, 0), admin.TeamInvitationsArgs{Users: []string{user}})
+	args := admin.TeamInvitationsArgs{Users: []string{user}}
+	states, err := admin.TeamInvitations.Call(w.T.Context(), annAt(w, 0), args)
 	ok(w.T, err)
 	if got := states[0].State + map[bool]string{true: " renewable"}[states[0].Renewable]; got != want {
 		w.T.Errorf("the invitation of %s is %q, want %q", user, got, want)
@@ -103,14 +106,14 @@ func withMailingAdmin(t *testing.T, test func(*testing.T, *simcluster.World, inv
 
 func TestAdministratorInvitesFortyByMail(t *testing.T) {
 	withMailingAdmin(t, func(t *testing.T, w *simcluster.World, ann inviter) {
-		ann.posts(`200 \{"people":\[\{"line":1,"name":"Bo","email":"bo@x.org"\}\],"skipped":\[.*"bad_address"\}\],"email":true`,
+		ann.posts(`200 .*"name":"Bo","email":"bo@x.org"\}\],"skipped":.*"bad_address"\}\],"email":true`,
 			"read-list", `"text":"Bo <BO@x.org>; Cy <cy@>"`)
 		var users []string
 		for n := range 40 {
 			users = append(users, ann.invites("mailed", someoneAt(fmt.Sprintf("p%d@x.org", n))).User)
 		}
 		if got := ann.invites("just_mailed", someoneAt("P0@X.org")).User; got != users[0] || len(w.Mail.Mails()) != 40 {
-			t.Errorf("a repetition has invited %s instead of %s, with %d mails in all", got, users[0], len(w.Mail.Mails()))
+			t.Errorf("a repetition has invited %s, not %s, with %d mails", got, users[0], len(w.Mail.Mails()))
 		}
 		if got := w.Mail.Mails()[0].Subject; got != "Ines invites you to the chat of demo" {
 			t.Errorf("the subject is %q", got)

@@ -17,6 +17,7 @@ export interface Invitee {
 export interface ListedPerson extends Invitee {
   line: number
   guessed?: boolean
+  maybe_title?: boolean
 }
 
 export interface Skipped {

@@ -105,7 +105,7 @@ function Paste({ text, onChange, onRead, onCancel }: PasteProps): ReactNode {
 function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode {
   const hasNamesake = ({ name }: ListedPerson) => list.known.has(fold(name))
   // Without an address, only the name shows that a person was invited before.
-  const [chosen, setChosen] = useState(() => list.people.filter((person) => person.email || !hasNamesake(person)))
+  const [chosen, setChosen] = useState(() => list.people.filter((person) => person.email || !(hasNamesake(person) || person.maybe_title)))
   const toggle = (person: ListedPerson) => setChosen(list.people.filter((other) => chosen.includes(other) !== (other === person)))
   const mails = list.email ? chosen.filter(({ email }) => email).length : 0
   const start = () =>
@@ -125,6 +125,7 @@ function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode
               <input type="checkbox" checked={chosen.includes(person)} onChange={() => toggle(person)} />
               <Lines title={person.name} text={person.email ?? say('No address')}>
                 {person.guessed && <b>{say('Check the name. A header row tells which columns to use.')}</b>}
+                {person.maybe_title && <b>{say('This may be a title. Tick it if it is a person.')}</b>}
                 {hasNamesake(person) && <b>{say('Someone with this name is already here.')}</b>}
               </Lines>
             </label>

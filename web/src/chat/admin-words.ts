@@ -38,6 +38,7 @@ const chinese: Record<string, string> = {
   'The operator of the server must first complete its upgrade.': '服务器运维人员需要先完成升级。',
   'By mail: {}. With a link for you to pass on: {}.': '通过邮件：{} 人。由你转交链接：{} 人。',
   'This server sends no mail. Its operator can set that up.': '此服务器不发送邮件，运维人员可以进行设置。',
+  'This may be a title. Tick it if it is a person.': '这可能是标题。如果是人员，请勾选。',
   'No address': '没有邮箱地址',
   'Check the name. A header row tells which columns to use.': '请核对姓名。加上表头可以指明使用哪些列。',
   'Someone with this name is already here.': '已有同名人员。',

@@ -23,8 +23,9 @@ const style = `
 .admin .person > .starling-option { flex: 1 1 220px; min-width: 0; width: auto }
 .admin-actions { display: flex; flex-wrap: wrap; gap: 6px; align-items: center; margin-inline-start: auto }
 .admin-actions .starling-button { padding-inline: 10px; font-size: 0.9em }
-.admin-lines { display: grid; flex: 1; justify-items: start; padding-block: 4px }
+.admin-lines { display: flex; flex: 1; flex-direction: column; align-items: start; min-width: 0; padding-block: 4px }
 .admin-lines > :not(:first-child), .admin .skipped { font-size: 0.9em }
+.admin-lines > * { max-width: 100% }
 .admin .invitees label { align-items: center }
 .admin .skipped { max-height: 16dvh; overflow-y: auto }
 .admin .skipped li { min-height: 0 }

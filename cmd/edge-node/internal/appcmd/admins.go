@@ -94,7 +94,8 @@ func printAdded(w io.Writer, added admin.AddedAdministrator) {
 func (a *app) adminsRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove APP USER", Short: "Take the administrator's role from a user",
-		Long:    "Take the administrator's role from a user, also in open sessions. The user stays signed\nin, and keeps their roles in rooms. A warning names each administrator whom they appointed.",
+		Long: `Take the administrator's role from a user, also in open sessions. The user stays signed
+in, and keeps their roles in rooms. A warning names each administrator whom they appointed.`,
 		Example: "  edge-node apps admins remove myapp alice",
 		Args:    cli.RequireArgs("APP", "USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {

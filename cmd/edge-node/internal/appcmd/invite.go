@@ -122,6 +122,7 @@ func (a *app) mailInvitation(ctx context.Context, r admin.CreateInvitationArgs, 
 	case a.JSON:
 		return a.PrintJSON(mailed)
 	}
-	_, err = fmt.Fprintf(a.Stdout, "Mailed an invitation for %s to %s.\n", cli.Printable(r.User), cli.Printable(mailed.Address))
+	_, err = fmt.Fprintf(a.Stdout, "Mailed an invitation for %s to %s.\n",
+		cli.Printable(r.User), cli.Printable(mailed.Address))
 	return err
 }

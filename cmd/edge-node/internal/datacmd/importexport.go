@@ -42,7 +42,7 @@ func (f *exportFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.skipFailed, "skip-failed-downloads", false, "go on even if many downloads in a row fail; a later import adds those files")
 	cli.Must(cmd.RegisterFlagCompletionFunc("public-teams", cobra.FixedCompletions([]string{"all", "none"}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.Flags().BoolVar(&f.deleteMissing, "delete-missing", false, "delete the messages of earlier imports that the export lacks; list them first with --dry-run")
-	cmd.Flags().BoolVar(&f.invite, "invite", false, "then mail an invitation to each of an export's active members who has never signed in")
+	cmd.Flags().BoolVar(&f.invite, "invite", false, "mail invitations to an export's active members who never signed in")
 	cmd.Flags().StringVar(&f.folder, "download", "", "download a Slack export's files and avatars into this folder, and import them")
 	cmd.Flags().StringVar(&f.tokenFile, "slack-token-file", "", "file with a Slack token that has the scope files:read, if the export's links need one")
 	cmd.Flags().StringVar(&f.networks, "download-networks", "", "private networks that --download may reach, separated by commas, such as 10.1.0.0/16")

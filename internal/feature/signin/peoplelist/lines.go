@@ -41,7 +41,7 @@ func mailboxOf(text string) (who Person) {
 	}
 	name := addressLike.ReplaceAllString(text, "")
 	name = leftOvers.ReplaceAllString(leftOvers.ReplaceAllString(name, ""), "") // "mailto:" is inside the brackets
-	name = strings.Trim(name, " \t<>-–:")
+	name = strings.Trim(name, " \t<>-–:,;")
 	for _, pair := range []string{`""`, "''", "()"} {
 		if len(name) >= 2 && name[0] == pair[0] && name[len(name)-1] == pair[1] {
 			name = name[1 : len(name)-1]
@@ -74,6 +74,18 @@ func (p *parser) readLines(lines []line) {
 			p.readCells(l, cells)
 		}
 		i += used - 1
+	}
+}
+
+// markTitles marks what may be the title or the footer of a sheet, which looks like a name.
+func (p *parser) markTitles() {
+	hasAddress := func(who Person) bool { return who.Address != "" }
+	if !slices.ContainsFunc(p.People, hasAddress) {
+		return
+	}
+	for i := range p.People {
+		isEnclosed := slices.ContainsFunc(p.People[:i+1], hasAddress) && slices.ContainsFunc(p.People[i:], hasAddress)
+		p.People[i].MaybeTitle = !isEnclosed
 	}
 }
 

@@ -49,6 +49,8 @@ type Person struct {
 	Address string `json:"email,omitzero"`
 	// Guessed means that the line has further columns, and no header says which are the name.
 	Guessed bool `json:"guessed,omitzero"`
+	// MaybeTitle marks a name above or below all addresses of a list without a header.
+	MaybeTitle bool `json:"maybe_title,omitzero"`
 }
 
 // Skipped is a line, or one recipient in it, that yields no person.
@@ -91,6 +93,7 @@ func Parse(text string) List {
 		p.readTable(h, read[:at+1], read[at+1:])
 	} else {
 		p.readLines(read)
+		p.markTitles()
 	}
 	if len(lines) > maxLines {
 		p.skip(lines[maxLines], TooMany)

@@ -9,13 +9,17 @@ import (
 	"github.com/starling-im/starling/internal/feature/email"
 )
 
-// describe has "NAME <ADDRESS>" for each person, with "?" if the name is a guess, and then "LINE:REASON".
+// describe has "NAME <ADDRESS>" for each person, with "?" if the name is a guess and "!" if it may be a
+// title, and then "LINE:REASON".
 func describe(list List) string {
 	var parts []string
 	for _, p := range list.People {
 		text := fmt.Sprintf("%s <%s>", p.Name, strings.TrimSuffix(p.Address, "@x.org"))
 		if p.Guessed {
 			text += "?"
+		}
+		if p.MaybeTitle {
+			text += "!"
 		}
 		parts = append(parts, text)
 	}
@@ -46,6 +50,7 @@ var samples = map[string]string{
 	"Ann Lee\tSales\tann@x.org\nBob\tRay\tSales\tbob@x.org":                  "Ann Lee <ann>? | Bob Ray <bob>?",
 	"\"Lee, Bob\",bob@x.org\nSeán O'Neil,o'neil@x.org":                       "Lee, Bob <bob> | Seán O'Neil <o'neil>",
 	"Ann Lee\nBob\tRay\nAnn Lee\nA.B. Cy":                                    "Ann Lee <> | Bob Ray <> | Ann Lee <> | A.B. Cy <>",
+	"Staff\nann@x.org\nCy\nbob@x.org\nTotal":                                 "Staff <>! | ann <ann> | Cy <> | bob <bob> | Total <>!",
 	// Mail programs
 	`Ann Lee <ann@x.org>, "Lee, Bob" <bob@x.org>; cy@x.org,`:              "Ann Lee <ann> | Lee, Bob <bob> | cy <cy>",
 	"To: Lee, Ann <ann@x.org>; Ray, Bob <bob@x.org>":                      "Lee, Ann <ann> | Ray, Bob <bob>",
@@ -79,7 +84,8 @@ func TestLongListIsCutWithANotice(t *testing.T) {
 		fmt.Fprintf(&text, "p%d@x.org\n", n)
 	}
 	list := Parse(text.String())
-	if want := (Skipped{maxPeople + 1, "p500@x.org", TooMany}); len(list.People) != maxPeople || len(list.Skipped) != 1 || list.Skipped[0] != want {
+	want := Skipped{maxPeople + 1, "p500@x.org", TooMany}
+	if len(list.People) != maxPeople || len(list.Skipped) != 1 || list.Skipped[0] != want {
 		t.Errorf("got %d people and %v, want %d and %v", len(list.People), list.Skipped, maxPeople, want)
 	}
 	for _, text := range []string{strings.Repeat("1\n", 3*maxLines), strings.Repeat("<@>;", 3*maxLines)} {

@@ -105,7 +105,8 @@ func readRow(lines []line, separator rune) (cells []string, used int) {
 	}
 	cells, err := read(text, false)
 	swallowsAddress := func(cell string) bool { return strings.Contains(cell, "\n") && hasAt(cell) }
-	if err != nil || strings.Count(strings.Join(cells, ""), "\n") != used-1 || slices.ContainsFunc(cells, swallowsAddress) {
+	hasAllLines := strings.Count(strings.Join(cells, ""), "\n") == used-1
+	if err != nil || !hasAllLines || slices.ContainsFunc(cells, swallowsAddress) {
 		cells, _ = read(lines[0].text, true)
 		used = 1
 	}
