@@ -2,18 +2,13 @@ package email
 
 import (
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
 	"strings"
 	"time"
 
 	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/access/accessend"
+	"github.com/starling-im/starling/internal/core/keyring/recordcrypt"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -76,7 +71,7 @@ func (b book) readRecord(ctx context.Context, user string) (record, error) {
 	e, err := b.read(ctx, user, room.RecordEmail, recordName)
 	for _, key := range b.keys {
 		rec := record{user: user, version: e.Seq}
-		if decrypt(derive(key, "record", user), e.Content, &rec) {
+		if decrypt(recordcrypt.Derive(key, "record", user), e.Content, &rec) {
 			return rec, nil
 		}
 	}
@@ -101,7 +96,7 @@ func (b book) validRecord(ctx context.Context, user string) (record, error) {
 }
 
 func (b book) encodeRecord(rec record) string {
-	return encrypt(derive(b.keys[0], "record", rec.user), rec)
+	return encrypt(recordcrypt.Derive(b.keys[0], "record", rec.user), rec)
 }
 
 func (b book) writeRecord(ctx context.Context, user, value string, version uint64) error {
@@ -118,8 +113,9 @@ type pointer struct {
 }
 
 func pointerOf(key []byte, address string) pointer {
-	hash := hex.EncodeToString(derive(key, "pointer name", address)[:16])
-	return pointer{room.AccountsUserPrefix + hash[:2], pointerPrefix + hash, derive(key, "pointer", address)}
+	hash := hex.EncodeToString(recordcrypt.Derive(key, "pointer name", address)[:16])
+	shard := room.AccountsUserPrefix + hash[:2]
+	return pointer{shard, pointerPrefix + hash, recordcrypt.Derive(key, "pointer", address)}
 }
 
 func (b book) readPointer(ctx context.Context, p pointer) (user string, version uint64, _ error) {
@@ -143,7 +139,8 @@ func (b book) dropPointers(ctx context.Context, address, user string) {
 	for _, key := range b.keys {
 		p := pointerOf(key, address)
 		if found, version, _ := b.readPointer(ctx, p); found == user {
-			_, _ = b.cfg.Router.SendWait(ctx, room.PutRecord(b.app, p.shard, room.RecordSubjects, p.name, "").IfVersion(version))
+			deletion := room.PutRecord(b.app, p.shard, room.RecordSubjects, p.name, "")
+			_, _ = b.cfg.Router.SendWait(ctx, deletion.IfVersion(version))
 		}
 	}
 }
@@ -168,26 +165,8 @@ func (b book) holder(ctx context.Context, address string) (_ record, pointerVers
 	return record{}, pointerVersion, nil
 }
 
-func derive(key []byte, purpose, subject string) []byte {
-	h := hmac.New(sha256.New, key)
-	h.Write([]byte(purpose + "\x00" + subject))
-	return h.Sum(nil)
-}
-
-// newCipher cannot fail for a result of derive.
-func newCipher(key []byte) cipher.AEAD {
-	block, _ := aes.NewCipher(key)
-	aead, _ := cipher.NewGCMWithRandomNonce(block)
-	return aead
-}
-
-func encrypt(key []byte, value any) string {
-	plain, _ := json.Marshal(value) // strings and numbers
-	return valueVersion + base64.RawURLEncoding.EncodeToString(newCipher(key).Seal(nil, nil, plain, nil))
-}
+func encrypt(key []byte, value any) string { return valueVersion + recordcrypt.Encrypt(key, value) }
 
 func decrypt(key []byte, text string, value any) bool {
-	encrypted, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, valueVersion))
-	plain, err := newCipher(key).Open(nil, nil, encrypted, nil)
-	return err == nil && json.Unmarshal(plain, value) == nil
+	return recordcrypt.Decrypt(key, strings.TrimPrefix(text, valueVersion), value)
 }

@@ -153,6 +153,7 @@ func printMail(w io.Writer, app string, m *Message) error {
 		text += "List-Unsubscribe: <" + m.Unsubscribe + ">\n"
 	}
 	text += "\n" + strings.TrimRight(m.Text, "\n")
-	_, err := fmt.Fprintf(w, "Mail of app %s, which has no relay:\n  | %s\n", app, strings.ReplaceAll(text, "\n", "\n  | "))
+	text = strings.ReplaceAll(text, "\n", "\n  | ")
+	_, err := fmt.Fprintf(w, "Mail of app %s, which has no relay:\n  | %s\n", app, text)
 	return err
 }

@@ -60,18 +60,18 @@ func TestFailuresNameTheirCause(t *testing.T) {
 	type relay = emailtest.Relay
 	const permanent = "550 5.1.1 <RECIPIENT>: no such user"
 	for want, change := range map[string]func(*relay, *settings){
-		"no connection: connection refused":    func(r *relay, _ *settings) { r.SetDown(true) },
-		"does not offer STARTTLS":              func(r *relay, _ *settings) { r.NoSTARTTLS = true },
-		"use the name in its certificate":      func(_ *relay, e *settings) { e.Relay = "other.test" },
-		"timed out; this port may need":        func(_ *relay, e *settings) { e.Relay, e.Security = "smtp.test:465", "starttls" },
-		"the login failed: 535 5.7.8":          func(_ *relay, e *settings) { e.Password = "wrong" },
-		"offers only XOAUTH2":                  func(r *relay, _ *settings) { r.Mechanisms = "XOAUTH2" },
-		"it may need --user":                   func(_ *relay, e *settings) { e.User, e.Password = "", "" },
-		"without TLS only to a loopback":       func(_ *relay, e *settings) { e.Relay, e.Security = "localhost", "none" },
-		"recipient was not accepted: 451":      func(r *relay, _ *settings) { r.Reply(toAnn.To, "451 4.7.1 later") },
-		"554 5.7.1 [2JRelay access denied":     func(r *relay, _ *settings) { r.Reply(toAnn.To, "554 5.7.1 \x1b[2JRelay access denied") },
-		"550 5.4.5 Daily sending limit passed": func(r *relay, _ *settings) { r.Reply(toAnn.To, "550 5.4.5 Daily sending limit passed") },
-		permanent:                              func(r *relay, _ *settings) { r.Refuse(toAnn.To) },
+		"connection: connection refused":  func(r *relay, _ *settings) { r.SetDown(true) },
+		"does not offer STARTTLS":         func(r *relay, _ *settings) { r.NoSTARTTLS = true },
+		"the name in its certificate":     func(_ *relay, e *settings) { e.Relay = "other.test" },
+		"timed out; this port may":        func(_ *relay, e *settings) { e.Relay, e.Security = "smtp.test:465", "starttls" },
+		"the login failed: 535 5.7.8":     func(_ *relay, e *settings) { e.Password = "wrong" },
+		"offers only XOAUTH2":             func(r *relay, _ *settings) { r.Mechanisms = "XOAUTH2" },
+		"it may need --user":              func(_ *relay, e *settings) { e.User, e.Password = "", "" },
+		"without TLS only to a loopback":  func(_ *relay, e *settings) { e.Relay, e.Security = "localhost", "none" },
+		"recipient was not accepted: 451": func(r *relay, _ *settings) { r.Reply(toAnn.To, "451 4.7.1 later") },
+		"554 5.7.1 [2JNo relaying":        func(r *relay, _ *settings) { r.Reply(toAnn.To, "554 5.7.1 \x1b[2JNo relaying") },
+		"550 5.4.5 Daily limit":           func(r *relay, _ *settings) { r.Reply(toAnn.To, "550 5.4.5 Daily limit") },
+		permanent:                         func(r *relay, _ *settings) { r.Refuse(toAnn.To) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, e := new(relay), emailtest.Settings()

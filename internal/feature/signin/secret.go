@@ -1,16 +1,13 @@
 package signin
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"strings"
 	"time"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/keyring/recordcrypt"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -84,26 +81,4 @@ func (s *Service) parse(text string) (c code, ok bool) {
 	return c, hmac.Equal([]byte(s.format(c)), []byte(text)) && exists && c.id != "" && c.app != directory.SystemApp
 }
 
-func derive(key []byte, parts ...string) []byte {
-	h := hmac.New(sha256.New, key)
-	h.Write([]byte(strings.Join(parts, "\x00")))
-	return h.Sum(nil)
-}
-
-// newCipher cannot fail for a result of derive.
-func newCipher(key []byte) cipher.AEAD {
-	block, _ := aes.NewCipher(key)
-	aead, _ := cipher.NewGCMWithRandomNonce(block)
-	return aead
-}
-
-func encrypt(key []byte, value any) string {
-	plain, _ := json.Marshal(value) // strings and numbers
-	return base64URL.EncodeToString(newCipher(key).Seal(nil, nil, plain, nil))
-}
-
-func decrypt(key []byte, text string, value any) bool {
-	encrypted, _ := base64URL.DecodeString(text)
-	plain, err := newCipher(key).Open(nil, nil, encrypted, nil)
-	return err == nil && json.Unmarshal(plain, value) == nil
-}
+var derive, encrypt, decrypt = recordcrypt.Derive, recordcrypt.Encrypt, recordcrypt.Decrypt

@@ -58,11 +58,11 @@ nodes' hook_networks. The default port is 587, or 465 for tls and 25 for none.`,
 	f.StringVar(&e.TokenURL, "oauth-token-url", "", "log in with XOAUTH2, with access tokens from this URL")
 	f.StringVar(&e.ClientID, "oauth-client-id", "", "client ID for XOAUTH2; the password is the client secret")
 	f.StringVar(&e.Scope, "oauth-scope", "", "scope of the access tokens")
-	f.DurationVar(&s.delay, "delay", 15*time.Minute, "how long a mention or direct message stays unread before it is mailed")
+	f.DurationVar(&s.delay, "delay", 15*time.Minute, "how long a message stays unread before it is mailed")
 	f.VisitAll(func(flag *pflag.Flag) { cli.Must(cmd.RegisterFlagCompletionFunc(flag.Name, cobra.NoFileCompletions)) })
 	a.addSiteFlag(cmd, "give this site a relay of its own, which it also uses while it is offline")
 	f.StringVar(&s.passwordFile, "password-file", "", "file with the password, or - for standard input")
-	f.StringVar(&s.refreshTokenFile, "oauth-refresh-token-file", "", "file with a refresh token, if the provider needs one")
+	f.StringVar(&s.refreshTokenFile, "oauth-refresh-token-file", "", "file with a refresh token for XOAUTH2")
 	f.StringVar(&s.caFile, "ca-file", "", "PEM file with the authority of the relay's certificate, if that is private")
 	for _, name := range []string{"password-file", "oauth-refresh-token-file", "ca-file"} {
 		cli.Must(cmd.MarkFlagFilename(name))

@@ -28,7 +28,8 @@ func TestSetupFlags(t *testing.T) {
 		}
 		c.change(&s)
 		err := s.complete(strings.NewReader(c.stdin))
-		if got := fmt.Sprintf("%.20q %d %v", s.settings.Password, s.settings.DelaySeconds, err); !strings.Contains(got, c.want) {
+		got := fmt.Sprintf("%.20q %d %v", s.settings.Password, s.settings.DelaySeconds, err)
+		if !strings.Contains(got, c.want) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
