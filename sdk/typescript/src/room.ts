@@ -348,7 +348,7 @@ export class Room extends Emitter<RoomEvents> {
   }
 
   /** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
-  markRead(upto: Pick<RoomEvent, 'seq' | 'uncounted'>): Outgoing {
+  markRead(upto: RoomEvent | Pick<RoomEvent, 'seq' | 'uncounted'>): Outgoing {
     const [mark, say] = [this.#mark('read', readUpto(upto)), () => this.#signals.say({ readSeq: BigInt(upto.seq) })]
     if (this.client.hooks?.held.has(mark)) mark.committed.then(say, () => {}) // the room first learns what the device cannot read
     else say()
