@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/textproto"
+	"regexp"
 	"strings"
 
 	"golang.org/x/oauth2"
@@ -65,10 +66,23 @@ func newFailure(node string, c *conversation, err error) *failure {
 	return f
 }
 
+var (
+	// aboutThisMail matches the enhanced status codes for a recipient's address or mailbox, and for a mail's size.
+	aboutThisMail = regexp.MustCompile(`^5\.(1\.[0-6]|1\.10|2\.[1-3]|3\.4)\b`)
+	// aboutAllMails matches replies that concern the sender or its account. Many relays send no enhanced code.
+	aboutAllMails = regexp.MustCompile(`(?i)^5\.(1\.[78]|4\.5)\b|\brelay|authenticat|\bsend(er|ing)\b|not verified`)
+)
+
 // isPermanent reports whether a reply refuses this one mail. Relays also answer with 5xx if a login is missing,
 // if they will not relay for this node (5.7.x), or if a daily quota is used up (5.4.5). Mails must outlast those.
 func isPermanent(at step, reply *textproto.Error) bool {
-	if at < stepRecipient || reply.Code < 500 || reply.Code == 530 || strings.HasPrefix(reply.Msg, "5.4.5") {
+	if at < stepRecipient || reply.Code < 500 || reply.Code == 530 {
+		return false
+	}
+	if aboutThisMail.MatchString(reply.Msg) {
+		return true
+	}
+	if aboutAllMails.MatchString(reply.Msg) {
 		return false
 	}
 	return at == stepMessage || !strings.HasPrefix(reply.Msg, "5.7.")
