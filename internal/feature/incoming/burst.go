@@ -62,7 +62,7 @@ func (s *Service) publish(ctx context.Context, app string, h webhook, post slack
 	if b := s.batches.open[h.ID]; b != nil && b.add(post) {
 		s.batches.mu.Unlock()
 		<-b.done // the batch's first request is older, so its deadline comes first
-		return b.answer
+		return s.answerFor(ctx, app, h, b, post)
 	}
 	delay, allowed := s.messages.Reserve(h.ID, maxBatchDelay)
 	if !allowed {
@@ -76,11 +76,21 @@ func (s *Service) publish(ctx context.Context, app string, h webhook, post slack
 	b := &batch{post: post, count: 1, done: make(chan struct{})}
 	s.batches.open[h.ID] = b
 	s.batches.mu.Unlock()
-	return s.sendBatch(ctx, app, h, b, delay)
+	s.sendBatch(ctx, app, h, b, delay)
+	return s.answerFor(ctx, app, h, b, post)
+}
+
+// answerFor returns the answer to one post of a finished batch. A filter may have objected to another post
+// only, so each post of a refused batch is sent alone.
+func (s *Service) answerFor(ctx context.Context, app string, h webhook, b *batch, post slacktext.Post) answer {
+	if b.count > 1 && (b.answer == prohibited || b.answer == invalid) {
+		return s.sendPost(ctx, app, h, post)
+	}
+	return b.answer
 }
 
 // sendBatch waits for a batch's turn and sends it. It runs in the batch's first request.
-func (s *Service) sendBatch(ctx context.Context, app string, h webhook, b *batch, delay time.Duration) answer {
+func (s *Service) sendBatch(ctx context.Context, app string, h webhook, b *batch, delay time.Duration) {
 	defer close(b.done)
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline) // others wait, if this client leaves
@@ -94,8 +104,4 @@ func (s *Service) sendBatch(ctx context.Context, app string, h webhook, b *batch
 	s.batches.mu.Unlock()
 
 	b.answer = s.sendPost(ctx, app, h, b.post)
-	if b.count > 1 && (b.answer == prohibited || b.answer == invalid) {
-		b.answer = tooOften // a filter may object to one post only, so the others may be repeated
-	}
-	return b.answer
 }

@@ -23,7 +23,7 @@ func postAtOnce(d simcluster.SignInDesk, path string, count int, text func(int) 
 	var posts sync.WaitGroup
 	for i := range count {
 		posts.Go(func() {
-			answer := d.Posts("(200|429)", path, fmt.Sprintf(`{"text":%q}`, text(i)))
+			answer := d.Posts("(200|403 action|429)", path, fmt.Sprintf(`{"text":%q}`, text(i)))
 			mu.Lock()
 			defer mu.Unlock()
 			if answer == "ok" {
@@ -95,9 +95,9 @@ func TestWebhookTellsRoomOfRefusedPosts(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		w.PutHook("1", directory.Hook{Name: "rude", Kind: directory.Filter, Words: []string{"darn"}})
 		postAtOnce(d, hook.Path, 100, func(int) string { return "small" })
-		postAtOnce(d, hook.Path, 20, func(i int) string { return []string{"darn", "fine"}[i%2] })
-		if texts = textsOf(w.Events(ann, "ops")); strings.Count(texts, rateNotice) != 2 {
-			t.Error("the room was not told of the refused batch")
+		accepted = postAtOnce(d, hook.Path, 20, func(i int) string { return []string{"darn", "fine"}[i%2] })
+		if posted = strings.Count(textsOf(w.Events(ann, "ops")), "fine"); posted != 10 || len(accepted) != 10 {
+			t.Errorf("of 10 harmless posts, %d were accepted and %d posted", len(accepted), posted)
 		}
 	})
 }
