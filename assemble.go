@@ -45,6 +45,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/e2ee"
 	"github.com/starling-im/starling/internal/feature/email"
+	"github.com/starling-im/starling/internal/feature/external"
 	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -152,6 +153,7 @@ type assembly struct {
 	sso         *sso.Service
 	email       *email.Service
 	team        *team.Service
+	external    *external.Service
 	handover    *handover.Service
 	channels    *channels.Service
 	incoming    *incoming.Service

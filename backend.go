@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/query"
@@ -31,10 +32,11 @@ type backend struct {
 	recovery *recovery.Service
 	erasure  *retention.Service
 	e2ee     *e2ee.Service
+	access   *access.Service
 }
 
 func (a *assembly) backend() relay.Backend {
-	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.retention, a.e2ee}
+	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.retention, a.e2ee, a.access}
 }
 
 func (b *backend) Moment() uint64 { return b.router.Generation() }
@@ -70,6 +72,9 @@ func (b *backend) Propose(group uint32, command []byte, done router.Done) {
 func (b *backend) History(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
 	if h.Group != nil {
 		return b.router.ReadForPeer(ctx, id, h, maxBytes)
+	}
+	if p.ActAs && h.User != "" && !b.access.MaySeeRoom(id.App, h.User, id.Room) { // a backend reads as that user
+		return nil, wire.Errorf(wire.CodeNotFound, "room %s does not exist", id.Room)
 	}
 	page, err := b.inbox.History(ctx, p, id, h, maxBytes)
 	return page, b.finalIfOffline(err)

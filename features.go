@@ -21,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/e2ee"
 	"github.com/starling-im/starling/internal/feature/e2eebackup"
 	"github.com/starling-im/starling/internal/feature/email"
+	"github.com/starling-im/starling/internal/feature/external"
 	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -67,6 +68,8 @@ func (a *assembly) preSendSteps() []router.Step {
 			return router.Plan{Command: c}, a.space.AdmitSend(&c, a.router.LikelyGroup)
 		}},
 		a.usage.Users().PreSend(a.router),
+		// Before any step reads a room for an external user, or passes their text on.
+		a.external.PreSend(),
 		// Plain text for an encrypted room must not reach the steps that pass it on.
 		a.e2ee.PreSend(),
 		// Imported history waits for the erasure of its author.
@@ -131,12 +134,12 @@ func (a *assembly) buildFeatures() error {
 	a.profiles = add(a, profile.New(profile.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Files: a.attachments, Bots: a.access, Filters: a.filters, Usage: a.usage, Directory: a.directory, Local: a.local,
-		Keyring: a.keyring, NoRateLimits: a.cfg.Limits == Bench,
+		Keyring: a.keyring, NoRateLimits: a.cfg.Limits == Bench, External: a.access,
 	}))
 	a.buildBots()
 	a.lists = add(a, conversations.New(conversations.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks,
-		Pressure: a.pressure,
+		Pressure: a.pressure, MaySeeRoom: a.access.MaySeeRoom,
 		Alerting: func(app string) bool { return a.fanout.Alerting(app) },
 		Annotate: func(app string, group uint32, updates []room.Command) { a.fanout.Annotate(app, group, updates) },
 	}))
@@ -161,7 +164,7 @@ func (a *assembly) buildFeatures() error {
 		Transport: a.env.Transport, Outbound: a.outbound.Transport, Secret: a.keyring.Initial(), Access: a.access,
 	})
 	a.access.RegisterSources(access.Sources{
-		Bots: a.bots, Guests: a.usage.Users(), Admins: a.team, SingleSignOn: a.sso, SignIns: a.signIns,
+		Bots: a.bots, Guests: a.usage.Users(), Admins: a.team, SingleSignOn: a.sso, SignIns: a.signIns, External: a.external,
 	})
 	a.buildConversations()
 	a.router.SetPreSend(a.wrapForTests(a.preSendSteps())...)
@@ -185,6 +188,11 @@ func (a *assembly) buildTeam() {
 		Filter: a.filters.Text, Record: a.audit.Record, Access: a.access, Known: a.profiles.Known,
 		Deactivate: a.moderation.Deactivate,
 	}))
+	a.external = external.New(external.Config{
+		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Directory: a.directory, Router: a.router,
+		Index: a.index, Store: a.store, Tasks: &a.tasks, Log: a.log, Access: a.access, Team: a.team,
+		Known: a.profiles.Known, Record: a.audit.Record, Recheck: func(app string) int { return a.door.Recheck(app) },
+	})
 }
 
 func (a *assembly) buildSignIns() {
@@ -269,7 +277,7 @@ func (a *assembly) buildBots() {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Streams: a.streams, Failures: &a.failures, Log: a.log, HTTP: a.outbound, ToolHTTP: a.botToolClient(),
 		Catalog: a.bots, Functions: a.functions, Knowledge: bases, Usage: a.usage,
-		Attachments: a.attachments, Worker: a.env.FunctionWorker, Names: a.profiles.Names,
+		Attachments: a.attachments, Worker: a.env.FunctionWorker, Names: a.profiles.Names, IsExternal: a.access.IsExternal,
 	})
 	a.collectors = append(a.collectors, answers.Collect)
 	a.bots.SetInspector(answers)
@@ -353,7 +361,10 @@ func (a *assembly) buildConversations() {
 		Local: a.local, Lists: a.lists, ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
 		FilterPending: a.filters.Pending,
 	}))
-	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists}))
+	a.fanout = add(a, inbox.NewFanout(inbox.FanoutConfig{
+		Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push, Lists: a.lists,
+		MaySeeRoom: a.access.MaySeeRoom,
+	}))
 	a.retention = add(a, retention.New(retention.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
 		Index: a.index, Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Handover: a.handover, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
@@ -373,7 +384,7 @@ func (a *assembly) buildConversations() {
 	add(a, search.New(search.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Peers: a.peers,
 		Index: a.index, NoRateLimits: a.cfg.Limits == Bench,
-		Users: a.usage.Users(), Profiles: a.profiles, FindMembers: details.FindMembers,
+		Users: a.usage.Users(), Profiles: a.profiles, FindMembers: details.FindMembers, Access: a.access,
 		Scan: scan.Config{PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending, Now: a.cluster.Now},
 	}))
 }

@@ -48,7 +48,7 @@ func (a *assembly) buildListeners() error {
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.access.RevokedAt, App: a.tenants.App, Fingerprint: directory.Fingerprint,
 		LongIssuerTokens: a.access.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,
 		Quota: a.usage.AdmitConnection, UserQuota: a.usage.AdmitUserConnection, GuestQuota: a.usage.AdmitGuestConnection, CheckBackend: a.revocations.Ready,
-		OnToken: a.retention.NoteToken,
+		OnToken: a.retention.NoteToken, External: a.access.ChannelsOf,
 
 		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now, UnknownSince: a.cluster.Clock.UnknownSince,
 		SignedIn: a.signIns.SignedIn, WatchSignIn: a.signIns.Watch,
@@ -194,8 +194,14 @@ func (a *assembly) sessionWith(backend relay.Backend, c edge.Client, limits rela
 		Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Until: c.Until, Refresh: c.Refresh, Events: events, Datagram: c.Datagram,
 		Hub: a.hub, Backend: backend, Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
 		Streams: a.streams, Reserved: a.cluster.Reserved, CheckLive: a.e2ee.CheckLive, Defers: a.inbox.Defers, WatchList: a.inbox.WatchList, Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
-		CutOff: a.router.RoomCutOff,
+		CutOff: a.router.RoomCutOff, Contacts: a.contacts,
 	})
+}
+
+// contacts is relay.SessionConfig.Contacts. It leaves out the members of channels that do not answer.
+func (a *assembly) contacts(ctx context.Context, app, user string, among []string) []string {
+	found, _ := a.access.Contacts(ctx, app, user, among)
+	return found
 }
 
 // refusals counts the clients and requests that each limit has refused; see health.Config.Refusals.

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"net/http"
 	"time"
+
+	"github.com/starling-im/starling/grant"
 )
 
 // Config sets how a Door authenticates, limits and serves clients. Zero limits get their defaults.
@@ -36,6 +38,8 @@ type Config struct {
 	Expelled func(app, user string) time.Time
 	// CheckUser returns a forbidden error if a user is suspended from an app. It may be nil.
 	CheckUser func(app, user string) error
+	// External returns Identity.External for a user. since is Claims.ExternalSince, or 0. It may be nil.
+	External func(app, user string, since int64) (grant.Channels, error)
 	// CheckBackend returns an error while the node cannot accept an app's tokens with act_as. It may be nil.
 	CheckBackend func(app string) error
 	// Quota returns an error if the app may not have another connection on this node. open is its

@@ -44,8 +44,9 @@ type Credential struct {
 // after changes to that app and to Config.SystemApp, and must not block.
 func (d *Door) Vouch(id Identity, check func() error) *Credential {
 	app, _ := d.app(id.App)
+	id, _ = d.withChannels(id, 0) // the check repeats an error
 	c := &Credential{Identity: id, door: d, apps: []string{id.App}, check: func() error {
-		if err := cmp.Or(d.checkApp(id.App, app), d.checkSuspended(id)); err != nil || check == nil {
+		if err := cmp.Or(d.checkApp(id.App, app), d.checkSuspended(id), d.checkChannels(id)); err != nil || check == nil {
 			return err
 		}
 		return check()
@@ -140,7 +141,7 @@ func (d *Door) checkCaller(c *caller) error {
 	if d.checkRevoked(c.App, c.User, c.claims.issued, c.claims.SignedIn, c.claims.Expires) != nil {
 		return errDisconnected
 	}
-	return nil
+	return d.checkChannels(c.Identity)
 }
 
 // checkSession is checkCaller with the rules that apply only to sessions.

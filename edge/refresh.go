@@ -15,6 +15,10 @@ func (d *Door) refresher(w *sessionWatch) func(token string) (Identity, time.Tim
 			d.audit("a session", token, err)
 			return Identity{}, time.Time{}, "", err
 		}
+		if fresh.External != c.External && d.checkChannels(c.Identity) != nil {
+			w.revoke(errChannelsChanged) // before the Recheck that is on its way
+			return Identity{}, time.Time{}, "", errChannelsChanged
+		}
 		was := c.Identity
 		was.Lacks, was.Rooms, was.Signer, was.IssuerKey, was.SignIn = fresh.Lacks, fresh.Rooms, fresh.Signer, fresh.IssuerKey, fresh.SignIn
 		if fresh.Identity != was {

@@ -179,6 +179,11 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	if err := d.checkSignIn(c); err != nil {
 		return nil, err
 	}
+	claims.ExternalSince = c.External
+	id, err = d.withChannels(id, c.External)
+	if err != nil {
+		return nil, err
+	}
 	return &caller{Identity: id, claims: claims, key: k, app: app}, nil
 }
 
@@ -194,6 +199,7 @@ func (d *Door) resumeToken(c *caller) string {
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, resumeClaims{
 		jwtClaims: jwtClaims{
 			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms, SignIn: c.claims.SignIn, SignedIn: c.claims.SignedIn,
+			External: c.claims.ExternalSince,
 			RegisteredClaims: jwt.RegisteredClaims{
 				Issuer: c.claims.issuer, Audience: c.claims.audience, Subject: c.User,
 				IssuedAt: c.claims.issued, ExpiresAt: jwt.NewNumericDate(c.claims.Expires),

@@ -41,6 +41,9 @@ type Claims struct {
 	SignIn string
 	// SignedIn is when that sign-in was created, in Unix milliseconds, or 0 if that is unknown.
 	SignedIn int64
+	// ExternalSince is when the user became external, in Unix milliseconds, or 0. A node that has not learned
+	// of that yet refuses the token, instead of taking the user for a full member.
+	ExternalSince int64
 
 	issued        *jwt.NumericDate // nil without an iat claim
 	issuer        string           // the identity provider, or "" if an app key signed the token
@@ -63,6 +66,7 @@ type jwtClaims struct {
 	Rooms    map[string][]string `json:"rooms,omitzero"`
 	SignIn   string              `json:"starling_sign_in,omitempty"`
 	SignedIn int64               `json:"starling_signed_in,omitempty"`
+	External int64               `json:"starling_external,omitempty"`
 	jwt.RegisteredClaims
 	profileClaims
 
@@ -83,6 +87,7 @@ func MintAt(k Key, c Claims, issued time.Time) (string, error) {
 	}
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, jwtClaims{
 		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, SignedIn: c.SignedIn,
+		External:         c.ExternalSince,
 		profileClaims:    profileClaims{optionalText(c.Name), optionalText(c.Picture), optionalText(c.Home)},
 		RegisteredClaims: jwt.RegisteredClaims{Subject: c.User, IssuedAt: jwt.NewNumericDate(issued), ExpiresAt: jwt.NewNumericDate(c.Expires)},
 	})

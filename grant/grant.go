@@ -31,6 +31,8 @@ type Subject struct {
 	IssuerKey string `json:"-"`
 	// SignIn is the ID of the signed-in device for which a node issued its token, or "".
 	SignIn string `json:"-"`
+	// External is not empty for an external user, and has their channels.
+	External Channels `json:",omitzero"`
 }
 
 // Reader is whose rights count where the subject reads a room: a server's may read all.
@@ -65,7 +67,9 @@ func Authorize(s Subject, a Action, on room.ID) error {
 		return r.refuse(a, is)
 	case r.needs&s.Lacks != 0:
 		return refuse(room.CodeForbidden, "%s requires the scope %s, which this token's key does not have", a, r.needs)
-	case s.away(on) > r.may[is], room.NodesOnly(on.Room) && is != node:
+	case s.External != "" && !externalActions[a]:
+		return refuse(room.CodeForbidden, "%s is not allowed for an external user", a)
+	case s.away(on) > r.may[is], room.NodesOnly(on.Room) && is != node, on.Room != "" && s.External.Hides(on.Room):
 		return missing(on)
 	case on.Room == "" && r.filtersRooms:
 	case !s.Grants(r.needs, on.Room):

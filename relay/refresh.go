@@ -27,6 +27,7 @@ func (s *Session) refresh(r *wire.Refresh) (*wire.Frame, error) {
 	s.endAt(until)
 	s.mu.Unlock()
 	s.reauthorize()
+	s.recheckWatches()
 	return &wire.Frame{Body: &wire.Frame_Refreshed{Refreshed: &wire.Refreshed{ResumeToken: resume}}}, nil
 }
 

@@ -125,6 +125,9 @@ type SessionConfig struct {
 	Defers func(room.ID, room.Kind) bool
 	// CheckLive returns an error if a room allows no ephemeral messages. It may be nil.
 	CheckLive func(room.ID) error
+	// Contacts returns those of some users whom an external user may watch. It may block briefly. If it is nil,
+	// an external user watches nobody.
+	Contacts func(ctx context.Context, app, user string, among []string) []string
 	// CutOff reports whether a room is out of reach. It must not block, and may be nil.
 	CutOff func(room.ID) bool
 	// WatchList, if not nil, is called before a client subscribes to an inbox. It reports whether

@@ -111,7 +111,7 @@ func (s *Session) setPresence(id uint64, b *wire.Presence) {
 			s.presence.own = b.Own
 		}
 	}
-	if !s.replaceWatches(b.Watch) || full {
+	if !s.replaceWatches(s.watchable(b.Watch)) || full {
 		s.replyError(id, errTooManySubjects(x.users.limit()))
 		return
 	}

@@ -28,6 +28,8 @@ type PermissionsInfo struct {
 	Administer bool `json:"administer,omitzero"`
 	// ListChannels means that the caller may call [Channels].
 	ListChannels bool `json:"list_channels,omitzero"`
+	// External means that the caller is an external user, who can neither find, join nor leave channels.
+	External bool `json:"external,omitzero"`
 	// Team means that the app has a team's defaults, so its chat page lists channels and people in sections.
 	Team bool `json:"team,omitzero"`
 	// FeatureLevel is that of the cluster.

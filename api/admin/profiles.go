@@ -58,6 +58,8 @@ type Profile struct {
 	Restricted bool `json:"restricted,omitzero"`
 	// Deactivated means that the user is suspended.
 	Deactivated bool `json:"deactivated,omitzero"`
+	// External means that the user sees only the channels that they were given.
+	External bool `json:"external,omitzero"`
 	// Stale means that this is the node's copy, with the changes that wait there until the user's
 	// inbox is reachable.
 	Stale bool `json:"stale,omitzero"`

@@ -18,7 +18,7 @@ var featureOrder = strings.Fields(`
 	usage handover moderation home limited
 	e2ee attachment e2eebackup function filter profile knowledge bot
 	conversations online email push missed webhook
-	team signin call tenant sso
+	team external signin call tenant sso
 	rooms channels incoming inbox retention
 	forward linkpreview block saved offline search`)
 

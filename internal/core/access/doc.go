@@ -2,7 +2,7 @@
 //
 // [Service.Check] answers whether a credential is still valid, and [Service.End] ends a user's access. Both
 // follow the table in package accessend, which the manual prints. The package also says what kind of user
-// an ID belongs to. See docs/adr/0068-one-owner-of-access.md.
+// an ID belongs to, and what an external user may see. See docs/adr/0068-one-owner-of-access.md.
 //
 // A credential is not found and deleted when access ends, because its record may be unreachable, or may
 // return with a backup. It stores a [Stamp] of what was known at its creation, and each use compares that

@@ -29,7 +29,8 @@ type Sources struct {
 		// HasAccount reports whether a user belongs to an account at the app's identity provider.
 		HasAccount(ctx context.Context, app, user string) (bool, error)
 	}
-	SignIns SignIns
+	SignIns  SignIns
+	External ExternalUsers
 }
 
 // SignIns reads the records of signed-in devices.

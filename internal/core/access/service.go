@@ -47,6 +47,8 @@ type Revocations interface {
 	SignedOutAt(app, user string) int64
 	SignedOut(app, user, id string) bool
 	Suspended(app, user string) bool
+	ExternalSince(app, user string) int64
+	MarkedAt(app, user string) int64
 	Knows(r directory.Expelled) bool
 	OnChange(fn func(app string, added []entry.Entry))
 

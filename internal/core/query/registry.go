@@ -20,7 +20,8 @@
 // [Registry.Serve] authorizes and decodes a call, and audits it if the declaration sets Audit.
 // Callers use admin.Op.Call. [AtLeader] runs a handler on a group's leader, and [AllNodes] on every
 // node; both take a second, node-to-node declaration. "go test ./grant -update" regenerates
-// docs/reference/rights.md. docs/adr/0024-typed-operations.md explains the design.
+// docs/reference/rights.md. External users cannot call it until it is in grant/external.go.
+// docs/adr/0024-typed-operations.md explains the design.
 package query
 
 import (
@@ -64,6 +65,8 @@ type Config struct {
 type Registry struct {
 	cfg      Config
 	handlers map[string]*entry
+	// checkExternal is the function of CheckExternalWith.
+	checkExternal func(context.Context, relay.Peer, admin.Spec, room.ID) error
 
 	lastAudit, lastChunkAudit atomic.Pointer[auditRecord]
 	refusals                  rate.Sometimes
@@ -141,6 +144,12 @@ func AllNodes[A, T any](r *Registry, op, here admin.Op[A, []T], rows func(A) []T
 	})
 }
 
+// CheckExternalWith registers a check of the queries that grant.Authorize allows an external user. It may
+// ask other nodes. Call it before the node runs.
+func (r *Registry) CheckExternalWith(check func(ctx context.Context, p relay.Peer, op admin.Spec, target room.ID) error) {
+	r.checkExternal = check
+}
+
 // Names returns the sorted names of the registered operations.
 func (r *Registry) Names() []string { return slices.Sorted(maps.Keys(r.handlers)) }
 
@@ -163,6 +172,11 @@ func (r *Registry) Serve(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 	}
 	if e == nil {
 		return nil, wire.Errorf(wire.CodeNotFound, "unknown query %q", q.What)
+	}
+	if p.External != "" && r.checkExternal != nil {
+		if err := r.checkExternal(ctx, p, e.Spec, target); err != nil {
+			return nil, err
+		}
 	}
 	if p.Node != "" && p.Node != r.cfg.Cluster.Node {
 		e.peerCalls.Add(1)

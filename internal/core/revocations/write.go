@@ -22,7 +22,7 @@ const MaxEntries = 5_000_000
 
 // levelOf returns the feature level from which all nodes can read the entries.
 func levelOf(entries []entry.Entry) directory.Level {
-	if slices.ContainsFunc(entries, func(e entry.Entry) bool { return e.Kind == entry.Deactivation }) {
+	if slices.ContainsFunc(entries, func(e entry.Entry) bool { return e.Kind.NeedsLevel7() }) {
 		return directory.LevelRelease07
 	}
 	return directory.LevelRelease05

@@ -46,6 +46,7 @@ func (rt *Router) Open() (err error) {
 func unrestricted(c room.Command) bool {
 	p, _ := origin.Peer(c.Caller).(*relay.Peer)
 	return p != nil && p.Reader() == c.User && !p.Guest && p.Rooms == "" && p.Lacks&(grant.Read|grant.Send) == 0 &&
+		p.External == "" &&
 		slices.Contains([]room.Kind{room.Message, room.Action, room.Edit, room.Later}, c.Kind)
 }
 

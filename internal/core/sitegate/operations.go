@@ -32,6 +32,7 @@ var appRules = []rule{
 	ofApp(peerop.IncomingChanged, bothWays),
 	ofApp(peerop.ShowRoom, bothWays),
 	ofApp(peerop.Reactions, bothWays),
+	ofApp(peerop.RoomPeople, bothWays),
 	ofApp(peerop.E2EERoom, bothWays),
 	ofApp(peerop.E2EEDevices, bothWays),
 	ofApp(peerop.SearchInbox, bothWays),

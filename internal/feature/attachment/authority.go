@@ -87,6 +87,8 @@ func (s *Service) grantOf(p relay.Peer, exempt bool) string {
 // An upload thus resumes after a key rotation.
 var errURLRevoked = &wire.Error{Code: wire.CodeTokenExpired, Retryable: true, Message: "the token that requested this URL is no longer valid: request a new URL"}
 
+var errLeftRoom = wire.Errorf(wire.CodeForbidden, "the user who requested this link can no longer read its room")
+
 // authorizeURL is files.Config.Authorize.
 func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool) error {
 	state := s.cfg.Cluster.State()
@@ -108,6 +110,9 @@ func (s *Service) authorizeURL(ctx context.Context, l files.Signed, upload bool)
 		return errURLRevoked
 	} else if err != nil {
 		return err
+	}
+	if !g.Backend && !s.cfg.Access.MaySeeRoom(l.App, g.User, l.Room) {
+		return errLeftRoom
 	}
 	id := room.ID{App: l.App, Room: l.Room}
 	if last, ok := ctx.Value(roomCheckKey{}).(*time.Time); ok && s.beyondUplink(id) && !s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(id)) {
@@ -147,7 +152,7 @@ func (s *Service) checkMayRead(ctx context.Context, id room.ID, user string) err
 	defer cancel()
 	_, err := s.readableHead(ctx, relay.Peer{App: id.App, User: user}, id)
 	if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeDeleted {
-		return wire.Errorf(wire.CodeForbidden, "the user who requested this link can no longer read its room")
+		return errLeftRoom
 	}
 	return nil
 }

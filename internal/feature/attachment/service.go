@@ -93,6 +93,7 @@ type Access interface {
 	TokenOf(relay.Peer) access.Credential
 	Check(access.Credential) error
 	Confirm(access.Credential) error
+	MaySeeRoom(app, user, room string) bool
 }
 
 // Service stores and serves attachments.

@@ -63,6 +63,9 @@ func (s *Service) attempt(ctx context.Context, j *job) error {
 	if err != nil || bot == nil || s.age(j.ts) > ignoreAfter {
 		return err
 	}
+	if s.cfg.IsExternal(j.id.App, j.user) { // a bot's instructions, knowledge and tools are the whole team's
+		return nil
+	}
 	if j.trigger == 0 {
 		return s.join(ctx, j)
 	}

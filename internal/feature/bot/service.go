@@ -50,6 +50,8 @@ type Config struct {
 	Functions *function.Service
 	Knowledge *knowledge.Service
 	Usage     *usage.Meter
+	// IsExternal is access.Service.IsExternal.
+	IsExternal func(app, user string) bool
 	// Names is profile.Service.Names.
 	Names func(ctx context.Context, app string, users []string) map[string]string
 

@@ -152,6 +152,9 @@ type membership struct {
 
 // conversation returns the best known state of a derived item.
 func (s *Service) conversation(ctx context.Context, it *item) *room.Conversation {
+	if !s.cfg.MaySeeRoom(it.id.App, it.User, it.id.Room) { // the room itself may be public
+		return &room.Conversation{Room: it.id.Room, Role: room.Outsider, Epoch: it.Entry.Epoch, Head: it.Entry.Head}
+	}
 	c := it.withoutBlockedPreview(s.derivedState(ctx, it))
 	c.ReturnIfDue() // last, because a blocked user's mention must not count
 	return c

@@ -29,6 +29,8 @@ type Config struct {
 	Tasks    *tasks.Group
 	Pressure *pressure.Monitor
 
+	// MaySeeRoom is access.Service.MaySeeRoom.
+	MaySeeRoom func(app, user, room string) bool
 	// Alerting reports whether an app sends notifications about messages.
 	Alerting func(app string) bool
 	// Annotate prepares the inbox updates of a room in a group for sending (inbox.Fanout.Annotate).

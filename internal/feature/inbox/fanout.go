@@ -47,6 +47,9 @@ const (
 
 // FanoutConfig configures a Fanout.
 type FanoutConfig struct {
+	// MaySeeRoom is access.Service.MaySeeRoom.
+	MaySeeRoom func(app, user, room string) bool
+
 	Cluster  *cluster.Cluster
 	Replicas *replica.Replicas
 	Keys     *replica.Keys
@@ -170,6 +173,11 @@ func (f *Fanout) Annotate(app string, roomGroup uint32, updates []room.Command) 
 		updates[i].Owed, updates[i].Consumers = alerts && !c.Detail.Silent, named
 		if conv := c.Detail.Conversation; conv != nil && !mayQuote {
 			conv.Last.Text, conv.Last.Preview, conv.Title, conv.Picture = "", "", "", ""
+		}
+		// It is not dropped, because this node may only be late to learn that the user was given the room.
+		if conv := c.Detail.Conversation; conv != nil && !f.cfg.MaySeeRoom(app, c.User, conv.Room) {
+			conv.Last, conv.Title, conv.Picture = room.Glimpse{}, "", ""
+			conv.Mentions, conv.Alerts, conv.Senders, updates[i].Owed = nil, nil, nil, false
 		}
 	}
 }

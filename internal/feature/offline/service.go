@@ -237,6 +237,9 @@ func (s *Service) uplink(_ context.Context, p relay.Peer, a admin.UplinkArgs) (a
 		info.Site, info.Offline = s.cfg.Cluster.Region, s.cfg.Peers.Offline()
 	}
 	for _, name := range a.Rooms {
+		if p.External.Hides(name) { // whether it waits would show where it is
+			continue
+		}
 		if id := (room.ID{App: p.App, Room: name}); info.Offline && id.Validate() == nil && s.cfg.Router.Waits(id) {
 			info.Waiting = append(info.Waiting, name)
 		}

@@ -79,6 +79,9 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs)
 	if err != nil {
 		return none, err
 	}
+	if p.External != "" {
+		return s.listContacts(ctx, p, a, at), nil
+	}
 	scan := peerop.UserScan{Query: strings.TrimSpace(a.Query), Limit: int(cmp.Or(a.Limit, admin.DefaultUserPage)), Guests: isBackend(p)}
 	scan.OmitSuspended, scan.OmitActive = !isBackend(p), a.Suspended
 	if a.Suspended {
@@ -90,7 +93,12 @@ func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs)
 	scan.Budget = max(scanBudget/max(len(groups), 1), admin.MaxUserPage)
 	return page(groups, scan, at, func(group uint32, scan peerop.UserScan) (peerop.ScannedUsers, error) {
 		args := peerop.ScanUsersArgs{App: p.App, Group: group, Region: s.cfg.Cluster.Region, Scan: scan}
-		return s.scanGroup(ctx, inboxOf(p.App, p.User), args)
+		found, err := s.scanGroup(ctx, inboxOf(p.App, p.User), args)
+		s.markExternal(p.App, found.Users)
+		if found.Others != nil {
+			s.markExternal(p.App, found.Others.Users)
+		}
+		return found, err
 	})
 }
 

@@ -43,7 +43,7 @@ func (s *Service) profiles(ctx context.Context, p relay.Peer, a admin.ProfilesAr
 			users = append(users, user)
 		}
 	}
-	for i, found := range s.lookup(ctx, p.App, users, a.Fresh) {
+	for i, found := range s.lookupFor(ctx, p, users, a.Fresh) {
 		switch {
 		case found.Profile != nil:
 			if p.Guest {
@@ -57,6 +57,7 @@ func (s *Service) profiles(ctx context.Context, p relay.Peer, a admin.ProfilesAr
 			list.Unknown = append(list.Unknown, users[i])
 		}
 	}
+	s.markExternal(p.App, list.Profiles)
 	return fit(list, users), nil
 }
 

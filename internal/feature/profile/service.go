@@ -42,6 +42,7 @@ type Config struct {
 
 	Files     Files
 	Bots      Bots
+	External  External
 	Filters   Filters
 	Usage     *usage.Meter
 	Directory *dirsync.Directory

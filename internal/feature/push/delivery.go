@@ -85,7 +85,8 @@ func (s *Service) sendAll(job *delivery) (done int, _ provider.Result) {
 	}
 	s.composeAll(ctx, job)
 	for i, m := range job.messages {
-		if m.empty || s.suspended(inbox) {
+		isClosed := m.change != nil && !s.cfg.Access.MaySeeRoom(inbox.App, ownerOf(inbox), m.notification.Room)
+		if m.empty || s.suspended(inbox) || isClosed && !m.notification.Clear {
 			continue
 		}
 		if result, attempted := s.attempt(ctx, job, m); !attempted || failed(result) || result.BadToken {

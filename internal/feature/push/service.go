@@ -79,6 +79,7 @@ type Access interface {
 	Check(access.Credential) error
 	Confirm(access.Credential) error
 	RevokedAt(app, user string) time.Time
+	MaySeeRoom(app, user, room string) bool
 }
 
 // Service serves the operations on devices and sends notifications.

@@ -22,6 +22,8 @@ func (s *Service) permissions(_ context.Context, p relay.Peer, a admin.OwnPermis
 	mayAdminister := grant.Authorize(p, grant.Query(admin.TeamUsers.Name), room.ID{App: p.App}) == nil
 	info.Administer = mayAdminister && s.cfg.IsAdmin(p.App, p.User)
 	info.Invite = info.Invite || p.SignIn != "" && s.cfg.AdminMayInvite(p.App, p.User)
+	info.External = p.External != ""
+	info.Invite = info.Invite && !info.External
 	return info, nil
 }
 

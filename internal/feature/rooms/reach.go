@@ -36,7 +36,8 @@ func (s *Service) mentionReach(ctx context.Context, p relay.Peer, a admin.Mentio
 	reach := admin.MentionReachInfo{Unreached: []string{}, Nobody: shown.Access == room.Open.String() || shown.Access == room.Live.String()}
 	for _, user := range a.Users {
 		notified := !reach.Nobody && slices.ContainsFunc(shown.People, func(member admin.PersonInfo) bool { return member.User == user })
-		if !notified && !s.cfg.Profiles.IsBot(p.App, user) { // a bot answers without being a member
+		answers := p.External == "" && s.cfg.Profiles.IsBot(p.App, user) // a bot does so without being a member
+		if !notified && !answers {
 			reach.Unreached = append(reach.Unreached, user)
 		}
 	}

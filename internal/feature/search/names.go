@@ -53,6 +53,11 @@ func (pg *page) resolveNames(ctx context.Context, names []string) {
 		i := slices.Index(names, name)
 		users[i] = append(pg.membersNamed(ctx, name), users[i]...)
 	})
+	if pg.channels != "" { // a hit would otherwise confirm a stranger's name
+		for i := range users {
+			users[i], _ = pg.s.cfg.Access.Acquaintances(ctx, app, pg.request.Reader, users[i])
+		}
+	}
 	pg.request.Named = make([][]string, len(pg.query.Parts))
 	left := maxNamedBytes
 	for n, part := range pg.query.Parts {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/feature/search/fulltext"
 	"github.com/starling-im/starling/internal/feature/search/scan"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -31,6 +32,8 @@ type page struct {
 	from  cursor
 	// named are the rooms to search, if the caller named any.
 	named []string
+	// channels limit the search of an external user.
+	channels grant.Channels
 	// request is the part that the requests to all groups share.
 	request peerop.SearchRequest
 	// unsureNames are the names in the query whose users may not all have been found.
@@ -250,7 +253,7 @@ func (pg *page) fail(gap admin.SearchGap, err error) {
 // searchable returns the rooms that the search covers, of those given.
 func (pg *page) searchable(rooms []string) (covered []string) {
 	for _, name := range rooms {
-		if scan.Searchable(&pg.request, pg.query, name) {
+		if scan.Searchable(&pg.request, pg.query, name) && !pg.channels.Hides(name) {
 			covered = append(covered, name)
 		}
 	}

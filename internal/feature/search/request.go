@@ -99,6 +99,12 @@ func (s *Service) newPage(p relay.Peer, a admin.SearchMessagesArgs) (*page, erro
 		return nil, err
 	}
 	pg := &page{s: s, query: q, from: from, named: q.In, hidden: map[string]room.Hidden{}, gaps: map[admin.SearchGap]error{}}
+	if reader != "" { // also when a backend searches for the user
+		pg.channels, err = s.cfg.Access.ChannelsOf(p.App, reader, 0)
+		if err != nil {
+			return nil, err
+		}
+	}
 	if a.Room != "" {
 		pg.named = []string{a.Room}
 	}

@@ -33,7 +33,12 @@ func (pg *page) scope(ctx context.Context) (rooms []string, list string, err err
 		return nil, list, nil
 	}
 	inbox, err := pg.conversations(ctx)
-	if pg.skipInbox(err) {
+	switch skipped := pg.skipInbox(err); {
+	case pg.channels != "" && skipped:
+		return pg.searchable(pg.channels.Names()), "", nil
+	case pg.channels != "": // no group lists further rooms
+		list = ""
+	case skipped:
 		return nil, peerop.SearchReadableRooms, nil
 	}
 	for _, c := range inbox.Rooms {

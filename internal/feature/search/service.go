@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/index"
 	"github.com/starling-im/starling/internal/core/peer"
@@ -41,6 +42,12 @@ import (
 // sweepInterval is how often unused rate limits and lists of mentioned users are dropped.
 const sweepInterval = 5 * time.Minute
 
+// Access is the part of access.Service that limits the searches of external users.
+type Access interface {
+	ChannelsOf(app, user string, since int64) (grant.Channels, error)
+	Acquaintances(ctx context.Context, app, user string, among []string) (found []string, complete bool)
+}
+
 // Config configures a Service.
 type Config struct {
 	Cluster  *cluster.Cluster
@@ -52,6 +59,7 @@ type Config struct {
 	Router   *router.Router
 	Users    *usage.Users
 	Profiles *profile.Service
+	Access   Access
 	// FindMembers is rooms.Service.FindMembers.
 	FindMembers func(ctx context.Context, id room.ID, name, reader string) ([]string, error)
 

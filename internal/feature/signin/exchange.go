@@ -229,6 +229,7 @@ func (s *Service) mint(r record, p Provider) (string, error) {
 	}
 	now := s.cfg.Cluster.Clock.Latest()
 	claims := edge.Claims{User: r.user, SignIn: r.id, Name: p.Name, Picture: p.Picture, Home: p.Home, Expires: now.Add(s.cfg.TokenLife)}
+	claims.ExternalSince = max(r.External, s.cfg.Access.ExternalSince(r.app, r.user))
 	if !r.Undated {
 		claims.SignedIn = r.Created
 	}

@@ -133,6 +133,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 		Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
 		First:   i.first, Address: i.address,
 	}
+	rec.External = s.cfg.Access.ExternalSince(i.App, i.User)
 	if i.sponsor != nil {
 		rec.Sponsor = encrypt(c.sponsorKey(), i.sponsor)
 	}

@@ -36,6 +36,8 @@ type record struct {
 	Undated bool `json:"undated,omitzero"`
 	// Seen is that of its access.Stamp.
 	Seen int64 `json:"seen,omitzero"`
+	// External is edge.Claims.ExternalSince at its creation, for a node that does not know it yet.
+	External int64 `json:"external,omitzero"`
 	// Epoch is that of the inbox. A recovery with data loss ends the sign-in, because it may have lost a
 	// sign-out or the use of an invitation. Durable exempts a device; see Service.isDurable.
 	Epoch   uint64 `json:"epoch"`

@@ -81,6 +81,7 @@ type Access interface {
 	Stamp(app, user string, signers ...string) access.Stamp
 	Check(access.Credential) error
 	CheckUser(app, user string) error
+	ExternalSince(app, user string) int64
 	CheckAdminMayInvite(ctx context.Context, app, user string) error
 	HasSingleSignOn(app string) bool
 	UsesSingleSignOn(ctx context.Context, app, user string) (bool, error)

@@ -60,6 +60,9 @@ func (s *Service) linkDevice(ctx context.Context, c code) (none sponsored, _ err
 
 // checkInviter returns refusal unless the app's setting or the user's role allows inviting colleagues.
 func (s *Service) checkInviter(ctx context.Context, name, user string, refusal error) error {
+	if s.cfg.Access.ExternalSince(name, user) > 0 { // the colleague would be a full member
+		return refusal
+	}
 	if app, _ := s.cfg.Cluster.State().App(name); app.UserInvites {
 		return nil
 	}

@@ -84,8 +84,14 @@ func (s *Service) validOf(app string, all []record) []record {
 
 // checkCandidate refuses a user who cannot have the role, whoever wants to give it.
 func (s *Service) checkCandidate(app, user string) error {
+	if s.cfg.Access.IsExternal(app, user) {
+		return wire.Errorf(wire.CodeConflict, "%q is an external user: make them a full member first", user)
+	}
 	return cmp.Or(s.checkPerson(app, user), s.cfg.Access.CheckUser(app, user))
 }
+
+// CheckPerson is checkPerson, for the features that also manage people.
+func (s *Service) CheckPerson(app, user string) error { return s.checkPerson(app, user) }
 
 // checkPerson refuses an ID that no person can sign in with.
 func (s *Service) checkPerson(app, user string) error {

@@ -67,6 +67,7 @@ type Access interface {
 	StampFor(ctx context.Context, p relay.Peer) (access.Stamp, error)
 	Check(access.Credential) error
 	CheckUser(app, user string) error
+	IsExternal(app, user string) bool
 	IsBotOrGuest(app, user string) (bool, error)
 }
 

@@ -128,6 +128,7 @@ func TestOnlyAdministratorsAdminister(t *testing.T) {
 	inTeam(t, func(t *testing.T, w team) {
 		calls := []string{"team.users", "team.suspend cy", "team.channels.set ops topic x", "team.channels.role ops cy owner", "team.channels.delete ops"}
 		calls = append(calls, "team.invitations cy", "team.admins.add cy", "team.admins.remove ann")
+		calls = append(calls, "team.external cy", `team.external.set cy {"external":true}`)
 		for _, spec := range admin.Specs() {
 			isListed := slices.ContainsFunc(calls, func(call string) bool { return strings.Fields(call)[0] == spec.Name })
 			if strings.HasPrefix(spec.Name, "team.") && !isListed {

@@ -40,6 +40,7 @@ default.`,
 	}
 	rules.AddCommand(a.rulesListCommand(), a.rulesShowCommand(), a.rulesPutCommand(), a.rulesDeleteCommand())
 	cmd.AddCommand(a.appsListCommand(), a.appsCreateCommand(), a.appsShowCommand(), a.appsSetCommand(), a.appsLocalityCommand(), a.appsQuotaCommand(), a.appsUsageCommand(), a.appsDeleteCommand(), a.appsDeletionsCommand(), a.appsSealCommand(), a.contentKeyCommand(), rules, a.issuersCommand(), a.filtersCommand(), a.keysOfAppCommand(), a.inviteCommand(), a.adminsCommand(), a.chatLinkCommand())
+	cmd.AddCommand(a.externalCommand())
 	cmd.AddCommand(a.appsConfineCommand())
 	return cmd
 }

@@ -114,7 +114,7 @@ func TestGuestsAndPublicRooms(t *testing.T) {
 			t.Fatal(err)
 		}
 		public := slices.ContainsFunc(p.Access, func(r *Room) bool { return r.Public })
-		if public == private || strings.Contains(fmt.Sprint(p.Warnings), "1 guest") != public {
+		if public == private || !strings.Contains(fmt.Sprint(p.Warnings), "1 guest") {
 			t.Errorf("private %v: public rooms %v, warnings %q", private, public, p.Warnings)
 		}
 	}

@@ -261,15 +261,7 @@ func (x *Export) addWarnings() {
 	x.warn(x.workspace.Unlisted, "unlisted folder", "the export names no members, so nobody can read these rooms until you add some; rooms of an earlier import close and keep theirs")
 	x.warn(x.users.Unmapped, "unmapped user", "they get placeholder IDs and will not find their history; list them in --users")
 	x.warn(x.users.Unused, "unused table row", "the export has no such user")
-	var guests []string
-	for key, u := range x.workspace.Users {
-		if u.Guest && !u.Deactivated {
-			guests = append(guests, x.users.ID(key))
-		}
-	}
-	if slices.ContainsFunc(x.rooms, func(r *Room) bool { return r.Public }) {
-		x.warn(guests, "guest", "like all users of the app, they can read every public room; --private prevents that")
-	}
+	x.warn(slices.Collect(maps.Keys(x.guests())), "guest", "they become external users, who see only their own channels")
 }
 
 func displayName(u *workspace.User) string {

@@ -37,6 +37,9 @@ func (x *Export) Send(ctx context.Context, c *client.Client) (Result, error) {
 	if err := x.downloadFiles(ctx); err != nil {
 		return Result{}, err
 	}
+	if err := s.sendGuests(ctx); err != nil {
+		return Result{}, err
+	}
 	if x.claim != nil {
 		if _, err := c.Publish(ctx, *x.claim); isTaken(err) {
 			return Result{}, errOtherMapping

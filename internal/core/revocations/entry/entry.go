@@ -14,7 +14,7 @@ import (
 // MaxBatch limits the entries in one message of the log.
 const MaxBatch = 500
 
-// The first byte of an encoded batch is its format. Only a batch with a Deactivation has the newer one,
+// The first byte of an encoded batch is its format. Only a batch with a kind of level 7 has the newer one,
 // so that older releases read all others, and do not take that one for damaged.
 const (
 	baseFormat         = 1
@@ -34,7 +34,13 @@ const (
 	// Administrators write no other kind, so not even a race lets them replace an operator's Suspension.
 	// A later Suspension, lifted or not, supersedes it.
 	Deactivation Kind = 'a'
+	// External ends a user's access to all rooms but those that they were given, until it is lifted or a later
+	// Erasure supersedes it. It needs feature level 7.
+	External Kind = 'x'
 )
+
+// NeedsLevel7 reports whether older releases cannot read the kind.
+func (k Kind) NeedsLevel7() bool { return k == Deactivation || k == External }
 
 // Suspends reports whether entries of the kind lock a user out until they are lifted.
 func (k Kind) Suspends() bool { return k == Suspension || k == Deactivation }
@@ -70,18 +76,18 @@ type Key struct {
 type Entry struct {
 	Key
 	At int64
-	// Until is when the affected credentials have expired. In a kind that suspends it is 0, or At once
-	// that is lifted.
+	// Until is when the affected credentials have expired. In External and in a kind that suspends it is 0,
+	// or At once that is lifted.
 	Until int64
 }
 
-// Lifted reports whether a Suspension or a Deactivation has ended.
+// Lifted reports whether a Suspension, a Deactivation or an External has ended.
 func (e Entry) Lifted() bool { return e.Until != 0 }
 
 // Merge returns the entry that includes both. other may be the zero Entry.
 func (e Entry) Merge(other Entry) Entry {
 	switch {
-	case !e.Kind.Suspends():
+	case !e.Kind.Suspends() && e.Kind != External:
 		e.At, e.Until = max(e.At, other.At), max(e.Until, other.Until)
 	case other.At > e.At, other.At == e.At && !other.Lifted():
 		return other
@@ -116,7 +122,7 @@ func (e Entry) Expelled(app string) directory.Expelled {
 func Encode(entries []Entry) string {
 	b := []byte{baseFormat}
 	for _, e := range entries {
-		if e.Kind == Deactivation {
+		if e.Kind.NeedsLevel7() {
 			b[0] = deactivationFormat
 		}
 		b = append(append(b, byte(e.Kind)), e.ID[:]...)
@@ -165,7 +171,7 @@ func cut(b []byte) (e Entry, rest []byte) {
 
 func (e Entry) valid() bool {
 	switch e.Kind {
-	case Revocation, Erasure, Suspension, SignOut, Deactivation:
+	case Revocation, Erasure, Suspension, SignOut, Deactivation, External:
 		return e.At > 0
 	}
 	return false

@@ -1,0 +1,50 @@
+package revocations
+
+import "github.com/starling-im/starling/internal/core/revocations/entry"
+
+// Mark is what the log says about whether a user is external. Times are in Unix milliseconds.
+type Mark struct {
+	// Since is when the user became external, or 0 for a full member.
+	Since int64
+	// Changed is the time of the last entry that has decided this, or 0. A new one must be later.
+	Changed int64
+	// Lifted means that the user was made a full member, and has not been erased since.
+	Lifted bool
+}
+
+// MarkOf returns a user's Mark. The entry of an erasure clears it, so the user's tokens end in the same moment.
+func (m *Mirror) MarkOf(app, user string) Mark {
+	t := m.table(app)
+	if t == nil {
+		return Mark{}
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	id := entry.UserID(user)
+	mark := t.entryLocked(entry.Key{Kind: entry.External, ID: id})
+	erasure := t.entryLocked(entry.Key{Kind: entry.Erasure, ID: id})
+	switch {
+	case erasure.At >= mark.At:
+		return Mark{Changed: erasure.At}
+	case mark.Lifted():
+		return Mark{Changed: mark.At, Lifted: true}
+	}
+	return Mark{Since: mark.At, Changed: mark.At}
+}
+
+// ExternalSince is Mark.Since. It is cheap in an app without external users, because each send asks.
+func (m *Mirror) ExternalSince(app, user string) int64 {
+	if t := m.table(app); t == nil || !t.has(entry.External) {
+		return 0
+	}
+	return m.MarkOf(app, user).Since
+}
+
+// MarkedAt is Mark.Changed.
+func (m *Mirror) MarkedAt(app, user string) int64 { return m.MarkOf(app, user).Changed }
+
+func (t *table) has(kind entry.Kind) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.counts[kind] > 0
+}
