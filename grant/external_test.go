@@ -18,7 +18,7 @@ var refusedToExternals = actionSet(
 	`Query:functions.call Query:bots.approve Query:rooms.webhooks Query:rooms.webhooks.create Query:rooms.webhooks.delete`,
 	// These are for administrators.
 	`Query:team.users Query:team.suspend Query:team.channels.set Query:team.channels.role Query:team.channels.delete
-	Query:team.external Query:team.external.set`,
+	Query:team.invitations Query:team.admins.add Query:team.admins.remove Query:team.external Query:team.external.set`,
 )
 
 // TestExternalUserLearnsNothing in test/mesh/access calls the operations.

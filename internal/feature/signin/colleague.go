@@ -38,7 +38,7 @@ const (
 )
 
 var (
-	errOnlyAdmins  = wire.Errorf(wire.CodeForbidden, "only administrators may invite by address, or again")
+	errOnlyAdmins  = wire.Errorf(wire.CodeForbidden, "only administrators may use email, renew or external")
 	errBadAddress  = wire.Errorf(wire.CodeBadRequest, "email must be one valid address, and excludes renew")
 	errNoInvitee   = wire.Errorf(wire.CodeNotFound, "the app has no such user")
 	errBadList     = wire.Errorf(wire.CodeBadRequest, "the body must be JSON with secret and text, up to 256 KiB")
@@ -51,12 +51,15 @@ type colleague struct {
 	// nonce, if not empty, makes a repetition of the request find the same person.
 	nonce    string
 	language string // of the mail
+	// external makes a new person an external user, who gets the channels.
+	external bool
+	channels []string
 }
 
 // inviteColleague invites a new user. The inviter has no say in the ID, because a chosen one could belong
 // to someone else, now or after an import or a single sign-on.
 func (s *Service) inviteColleague(ctx context.Context, c code, who colleague) (none sponsored, _ error) {
-	device, err := s.admitInviter(ctx, c, who.address != "" || who.user != "")
+	device, err := s.admitInviter(ctx, c, who.address != "" || who.user != "" || who.external)
 	if err != nil {
 		return none, err
 	}
@@ -66,7 +69,7 @@ func (s *Service) inviteColleague(ctx context.Context, c code, who colleague) (n
 	if s.cfg.Users.Take(usage.Invitations, c.app, c.user, 1) != nil {
 		return none, errDailyLimit
 	}
-	i := Invitation{App: c.app, name: who.name, by: c.user}
+	i := Invitation{App: c.app, name: who.name, by: c.user, external: who.external, channels: who.channels}
 	if s.cfg.Cluster.AtSite() {
 		i.Home = s.cfg.Cluster.Region
 	}
@@ -122,6 +125,8 @@ func (s *Service) admitInviter(ctx context.Context, c code, asAdmin bool) (recor
 // checkColleague also normalizes the name and the address.
 func (s *Service) checkColleague(app string, who *colleague) (err error) {
 	switch {
+	case !who.external && len(who.channels) > 0, who.external && who.user != "":
+		return errBadChannels
 	case who.user != "" && who.address != "":
 		return errBadAddress
 	case who.user != "" && checkUserID(who.user) != nil:
@@ -173,6 +178,9 @@ func (s *Service) inviteRecorded(ctx context.Context, device record, i Invitatio
 	if v.version == 0 && !v.hasInbox {
 		return sponsored{}, errNoInvitee
 	}
+	if s.isOtherKind(v, who) {
+		return sponsored{User: v.user, Status: statusOtherKind}, nil
+	}
 	return s.deliver(ctx, device, v, who.language)
 }
 
@@ -195,6 +203,9 @@ func (s *Service) createInvitee(ctx context.Context, i Invitation, v *invitee) e
 		return err
 	}
 	if err := patient.Do(ctx, func() error { return s.setHome(ctx, i) }); err != nil {
+		return err
+	}
+	if err := s.makeExternal(ctx, i); err != nil {
 		return err
 	}
 	if err := s.setName(ctx, i); err != nil {

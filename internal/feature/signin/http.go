@@ -46,7 +46,7 @@ var statuses = map[*wire.Error]int{
 	errUsed: http.StatusUnauthorized, errExpired: http.StatusUnauthorized, errCanceled: http.StatusUnauthorized,
 	errLinkOfLogin: http.StatusForbidden, errNoInvites: http.StatusForbidden, errNoChatPage: http.StatusForbidden, errBadName: http.StatusBadRequest,
 	errOnlyAdmins: http.StatusForbidden, errBadAddress: http.StatusBadRequest, errNoInvitee: http.StatusNotFound,
-	errBadList: http.StatusBadRequest, errLevelTooLow: http.StatusConflict,
+	errBadList: http.StatusBadRequest, errLevelTooLow: http.StatusConflict, errBadChannels: http.StatusNotFound,
 	errTooManyNew: http.StatusTooManyRequests, errDailyLimit: http.StatusConflict, errFull: http.StatusConflict,
 }
 
@@ -78,7 +78,12 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	if r.PathValue("action") == "read-list" {
 		return s.serveList(w, r)
 	}
-	var body struct{ Secret, Nonce, Device, Name, Email, Renew, Language string }
+	var body struct {
+		Secret, Nonce, Device, Name, Email, Renew, Language string
+
+		External bool
+		Channels []string
+	}
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInRequestBytes)).Decode(&body) != nil {
 		return errBadRequest
 	}
@@ -115,6 +120,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) error {
 	case "invite":
 		invitation, err := s.inviteColleague(ctx, c, colleague{
 			name: body.Name, address: body.Email, user: body.Renew, nonce: body.Nonce, language: body.Language,
+			external: body.External, channels: body.Channels,
 		})
 		return respond(w, invitation, err)
 	case "end":

@@ -47,6 +47,8 @@ type Invitation struct {
 
 	name, by string // a display name for the user, and who gives it
 	sponsor  *sponsor
+	external bool // see colleague
+	channels []string
 	first    bool   // see record.First
 	address  string // see record.Address
 }

@@ -157,6 +157,7 @@ func (s *Service) addOwnDevice(
 		ref: c.ref, Hash: c.hash(), Device: name, Seen: stamp.Seen, salt: stamp.Salt,
 		Created: max(now, stamp.Seen+1), Used: now, Undated: s.cfg.Cluster.Clock.Status().Doubtful(),
 	}
+	rec.External = s.cfg.Access.ExternalSince(of.app, of.user)
 	if len(stamp.Signers) > 0 {
 		rec.Signer = stamp.Signers[0]
 	}

@@ -82,6 +82,7 @@ type Access interface {
 	Check(access.Credential) error
 	CheckUser(app, user string) error
 	ExternalSince(app, user string) int64
+	MakeExternal(ctx context.Context, app, user, by string, channels []string) error
 	CheckAdminMayInvite(ctx context.Context, app, user string) error
 	HasSingleSignOn(app string) bool
 	UsesSingleSignOn(ctx context.Context, app, user string) (bool, error)

@@ -1,6 +1,7 @@
 package access_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -242,5 +243,31 @@ func TestImportRespectsEarlierDecisionsOnExternalUsers(t *testing.T) {
 		setExternal(w.World, "cy", promoting)
 		imports("ann", "cy")
 		expectExternals(w.World, "vendor[]")
+	})
+}
+
+func TestInviteAnExternalUser(t *testing.T) {
+	inExternalTeam(t, func(t *testing.T, w externalTeam) {
+		w.ConsoleOperate("apps.set", "invites", "demo", "user_invites=yes")
+		d := w.SignInDesk(0)
+		ann, bob := d.Redeems(d.Invitation("ann", "")), d.Redeems(d.Invitation("bob", ""))
+		invites := func(want string, by simcluster.SignedDevice, fields string) (made struct{ User, Code string }) {
+			t.Helper()
+			body := d.Posts(want, "/v1/sign-in/invite", fmt.Sprintf(`{"secret":%q,"name":"Sue",%s}`, by.Secret, fields))
+			ok(t, json.Unmarshal([]byte(body), &made))
+			return made
+		}
+		invites("403", bob, `"external":true,"channels":["website"]`)
+		invites("404", ann, `"external":true,"channels":["board"]`)
+		invites("404", ann, `"channels":["website"]`)
+		invites(`200.*"link"`, ann, `"email":"early@example.org"`)
+		if made := invites("200.*other_kind", ann, `"email":"early@example.org","external":true`); made.Code != "" {
+			t.Error("a request for an external user has returned a full member's link")
+		}
+		sue := invites("200", ann, `"external":true,"channels":["website"]`)
+		token := d.Redeems(sue.Code).Token
+		d.Calls(`200.*"launch day`, token, "ListMessages", `{"room":"website"}`)
+		d.Calls("404", token, "ListMessages", `{"room":"general"}`)
+		w.expectRooms(sue.User, "website")
 	})
 }

@@ -118,3 +118,17 @@ func (a *app) changeExternal(ctx context.Context, args []string, change admin.Ex
 	_, err = fmt.Fprintf(a.Stdout, "%s is %s.\n", cli.Printable(u.User), cli.Printable(state))
 	return err
 }
+
+// makeExternal applies the flag --external of an invitation.
+func (a *app) makeExternal(ctx context.Context, app string, users, channels []string) error {
+	if len(channels) == 0 {
+		return nil
+	}
+	request := admin.SetExternalUserArgs{App: app, Change: admin.ExternalChange{External: new(true), Give: channels}}
+	for _, request.User = range users {
+		if _, err := cli.CallOp(ctx, a.App, admin.SetExternalUser, request); err != nil {
+			return fmt.Errorf("cannot make %q an external user, so nobody was invited: %w", request.User, err)
+		}
+	}
+	return nil
+}

@@ -18,6 +18,7 @@ func (a *app) inviteCommand() *cobra.Command {
 	var valid time.Duration
 	var qr, asAdmin bool
 	var address string
+	var channels []string
 	cmd := &cobra.Command{
 		Use: "invite APP USER...", Short: "Print invitations that keep a device signed in to an app's chat page",
 		Long: `Print one link for each user, in order. A link signs one device in, which then stays
@@ -34,7 +35,7 @@ also becomes the owner of the default rooms that do not exist yet. If the app ha
 default rooms, the channel "general" becomes one.`,
 		Example: "  edge-node apps invite myapp alice bob --data ./node\n  edge-node apps invite myapp alice --admin\n  edge-node apps invite myapp carol --name 'Carol Diaz' --qr" +
 			"\n  edge-node apps invite myapp dan --email dan@example.org",
-		Args: func(_ *cobra.Command, args []string) error {
+		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) < 2:
 				return cli.Usagef("give an app and at least one user: edge-node apps invite APP USER")
@@ -44,6 +45,8 @@ default rooms, the channel "general" becomes one.`,
 				return cli.Usagef("--email needs exactly one user, and neither --qr nor --url")
 			case request.Home != "" && request.Origin == "" && address == "":
 				return cli.Usagef("--site needs --url with the address at which browsers reach the site")
+			case cmd.Flags().Changed("external") && (asAdmin || len(channels) == 0):
+				return cli.Usagef("--external needs at least one channel, and excludes --admin")
 			case valid < time.Second:
 				return cli.Usagef("invalid --valid %v: must be at least 1s", valid)
 			}
@@ -52,6 +55,9 @@ default rooms, the channel "general" becomes one.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.App, request.ValidS = args[0], uint32(min(valid/time.Second, math.MaxUint32))
 			if err := a.completeInvitation(cmd.Context(), &request); err != nil {
+				return err
+			}
+			if err := a.makeExternal(cmd.Context(), args[0], args[1:], channels); err != nil {
 				return err
 			}
 			if address != "" {
@@ -71,6 +77,7 @@ default rooms, the channel "general" becomes one.`,
 	cmd.Flags().StringVar(&request.Origin, "url", "", "URL at which browsers reach the cluster (default: the address that a node advertises to clients)")
 	cmd.Flags().DurationVar(&valid, "valid", 7*24*time.Hour, "time in which a link can be used, at most 720h")
 	cmd.Flags().StringVar(&address, "email", "", "address to which the link is mailed")
+	cmd.Flags().StringSliceVar(&channels, "external", nil, "first make the users external, with these channels; see apps external")
 	cmd.Flags().BoolVar(&qr, "qr", false, "also print each link as a QR code")
 	cmd.Flags().BoolVar(&asAdmin, "admin", false, "make the users administrators of the team")
 	return cmd
