@@ -67,13 +67,11 @@ func leaverOf(c *room.Command) string {
 // takeLeft takes the channel from which an external user was removed. They could still read a public one.
 func (s *Service) takeLeft(id room.ID, user string) {
 	entries := s.removals(id.App, user, []string{id.Room})
-	if s.cfg.Revocations.Reachable(id.App) && s.append(s.cfg.Tasks.Context(), id.App, entries) == nil {
-		return
-	}
 	if err := s.cfg.Revocations.Remember(id.App, entries...); err != nil {
 		s.cfg.Log.Warn("cannot take a channel from an external user who was removed from it", "app", id.App, "err", err)
 	}
 	s.cfg.Recheck(id.App)
+	_ = s.append(s.cfg.Tasks.Context(), id.App, entries) // otherwise the node appends them once the log is reachable
 }
 
 // roomsOf returns the rooms that a command's user enters, writes to or reads by it. Removing the user or their

@@ -94,7 +94,8 @@ func (s *Service) join(ctx context.Context, r request, channel admin.RoomShown) 
 	}
 	join := room.Command{ID: id, User: r.user, Kind: room.Join}
 	err = s.submit(ctx, join, wire.CodeAlreadyMember)
-	if code := wire.Code(err); code != wire.CodeNotFound && code != wire.CodeForbidden {
+	lacksInvitation := wire.Code(err) == wire.CodeNotFound || wire.Code(err) == wire.CodeForbidden && wire.AsError(err).Reason == ""
+	if !lacksInvitation {
 		return err
 	}
 	invite := room.Command{ID: id, User: r.by, Kind: room.Invite, Detail: &room.Detail{Subject: r.user}}

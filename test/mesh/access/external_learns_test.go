@@ -195,7 +195,7 @@ func TestExternalUserOverHTTP(t *testing.T) {
 
 func TestBotsIgnoreExternalUsers(t *testing.T) {
 	simcluster.WithBot(t, admin.Bot{}, func(t *testing.T, w *simcluster.BotWorld, alice *client.Client, _ string) {
-		w.Post(alice, client.Message{Room: "website", Kind: client.KindCreate, Access: client.AccessMembers})
+		w.Post(alice, client.Message{Room: "website", Kind: client.KindCreate, Access: client.AccessOpen})
 		_, err := admin.SetExternalUser.Call(t.Context(), w.Operator(), admin.SetExternalUserArgs{
 			App: "demo", User: "vendor", Change: giving("website"),
 		})

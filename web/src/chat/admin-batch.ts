@@ -12,6 +12,9 @@ export interface Invitee {
   name: string
   email?: string
   renew?: string
+  /** Makes a new person an external user, who gets the channels. */
+  external?: boolean
+  channels?: string[]
 }
 
 export interface ListedPerson extends Invitee {

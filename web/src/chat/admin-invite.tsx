@@ -5,6 +5,7 @@ import { fold } from '../../../sdk/react/src/core/names'
 import { printable } from '../../../sdk/react/src/core/text'
 import type { Batch, ListedPerson, ParsedList, Row, Skipped } from './admin-batch'
 import { endBatch, hasFailed, inviteAll, linksAsTable, readList, retryFailed, useBatch } from './admin-batch'
+import { ChannelPicker, type Choice } from './admin-external'
 import { type Open, useCall } from './admin-parts'
 import { loadRoster } from './admin-roster'
 import { say } from './admin-words'
@@ -29,6 +30,7 @@ const statuses: Record<string, string> = {
   mail_refused: 'Not sent: the mail server refused it. Check the address.',
   exists: 'Already has an account',
   deactivated: 'Is deactivated',
+  other_kind: 'Already invited with other rights. Change them in the list of people.',
   not_renewable: 'Already invited. Only the first inviter or the operator can invite them again.',
 }
 
@@ -108,9 +110,11 @@ function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode
   const [chosen, setChosen] = useState(() => list.people.filter((person) => person.email || !(hasNamesake(person) || person.maybe_title)))
   const toggle = (person: ListedPerson) => setChosen(list.people.filter((other) => chosen.includes(other) !== (other === person)))
   const mails = list.email ? chosen.filter(({ email }) => email).length : 0
+  const [channels, setChannels] = useState<Choice[]>() // set for external users
+  const rights = channels && { external: true, channels: channels.map(({ room }) => room) }
   const start = () =>
     inviteAll(
-      chosen.map(({ name, email }) => ({ name, email })),
+      chosen.map(({ name, email }) => ({ name, email, ...rights })),
       list.skipped,
     )
   return (
@@ -132,11 +136,16 @@ function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode
           </li>
         ))}
       </ul>
+      <label className="starling-inline">
+        <input type="checkbox" name="external" checked={!!channels} onChange={() => setChannels(channels ? undefined : [])} />
+        {say('External users, who see only the channels that you choose')}
+      </label>
+      {channels && <ChannelPicker chosen={channels} onChange={setChannels} />}
       <div className="starling-buttons">
         <button className="starling-button" data-variant="quiet" autoFocus onClick={onBack}>
           {say('Back')}
         </button>
-        <button className="starling-button" disabled={chosen.length === 0} onClick={start}>
+        <button className="starling-button" disabled={chosen.length === 0 || channels?.length === 0} onClick={start}>
           {say('Invite {}', chosen.length)}
         </button>
       </div>

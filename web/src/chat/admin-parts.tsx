@@ -18,13 +18,13 @@ const problems: Record<string, string> = {
   unavailable: 'The server is not available. Try again.',
 }
 
-/** Returns a function that calls an operation. Its errors are in the user's language, where the page has a text. */
-export function useCall(): <T>(what: string, ...args: string[]) => Promise<T> {
+/** Returns a function that calls an operation. Its errors are in the user's language, where `own` or the page has a text. */
+export function useCall(own: Record<string, string> = {}): <T>(what: string, ...args: string[]) => Promise<T> {
   const client = useClient()
   return async <T,>(what: string, ...args: string[]) => {
     if (!client) throw new Error(say('The server is not available. Try again.'))
     return query<T>(client, what, ...args).catch((error: StarlingError | DOMException) => {
-      const problem = problems[error instanceof DOMException ? 'unavailable' : error.code] // a timeout
+      const problem = { ...problems, ...own }[error instanceof DOMException ? 'unavailable' : error.code] // a timeout
       console.warn(error)
       throw problem ? new Error(say(problem)) : error
     })

@@ -6,6 +6,7 @@ import { printable } from '../../../sdk/react/src/core/text'
 import { savedAccount } from './account'
 import { inviteAll, useBatch } from './admin-batch'
 import { ChannelView } from './admin-channels'
+import { ExternalView } from './admin-external'
 import { InviteList } from './admin-invite'
 import { Confirm, List, type Open, type Page, useCall } from './admin-parts'
 import { Appoint, Dismiss } from './admin-roles'
@@ -24,6 +25,9 @@ interface Handover {
 
 /** The rows that are shown at a time. A node reads the invitation of each. */
 const rowsPerPage = 50
+
+/** The feature level of external users. */
+const externalLevel = 7
 
 const invitationLabels = {
   accepted: 'Joined',
@@ -70,8 +74,9 @@ export function PeopleList({ open }: { open: Open }): ReactNode {
 }
 
 function PersonRow({ person, open }: { person: Person; open: Open }): ReactNode {
-  const { user, name, deactivated, administrator, suspendedByOperator, invitation } = person
+  const { user, name, deactivated, administrator, external, suspendedByOperator, invitation } = person
   const mayInvite = useMayInvite()
+  const hasExternals = (usePermissions().feature_level ?? 0) >= externalLevel
   const action = (label: string, onClick: () => void) => (
     <button className="starling-button" data-variant="quiet" aria-label={`${say(label)}: ${name}`} onClick={onClick}>
       {say(label)}
@@ -92,13 +97,15 @@ function PersonRow({ person, open }: { person: Person; open: Open }): ReactNode 
           <bdi className="starling-title">{name}</bdi>
           <span className="starling-preview">
             {administrator && <b>{say('Administrator')} · </b>}
+            {external && <b>{say('External')} · </b>}
             {hasJoined && !deactivated ? status : <b>{status}</b>} · <bdi>{handleOf(user)}</bdi>
           </span>
         </span>
       </span>
       <span className="admin-actions">
         {!deactivated && mayInvite && invitation?.renewable && action('Invite again', inviteAgain)}
-        {!deactivated && !administrator && hasJoined && view('Make administrator', Appoint)}
+        {!deactivated && !administrator && !external && hasJoined && view('Make administrator', Appoint)}
+        {!deactivated && !administrator && hasExternals && view(external ? 'Channels…' : 'Make external', ExternalView)}
         {administrator && view('Remove role', Dismiss)}
         {!deactivated && !administrator && view('Deactivate', Deactivate)}
         {deactivated && !suspendedByOperator && view('Reactivate', Reactivate)}

@@ -10,6 +10,7 @@ export interface Person {
   name: string
   deactivated: boolean
   administrator: boolean
+  external: boolean
   suspendedByOperator: boolean
   invitation?: InvitationState
 }
@@ -45,11 +46,12 @@ export async function loadRoster(call: ReturnType<typeof useCall>, text: string)
   let cursor = ''
   for (let pages = 0; pages === 0 || (cursor && pages < maxPages); pages++) {
     const page = await call<UserPage>('team.users', text, cursor, String(pageSize))
-    for (const { user, name, deactivated } of page.users) {
+    for (const { user, name, deactivated, external } of page.users) {
       people.push({
         user,
         name: printable(name ?? '') || shortId(user),
         deactivated: !!deactivated,
+        external: !!external,
         administrator: !!page.administrators?.includes(user),
         suspendedByOperator: !!page.suspended_by_operator?.includes(user),
       })

@@ -119,6 +119,23 @@ const chinese: Record<string, string> = {
   'Delete channel': '删除频道',
   'Delete #{}?': '删除 #{}？',
   'This deletes the channel and its messages for everyone. It cannot be undone.': '这会为所有人删除该频道及其消息，且无法撤销。',
+  External: '外部用户',
+  Private: '私有',
+  'Channels…': '频道…',
+  'Channels of {}': '{} 的频道',
+  'Find a channel': '查找频道',
+  'Make external': '设为外部用户',
+  'Make {} an external user?': '将 {} 设为外部用户？',
+  'They are removed from all other channels and groups, also private ones. That cannot be undone.': '此人将被移出其他所有频道和群组（包括私有的），且无法撤销。',
+  'Chosen channels: {}. External users see only those, and the people in them.': '已选频道：{}。外部用户只能看到这些频道及其中的成员。',
+  'Other channels, which you cannot read: {}': '你无权查看的其他频道：{}',
+  'External users, who see only the channels that you choose': '外部用户（只能看到你选择的频道）',
+  'Already invited with other rights. Change them in the list of people.': '已以其他权限邀请过此人。请在人员列表中更改。',
+  'Make a full member': '设为正式成员',
+  'Make {} a full member?': '将 {} 设为正式成员？',
+  'They can then read all public channels with their history, and find everyone.': '此人将可以查看所有公开频道及其历史消息，并能查找所有人。',
+  'This was refused. The person may own a private room, which they must first pass on, or a channel may be archived, have banned them, or not let you invite.':
+    '操作被拒绝。此人可能拥有私有房间（需先转让），或者某个频道已归档、已封禁此人或不允许你邀请。',
 }
 
 const sayOwn = speaker(chinese)

@@ -29,6 +29,9 @@ const style = `
 .admin .invitees label { align-items: center }
 .admin .skipped { max-height: 16dvh; overflow-y: auto }
 .admin .skipped li { min-height: 0 }
+.admin.picker .starling-channels { height: auto; max-height: 28dvh }
+.admin.picker li { min-height: 0 }
+.admin.picker label { padding-block: 6px }
 .admin textarea { height: auto; resize: vertical }
 `
 

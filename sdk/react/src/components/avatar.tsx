@@ -31,11 +31,12 @@ export function Identity({ user, ambiguous }: { user: string; ambiguous?: boolea
   )
 }
 
-/** Follows a name: the mark of an integration, or the emoji of the user's status. */
+/** Follows a name: the mark of an integration or an external user, or the emoji of the user's status. */
 export function UserBadge({ user }: { user: string }): ReactNode {
   const labels = useLabels()
   const status = useStatus(user)
-  if (isIntegration(user)) return <span className="starling-tag">{labels.integration}</span>
+  const external = useProfile(user).profile?.external
+  if (external || isIntegration(user)) return <span className="starling-tag">{external ? labels.external : labels.integration}</span>
   return (
     status && (
       <span className="starling-status" role="img" title={status.text} aria-label={`${labels.status}: ${status.text || status.emoji}`}>

@@ -86,7 +86,7 @@ export const roleAllows = (info: RoomInfo | undefined, role: Role | undefined, a
 export function rightsOf(
   info: RoomInfo | undefined,
   role: Role | undefined,
-  token: Pick<Permissions, 'send' | 'join' | 'manage'>,
+  token: Pick<Permissions, 'send' | 'join' | 'manage' | 'external'>,
   muted: boolean,
 ): RoomRights {
   const may = (action: Action) => roleAllows(info, role, action)
@@ -102,7 +102,7 @@ export function rightsOf(
     pin: open && manages('pin'),
     moderate: token.send && may('recall'),
     join: hasMembers(info) && token.join && !info?.archived && !atLeast(role, 'member') && may('join'),
-    leave: hasMembers(info) && token.join && atLeast(role, 'member'),
+    leave: hasMembers(info) && token.join && !token.external && atLeast(role, 'member'),
     invite: maintains && manages('invite'),
     rename,
     administer: rename && atLeast(role, 'admin'),

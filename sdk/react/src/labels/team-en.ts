@@ -64,6 +64,7 @@ export const teamLabels = {
   statusSick: 'Off sick',
   statusVacation: 'On vacation',
   integration: 'Integration',
+  external: 'External',
   webhooks: 'Incoming webhooks',
   webhooksHint: 'Tools that post to Slack can post to this room with a webhook’s URL.',
   webhookName: 'Name',

@@ -61,6 +61,7 @@ export const chineseTeamLabels: typeof teamLabels = {
   statusSick: '病假',
   statusVacation: '休假中',
   integration: '集成',
+  external: '外部用户',
   webhooks: '传入 Webhook',
   webhooksHint: '能向 Slack 发消息的工具，可通过 Webhook 地址向此房间发消息。',
   webhookName: '名称',

@@ -184,8 +184,8 @@ export class Profiles {
   }
 
   /** Fills in the values that a node leaves out, and makes the avatar's URL absolute. */
-  async #complete({ user, name = '', avatar = '', fields = {}, version = 0, known = true, restricted = false, deactivated }: Answered): Promise<Profile> {
-    return { user, name, avatar: avatar.startsWith('/') ? await this.#client.at(avatar) : avatar, fields, version, known, restricted, ...(deactivated && { deactivated }) }
+  async #complete({ user, name = '', avatar = '', fields = {}, version = 0, known = true, restricted = false, deactivated, external }: Answered): Promise<Profile> {
+    return { user, name, avatar: avatar.startsWith('/') ? await this.#client.at(avatar) : avatar, fields, version, known, restricted, ...(deactivated && { deactivated }), ...(external && { external }) }
   }
 
   /** Caches an answer unless it is from a replica that lags behind the cache, and returns the cached profile. */
