@@ -345,11 +345,6 @@ func (a *assembly) buildAccess() {
 	})
 }
 
-func (a *assembly) relayTo(node string) string {
-	m, _ := a.mesh.View().Member(node)
-	return m.Relay()
-}
-
 // buildHub returns the hub's feed, which must be filled in once the upstream exists.
 func (a *assembly) buildHub() *struct{ relay.Feed } {
 	feed := new(struct{ relay.Feed })

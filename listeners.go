@@ -216,6 +216,11 @@ func (a *assembly) refusals() map[string]uint64 {
 	return totals
 }
 
+func (a *assembly) relayTo(node string) string {
+	m, _ := a.mesh.View().Member(node)
+	return m.Relay()
+}
+
 // siteOf returns the site in the certificate of another node.
 func (a *assembly) siteOf(node string) string { return a.mesh.Site(node) }
 

@@ -6,9 +6,8 @@ import (
 	"crypto/rand"
 	"math"
 	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
@@ -25,12 +24,17 @@ var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second}
 
 // forEachRoom calls do for all names, and returns the first error.
 func forEachRoom(names []string, do func(i int, name string) error) error {
-	var calls errgroup.Group
-	calls.SetLimit(maxConcurrentRooms)
+	var calls sync.WaitGroup
+	errs, slots := make([]error, len(names)), make(chan struct{}, maxConcurrentRooms)
 	for i, name := range names {
-		calls.Go(func() error { return do(i, name) })
+		slots <- struct{}{}
+		calls.Go(func() {
+			defer func() { <-slots }()
+			errs[i] = do(i, name)
+		})
 	}
-	return calls.Wait()
+	calls.Wait()
+	return cmp.Or(errs...)
 }
 
 // describe shows a room as a reader sees it; "" = the backend. One that they may not read is not found.

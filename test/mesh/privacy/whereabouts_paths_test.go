@@ -65,6 +65,7 @@ var roomlessOperations = strings.Fields(`apps.admins apps.admins.add apps.admins
 	rooms.missing rooms.reach signins signins.end signins.invite team.suspend team.users users.avatar.set users.block
 	users.blocks users.disconnect users.forget users.home users.home.set users.list users.online users.profiles
 	signins.mail team.admins.add team.admins.remove team.invitations
+	team.external team.external.set users.external users.external.import users.external.set
 	users.set users.suspend users.suspended users.unblock`)
 
 // checkEveryPathMarked fails for each field that could carry a room's content, and has had no marker.

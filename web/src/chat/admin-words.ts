@@ -126,7 +126,8 @@ const chinese: Record<string, string> = {
   'Find a channel': '查找频道',
   'Make external': '设为外部用户',
   'Make {} an external user?': '将 {} 设为外部用户？',
-  'They are removed from all other channels and groups, also private ones. That cannot be undone.': '此人将被移出其他所有频道和群组（包括私有的），且无法撤销。',
+  'They are removed from all other channels and groups, also private ones. That cannot be undone.':
+    '此人将被移出其他所有频道和群组（包括私有的），且无法撤销。',
   'Chosen channels: {}. External users see only those, and the people in them.': '已选频道：{}。外部用户只能看到这些频道及其中的成员。',
   'Other channels, which you cannot read: {}': '你无权查看的其他频道：{}',
   'External users, who see only the channels that you choose': '外部用户（只能看到你选择的频道）',

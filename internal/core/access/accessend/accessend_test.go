@@ -29,6 +29,7 @@ var columns = map[string]Kind{
 	"bots": notACredential, "functions": notACredential, "push settings": notACredential, "single sign-on settings": notACredential,
 	"RecordNameLocks": notACredential,
 
+	"external users":   notACredential, // a limit, which must outlast any ending but an erasure
 	"web certificates": notACredential,
 }
 
