@@ -32,9 +32,20 @@ func (m *Mirror) MarkOf(app, user string) Mark {
 	return Mark{Since: mark.At, Changed: mark.At}
 }
 
-// ExternalSince is Mark.Since. It is cheap in an app without external users, because each send asks.
+// HasMarks is false if an app has never had an external user. It is cheap, because each send asks.
+func (m *Mirror) HasMarks(app string) bool {
+	t := m.table(app)
+	if t == nil {
+		return false
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.counts[entry.External] > 0
+}
+
+// ExternalSince is Mark.Since.
 func (m *Mirror) ExternalSince(app, user string) int64 {
-	if t := m.table(app); t == nil || !t.has(entry.External) {
+	if !m.HasMarks(app) {
 		return 0
 	}
 	return m.MarkOf(app, user).Since
@@ -42,9 +53,3 @@ func (m *Mirror) ExternalSince(app, user string) int64 {
 
 // MarkedAt is Mark.Changed.
 func (m *Mirror) MarkedAt(app, user string) int64 { return m.MarkOf(app, user).Changed }
-
-func (t *table) has(kind entry.Kind) bool {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.counts[kind] > 0
-}

@@ -24,6 +24,9 @@ func (s *Service) PreSend() router.Step { return router.Step{Name: "external", P
 func (s *Service) plan(c room.Command) (router.Plan, error) {
 	plan := router.Plan{Command: c}
 	id := c.ID
+	if !s.cfg.Revocations.HasMarks(id.App) {
+		return plan, nil
+	}
 	if user := leaverOf(&c); user != "" && s.HasChannel(id.App, user, id.Room) {
 		plan.Finished = func(err error) {
 			if err == nil {

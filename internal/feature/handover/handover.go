@@ -1,7 +1,8 @@
 // Package handover gives a room a new owner when its last active one is suspended or erased.
 //
 // It chooses as the room's rules do when an owner leaves, but passes over suspended users, of whom rooms
-// know nothing. It also passes over muted members. A suspended owner keeps the role.
+// know nothing. It also passes over muted members and external users.
+// A suspended owner keeps the role.
 //
 // A suspension can be lifted, but an appointment stays. So a suspension changes no role in a private room,
 // unless an operator or the backend asks for that. The tests are in test/mesh/access/handover_test.go.
@@ -58,6 +59,7 @@ type Access interface {
 	Register(access.Column)
 	IsBot(app, user string) bool
 	IsAdmin(app, user string) bool
+	IsExternal(app, user string) bool
 }
 
 // Service hands rooms over.
@@ -265,7 +267,7 @@ func (s *Service) scan(r room.Reader, id room.ID, state *room.State, leaving str
 			case s.isPerson(id.App, p.User):
 				c.hasPeople = true
 				isExcluded := p.Muted > now || skipsAdmins && s.cfg.Access.IsAdmin(id.App, p.User)
-				if ranksHigher && !isExcluded {
+				if ranksHigher && !isExcluded && !s.cfg.Access.IsExternal(id.App, p.User) {
 					best, c.successor = p.Standing, p.User
 				}
 			}

@@ -60,6 +60,8 @@ func TestExternalUsersAfterErasureAndRestore(t *testing.T) {
 func TestMembershipAloneNotifiesNoExternalUser(t *testing.T) {
 	simcluster.InPushWorld(t, simcluster.OnePushNode, nil, func(t *testing.T, w *simcluster.PushWorld) {
 		phone, control := w.Device("vendor", push.FCM), w.Device("cy", push.FCM)
+		w.SetUpMissedMail(2 * time.Second)
+		w.VerifyEmails("vendor", "cy")
 		w.As("bob", client.Message{Room: "finance", Kind: client.KindCreate, Access: client.AccessMembers})
 		w.As("vendor", client.Message{Room: "finance", Kind: client.KindJoin})
 		w.As("cy", client.Message{Room: "finance", Kind: client.KindJoin})
@@ -71,6 +73,10 @@ func TestMembershipAloneNotifiesNoExternalUser(t *testing.T) {
 		w.Expect("an external user", simcluster.PushSettles, phone)
 		if len(w.Providers.Received(control)) == 0 {
 			t.Error("a full member was not notified")
+		}
+		time.Sleep(time.Minute)
+		if own, control := w.Mail.To(simcluster.EmailOf("vendor")), w.Mail.To(simcluster.EmailOf("cy")); len(own) > 0 || len(control) != 1 {
+			t.Errorf("the external user has %d mails, and the full member %d", len(own), len(control))
 		}
 		inbox, err := w.Connect("vendor").History(t.Context(), client.InboxRoom("vendor"), 0, 0)
 		ok(t, err)

@@ -225,6 +225,10 @@ func TestAdministratorsManageExternalUsers(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 		w.expectRooms("vendor", "board general legal")
+		setExternal(w.World, "vendor", giving("website"))
+		if got := expectAnswer(t, w.ann, "", "team.suspend bob"); !strings.Contains(got, `"ownerless":["website"]`) {
+			t.Errorf("a leaver's channel must not pass to an external user: %s", got)
+		}
 	})
 }
 
