@@ -36,7 +36,9 @@ type backend struct {
 }
 
 func (a *assembly) backend() relay.Backend {
-	return &backend{a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.retention, a.e2ee, a.access}
+	return &backend{
+		a.cluster, a.peers, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.retention, a.e2ee, a.access,
+	}
 }
 
 func (b *backend) Moment() uint64 { return b.router.Generation() }

@@ -40,7 +40,9 @@ func TestEachActionIsClassifiedForExternalUsers(t *testing.T) {
 func TestExternalUserReachesOnlyTheirRooms(t *testing.T) {
 	vendor := Subject{App: "demo", User: "vendor", External: ChannelsOf([]string{"web*", "site", "launch"})}
 	own := []string{"site", "launch", "web*", room.InboxID("vendor"), room.DirectID("ann", "vendor")}
-	others := []string{"general", "sit", "site2", "website", "launch\nsite", room.InboxID("ann"), room.DirectID("ann", "bob")}
+	others := []string{
+		"general", "sit", "site2", "website", "launch\nsite", room.InboxID("ann"), room.DirectID("ann", "bob"),
+	}
 	for _, a := range Actions() {
 		for _, name := range slices.Concat(own, others) {
 			err := Authorize(vendor, a, room.ID{App: "demo", Room: name})

@@ -30,7 +30,8 @@ func TestExternalUser(t *testing.T) {
 	sue.say("The draft is ready.")
 	sue.click("Members")
 	sue.shows(".starling-side", "alice")
-	sue.until("is offered nothing else", `() => !/general|launch|Browse channels|Leave|Invite/.test(document.body.innerText)`)
+	sue.until("is offered nothing else",
+		`() => !/general|launch|Browse channels|Leave|Invite/.test(document.body.innerText)`)
 	sue.check("external-user")
 
 	alice.adminView("external-people", "External")

@@ -146,7 +146,7 @@ func AllNodes[A, T any](r *Registry, op, here admin.Op[A, []T], rows func(A) []T
 
 // CheckExternalWith registers a check of the queries that grant.Authorize allows an external user. It may
 // ask other nodes. Call it before the node runs.
-func (r *Registry) CheckExternalWith(check func(ctx context.Context, p relay.Peer, op admin.Spec, target room.ID) error) {
+func (r *Registry) CheckExternalWith(check func(context.Context, relay.Peer, admin.Spec, room.ID) error) {
 	r.checkExternal = check
 }
 

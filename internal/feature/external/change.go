@@ -77,7 +77,8 @@ var errTooManyChannels = wire.Errorf(wire.CodeTooMany,
 
 // check refuses a request before it has changed anything.
 func (s *Service) check(r request) error {
-	if err := cmp.Or(s.cfg.Team.CheckPerson(r.app, r.user), checkNames(r.app, r.Give), checkNames(r.app, r.Take)); err != nil {
+	err := cmp.Or(s.cfg.Team.CheckPerson(r.app, r.user), checkNames(r.app, r.Give), checkNames(r.app, r.Take))
+	if err != nil {
 		return err
 	}
 	isTaken := func(name string) bool { return slices.Contains(r.Take, name) }
@@ -208,7 +209,7 @@ func (s *Service) append(ctx context.Context, app string, entries []entry.Entry)
 }
 
 // give adds channels to the record of an external user, and drops those that were taken.
-func (s *Service) give(users map[string]record, app, user string, names []string, newID func(name string) string) error {
+func (s *Service) give(users map[string]record, app, user string, names []string, newID func(string) string) error {
 	since := s.cfg.Revocations.ExternalSince(app, user)
 	if since == 0 {
 		return wire.Errorf(wire.CodeConflict, "%q has meanwhile become a full member, or was erased", user)

@@ -34,9 +34,9 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.ExternalUsersA
 }
 
 // set handles admin.SetExternalUser.
-func (s *Service) set(ctx context.Context, p relay.Peer, a admin.SetExternalUserArgs) (none admin.ExternalUser, _ error) {
+func (s *Service) set(ctx context.Context, p relay.Peer, a admin.SetExternalUserArgs) (admin.ExternalUser, error) {
 	if err := s.apply(ctx, request{ExternalChange: a.Change, app: a.App, user: a.User}, p.User); err != nil {
-		return none, err
+		return admin.ExternalUser{}, err
 	}
 	return s.show(a.App, a.User), nil
 }

@@ -98,7 +98,8 @@ func (s *Service) join(ctx context.Context, r request, channel admin.RoomShown) 
 	}
 	join := room.Command{ID: id, User: r.user, Kind: room.Join}
 	err = s.submit(ctx, join, wire.CodeAlreadyMember)
-	lacksInvitation := wire.Code(err) == wire.CodeNotFound || wire.Code(err) == wire.CodeForbidden && wire.AsError(err).Reason == ""
+	code := wire.Code(err)
+	lacksInvitation := code == wire.CodeNotFound || code == wire.CodeForbidden && wire.AsError(err).Reason == ""
 	if !lacksInvitation {
 		return err
 	}
@@ -113,10 +114,13 @@ func (s *Service) join(ctx context.Context, r request, channel admin.RoomShown) 
 }
 
 // conversations returns the entries of a user's inbox.
-func (s *Service) conversations(ctx context.Context, app, user string, linearizable bool) (all []*wire.Conversation, _ error) {
+func (s *Service) conversations(
+	ctx context.Context, app, user string, linearizable bool,
+) (all []*wire.Conversation, _ error) {
 	inbox := room.ID{App: app, Room: room.InboxID(user)}
 	for after := uint64(0); ; {
-		page, err := s.cfg.Router.Read(ctx, inbox, &wire.History{Entries: true, AfterSeq: after, Linearizable: linearizable}, math.MaxInt32)
+		h := &wire.History{Entries: true, AfterSeq: after, Linearizable: linearizable}
+		page, err := s.cfg.Router.Read(ctx, inbox, h, math.MaxInt32)
 		if err != nil {
 			return nil, err
 		}
@@ -174,7 +178,8 @@ func (s *Service) leaveOthers(ctx context.Context, app, user string, taken []str
 	followed, threadsErr := s.roomsOfThreads(ctx, app, user)
 	names = append(names, followed...)
 	slices.Sort(names)
-	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return s.cfg.Access.MaySeeRoom(app, user, name) })
+	stays := func(name string) bool { return s.cfg.Access.MaySeeRoom(app, user, name) }
+	names = slices.DeleteFunc(slices.Compact(names), stays)
 	return cmp.Or(err, threadsErr, forEachRoom(names, func(_ int, name string) error {
 		kick := room.Command{
 			ID: room.ID{App: app, Room: name}, User: directory.SystemApp, Kind: room.Kick, Rank: room.Owner,

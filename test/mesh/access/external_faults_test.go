@@ -39,7 +39,8 @@ func TestExternalUsersAfterErasureAndRestore(t *testing.T) {
 		setExternal(w, "vendor", taking("launch"))
 		setExternal(w, "bob", giving("website"))
 		simcluster.EraseUser(t, simcluster.Operating{World: w}, "erased")
-		if stored, _, err := w.First().Store().Get("demo", "external-users"); err != nil || strings.Contains(string(stored), "erased") {
+		stored, _, err := w.First().Store().Get("demo", "external-users")
+		if err != nil || strings.Contains(string(stored), "erased") {
 			t.Errorf("the erased user is still stored: %s, %v", stored, err)
 		}
 		time.Sleep(time.Minute)
@@ -69,14 +70,16 @@ func TestMembershipAloneNotifiesNoExternalUser(t *testing.T) {
 		simcluster.OperateFirst(w.World, admin.RestoreRevocationLog, admin.RestoreRevocationLogArgs{
 			App: "demo", Entries: entry.Encode([]entry.Entry{mark}),
 		})
-		w.As("bob", client.Message{Room: "finance", Content: secretWord, Detail: &client.Detail{Mentions: []string{"vendor", "cy"}}})
+		both := &client.Detail{Mentions: []string{"vendor", "cy"}}
+		w.As("bob", client.Message{Room: "finance", Content: secretWord, Detail: both})
 		w.Expect("an external user", simcluster.PushSettles, phone)
 		if len(w.Providers.Received(control)) == 0 {
 			t.Error("a full member was not notified")
 		}
 		time.Sleep(time.Minute)
-		if own, control := w.Mail.To(simcluster.EmailOf("vendor")), w.Mail.To(simcluster.EmailOf("cy")); len(own) > 0 || len(control) != 1 {
-			t.Errorf("the external user has %d mails, and the full member %d", len(own), len(control))
+		own, others := w.Mail.To(simcluster.EmailOf("vendor")), w.Mail.To(simcluster.EmailOf("cy"))
+		if len(own) > 0 || len(others) != 1 {
+			t.Errorf("the external user has %d mails, and the full member %d", len(own), len(others))
 		}
 		inbox, err := w.Connect("vendor").History(t.Context(), client.InboxRoom("vendor"), 0, 0)
 		ok(t, err)
@@ -106,13 +109,14 @@ func TestExternalUsersAtAnOfflineSite(t *testing.T) {
 		d := w.SignInDesk(simcluster.ViaCloud)
 		token := d.Redeems(d.Invitation("newcomer", "")).Token
 		w.SignInDesk(simcluster.ViaBox).Calls("503.*rights", token, "ListMessages", `{"room":"plant/office"}`)
-		if got := w.StatusFor(w.Key, edge.Claims{User: "kai"}, simcluster.ViaBox, "ListMessages", `{"room":"plant/office"}`); got != http.StatusOK {
+		got := w.StatusFor(w.Key, edge.Claims{User: "kai"}, simcluster.ViaBox, "ListMessages", `{"room":"plant/office"}`)
+		if got != http.StatusOK {
 			t.Errorf("a full member gets status %d", got)
 		}
 
 		// A moderator's removal holds at once, and reaches the cloud later.
 		kai = w.SignIn(simcluster.ViaBox, edge.Claims{User: "kai"})
-		simcluster.Say(t, kai, client.Message{Room: "plant/line", Kind: client.KindKick, Detail: &client.Detail{Subject: "vendor"}})
+		simcluster.Say(t, kai, removing(client.KindKick, "plant/line", "vendor"))
 		time.Sleep(2 * time.Second)
 		expectReads(t, vendor, rooms, "")
 		w.Net.Heal()

@@ -57,9 +57,11 @@ func (s subjectOf) frames(w *simcluster.World, caller string) map[string]*wire.F
 		return &wire.Frame{Body: &wire.Frame_Publish{Publish: p}}
 	}
 	history := func(h *wire.History) *wire.Frame { return &wire.Frame{Body: &wire.Frame_History{History: h}} }
+	create := &wire.Create{Room: s.room, ClientMsgId: id, Access: wire.Access_ACCESS_GROUP}
+	thread := &wire.ThreadSelection{Room: s.room, Thread: firstMessage}
 	all := map[string]*wire.Frame{
 		"Follow":         {Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: s.room, Signals: true}}},
-		"Create":         {Body: &wire.Frame_Create{Create: &wire.Create{Room: s.room, ClientMsgId: id, Access: wire.Access_ACCESS_GROUP}}},
+		"Create":         {Body: &wire.Frame_Create{Create: create}},
 		"Signal":         {Body: &wire.Frame_Signal{Signal: &wire.Signal{Room: s.room, Typing: true}}},
 		"Presence":       {Body: &wire.Frame_Presence{Presence: &wire.Presence{Watch: []string{s.user}}}},
 		"CancelStream":   {Body: &wire.Frame_CancelStream{CancelStream: &wire.CancelStream{Room: s.room, Seq: firstMessage}}},
@@ -67,7 +69,7 @@ func (s subjectOf) frames(w *simcluster.World, caller string) map[string]*wire.F
 		"History":        history(&wire.History{Room: s.room}),
 		"History:pages":  history(&wire.History{Room: s.room, Folded: true, Newest: true}),
 		"History:list":   history(&wire.History{Room: inbox, Folded: true, Newest: true, Derived: true}),
-		"History:thread": history(&wire.History{Room: inbox, Threads: &wire.ThreadSelection{Room: s.room, Thread: firstMessage}}),
+		"History:thread": history(&wire.History{Room: inbox, Threads: thread}),
 		"Forward": publish(room.DirectID(caller, caller), wire.Kind_KIND_MESSAGE, &wire.Detail{
 			Forward: &wire.Forward{Room: s.room, Seq: firstMessage},
 		}),
@@ -110,7 +112,8 @@ func revealing(w externalTeam, caller string) (differing map[string]string, rece
 	defer func() { _ = asker.Conn.CloseWithError(0, "") }()
 	direct := func(user string) string { return room.DirectID(caller, user) }
 	differing = map[string]string{}
-	for _, rooms := range [][2]string{{"finance", "nowhere"}, {"hallway", "nowhere"}, {"", ""}, {direct("zed"), direct("zzz")}} {
+	pairs := [][2]string{{"finance", "nowhere"}, {"hallway", "nowhere"}, {"", ""}, {direct("zed"), direct("zzz")}}
+	for _, rooms := range pairs {
 		for _, users := range [][2]string{{"zed", "zzz"}, {"", ""}} {
 			existing := subjectOf{rooms[0], users[0], "Zedediah", w.secretFile.ID}.frames(w.World, caller)
 			missing := subjectOf{rooms[1], users[1], "Nobodaddy", strings.Repeat("0", 64)}.frames(w.World, caller)
@@ -174,7 +177,8 @@ func TestExternalUserOverHTTP(t *testing.T) {
 		d.Calls("200", "", "ListMessages", `{"room":"finance","actAs":"dora"}`)
 		d.Calls("404", "", "ListMessages", `{"room":"finance","actAs":"vendor"}`)
 		d.Calls("200.*"+secretWord, "", "SearchMessages", `{"query":"Zedediah","actAs":"dora"}`)
-		if got := d.Calls("200", "", "SearchMessages", `{"query":"Zedediah","actAs":"vendor"}`); strings.Contains(got, secretWord) {
+		got := d.Calls("200", "", "SearchMessages", `{"query":"Zedediah","actAs":"vendor"}`)
+		if strings.Contains(got, secretWord) {
 			t.Errorf("a search for the external user finds %s", got)
 		}
 		d.Calls("404", "", "SendMessage", `{"room":"hallway","content":"x","actAs":"vendor"}`)
@@ -183,11 +187,12 @@ func TestExternalUserOverHTTP(t *testing.T) {
 		mcp := func(token string) string {
 			_, body := w.Over(0, "POST", "/mcp", strings.NewReader(
 				`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"read_history","arguments":{"room":"finance"}}}`,
-			), "Authorization", "Bearer "+token, "Content-Type", "application/json", "Accept", "application/json, text/event-stream")
+			), "Authorization", "Bearer "+token, "Content-Type", "application/json",
+				"Accept", "application/json, text/event-stream")
 			return body
 		}
-		if own, control := mcp(device.Token), mcp(w.NamedToken(edge.Claims{User: "dora"})); strings.Contains(own, secretWord) ||
-			!strings.Contains(control, secretWord) {
+		own, control := mcp(device.Token), mcp(w.NamedToken(edge.Claims{User: "dora"}))
+		if strings.Contains(own, secretWord) || !strings.Contains(control, secretWord) {
 			t.Errorf("over MCP, the external user reads %s, and a full member %s", own, control)
 		}
 	})

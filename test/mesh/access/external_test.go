@@ -30,6 +30,10 @@ func giving(channels ...string) admin.ExternalChange {
 
 func taking(channels ...string) admin.ExternalChange { return admin.ExternalChange{Take: channels} }
 
+func removing(kind client.Kind, from, user string) client.Message {
+	return client.Message{Room: from, Kind: kind, Detail: &client.Detail{Subject: user}}
+}
+
 var promoting = admin.ExternalChange{External: new(false)}
 
 func setExternal(w *simcluster.World, user string, change admin.ExternalChange) {
@@ -113,10 +117,12 @@ func TestExternalUserMeetsThePeopleOfTheirChannels(t *testing.T) {
 		expectReads(t, w.vendor, "general finance hallway ops website", "website")
 		simcluster.Say(t, w.cy, client.Message{Room: "website", Kind: client.KindJoin})
 		simcluster.Say(t, w.cy, client.Message{Room: "website", Kind: client.KindLeave})
-		simcluster.Say(t, w.vendor, client.Message{Room: "website", Content: "hi", Detail: &client.Detail{Mentions: []string{"bob", "zed"}}})
+		mentions := &client.Detail{Mentions: []string{"bob", "zed"}}
+		simcluster.Say(t, w.vendor, client.Message{Room: "website", Content: "hi", Detail: mentions})
 		time.Sleep(10 * time.Second)
 
-		profiles, err := admin.Profiles.Call(t.Context(), w.vendor, admin.ProfilesArgs{Users: []string{"bob", "cy", "vendor", "zed"}})
+		users := []string{"bob", "cy", "vendor", "zed"}
+		profiles, err := admin.Profiles.Call(t.Context(), w.vendor, admin.ProfilesArgs{Users: users})
 		if err != nil || len(profiles.Profiles) != 3 || !slices.Equal(profiles.Unknown, []string{"zed"}) {
 			t.Errorf("a member, a former member, the user and someone whom they have mentioned: %+v, %v", profiles, err)
 		}
@@ -142,7 +148,7 @@ func TestExternalUserMeetsThePeopleOfTheirChannels(t *testing.T) {
 		simcluster.ExpectCode(t, w.vendor, "to a former member", tell(w.vendor, "cy"), wire.CodeForbidden)
 		simcluster.ExpectCode(t, w.vendor, "scheduled for a stranger", later, wire.CodeForbidden)
 		simcluster.ExpectCode(t, w.zed, "from a stranger", tell(w.zed, "vendor"), wire.CodeForbidden)
-		simcluster.ExpectCode(t, w.bob, "a colleague's invitation", simcluster.Invitation("board", "vendor"), wire.CodeForbidden)
+		simcluster.ExpectCode(t, w.bob, "an invitation", simcluster.Invitation("board", "vendor"), wire.CodeForbidden)
 		expectAnswer(t, w.vendor, wire.CodeForbidden, "e2ee.missing "+client.DirectRoom("vendor", "zed"))
 
 		var seen sync.Map
@@ -181,7 +187,7 @@ func TestBecomingExternalReachesOpenSessions(t *testing.T) {
 		w.ExpectURLStatus("external", 0, http.StatusForbidden, link)
 
 		setExternal(w.World, "cy", taking("ops"))
-		simcluster.Say(t, w.bob, client.Message{Room: "website", Kind: client.KindKick, Detail: &client.Detail{Subject: "cy"}})
+		simcluster.Say(t, w.bob, removing(client.KindKick, "website", "cy"))
 		w.expectRooms("cy", "")
 		expectReads(t, w.cy, rooms, "")
 		expectExternals(w.World, "cy[] vendor[website]")
@@ -210,18 +216,20 @@ func TestAdministratorsManageExternalUsers(t *testing.T) {
 			expectAnswer(t, w.ann, code, "team.external.set "+request)
 		}
 		expectAnswer(t, w.vendor, wire.CodeForbidden, `team.external.set vendor {"external":false}`)
-		_, err := simcluster.OperateOn(w.World, "fra-1", admin.AddAdministrator, admin.AdministratorArgs{App: "demo", User: "vendor"})
+		vendor := admin.AdministratorArgs{App: "demo", User: "vendor"}
+		_, err := simcluster.OperateOn(w.World, "fra-1", admin.AddAdministrator, vendor)
 		if wire.Code(err) != wire.CodeConflict {
 			t.Errorf("making an external user an administrator: %v", err)
 		}
-		simcluster.Say(t, w.zed, client.Message{Room: "finance", Kind: client.KindBan, Detail: &client.Detail{Subject: "vendor"}})
+		simcluster.Say(t, w.zed, removing(client.KindBan, "finance", "vendor"))
 		expectAnswer(t, w.ann, wire.CodeForbidden, `team.external.set vendor {"give":["finance"]}`)
 		expectExternals(w.World, "vendor[website]")
 
 		setExternal(w.World, "vendor", giving("board"))
 		simcluster.Say(t, w.ann, client.Message{Room: "legal", Kind: client.KindCreate, Access: client.AccessGroup})
 		got := expectAnswer(t, w.ann, "", `team.external.set vendor {"give":["general","legal"],"take":["website"]}`)
-		if want := `{"external":true,"channels":[{"room":"general","title":"general"},{"room":"legal"}],"unlisted":1}`; got != want {
+		want := `{"external":true,"channels":[{"room":"general","title":"general"},{"room":"legal"}],"unlisted":1}`
+		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 		w.expectRooms("vendor", "board general legal")
@@ -236,7 +244,8 @@ func TestImportRespectsEarlierDecisionsOnExternalUsers(t *testing.T) {
 	inExternalTeam(t, func(t *testing.T, w externalTeam) {
 		imports := func(wantSkipped ...string) {
 			channels := map[string][]string{"ann": nil, "cy": {"ops", "not-yet"}, "vendor": {"website"}}
-			skipped := simcluster.OperateFirst(w.World, admin.ImportExternalUsers, admin.ImportExternalUsersArgs{App: "demo", Channels: channels})
+			args := admin.ImportExternalUsersArgs{App: "demo", Channels: channels}
+			skipped := simcluster.OperateFirst(w.World, admin.ImportExternalUsers, args)
 			if !slices.Equal(skipped, wantSkipped) {
 				t.Errorf("the import has skipped %q, want %q", skipped, wantSkipped)
 			}

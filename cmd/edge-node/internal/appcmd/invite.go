@@ -77,7 +77,8 @@ default rooms, the channel "general" becomes one.`,
 	cmd.Flags().StringVar(&request.Origin, "url", "", "URL at which browsers reach the cluster (default: the address that a node advertises to clients)")
 	cmd.Flags().DurationVar(&valid, "valid", 7*24*time.Hour, "time in which a link can be used, at most 720h")
 	cmd.Flags().StringVar(&address, "email", "", "address to which the link is mailed")
-	cmd.Flags().StringSliceVar(&channels, "external", nil, "first make the users external, with these channels; see apps external")
+	cmd.Flags().StringSliceVar(&channels, "external", nil,
+		"first make the users external, with these channels; see apps external")
 	cmd.Flags().BoolVar(&qr, "qr", false, "also print each link as a QR code")
 	cmd.Flags().BoolVar(&asAdmin, "admin", false, "make the users administrators of the team")
 	return cmd
