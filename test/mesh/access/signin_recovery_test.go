@@ -192,6 +192,10 @@ func TestRestoreRevivesNoRecoveryCode(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		w.MustRestore(archive, before, backup.RestoreOptions{KeepSignIns: true})
 		d = w.SignInDesk(0)
+		records, err := w.First().Parts.Router.Records(t.Context(), d.App, "nora", room.RecordRecovery, "", true)
+		if err != nil || len(records) > 0 {
+			t.Errorf("the inbox has %d recovery codes: %v", len(records), err)
+		}
 		d.Asks("401", "recover", code)
 		d.Asks(`200 \{"other_devices":0,"recovery":true\}`, "account", device.Secret)
 		recovers(d, makeRecoveryCode(d, device))
