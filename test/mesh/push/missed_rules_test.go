@@ -53,16 +53,22 @@ func TestMissedMailsHaveABoundedRate(t *testing.T) {
 				w.Tell(fmt.Sprint("sender", i), "carol", strings.Repeat("long ", 300))
 			}
 		}
-		for i := range 110 {
+		for i := range 330 {
 			w.Tell("alice", "bob", fmt.Sprint("message ", i))
-			time.Sleep(3 * time.Second)
+			time.Sleep(time.Second)
 		}
-		if mails := w.newMails("bob"); len(mails) < 4 || len(mails) > 5 {
-			t.Errorf("%d mails in five and a half delays, want 4 or 5", len(mails))
+		mails := w.newMails("bob")
+		if len(mails) < 4 {
+			t.Fatalf("%d mails in five and a half delays", len(mails))
+		}
+		for i, next := range mails[1:] {
+			if pause := next.At.Sub(mails[i].At); pause < shortDelay {
+				t.Errorf("mail %d follows after %v", i+2, pause)
+			}
 		}
 		w.expect("carol", "Subject: Unread messages in 25 conversations", "More conversations have unread messages")
 		time.Sleep(2 * mailSettles)
-		if mails := w.newMails("bob"); len(mails) == 0 || !strings.Contains(mails[len(mails)-1].Text, "message 109") {
+		if mails := w.newMails("bob"); len(mails) == 0 || !strings.Contains(mails[len(mails)-1].Text, "message 329") {
 			t.Errorf("the last message is in none of %+v", mails)
 		}
 	})
