@@ -275,3 +275,17 @@ func TestMissedMailCanBeTurnedOff(t *testing.T) {
 		request(http.MethodPost, path, http.StatusNotFound, "not valid", "")
 	})
 }
+
+func TestOnlyAMissedCallIsMailed(t *testing.T) {
+	inMailWorld(t, simcluster.OnePushNode, shortDelay, func(t *testing.T, w *mailWorld) {
+		enableCalls(w.World)
+		w.VerifyEmails("away", "busy")
+		unanswered, _ := callPair(w.PushWorld, "alice", "away")
+		unanswered.follow(unanswered.do("start", 0, "ringing caller").Call.Seq)
+		from, to := callPair(w.PushWorld, "carol", "busy")
+		to.do("end", from.do("start", 0, "ringing caller").Call.Seq, "declined")
+		time.Sleep(time.Minute + mailSettles)
+		w.expect("away", "Missed call from alice.")
+		w.expectNone("busy")
+	})
+}
