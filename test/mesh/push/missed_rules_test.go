@@ -71,6 +71,14 @@ func TestMissedMailsHaveABoundedRate(t *testing.T) {
 		if mails := w.newMails("bob"); len(mails) == 0 || !strings.Contains(mails[len(mails)-1].Text, "message 329") {
 			t.Errorf("the last message is in none of %+v", mails)
 		}
+
+		w.Tell("alice", "carol", "first")
+		time.Sleep(shortDelay - 2*time.Second)
+		w.Tell("alice", "carol", "just too late for that mail")
+		time.Sleep(mailSettles)
+		if mails := w.newMails("carol"); len(mails) != 2 || mails[1].At.Sub(mails[0].At) < shortDelay {
+			t.Errorf("want two mails that are a delay apart, got %+v", mails)
+		}
 	})
 }
 
