@@ -297,3 +297,26 @@ func TestOnlyAMissedCallIsMailed(t *testing.T) {
 		w.expectNone("busy")
 	})
 }
+
+// The channels are public, so they would let the user read.
+func TestExternalUserGetsNoMailAboutATakenChannel(t *testing.T) {
+	inMailWorld(t, simcluster.OnePushNode, shortDelay, func(t *testing.T, w *mailWorld) {
+		change := func(c admin.ExternalChange) {
+			args := admin.SetExternalUserArgs{App: "demo", User: "vendor", Change: c}
+			simcluster.OperateFirst(w.World, admin.SetExternalUser, args)
+		}
+		names := []string{"kept", "taken", "never"}
+		for _, name := range names {
+			w.As("alice", client.Message{Room: name, Kind: client.KindCreate, Access: client.AccessMembers})
+		}
+		w.VerifyEmails("vendor")
+		change(admin.ExternalChange{External: new(true), Give: names[:2]})
+		for _, name := range names {
+			w.mention(name, "in "+name, "vendor")
+		}
+		time.Sleep(shortDelay / 2)
+		change(admin.ExternalChange{Take: []string{"taken"}})
+		time.Sleep(mailSettles)
+		w.expect("vendor", "in kept", "!taken", "!never")
+	})
+}
