@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -43,10 +44,7 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 		err = rt.cfg.Keys.CheckPlain(&c)
 	}
 	if err == nil {
-		err = rt.resolveVisibility(&c)
-	}
-	if err == nil {
-		err = rt.resolveArchive(&c)
+		err = cmp.Or(rt.resolveVisibility(&c), rt.resolveArchive(&c))
 	}
 	if err == nil {
 		err = rt.checkDefaultLevel(&c)
