@@ -23,6 +23,8 @@ const (
 	maxListRequestBytes = 256 << 10
 	// remailInterval is the time before administrators can have an open invitation mailed again.
 	remailInterval = 10 * time.Minute
+	// noncePeriod divides time into periods, within which the same request finds the same person.
+	noncePeriod = time.Hour
 )
 
 // The values of sponsored.Status.
@@ -144,12 +146,18 @@ func (s *Service) checkColleague(app string, who *colleague) (err error) {
 }
 
 // userIDFor returns a UUID of version 4, which clients know not to show as a name. It depends on the whole
-// request, so that no nonce leads to an earlier person with another address.
+// request, so that no nonce leads to an earlier person with another address. Only the inbox shows that an ID
+// is in use, and that can be erased or lost, so a nonce works neither for long nor for a revoked user.
 func (s *Service) userIDFor(device record, who colleague) string {
 	key := s.key(ref{app: device.app, user: device.user}, "colleague")
+	key = derive(key, fmt.Sprint(s.cfg.Cluster.Now().Truncate(noncePeriod).Unix()))
 	b := derive(key, who.name, who.address, cmp.Or(who.nonce, rand.Text()))
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+	id := fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+	if who.nonce != "" && s.cfg.Access.SignedOutAt(device.app, id) > 0 {
+		return s.userIDFor(device, colleague{})
+	}
+	return id
 }
 
 // inviteRecorded finds or creates the colleague's invitee record, and invites as that allows.
@@ -211,6 +219,11 @@ func (s *Service) createInvitee(ctx context.Context, i Invitation, v *invitee) e
 	if err := s.setName(ctx, i); err != nil {
 		return err
 	}
+	placed, err := s.readInvitee(ctx, i.App, i.User, true) // a new inbox has its epoch only now
+	if err != nil {
+		return err
+	}
+	v.Epoch, v.inboxEpoch = placed.inboxEpoch, placed.inboxEpoch
 	return s.writeInvitee(ctx, v)
 }
 

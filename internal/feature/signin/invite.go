@@ -139,6 +139,9 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 	if i.sponsor != nil {
 		rec.Sponsor = encrypt(c.sponsorKey(), i.sponsor)
 	}
+	if i.sponsor != nil && i.first {
+		rec.SponsorHash, rec.SponsorDevice = holderHash(i.User, i.sponsor.User), i.sponsor.ID
+	}
 	if i.Provider != nil {
 		if rec.Provider, err = i.Provider.encrypt(c); err != nil {
 			return "", rec, err

@@ -50,12 +50,16 @@ type invitee struct {
 	ByOperator bool `json:"by_operator,omitzero"`
 	// Mailed is when the relay last took an invitation, in Unix milliseconds.
 	Mailed int64 `json:"mailed,omitzero"`
+	// Epoch is that of the inbox. A recovery with data loss ends the LinkHolder's right to a new link,
+	// because it may have lost the acceptance.
+	Epoch uint64 `json:"epoch,omitzero"`
 	// Stamp is from the time when the address or the link's holder was chosen.
 	access.Stamp
 
 	ref
-	version  uint64 // the seq of its event; 0 if it is not stored
-	hasInbox bool
+	version    uint64 // the seq of its event; 0 if it is not stored
+	hasInbox   bool
+	inboxEpoch uint64
 	// wasOnline finds users who have signed in with a token, or before there were such records.
 	wasOnline bool
 }
@@ -98,7 +102,7 @@ func (s *Service) readInvitee(ctx context.Context, app, user string, linearizabl
 		err = wire.Errorf(wire.CodeNewerFormat, "an invitation has the unknown format %d", v.Format)
 	}
 	seen := page.GetSeen()
-	v.version, v.hasInbox = e.Seq, page.GetHeadSeq() > 0
+	v.version, v.hasInbox, v.inboxEpoch = e.Seq, page.GetHeadSeq() > 0, page.GetEpoch()
 	v.wasOnline = seen.GetLastMs() > 0 || seen.GetHidden() || seen.GetRoomsOnly()
 	return v, err
 }
@@ -133,7 +137,7 @@ func (s *Service) accept(ctx context.Context, rec *record) error {
 	if err == email.ErrTaken {
 		return errCanceled
 	}
-	rec.First, rec.Address = false, ""
+	rec.First, rec.Address, rec.SponsorHash, rec.SponsorDevice = false, "", "", ""
 	if err != nil || v.Accepted != "" {
 		return err
 	}
@@ -179,7 +183,7 @@ func (s *Service) deliveryFor(ctx context.Context, v invitee, inviter string) de
 		return undeliverable
 	case v.Address != "" && s.cfg.Email.Enabled(ctx, v.app):
 		return byMail
-	case v.LinkHolder == holderHash(v.user, inviter):
+	case v.LinkHolder == holderHash(v.user, inviter) && v.Epoch == v.inboxEpoch:
 		return byLink
 	}
 	return undeliverable
@@ -216,7 +220,21 @@ func (v invitee) hasSignedIn(records []record) bool {
 }
 
 func (s *Service) isOpen(v invitee, rec record) bool {
-	return rec.Used == 0 && s.valid(rec) && v.admits(rec) == nil
+	return rec.Used == 0 && s.valid(rec) && v.admits(rec) == nil && !s.hasLostSponsor(rec)
+}
+
+// hasLostSponsor predicts checkSponsor, which needs the invitation's code. It can recognize only administrators.
+func (s *Service) hasLostSponsor(rec record) bool {
+	if rec.SponsorHash == "" {
+		return false
+	}
+	for _, user := range s.cfg.Team.Admins(rec.app) {
+		if holderHash(rec.user, user) == rec.SponsorHash {
+			return s.cfg.Revocations.SignedOut(rec.app, user, rec.SponsorDevice)
+		}
+	}
+	app, _ := s.cfg.Cluster.State().App(rec.app)
+	return !app.UserInvites
 }
 
 // A claim says which user an address stands for.
@@ -288,6 +306,24 @@ func (s *Service) dropClaim(ctx context.Context, v invitee) {
 	if pointer, _, _ := s.readRecord(ctx, r, room.RecordSubjects, r.id, true); pointer.Content == v.user {
 		_ = s.takeClaim(ctx, claim{pointer: r, version: pointer.Seq}, "")
 	}
+}
+
+// leaveInvitedAddress frees the address at which a user was invited, once they have chosen another or none. A
+// shared address may pass to a successor. If that fails, an operator can still give it away.
+func (s *Service) leaveInvitedAddress(ctx context.Context, app, user, chosen string) {
+	_ = retries.Do(ctx, func() error {
+		old, err := s.readInvitee(ctx, app, user, true)
+		if err != nil || old.Accepted == "" || old.AddressHash == "" || old.AddressHash == hashAddress(chosen) {
+			return err
+		}
+		v := old
+		v.AddressHash = ""
+		if err := s.writeInvitee(ctx, &v); err != nil {
+			return err
+		}
+		s.dropClaim(ctx, old)
+		return nil
+	})
 }
 
 // releaseAddress is the access.Step for a user who is about to be erased. The erasure itself deletes the

@@ -207,6 +207,9 @@ func (s *Service) changeAddress(ctx context.Context, device record, address, lan
 	} else {
 		err = s.cfg.Email.Verify(ctx, device.app, device.user, address, device.credential().Stamp)
 	}
+	if err == nil {
+		s.leaveInvitedAddress(ctx, device.app, device.user, address)
+	}
 	if err != nil || old == "" || old == address {
 		return err
 	}

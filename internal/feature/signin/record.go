@@ -32,6 +32,9 @@ type record struct {
 	// mailed. Both need feature level 7; see Service.accept.
 	First   bool   `json:"first,omitzero"`
 	Address string `json:"address,omitzero"`
+	// SponsorHash and SponsorDevice stand for the Sponsor of a First invitation in lists; see holderHash.
+	SponsorHash   string `json:"sponsor_hash,omitzero"`
+	SponsorDevice string `json:"sponsor_device,omitzero"`
 	// Undated means that Created may be too early, because the node doubted its time.
 	Undated bool `json:"undated,omitzero"`
 	// Seen is that of its access.Stamp.

@@ -78,6 +78,15 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]ad
 	return list, nil
 }
 
+// Admins returns an app's administrators from this node's copy, so it must not be what permits an action.
+func (s *Service) Admins(app string) (users []string) {
+	all, _ := s.stored.Get(app)
+	for _, r := range s.validOf(app, all) {
+		users = append(users, r.User)
+	}
+	return users
+}
+
 func (s *Service) validOf(app string, all []record) []record {
 	return slices.DeleteFunc(slices.Clone(all), func(r record) bool { return !s.isValid(app, r) })
 }

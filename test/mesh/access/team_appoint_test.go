@@ -47,7 +47,7 @@ func TestAdministratorsAppointAndRemove(t *testing.T) {
 		expectAnswer(t, bob, "", "team.admins.add cy")
 		expectAnswer(t, ann, "", "team.admins.add cy") // it stays bob's appointment
 		list := simcluster.OperateFirst(w, admin.Administrators, admin.AppArgs{App: "demo"})
-		if list[2].AppointedBy != "bob" {
+		if len(list) != 3 || list[2].AppointedBy != "bob" {
 			t.Errorf("the administrators are %+v", list)
 		}
 		for range 2 {

@@ -299,7 +299,8 @@ func TestInvitedAddressAfterErasureAndRestore(t *testing.T) {
 		w.MustRestore(archive, taken, backup.RestoreOptions{})
 		ann = newInviter(w, "ann", 0)
 		ann.invites("exists", someoneAt("di@x.org"))
-		if got := ann.invites("link", someoneAt("cy@x.org")).User; got != waiting.User {
+		// The backup may be older than an acceptance, so its inviter gets no new link.
+		if got := ann.invites("not_renewable", someoneAt("cy@x.org")).User; got != waiting.User {
 			t.Errorf("after the restore, the address has made the second person %s", got)
 		}
 	})
