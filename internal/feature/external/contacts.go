@@ -3,6 +3,7 @@ package external
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/internal/core/index"
@@ -67,8 +68,13 @@ func (s *Service) peopleIn(ctx context.Context, names []string, args peerop.Room
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	people := make([][]string, len(names))
+	var settled atomic.Bool
 	err := forEachRoom(names, func(i int, name string) (err error) {
 		people[i], err = s.askRoom(ctx, name, args)
+		if len(args.Users) == 1 && slices.Contains(people[i], args.Users[0]) {
+			settled.Store(true) // so a direct message does not wait for the slowest channel
+			cancel()
+		}
 		if wire.Code(err) == wire.CodeNotFound {
 			return nil
 		}
@@ -82,7 +88,7 @@ func (s *Service) peopleIn(ctx context.Context, names []string, args peerop.Room
 		found = slices.DeleteFunc(found, func(user string) bool { return !slices.Contains(args.Users, user) })
 	}
 	slices.Sort(found)
-	return slices.Compact(found), err == nil
+	return slices.Compact(found), err == nil || settled.Load()
 }
 
 func (s *Service) askRoom(ctx context.Context, name string, args peerop.RoomPeopleArgs) ([]string, error) {

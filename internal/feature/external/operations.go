@@ -50,17 +50,9 @@ func (s *Service) importUsers(ctx context.Context, p relay.Peer, a admin.ImportE
 	if err := s.prepare(ctx, a.App); err != nil {
 		return nil, err
 	}
-	var users []string
-	skipped := []string{}
-	for _, user := range slices.Sorted(maps.Keys(a.Channels)) {
-		if err := cmp.Or(s.cfg.Team.CheckPerson(a.App, user), checkNames(a.App, a.Channels[user])); err != nil {
-			return nil, err
-		}
-		if s.cfg.Revocations.MarkOf(a.App, user).Lifted || s.cfg.Team.IsAdmin(a.App, user) {
-			skipped = append(skipped, user)
-		} else {
-			users = append(users, user)
-		}
+	users, skipped, err := s.sortImported(ctx, a)
+	if err != nil {
+		return nil, err
 	}
 	if err := s.checkSpace(a.App, users...); err != nil || len(users) == 0 {
 		return skipped, err
@@ -68,7 +60,7 @@ func (s *Service) importUsers(ctx context.Context, p relay.Peer, a admin.ImportE
 	if err := s.append(ctx, a.App, s.marks(a.App, users...)); err != nil {
 		return nil, err
 	}
-	err := s.update(ctx, a.App, func(records map[string]record) (err error) {
+	err = s.update(ctx, a.App, func(records map[string]record) (err error) {
 		for _, user := range users {
 			newID := func(name string) string { return importedGrant(s.cfg.Revocations.ExternalSince(a.App, user), name) }
 			err = cmp.Or(err, s.give(records, a.App, user, a.Channels[user], newID))

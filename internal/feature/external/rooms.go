@@ -156,15 +156,24 @@ func (s *Service) checkOwnership(ctx context.Context, r request) error {
 	if r.by == "" {
 		return nil
 	}
+	owns, err := s.losesOwnPrivateRoom(ctx, r)
+	if owns {
+		return wire.Errorf(wire.CodeForbidden,
+			"%q owns a private room: they must pass it on or leave it first, or an operator must make this change", r.user)
+	}
+	return err
+}
+
+// losesOwnPrivateRoom reports whether a change would remove its user from a private room that they own.
+func (s *Service) losesOwnPrivateRoom(ctx context.Context, r request) (bool, error) {
 	all, err := s.conversations(ctx, r.app, r.user, true)
 	for _, c := range all {
 		stays := slices.Contains(r.Give, c.Room) || s.HasChannel(r.app, r.user, c.Room) && !slices.Contains(r.Take, c.Room)
 		if !stays && c.Role == wire.Role_ROLE_OWNER && c.Access == wire.Access_ACCESS_GROUP {
-			return wire.Errorf(wire.CodeForbidden,
-				"%q owns a private room: they must pass it on or leave it first, or an operator must make this change", r.user)
+			return true, nil
 		}
 	}
-	return err
+	return false, err
 }
 
 // leaveOthers removes a user from the rooms that they were not given. The inbox may not list a room that
@@ -180,6 +189,9 @@ func (s *Service) leaveOthers(ctx context.Context, app, user string, taken []str
 	slices.Sort(names)
 	stays := func(name string) bool { return s.cfg.Access.MaySeeRoom(app, user, name) }
 	names = slices.DeleteFunc(slices.Compact(names), stays)
+	if err := s.barImports(ctx, app, user, names); err != nil {
+		return err
+	}
 	return cmp.Or(err, threadsErr, forEachRoom(names, func(_ int, name string) error {
 		kick := room.Command{
 			ID: room.ID{App: app, Room: name}, User: directory.SystemApp, Kind: room.Kick, Rank: room.Owner,

@@ -259,6 +259,24 @@ func TestImportRespectsEarlierDecisionsOnExternalUsers(t *testing.T) {
 	})
 }
 
+func TestImportSparesOwnersAndReopensNoChannel(t *testing.T) {
+	inExternalTeam(t, func(t *testing.T, w externalTeam) {
+		dee := w.DialForTest("dee", 0)
+		w.DialForTest("eve", 0) // she joins general
+		_, err := dee.Create(t.Context(), "plans", client.AccessGroup)
+		ok(t, err)
+		time.Sleep(2 * time.Second)
+		setExternal(w.World, "eve", admin.ExternalChange{External: new(true), Give: []string{"website"}})
+
+		channels := map[string][]string{"dee": {"website"}, "eve": {"general", "website"}}
+		args := admin.ImportExternalUsersArgs{App: "demo", Channels: channels}
+		if skipped := simcluster.OperateFirst(w.World, admin.ImportExternalUsers, args); fmt.Sprint(skipped) != "[dee]" {
+			t.Errorf("the import has skipped %q, want the owner of a private room", skipped)
+		}
+		expectExternals(w.World, "eve[website] vendor[website]")
+	})
+}
+
 func TestInviteAnExternalUser(t *testing.T) {
 	inExternalTeam(t, func(t *testing.T, w externalTeam) {
 		w.ConsoleOperate("apps.set", "invites", "demo", "user_invites=yes")
