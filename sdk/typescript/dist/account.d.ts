@@ -13,6 +13,8 @@ export interface Permissions {
     list_channels?: boolean;
     /** The app lets users invite colleagues. */
     invite?: boolean;
+    /** The user sees only the channels that they were given, and cannot leave those. */
+    external?: boolean;
     /** The cluster's feature level. */
     feature_level?: number;
     /** The app was set up for a team, with `setup --chat` or `apps set --team`. Nodes before 0.6.0 omit it. */

@@ -7,6 +7,8 @@ export interface Channel {
     topic?: string;
     members: number;
     joined?: boolean;
+    /** It is archived for everyone: users can read it, but not write or join. */
+    archived?: boolean;
 }
 /** Selects the channels that {@link listChannels} returns. */
 export interface ChannelQuery {

@@ -9,6 +9,15 @@ export interface IncomingWebhook {
     created_ms: number;
     /** Why its URL does not work. */
     stopped?: 'creator_revoked' | 'creator_not_admin' | 'exposed';
+    /** Absent for Slack's format. */
+    format?: 'mattermost';
+}
+export interface NewWebhook {
+    name: string;
+    /** An image or an https URL. */
+    avatar?: Blob | string;
+    /** Reads texts as Markdown and links typed mentions, as Mattermost does. This needs feature level 7. */
+    format?: 'mattermost';
 }
 /** A new webhook. Its address is a secret, and cannot be read again. */
 export interface CreatedWebhook extends IncomingWebhook {
@@ -18,11 +27,8 @@ export interface CreatedWebhook extends IncomingWebhook {
     url: string;
 }
 export declare function listWebhooks(client: Client, room: string, signal?: AbortSignal): Promise<IncomingWebhook[]>;
-/** Creates a webhook. `avatar` is an image or an https URL. */
-export declare function createWebhook(client: Client, room: string, { name, avatar }: {
-    name: string;
-    avatar?: Blob | string;
-}, signal?: AbortSignal): Promise<CreatedWebhook>;
+/** Creates a webhook. */
+export declare function createWebhook(client: Client, room: string, { name, avatar, format }: NewWebhook, signal?: AbortSignal): Promise<CreatedWebhook>;
 /** Makes the caller a webhook's creator. It gets a new ID and URL, and keeps its name and avatar. This needs feature level 6. */
 export declare function takeOverWebhook(client: Client, room: string, id: string, signal?: AbortSignal): Promise<CreatedWebhook>;
 /** Revokes a webhook. Its messages stay. */

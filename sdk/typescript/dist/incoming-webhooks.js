@@ -49,10 +49,11 @@ async function encodeAvatar(image) {
 function listWebhooks(client, room, signal) {
   return client.query("rooms.webhooks", [room], signal);
 }
-async function createWebhook(client, room, { name, avatar = "" }, signal) {
+async function createWebhook(client, room, { name, avatar = "", format }, signal) {
   const picture = typeof avatar === "string" ? avatar : await encodeAvatar(avatar);
   const origin = await client.at("", signal);
-  const created = await client.query("rooms.webhooks.create", [room, name, picture], signal);
+  const args = format ? [room, name, picture, "", format] : [room, name, picture];
+  const created = await client.query("rooms.webhooks.create", args, signal);
   return { ...created, url: origin + created.path };
 }
 async function takeOverWebhook(client, room, id, signal) {

@@ -219,8 +219,8 @@ var Profiles = class {
     }
   }
   /** Fills in the values that a node leaves out, and makes the avatar's URL absolute. */
-  async #complete({ user, name = "", avatar = "", fields = {}, version = 0, known = true, restricted = false, deactivated }) {
-    return { user, name, avatar: avatar.startsWith("/") ? await this.#client.at(avatar) : avatar, fields, version, known, restricted, ...deactivated && { deactivated } };
+  async #complete({ user, name = "", avatar = "", fields = {}, version = 0, known = true, restricted = false, deactivated, external }) {
+    return { user, name, avatar: avatar.startsWith("/") ? await this.#client.at(avatar) : avatar, fields, version, known, restricted, ...deactivated && { deactivated }, ...external && { external } };
   }
   /** Caches an answer unless it is from a replica that lags behind the cache, and returns the cached profile. */
   async #store(answered, fresh = false) {

@@ -374,6 +374,8 @@ export interface Conversation {
 	picture: string;
 	/** The `seq` of the latest event that the inbox knows. */
 	head: number;
+	/** The number of messages up to `head`. To read them all, pass `{ seq: head, uncounted: head - messages }` to {@link Room.markRead}. */
+	messages?: number;
 	/**
 	 * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
 	 * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON. A pending direct message has the `seq` 0.
@@ -440,13 +442,17 @@ export interface Thread {
 	roomUnreadReplies: number;
 	roomUnreadThreads: number;
 }
-/** One change to the user's view of a conversation. See {@link Room.mark}. */
+/**
+ * One change to the user's view of a conversation. See {@link Room.mark}. From feature level 7, a direct message or a
+ * mention after the `seq` `returnAfter` brings an archived conversation back. Without it, the conversation stays archived.
+ */
 export type Mark = {
 	unread: boolean;
 } | {
 	pinned: boolean;
 } | {
 	archived: boolean;
+	returnAfter?: number;
 } | {
 	muted: Date | undefined;
 } | {
@@ -1117,6 +1123,8 @@ export interface RoomInfo {
 	hides_history?: boolean;
 	/** The room is end-to-end encrypted. */
 	encrypted?: boolean;
+	/** The room takes no new content until an admin reopens it: the setting `archived_for_all` is `true`. */
+	archived?: boolean;
 	/** The user's own role and mute, on every page. Nodes before 0.4.0 omit it. */
 	self?: {
 		user: string;
@@ -1240,7 +1248,7 @@ export declare class Room extends Emitter<RoomEvents> {
 	/** Sends an ephemeral message of at most 512 bytes to the current subscribers. It is not stored and may be lost. */
 	say(live: string): void;
 	/** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
-	markRead(upto: RoomEvent): Outgoing;
+	markRead(upto: RoomEvent | Pick<RoomEvent, "seq" | "uncounted">): Outgoing;
 	/** The same as {@link Room.markRead}. */
 	read(upto: RoomEvent): Outgoing;
 	/** Reports that this device has received the messages up to an event. */

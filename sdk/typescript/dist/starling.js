@@ -3611,7 +3611,7 @@ StreamInfo'
 	reasoning (	\f
 data (	
 \finput_tokens (\r
-\routput_tokens\x07 (\r"\x8F
+\routput_tokens\x07 (\r"\xA5
 \fConversation\f
 room (	
 role (2.starling.v1.Role\r
@@ -3638,7 +3638,8 @@ StreamInfo'
 unread_replies) (
 unread_threads* (
 \x07version+ (\r
-stale, (\b"p
+stale, (\b
+\freturn_after- ("p
 \x07Glimpse\v
 seq (\f
 user (	\f
@@ -4066,6 +4067,7 @@ function conversationOf(c) {
     title: c.title,
     picture: c.picture,
     head: Number(c.headSeq),
+    messages: Number(c.messages),
     unread: Number(c.unreadMessages),
     mentions: c.mentions.map(Number),
     read: Number(c.readSeq),
@@ -4086,6 +4088,7 @@ function conversationOf(c) {
 }
 function markOf(mark) {
   if ("muted" in mark) return ["muted", { mutedUntilMs: BigInt(mark.muted?.getTime() ?? 0) }];
+  if ("archived" in mark) return ["archived", { archived: mark.archived, returnAfter: BigInt(mark.returnAfter ?? 0) }];
   return [Object.keys(mark)[0] ?? "", mark];
 }
 

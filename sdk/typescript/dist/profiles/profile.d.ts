@@ -15,6 +15,8 @@ export interface Profile {
     restricted: boolean;
     /** Set if the user is suspended, and so reads no messages. */
     deactivated?: boolean;
+    /** Set if the user sees only the channels that they were given. */
+    external?: boolean;
 }
 /** A change to a profile. What it leaves out stays as it is, and `''` removes a value. */
 export interface ProfileUpdate {

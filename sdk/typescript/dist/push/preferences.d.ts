@@ -12,6 +12,8 @@ export interface PushPreferences {
     /** Applies to conversations without a level of their own, which `room.mark({ notify })` sets. */
     level: NotifyLevel;
     quiet_hours?: QuietHours;
+    /** Mails about unread mentions and direct messages. Absent unless the app has email and the user a verified address. */
+    email?: 'on' | 'off';
 }
 /** Returns the user's default notification level and quiet hours. */
 export declare function getPreferences(client: Client, signal?: AbortSignal): Promise<PushPreferences>;
@@ -19,4 +21,5 @@ export declare function getPreferences(client: Client, signal?: AbortSignal): Pr
 export declare function setPreferences(client: Client, change: {
     level?: NotifyLevel;
     quiet_hours?: QuietHours | null;
+    email?: 'on' | 'off';
 }, signal?: AbortSignal): Promise<PushPreferences>;
