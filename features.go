@@ -328,7 +328,7 @@ func (a *assembly) buildMissed() {
 	a.missed = missed.New(missed.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
 		Consumers: a.consumers, Email: a.email, Profiles: a.profiles, Lists: a.lists, Push: a.push,
-		Offline: a.peers.Offline,
+		Offline: a.peers.Offline, UsesSingleSignOn: a.access.UsesSingleSignOn,
 	})
 }
 

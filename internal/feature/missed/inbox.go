@@ -103,7 +103,7 @@ func (s *Service) attempt(ctx context.Context, inbox consumer.Key, pace pace, p 
 	if err != nil {
 		return err
 	}
-	address, err := s.cfg.Email.Address(ctx, inbox.ID.App, ownerOf(inbox.ID))
+	address, err := s.addressOf(ctx, inbox.ID)
 	if err != nil {
 		return err
 	}
@@ -131,6 +131,19 @@ func (s *Service) attempt(ctx context.Context, inbox consumer.Key, pace pace, p 
 	}
 	p.mailed, p.failures = s.cfg.Cluster.Now().UnixMilli(), 0
 	return nil
+}
+
+// addressOf returns the address for the mails of an inbox, or "". A user of single sign-on gets none, because
+// the cluster does not learn when the provider disables someone who stays away.
+func (s *Service) addressOf(ctx context.Context, inbox room.ID) (string, error) {
+	address, err := s.cfg.Email.Address(ctx, inbox.App, ownerOf(inbox))
+	if address == "" || err != nil {
+		return "", err
+	}
+	if bound, err := s.cfg.UsesSingleSignOn(ctx, inbox.App, ownerOf(inbox)); bound || err != nil {
+		return "", err
+	}
+	return address, nil
 }
 
 func (s *Service) readPending(inbox consumer.Key) (*pending, error) {

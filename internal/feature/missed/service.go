@@ -53,6 +53,8 @@ type Config struct {
 
 	// Offline is peer.Peers.Offline.
 	Offline func() bool
+	// UsesSingleSignOn is access.Service.UsesSingleSignOn.
+	UsesSingleSignOn func(ctx context.Context, app, user string) (bool, error)
 }
 
 // Service sends the mails, and serves their unsubscribe links.

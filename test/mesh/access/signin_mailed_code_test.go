@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
+	"github.com/starling-im/starling/room"
 )
 
 const (
@@ -329,6 +331,25 @@ func TestSingleSignOnTurnsMailedCodesOff(t *testing.T) {
 		b.posts("403", "mail-redeem", code)
 		login := simcluster.SignedDevice{Secret: w.login(0, "1", oidcClaims{"uid": "ana"}).Secret}
 		postsAddress(d, "403.*single sign-on", "address-code", login, "ana@example.com", "")
+	})
+}
+
+func TestSingleSignOnUserGetsNoMailAboutMessages(t *testing.T) {
+	withSSO(t, []string{"fra"}, func(t *testing.T, w *ssoWorld) {
+		w.SetUpMissedMail(time.Minute)
+		w.configure("demo", admin.SSOSettings{UserClaim: "uid"})
+		w.login(0, "1", oidcClaims{"uid": "ana"})
+		w.VerifyEmails("ana", "nora")
+		bob := w.DialForTest("bob", 0)
+		for _, user := range []string{"ana", "nora"} {
+			simcluster.Say(t, bob, client.Message{Room: room.DirectID(user, "bob"), Content: "the figures"})
+		}
+		time.Sleep(10 * time.Minute)
+		for user, want := range map[string]int{"ana": 0, "nora": 1} {
+			if got := len(w.Mail.To(simcluster.EmailOf(user))); got != want {
+				t.Errorf("%s has %d mails, want %d", user, got, want)
+			}
+		}
 	})
 }
 
