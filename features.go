@@ -351,6 +351,7 @@ func (a *assembly) buildConversations() {
 	a.channels = add(a, channels.New(channels.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Index: a.index, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
 		ShowRoom: details.Show, Record: a.audit.Record,
+		Offline: a.peers.Offline,
 	}))
 	a.incoming = add(a, incoming.New(incoming.Config{
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Router: a.router, Store: a.store, Usage: a.usage, Log: a.log,

@@ -41,6 +41,8 @@ type Config struct {
 	// ShowRoom is rooms.Service.Show, and Record is audit.Log.Record.
 	ShowRoom func(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error)
 	Record   func(app string, e admin.AuditEntry)
+	// Offline is peer.Peers.Offline.
+	Offline func() bool
 }
 
 // Service serves the list of channels.

@@ -148,14 +148,20 @@ func (n *naming) claim(ctx context.Context, c room.Command, title string) (_ roo
 		App: c.ID.App, Region: n.cfg.Cluster.Region, Query: name.digest(), Limit: maxNamesakes, Exact: true, Digest: true,
 	}
 	// A limited site can write to no shared record, and sees only what its own users may see.
-	if site, _ := n.cfg.Cluster.State().Site(n.cfg.Cluster.Region); site.Limited {
+	site, _ := n.cfg.Cluster.State().Site(n.cfg.Cluster.Region)
+	if site.Limited {
 		args.Reader = c.User
-	} else {
+	}
+	groups, offline := n.cfg.Cluster.GroupsOf(args.App), n.cfg.Offline()
+	if offline { // a site must keep working, at the risk of a duplicate
+		groups = slices.DeleteFunc(slices.Clone(groups), n.cfg.Router.GroupCutOff)
+	}
+	if !site.Limited && !offline {
 		n.lock, err = n.lockName(ctx, &c, args.Query)
 	}
 	taken := false
 	if err == nil {
-		taken, err = n.isTaken(ctx, args, c.ID.Room)
+		taken, err = n.isTaken(ctx, groups, args, c.ID.Room)
 	}
 	if err != nil {
 		return c, n.unchecked(c.ID.App, err)
@@ -185,9 +191,8 @@ func (n *naming) unchecked(app string, cause error) error {
 	return e
 }
 
-// isTaken reports whether a public channel other than own has a name.
-func (s *Service) isTaken(ctx context.Context, args peerop.ChannelsArgs, own string) (bool, error) {
-	groups := s.cfg.Cluster.GroupsOf(args.App)
+// isTaken reports whether a public channel of the groups, other than own, has a name.
+func (s *Service) isTaken(ctx context.Context, groups []uint32, args peerop.ChannelsArgs, own string) (bool, error) {
 	pages := make([]peerop.FoundChannels, len(groups))
 	var calls sync.WaitGroup
 	for i, group := range groups {
@@ -207,7 +212,7 @@ func (s *Service) isTaken(ctx context.Context, args peerop.ChannelsArgs, own str
 }
 
 // findNamesakes asks one group. A site or a region that is offline must not stop everyone else from naming
-// channels. Without the lock it cannot name any itself, so the copy of its group stands in.
+// channels, so the copy of its group stands in.
 func (s *Service) findNamesakes(ctx context.Context, group uint32, args peerop.ChannelsArgs) peerop.FoundChannels {
 	found := s.askGroup(ctx, group, args)
 	if !found.Incomplete {

@@ -184,8 +184,9 @@ func TestChannelNamesAndACutUplink(t *testing.T) {
 
 		start := time.Now()
 		expectReason(t, pia, publicChannel("lunch"), wire.ReasonNameUnchecked)
-		expectReason(t, pia, publicChannel("plant/lunch"), wire.ReasonNameUnchecked)
-		expectReason(t, pia, setting("plant/deck", "title", "lunch"), wire.ReasonNameUnchecked)
+		simcluster.Say(t, pia, publicChannel("plant/pumps"))
+		expectNameTaken(t, pia, setting("plant/pumps", "title", "deck"))
+		simcluster.Say(t, pia, setting("plant/pumps", "title", "valves"))
 		simcluster.Say(t, pia, privateGroup("plant/crew"))
 		simcluster.Say(t, pia, setting("plant/crew", "title", "ops"))
 		simcluster.Say(t, pia, client.Message{Room: "plant/deck", Content: "still working"})
@@ -198,6 +199,7 @@ func TestChannelNamesAndACutUplink(t *testing.T) {
 		w.Net.Heal()
 		time.Sleep(time.Minute)
 		expectNameTaken(t, pia, setting("plant/deck", "title", "lunch"))
+		expectNameTaken(t, kai, publicChannel("valves"))
 		simcluster.Say(t, pia, publicChannel("plant/lunch"))
 	})
 }
