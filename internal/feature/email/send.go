@@ -86,6 +86,9 @@ func (s *Service) sendThroughRelay(ctx context.Context, app string, r *smtpRelay
 	switch {
 	case f == nil:
 		s.sent.Add(1)
+		if stop := r.probing.Swap(nil); stop != nil { // its long pause would delay the notice of the next outage
+			(*stop)()
+		}
 		s.noteOutcome(app, "")
 		return nil
 	case f.permanent:
@@ -97,10 +100,24 @@ func (s *Service) sendThroughRelay(ctx context.Context, app string, r *smtpRelay
 	if !(f.permanent && f.step == stepRecipient) && ctx.Err() != context.Canceled {
 		s.noteOutcome(app, f.reason())
 	}
-	if f.step < stepRecipient && r.probing.CompareAndSwap(false, true) {
-		s.cfg.Tasks.Go(func() { s.probe(app, r) })
+	if f.step < stepRecipient {
+		s.startProbe(app, r)
 	}
 	return f.wireError()
+}
+
+// startProbe starts a probe unless one is running.
+func (s *Service) startProbe(app string, r *smtpRelay) {
+	ctx, stop := context.WithCancel(s.cfg.Tasks.Context())
+	if !r.probing.CompareAndSwap(nil, &stop) {
+		stop()
+		return
+	}
+	s.cfg.Tasks.Go(func() {
+		defer stop()
+		defer r.probing.CompareAndSwap(&stop, nil)
+		s.probe(ctx, app, r)
+	})
 }
 
 // noteOutcome informs the doctor. reason is "" after a success.
@@ -110,15 +127,16 @@ func (s *Service) noteOutcome(app, reason string) {
 
 // probe logs in to a failing relay until that works or the settings change. So the doctor knows of an outage
 // and of its end, however rarely the app sends.
-func (s *Service) probe(app string, r *smtpRelay) {
-	defer r.probing.Store(false)
-	ctx := s.cfg.Tasks.Context()
+func (s *Service) probe(ctx context.Context, app string, r *smtpRelay) {
 	for n := 0; ; n++ {
 		backoff.Sleep(ctx, backoff.Exponential(firstProbeDelay, maxProbeDelay, n))
 		if v, _ := s.stored.Get(app); ctx.Err() != nil || s.relayIn(v) != r || s.isRevoked(app, r.storedRelay) {
 			return
 		}
 		f := s.deliver(ctx, app, r, nil)
+		if ctx.Err() != nil {
+			return
+		}
 		if f == nil {
 			s.noteOutcome(app, "")
 			return

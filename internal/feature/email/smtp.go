@@ -34,7 +34,7 @@ type smtpRelay struct {
 
 	slots   chan struct{} // a semaphore
 	waiting atomic.Int32
-	probing atomic.Bool
+	probing atomic.Pointer[context.CancelFunc] // ends the running probe
 	token   atomic.Pointer[oauth2.Token]
 }
 

@@ -152,6 +152,9 @@ func (s *Service) mailInvitation(
 	}
 	s.auditInvitation(a.App, i.by, a.User, sent.status())
 	result.Expires = sent.expires
+	if sent.failure != nil && !email.Permanent(sent.failure) { // a client would retry, and show a timeout instead
+		return result, wire.Errorf(wire.CodeConflict, "the invitation was not mailed: %s", wire.AsError(sent.failure).Message)
+	}
 	return result, sent.failure
 }
 

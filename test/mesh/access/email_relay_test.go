@@ -159,6 +159,18 @@ func TestDoctorNamesAnEmailOutage(t *testing.T) {
 				t.Errorf("%s is %v, want %v", name, got, want)
 			}
 		}
+
+		// A mail can end an outage while the probe pauses. The next outage is found as fast as the first.
+		for _, length := range []time.Duration{9 * time.Minute, time.Minute} {
+			w.Mail.SetDown(true)
+			expectMailError(t, mailFrom(w, "fra-1", "ann@example.com"), false, "no connection")
+			time.Sleep(length)
+			if finding() == "" {
+				t.Errorf("the doctor misses an outage of %v", length)
+			}
+			w.Mail.SetDown(false)
+			ok(t, mailFrom(w, "fra-1", "ann@example.com"))
+		}
 	})
 }
 

@@ -233,6 +233,12 @@ func expectMailing(w *simcluster.World, user, address string, newOnly bool, want
 
 func TestOperatorMailsAnInvitation(t *testing.T) {
 	withMailingAdmin(t, func(t *testing.T, w *simcluster.World, ann inviter) {
+		w.Mail.SetDown(true)
+		_, outage := operatorMails(w, "bob", "typo@x.org", false)
+		if outage == nil || wire.AsError(outage).Retryable || !strings.Contains(outage.Error(), "no connection") {
+			t.Errorf("during an outage of the relay: %v", outage)
+		}
+		w.Mail.SetDown(false)
 		expectMailing(w, "bob", "typo@x.org", false, "")
 		expectMailing(w, "bob", "bob@x.org", false, "")
 		ann.Asks("401", "redeem", mailedInvitation(w, "typo@x.org"))
