@@ -31,14 +31,21 @@ func TestImportExports(t *testing.T) {
 		path, board string
 		readers     []string // of each room, in the plan's order
 	}{
-		// Bob created the board and wrote in it, but has left. Dee is deactivated.
-		{"slack", "board", []string{"ann bob", "ann", "ann bob cy dee", "ann bob cy", ""}},
+		// Bob created the board and wrote in it, but has left. Dee is deactivated. Cy is a guest outside general.
+		{"slack", "board", []string{"ann bob", "ann", "ann bob dee", "ann bob cy", ""}},
 		{"mattermost/import.jsonl", "all/board", []string{"ann", "bob cy", "ann", "bob", "ann bob cy dee", "cy"}},
 	} {
 		args := []string{"import", samples + c.path, "--user-id", "email", "--public-teams", "none", "--json"}
 		plan := lines[importer.Plan](t, do(append(args, "--dry-run")...))[0]
-		if first := lines[importer.Result](t, do(args...))[0]; first.Events != plan.Events || first.Rooms != len(c.readers) {
+		result := do(args...)
+		if first := lines[importer.Result](t, result)[0]; first.Events != plan.Events || first.Rooms != len(c.readers) {
 			t.Fatalf("%s: planned %d events, got %+v", c.path, plan.Events, first)
+		}
+		// Cy is a guest in the first export, and a full member in the second.
+		if stays := strings.Contains(result, "stay external users"); stays != (c.path != "slack") {
+			t.Errorf("%s: the import reports %s", c.path, result)
+		} else if stays {
+			do("apps", "external", "promote", "demo", "cy"+domain)
 		}
 		for i, r := range plan.Access {
 			for _, user := range []string{"ann", "bob", "cy", "dee"} {

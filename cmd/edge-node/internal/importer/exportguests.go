@@ -41,15 +41,15 @@ func (x *Export) guests() map[string][]string {
 func (s exportSender) sendGuests(ctx context.Context) error {
 	x := s.export
 	guests := x.guests()
-	if len(guests) == 0 {
-		return nil
-	}
 	own, err := admin.OwnPermissions.Call(ctx, s.client, admin.OwnPermissionsArgs{})
 	if err != nil {
 		return fmt.Errorf("cannot check whether the cluster supports external users: %w", err)
 	}
 	if own.FeatureLevel < uint32(directory.LevelRelease07) {
 		return x.withoutExternalUsers(len(guests))
+	}
+	if err := s.reportStillExternal(ctx, guests); err != nil {
+		return err
 	}
 	ids := slices.Sorted(maps.Keys(guests))
 	batch, size := map[string][]string{}, 0
@@ -71,9 +71,35 @@ func (s exportSender) sendGuests(ctx context.Context) error {
 	return nil
 }
 
+// reportStillExternal counts the export's full members who are external users here. No import promotes anyone.
+func (s exportSender) reportStillExternal(ctx context.Context, guests map[string][]string) error {
+	x, full := s.export, map[string]bool{}
+	for key, u := range x.workspace.Users {
+		_, isGuest := guests[x.users.ID(key)]
+		if !isGuest && !u.Deactivated {
+			full[x.users.ID(key)] = true
+		}
+	}
+	for after := ""; ; {
+		page, err := admin.ExternalUsers.Call(ctx, s.client, admin.ExternalUsersArgs{App: x.opts.App, After: after})
+		if err != nil {
+			return fmt.Errorf("cannot list the app's external users: %w", err)
+		}
+		if len(page) == 0 {
+			return nil
+		}
+		for _, external := range page {
+			if full[external.User] {
+				x.leaveOut("rights of full members who stay external users until `apps external promote`")
+			}
+		}
+		after = page[len(page)-1].User
+	}
+}
+
 // withoutExternalUsers refuses an import whose public rooms the guests could read.
 func (x *Export) withoutExternalUsers(guests int) error {
-	if slices.ContainsFunc(x.rooms, func(r *Room) bool { return r.Public }) {
+	if guests > 0 && slices.ContainsFunc(x.rooms, func(r *Room) bool { return r.Public }) {
 		return fmt.Errorf("nothing was imported: the export's guests could read every public room, because external "+
 			"users need feature level %d; raise the level, or pass --private", directory.LevelRelease07)
 	}
