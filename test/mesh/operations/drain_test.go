@@ -188,7 +188,7 @@ func TestLeave(t *testing.T) {
 			w.Stop(p.Leader)
 			w.Start(p.Leader)
 		}
-		if err := w.Died(p.Leader, 30*time.Second); err != nil || w.Nodes[p.Leader] != nil {
+		if err := w.Died(p.Leader, leaveTime); err != nil || w.Nodes[p.Leader] != nil {
 			t.Fatalf("it did not end by itself, or with %v", err)
 		}
 		now := w.Until("three voters without it", 10*time.Second, func(now starling.GroupPlan) bool {
@@ -206,6 +206,10 @@ func TestLeave(t *testing.T) {
 	})
 }
 
+// leaveTime covers the wait until a node has purged its replicas, which takes up to 23 s after a restart, and 10 s
+// for the confirmation of its removal, which is lost if its peers drop it first.
+const leaveTime = 45 * time.Second
+
 // leaveAll decommissions all nodes but one and returns the error that the last one gets.
 func leaveAll(w *simcluster.World, p starling.GroupPlan, last string) error {
 	for _, id := range w.Running() {
@@ -215,7 +219,7 @@ func leaveAll(w *simcluster.World, p starling.GroupPlan, last string) error {
 		if _, err := w.Asked(last, "node.leave", "go-"+id, id); err != nil {
 			w.T.Errorf("%s: %v", id, err)
 		}
-		if err := w.Died(id, 30*time.Second); err != nil || w.Nodes[id] != nil {
+		if err := w.Died(id, leaveTime); err != nil || w.Nodes[id] != nil {
 			w.T.Fatalf("%s did not end by itself, or with %v", id, err)
 		}
 	}
