@@ -74,8 +74,9 @@ func TestOIDCProvider(t *testing.T) {
 
 	ana, newcomer := browse(t, "ana", chatPage+"?room="+room), browse(t, "newcomer", chatPage)
 	logIn(ana, "1")
-	ana.until("is in the room", `() => document.querySelector('.starling-room')`)
+	ana.shows(".starling-log", "joined") // the room has loaded
 	ana.say("the budget")
+	ana.shows(".starling-log", "the budget")
 	logIn(newcomer, "2")
 	shows(newcomer, "belongs to another account")
 
