@@ -240,7 +240,8 @@ func (s *Service) update(ctx context.Context, app string, change func(map[string
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	err := s.stored.Update(ctx, app, func(d *document) error {
-		if d.Format = format; d.Users == nil {
+		d.Format = format
+		if d.Users == nil {
 			d.Users = map[string]record{}
 		}
 		maps.DeleteFunc(d.Users, func(user string, r record) bool { return s.cfg.Revocations.MarkedAt(app, user) > r.Since })

@@ -114,7 +114,8 @@ func (s *Service) attempt(ctx context.Context, inbox consumer.Key, pace pace, p 
 		return nil
 	}
 	sections, unreachable := s.readRooms(ctx, inbox.ID, found.unread, p.finished)
-	if p.cut = unreachable != nil || s.cfg.Offline(); wasCut && !p.cut {
+	p.cut = unreachable != nil || s.cfg.Offline()
+	if wasCut && !p.cut {
 		p.notBefore = time.Now().Add(pace.settle())
 		return nil
 	}

@@ -46,7 +46,8 @@ func (a *app) chooseApp(*cobra.Command, []string) error {
 	if err != nil {
 		return err
 	}
-	if a.name = mesh.App; a.name == "" {
+	a.name = mesh.App
+	if a.name == "" {
 		return cli.Usagef("pass --app APP")
 	}
 	return nil

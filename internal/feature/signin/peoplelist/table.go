@@ -176,7 +176,8 @@ func (h header) personOf(row []string) (who Person, _ Reason) {
 func (h header) nameOf(row []string) (name string, guessed bool) {
 	cell := func(kind column) string { return cmp.Or(h.cellsOf(row, kind)...) }
 	first, last := cell(firstNameColumn), cell(lastNameColumn)
-	if name = cell(nameColumn); hasAt(name) {
+	name = cell(nameColumn)
+	if hasAt(name) {
 		name = mailboxOf(name).Name
 	}
 	hasFirst, hasLast := slices.Contains(h.columns, firstNameColumn), slices.Contains(h.columns, lastNameColumn)

@@ -30,7 +30,8 @@ func (l *Limiter) Allow(key string) bool { return l.bucket(key).Allow() }
 // Reserve counts a request that may start after the returned delay. It counts none if that exceeds maxDelay.
 func (l *Limiter) Reserve(key string, maxDelay time.Duration) (delay time.Duration, ok bool) {
 	reservation := l.bucket(key).Reserve()
-	if delay = reservation.Delay(); delay > maxDelay {
+	delay = reservation.Delay()
+	if delay > maxDelay {
 		reservation.Cancel()
 		return 0, false
 	}
