@@ -20,15 +20,21 @@ export class Capture {
     try {
       const [track] = (await capture(source, deviceId ? { exact: deviceId } : this.#deviceId)).getTracks()
       if (request !== this.#request) return void track?.stop()
-      this.stop()
-      track?.addEventListener('ended', this.onEnded)
-      this.track = track
-      this.source = source
+      this.use(source, track)
       this.#deviceId = deviceId ?? this.#deviceId
       return undefined
     } catch (e) {
       return request === this.#request ? problemOf(source, (e as Error).name === 'NotAllowedError') : undefined
     }
+  }
+
+  /** Replaces the track with one that is already open. */
+  use(source: Source, track?: MediaStreamTrack): void {
+    if (track === this.track) this.track = undefined // it must not be stopped
+    this.stop()
+    track?.addEventListener('ended', this.onEnded)
+    this.track = track
+    this.source = source
   }
 
   stop(): void {

@@ -46,14 +46,19 @@ async function attempt(client: Client, room: string, request: object): Promise<S
   try {
     const { value } = await session.ask({ case: 'query', value: { what: 'calls.sync', args: [room, JSON.stringify(request)] } }, 'answer', AbortSignal.timeout(attemptTimeout))
     const result = JSON.parse(new TextDecoder().decode(value.json)) as SyncResult
-    const own = result.relays?.find(({ node }) => node === client.node.id)
-    if (own && client.session === session) addAddress(own, new URL(await client.at('')))
-    // Firefox ignores a relay at a loopback address, but uses it by name over TCP.
-    for (const { urls } of result.relays ?? []) urls?.push(...urls.filter((url) => /^turn:127\.0\.0\.1:.*tcp$/.test(url)).map((url) => url.replace('127.0.0.1', 'localhost')))
+    await addRelayAddresses(client, result.relays ?? [], client.session === session)
     return result
   } finally {
     clearTimeout(overdue)
   }
+}
+
+/** @internal Adds the addresses that only the client knows. `sameSession`: it is still at the node that answered. */
+export async function addRelayAddresses(client: Client, relays: Relay[], sameSession: boolean): Promise<void> {
+  const own = relays.find(({ node }) => node === client.node.id)
+  if (own && sameSession) addAddress(own, new URL(await client.at('')))
+  // Firefox ignores a relay at a loopback address, but uses it by name over TCP.
+  for (const { urls } of relays) urls?.push(...urls.filter((url) => /^turn:127\.0\.0\.1:.*tcp$/.test(url)).map((url) => url.replace('127.0.0.1', 'localhost')))
 }
 
 /** Behind NAT or a port mapping, a node does not know the address at which this client reaches it. */
