@@ -47,7 +47,7 @@ var externalActions = actionSet(
 	Publish:message Publish:action Publish:edit Publish:recall Publish:react Publish:join Publish:describe
 	Publish:follow_thread Publish:commit
 	Query:rooms.show Query:rooms.readers Query:rooms.reactions Query:rooms.reach Query:reports.add
-	Query:files.show Query:upload.begin Query:messages.link-preview Query:calls.sync
+	Query:files.show Query:upload.begin Query:messages.link-preview Query:calls.sync Query:calls.group
 	Query:e2ee.room Query:e2ee.missing Query:e2ee.claim
 	Query:permissions Query:nodes.nearest`,
 	// These concern only the user's own data.

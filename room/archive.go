@@ -73,8 +73,8 @@ func (me *actor) allowedInArchive() bool {
 	switch me.Kind {
 	case Message, Action, React, Pin:
 		return false
-	case Edit: // a streamed message must not stay open
-		return me.Detail.Stream.IsEnd()
+	case Edit: // a streamed message or a call must not stay open
+		return me.Detail.Stream.IsEnd() || me.Detail.Key == CallEnded
 	case Join:
 		return !hasText && me.effectiveRole >= Invited
 	case Leave:

@@ -36,13 +36,16 @@ func (e *Event) respondsToCall() bool {
 }
 
 // callFacts is the part of a store that the rules for calls need.
-type callFacts interface{ openCall() uint64 }
+type callFacts interface {
+	openCall() uint64
+	openGroupCall() uint64
+}
 
 func (f *facts) openCall() uint64 { return indexedSeq(f.s, appendKey(nil, tableCall, f.room.id)) }
 
-// checkCallStart refuses a call outside a direct room, or beside an open one.
+// checkCallStart refuses a one-to-one call outside a direct room, or beside an open one.
 func (c *Command) checkCallStart(f Facts) *Refusal {
-	if c.Kind != Message || c.Detail.CallState(c.Kind) == "" || c.replay {
+	if c.Kind != Message || c.Detail.CallState(c.Kind) == "" || c.Detail.Key == GroupCallStarted || c.replay {
 		return nil
 	}
 	calls, ok := f.(callFacts)
@@ -58,7 +61,11 @@ func (c *Command) checkCallStart(f Facts) *Refusal {
 // continuesCall checks an Edit that has a call state, or whose message is a call.
 func (me *actor) continuesCall(message *Event) *Refusal {
 	current := currentVersion(me.facts, message.Seq)
-	switch previous, known := callPrevious[me.Detail.Key]; {
+	previous, known := callPrevious[me.Detail.Key]
+	if me.Detail.Key == CallEnded && message.Detail.CallState(message.Kind) == GroupCallStarted {
+		previous = GroupCallStarted
+	}
+	switch {
 	case me.replay: // a deleted version has lost its state
 	case !known || me.Rank < Owner:
 		return refuse(CodeForbidden, "message %d is a call and cannot be edited", message.Seq)
@@ -72,20 +79,26 @@ func indexCall(s Store, id ID, e *Event) {
 	switch e.Detail.CallState(e.Kind) {
 	case CallStarted:
 		s.Set(appendKey(nil, tableCall, id), binary.BigEndian.AppendUint64(nil, e.Seq))
+	case GroupCallStarted:
+		s.Set(appendKey(nil, tableGroupCall, id), binary.BigEndian.AppendUint64(nil, e.Seq))
 	case CallDeclined, CallMissed, CallEnded:
 		unindexCall(s, id, e.Detail.Target)
 	}
 }
 
 func unindexCall(s Store, id ID, seq uint64) {
-	if key := appendKey(nil, tableCall, id); indexedSeq(s, key) == seq {
-		s.Delete(key)
+	for _, table := range [...]byte{tableCall, tableGroupCall} {
+		if key := appendKey(nil, table, id); indexedSeq(s, key) == seq {
+			s.Delete(key)
+		}
 	}
 }
 
 // OpenCalls returns the first rooms of a group that have an open call. limit must be positive.
-func OpenCalls(r Reader, limit int) (rooms []ID) {
-	r.Scan([]byte{tableCall}, []byte{tableCall + 1}, func(key, _ []byte) bool {
+func OpenCalls(r Reader, limit int) (rooms []ID) { return roomsInTable(r, tableCall, limit) }
+
+func roomsInTable(r Reader, table byte, limit int) (rooms []ID) {
+	r.Scan([]byte{table}, []byte{table + 1}, func(key, _ []byte) bool {
 		rooms = append(rooms, stateKeyID(key))
 		return len(rooms) < limit
 	})

@@ -217,6 +217,9 @@ func (s *State) send(me *actor) (Person, *Refusal) {
 	if r == nil {
 		r = s.checkReferences(me)
 	}
+	if r == nil {
+		r = me.checkSingleGroupCall()
+	}
 	if r != nil || s.Slow == 0 {
 		return Person{}, r
 	}

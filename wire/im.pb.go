@@ -2303,7 +2303,9 @@ type Conversation struct {
 	Stale bool `protobuf:"varint,44,opt,name=stale,proto3" json:"stale,omitempty"`
 	// With archived: a direct message or a mention after this seq brings the
 	// conversation back. 0 keeps it archived, as do feature levels below 7.
-	ReturnAfter   uint64 `protobuf:"varint,45,opt,name=return_after,json=returnAfter,proto3" json:"return_after,omitempty"`
+	ReturnAfter uint64 `protobuf:"varint,45,opt,name=return_after,json=returnAfter,proto3" json:"return_after,omitempty"`
+	// Derived lists only: the seq of the room's open group call, or 0.
+	GroupCall     uint64 `protobuf:"varint,46,opt,name=group_call,json=groupCall,proto3" json:"group_call,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2558,6 +2560,13 @@ func (x *Conversation) GetStale() bool {
 func (x *Conversation) GetReturnAfter() uint64 {
 	if x != nil {
 		return x.ReturnAfter
+	}
+	return 0
+}
+
+func (x *Conversation) GetGroupCall() uint64 {
+	if x != nil {
+		return x.GroupCall
 	}
 	return 0
 }
@@ -7043,7 +7052,7 @@ const file_im_proto_rawDesc = "" +
 	"\treasoning\x18\x04 \x01(\tR\treasoning\x12\x12\n" +
 	"\x04data\x18\x05 \x01(\tR\x04data\x12!\n" +
 	"\finput_tokens\x18\x06 \x01(\rR\vinputTokens\x12#\n" +
-	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\xbf\a\n" +
+	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\xde\a\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12%\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x11.starling.v1.RoleR\x04role\x12\x14\n" +
@@ -7077,7 +7086,9 @@ const file_im_proto_rawDesc = "" +
 	"\x0eunread_threads\x18* \x01(\x04R\runreadThreads\x12\x18\n" +
 	"\aversion\x18+ \x01(\x04R\aversion\x12\x14\n" +
 	"\x05stale\x18, \x01(\bR\x05stale\x12!\n" +
-	"\freturn_after\x18- \x01(\x04R\vreturnAfter\"\x9e\x01\n" +
+	"\freturn_after\x18- \x01(\x04R\vreturnAfter\x12\x1d\n" +
+	"\n" +
+	"group_call\x18. \x01(\x04R\tgroupCall\"\x9e\x01\n" +
 	"\aGlimpse\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +

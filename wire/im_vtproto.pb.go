@@ -1693,6 +1693,13 @@ func (m *Conversation) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.GroupCall != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.GroupCall))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xf0
+	}
 	if m.ReturnAfter != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReturnAfter))
 		i--
@@ -6734,6 +6741,9 @@ func (m *Conversation) SizeVT() (n int) {
 	}
 	if m.ReturnAfter != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReturnAfter))
+	}
+	if m.GroupCall != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.GroupCall))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13345,6 +13355,25 @@ func (m *Conversation) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.ReturnAfter |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 46:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field GroupCall", wireType)
+			}
+			m.GroupCall = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.GroupCall |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

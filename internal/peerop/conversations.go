@@ -75,6 +75,8 @@ type DerivedEntry struct {
 	Mentions []room.Mention `json:"mentions,omitzero"`
 	Alert    uint64         `json:"alert,omitzero"`
 	Level    string         `json:"level,omitzero"`
+	// GroupCall is the seq of the room's open group call.
+	GroupCall uint64 `json:"group_call,omitzero"`
 	// Updates are the encoded commands of room.CatchUp, for a room with this number of Members.
 	Updates [][]byte `json:"updates,omitzero"`
 	Members uint32   `json:"members,omitzero"`
