@@ -25,10 +25,14 @@ const (
 	// Bulk is history, snapshots and files. It has the lowest priority, and is also throttled when
 	// the network path is congested.
 	Bulk
+	// classMedia is datagrams and screens. It only counts them: neither is a stream of the link.
+	classMedia
 	classes
 )
 
-func (c Class) String() string { return [...]string{"gossip", "raft", "events", "tunnel", "bulk"}[c] }
+func (c Class) String() string {
+	return [...]string{"gossip", "raft", "events", "tunnel", "bulk", "media"}[c]
+}
 
 // urgency returns the QUIC stream priority of the class.
 func (c Class) urgency() int8 {
@@ -49,6 +53,8 @@ func classOf(kind byte) Class {
 		return Tunnel
 	case StreamSnapshot, StreamHistory, StreamFiles:
 		return Bulk
+	case StreamScreen:
+		return classMedia
 	}
 	return Events
 }

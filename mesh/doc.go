@@ -20,6 +20,11 @@
 // [Mesh.Open] opens a stream on a link, and [Mesh.Handle] serves incoming streams. Writes are
 // prioritized by [Class], and a LEDBAT-style congestion controller throttles bulk traffic.
 //
+// # Media
+//
+// [Mesh.SendDatagram] sends voice over the link, and drops what would be late. A [StreamScreen] has
+// its own connection beside the link. Both are capped, and yield when packets queue on the path.
+//
 // # Fallback paths
 //
 // A dial tries UDP, then TCP, then other nodes. The first path to succeed is used while the dialer

@@ -123,6 +123,7 @@ func dialConfig() *quic.Config {
 		MaxConnectionReceiveWindow:     linkWindow,
 		MaxIncomingStreams:             linkStreams,
 		MaxIncomingUniStreams:          1, // the welcome
+		EnableDatagrams:                true,
 		InitialPacketSize:              quicPacket,
 		DisablePathMTUDiscovery:        true,
 	}

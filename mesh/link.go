@@ -27,6 +27,11 @@ type link struct {
 	proxyDials semaphore
 	state      pathState
 
+	// These are nil if a hub lies between the two nodes.
+	datagrams   *datagramSender
+	screens     *mediaRate
+	screenConns semaphore
+
 	uplink *uplink                 // set if conn is an uplink
 	far    atomic.Pointer[farSide] // set if a hub lies between this node and the other
 	// shared is set on a leaf's link through its hub, which does not own conn. It ends with the link.
@@ -40,7 +45,10 @@ func (m *Mesh) newLink(node string, conn *quic.Conn) *link {
 	return &link{
 		node: node, conn: conn, tunnelPath: m.tunnels.path, traffic: m.meter.of(node), site: m.involvesSite(conn), since: time.Now(), process: m.processOf(conn),
 		cert: conn.ConnectionState().TLS.PeerCertificates[0], proxyDials: make(semaphore, maxProxyDials),
-		state: pathState{moves: make(chan struct{}, 1)},
+		state:       pathState{moves: make(chan struct{}, 1)},
+		datagrams:   newDatagramSender(conn, &m.meter, datagramRate),
+		screens:     newMediaRate(screenStartRate, screenRate, screenQueueDelay),
+		screenConns: make(semaphore, maxScreenConns),
 	}
 }
 
@@ -117,11 +125,14 @@ func (m *Mesh) PacketsFrom(node string) uint64 {
 
 // Open opens a stream of the given kind, such as StreamRaft, to a node. If there is no link to the
 // node, it waits for one, and returns ErrNoLink if ctx ends first.
+//
+// A StreamScreen gets a connection of its own on the link's path, which costs a handshake. Its
+// opener's writes are capped, and Close discards what has not arrived. Sites have none to the outside.
 func (m *Mesh) Open(ctx context.Context, node string, kind byte) (*Stream, error) {
 	for {
 		l, changed, stop := m.table.watch(node)
 		if l != nil {
-			s, err := openStream(ctx, l, kind)
+			s, err := m.openOn(ctx, l, kind)
 			if err == nil || ctx.Err() != nil || l.conn.Context().Err() == nil {
 				stop()
 				return s, err
@@ -136,4 +147,11 @@ func (m *Mesh) Open(ctx context.Context, node string, kind byte) (*Stream, error
 			return nil, fmt.Errorf("%w to %s: %w", ErrNoLink, node, context.Cause(ctx))
 		}
 	}
+}
+
+func (m *Mesh) openOn(ctx context.Context, l *link, kind byte) (*Stream, error) {
+	if kind == StreamScreen {
+		return m.openScreen(ctx, l)
+	}
+	return openStream(ctx, l, kind)
 }

@@ -224,6 +224,10 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 		_ = conn.CloseWithError(closeNotDialler, "the other node must dial this link")
 		return
 	}
+	if state.NegotiatedProtocol == alpnScreen {
+		m.serveScreen(ctx, node, conn)
+		return
+	}
 	if isProxy {
 		if err := m.serveProxy(ctx, node, conn); err != nil {
 			closeRefused(conn, err)
@@ -282,6 +286,9 @@ func (m *Mesh) serveLink(ctx context.Context, l *link) {
 		m.wg.Go(func() { m.followMembers(ctx, l) })
 	} else {
 		m.wg.Go(func() { m.watchPath(ctx, l) })
+	}
+	if m.onDatagram != nil && !l.leaf() {
+		m.wg.Go(func() { m.receiveDatagrams(ctx, l) })
 	}
 	m.serveStreams(ctx, l, m.handlers)
 	cause := context.Cause(l.conn.Context())

@@ -170,6 +170,9 @@ type Mesh struct {
 
 	pendingProbes probeTable
 
+	onDatagram func(node string, p []byte)
+	onScreen   Handler // not among handlers, because no link serves it
+
 	mu            sync.Mutex // guards the fields below and every attempt
 	refusals      int        // since the last log line
 	refusalLogged time.Time
@@ -237,7 +240,13 @@ func (m *Mesh) Self() Member {
 func (m *Mesh) View() *View { return m.table.view.Load() }
 
 // Handle registers the handler for incoming streams of a kind. It must be called before Run.
-func (m *Mesh) Handle(kind byte, h Handler) { m.handlers[kind] = h }
+func (m *Mesh) Handle(kind byte, h Handler) {
+	if kind == StreamScreen {
+		m.onScreen = h
+		return
+	}
+	m.handlers[kind] = h
+}
 
 // Run joins the cluster and serves connections until ctx ends, then announces the node's departure.
 // It returns within 1.5 s of that, after all its goroutines have exited; only a memberlist probe

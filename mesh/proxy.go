@@ -99,10 +99,7 @@ func (m *Mesh) dialProxy(ctx context.Context, to *link) (*quic.Conn, error) {
 		return nil, err
 	}
 	defer to.proxyDials.release()
-	over, addr := m.transport, to.conn.RemoteAddr()
-	if p, _ := m.View().Member(to.node); to.tunnelled() || p.Outbound {
-		over, addr = m.tunnels.transport, nodeAddr(to.node)
-	}
+	over, addr := m.pathBeside(to)
 	config := uplinkConfig()
 	config.HandshakeIdleTimeout, config.InitialStreamReceiveWindow, config.MaxStreamReceiveWindow = handshakeIdle, proxyStreamStart, linkStart
 	return over.Dial(ctx, addr, m.dialTLS(alpnProxy, to.node), config)

@@ -30,13 +30,15 @@ const (
 	alpnOutbound = "mesh-outbound/1"
 	// alpnUplink is a leaf's connection to its hub, and alpnProxy the hub's to another node for it.
 	alpnUplink, alpnProxy = "uplink/1", "site-proxy/1"
+	// alpnScreen is the connection of one StreamScreen.
+	alpnScreen = "screen/1"
 	// alpnEnroll is one enrollment request from a peer without a certificate. The node's chain
 	// includes the root, which the peer checks against its pin.
 	alpnEnroll = "enroll/1"
 )
 
 // nodeALPNs are the protocols that require a node's certificate, in order of preference.
-var nodeALPNs = []string{alpnUplink, alpnProxy, ALPNLink, alpnOutbound, alpnJoin}
+var nodeALPNs = []string{alpnUplink, alpnProxy, ALPNLink, alpnOutbound, alpnJoin, alpnScreen}
 
 // linkALPN is the protocol of the links that this node dials.
 func (m *Mesh) linkALPN() string {

@@ -32,10 +32,13 @@ type Stats struct {
 	// ForwardedBytes counts the packets forwarded between other nodes. ForwardRefused counts those
 	// dropped because of Config.ForwardRate or Config.NoForwarding.
 	ForwardedBytes, ForwardRefused uint64
+	// DatagramsSent and DatagramsDropped count what became of the calls of Mesh.SendDatagram. Loss on
+	// the path counts as sent.
+	DatagramsSent, DatagramsDropped uint64
 }
 
 // Traffic is the volume exchanged with one peer in one class. The Gossip class includes gossip
-// packets as well as streams.
+// packets as well as streams. Datagrams and screens have a class of their own, named "media".
 type Traffic struct {
 	Peer           string // node ID; "" for addresses that belong to no member
 	Class          Class
@@ -78,6 +81,7 @@ type traffic [classes]struct{ sent, received counter }
 // meter holds the traffic counters of all peers, and counts rejections and drops.
 type meter struct {
 	limit, queue, peers, dropped, unsent, tunnel atomic.Uint64
+	datagramsSent, datagramsDropped              atomic.Uint64
 
 	mu     sync.Mutex
 	all    map[string]*traffic
@@ -118,6 +122,7 @@ func (m *Mesh) Stats() Stats {
 		RefusedByLimit: m.meter.limit.Load(), RefusedByQueue: m.meter.queue.Load(), PeersRefused: m.meter.peers.Load(),
 		GossipDropped: m.meter.dropped.Load(), GossipUnsent: m.meter.unsent.Load(), TunnelDropped: m.meter.tunnel.Load(), Handshakes: m.handshakes.count(),
 		ForwardedBytes: m.tunnels.limit.bytes.Load(), ForwardRefused: m.tunnels.limit.refused.Load(),
+		DatagramsSent: m.meter.datagramsSent.Load(), DatagramsDropped: m.meter.datagramsDropped.Load(),
 	}
 	m.meter.mu.Lock()
 	for node, t := range m.meter.all {

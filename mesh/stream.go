@@ -28,12 +28,14 @@ const (
 	streamSpare    byte = 14 // see uplink.open
 	streamVisit    byte = 15 // see siteVisit
 	streamClock    byte = 16 // as in a probe
+	StreamScreen   byte = 17 // shared screens, on a connection of their own; see Mesh.Open
 )
 
 // kindNames names the kinds in logs and errors.
 var kindNames = map[byte]string{
 	StreamGossip: "gossip", StreamRaft: "raft", StreamSnapshot: "snapshot", StreamRelay: "relay", StreamKeys: "keys", StreamTunnel: "tunnel",
 	StreamHistory: "history", StreamFiles: "files", streamMembers: "members", streamPing: "ping", streamVisit: "visit", streamClock: "clock",
+	StreamScreen: "screen",
 }
 
 func kindName(kind byte) string {
@@ -53,7 +55,8 @@ type Stream struct {
 	s       *quic.Stream
 	writing sync.Mutex
 	conn    *quic.Conn
-	pacer   *pacer // nil unless the class is Bulk
+	pacer   *pacer     // nil unless the class is Bulk
+	screens *mediaRate // nil unless this node has opened it as a StreamScreen
 	out, in tally
 	leaf    bool // it crosses an uplink
 
@@ -83,6 +86,8 @@ func (s *Stream) Write(p []byte) (int, error) {
 		write = s.writePaced
 	} else if s.uplink != nil {
 		write = s.writeWindowed
+	} else if s.screens != nil {
+		write = s.writeScreen
 	}
 	n, err := write(p)
 	s.out.count(p[:n])
