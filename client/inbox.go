@@ -48,6 +48,8 @@ type Conversation struct {
 	// ReturnAfter, set together with Archived, lets a direct message or a mention after this seq bring
 	// the conversation back. With 0, or below feature level 7, it stays archived.
 	ReturnAfter uint64
+	// GroupCall is the seq of the room's open group call, or 0.
+	GroupCall uint64
 	// Stale is set if the room or the inbox is unreachable, so that the entry is not current.
 	Stale   bool
 	version uint64
@@ -198,7 +200,7 @@ func conversationOf(c *wire.Conversation) *Conversation {
 		MarkedUnread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, Hidden: c.Hidden, readMessages: c.ReadMessages, Deleted: c.Deleted,
 		Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
 		Last: glimpseOf(c.Last), UnreadReplies: int(c.UnreadReplies), UnreadThreads: int(c.UnreadThreads), Notify: c.Notify,
-		Stale: c.Stale, version: c.Version, ReturnAfter: c.ReturnAfter,
+		Stale: c.Stale, version: c.Version, ReturnAfter: c.ReturnAfter, GroupCall: c.GroupCall,
 	}
 	if c.MutedUntilMs != 0 {
 		out.MutedUntil = time.UnixMilli(c.MutedUntilMs)

@@ -79,6 +79,7 @@ type Access interface {
 	TokenOf(relay.Peer) access.Credential
 	Check(access.Credential) error
 	CheckUser(app, user string) error
+	MaySeeRoom(app, user, name string) bool
 	WatchSignIn(c access.Credential, ended func()) (stop func())
 }
 
@@ -86,6 +87,8 @@ type Access interface {
 type Service struct {
 	cfg   Config
 	relay *turnrelay.Relay
+
+	rosters rosters
 
 	mu        sync.Mutex
 	exchanges map[callID]*exchange
@@ -124,6 +127,7 @@ func New(cfg Config) *Service {
 	s.relay = turnrelay.New(turnrelay.Config{Node: cfg.Cluster.Node, Authorize: s.authorize, Usage: cfg.Usage.CountCallBytes})
 	query.Handle(cfg.Registry, admin.SyncCall, s.sync)
 	query.Handle(cfg.Registry, peerop.SyncCall, s.syncHere)
+	query.Handle(cfg.Registry, peerop.SyncGroupCall, s.syncGroupHere)
 	return s
 }
 
@@ -133,6 +137,7 @@ func (s *Service) Relay() *turnrelay.Relay { return s.relay }
 // Run adopts the calls of earlier leaders and of backups, so that they time out.
 func (s *Service) Run(ctx context.Context) error {
 	for ; ctx.Err() == nil; backoff.Sleep(ctx, scanInterval) {
+		s.adoptGroupCalls()
 		for group := range s.cfg.Replicas.LedAt(directory.LevelDerivedLists) {
 			var rooms []room.ID
 			_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { rooms = room.OpenCalls(r, maxCalls) }) // the next scan retries

@@ -210,6 +210,9 @@ func (it *item) event(c *room.Conversation) *wire.Event {
 	}
 	entry.Own, entry.Alerts, entry.AlertsChanged = nil, nil, 0 // only the inbox needs them
 	entry.UnreadReplies, entry.UnreadThreads, entry.Stale = threads.Replies, threads.Threads, it.stale() || it.cutOff
+	if !entry.Stale && !c.Over() { // nobody could join a call that is out of reach
+		entry.GroupCall = it.result.GroupCall
+	}
 	SetVersion(entry)
 	return &wire.Event{Seq: it.stored.Seq, TsMs: it.changedAt(c), User: it.User, Kind: wire.Kind_KIND_NEWS, Detail: &wire.Detail{Conversation: entry, Silent: true}}
 }

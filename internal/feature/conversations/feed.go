@@ -48,7 +48,7 @@ func (s *Service) describeMessages(id room.ID, events [][]byte) *peerop.NewMessa
 func isOrdinary(e *room.Event) bool {
 	d := cmp.Or(e.Detail, &room.Detail{})
 	mentions := len(d.Mentions) > 0 || d.Everyone != 0
-	special := d.Imported() || d.Stream != nil || d.Subject != ""
+	special := d.Imported() || d.Stream != nil || d.Subject != "" || d.Key == room.GroupCallStarted
 	return !mentions && !special && e.Removed == ""
 }
 

@@ -128,6 +128,7 @@ type base struct {
 	mentions []room.Mention
 	alert    uint64
 	level    string
+	call     uint64
 	// These describe the inbox's entry from which it was derived.
 	stored         storedState
 	storedRead     uint64
@@ -156,7 +157,8 @@ func newBase(it *item) *base {
 		return nil
 	}
 	c.Mentions = slices.Clone(c.Mentions)
-	return &base{c, it.result.Mentions, it.result.Alert, it.result.Level, stateOf(it), it.Entry.Read, it.Entry.Mentions}
+	r := it.result
+	return &base{c, r.Mentions, r.Alert, r.Level, r.GroupCall, stateOf(it), it.Entry.Read, it.Entry.Mentions}
 }
 
 func (b *base) size() int {
@@ -181,7 +183,7 @@ func (b *base) serves(it *item) bool {
 // advance applies the mirror's later messages and the user's marks.
 func (b *base) advance(it *item, m *mirror) (result peerop.DerivedEntry, ok bool) {
 	c, marks := b.entry, &it.Entry.Conversation
-	result = peerop.DerivedEntry{Found: true, Alert: b.alert, Level: b.level}
+	result = peerop.DerivedEntry{Found: true, Alert: b.alert, Level: b.level, GroupCall: b.call}
 	c.Own, c.Mentions = slices.Clone(c.Own), slices.Clone(c.Mentions)
 	readCount := c.Count
 	for i, author := range m.news.Authors {

@@ -27,6 +27,17 @@ type summaryKey struct {
 type summary struct {
 	mu sync.Mutex
 	room.Summary
+	// call is the room's open group call while it has the digest callDigest.
+	call       uint64
+	callDigest [8]byte
+}
+
+// groupCall reads the store once for each state of the room, and not for each member.
+func (s *summary) groupCall(r room.Reader, info room.Info) uint64 {
+	if digest := [8]byte(info.State.Digest[:]); digest != s.callDigest {
+		s.call, s.callDigest = room.OpenGroupCall(r, info.ID), digest
+	}
+	return s.call
 }
 
 // deriveHere handles peerop.DeriveEntries.
@@ -125,6 +136,9 @@ func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info ro
 		}
 		result.Entry, result.Mentions = &peerop.Entry{Conversation: c}, mentions
 		result.Alert, result.Level = cached.LastAlert(&info.State)
+		if c.Role >= room.Member {
+			result.GroupCall = cached.groupCall(r, info)
+		}
 	}
 	if decrypter.Err() != nil {
 		cached.Summary = room.Summary{}

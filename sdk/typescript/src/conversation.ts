@@ -50,6 +50,8 @@ export interface Conversation {
   version?: number
   /** The room is unreachable, so this is its last known state, and the preview may have no text. */
   stale?: boolean
+  /** The `seq` of the room's open group call. See `@starling-im/client/group-calls`. */
+  groupCall?: number
 }
 
 /** The user's view of a thread. See `@starling-im/client/threads`. */
@@ -106,6 +108,7 @@ export function conversationOf(c: WireConversation): Conversation {
   if (c.notify) is.notify = c.notify as NotifyLevel
   if (c.version) is.version = Number(c.version)
   if (c.stale) is.stale = true
+  if (c.groupCall) is.groupCall = Number(c.groupCall)
   return is
 }
 

@@ -81,7 +81,7 @@ func queryArgs(what, app, name, id string) []string {
 		}
 	} else if what == "rooms.reach" {
 		args = []string{name, `["bob"]`}
-	} else if what == "calls.sync" {
+	} else if what == "calls.sync" || what == "calls.group" {
 		args = []string{name, `{"action":"get"}`}
 	} else if what == "messages.link-preview" {
 		args = []string{name, "1", "https://news.test/"}
@@ -308,7 +308,7 @@ func TestSessionsGoByTheTable(t *testing.T) {
 					switch {
 					case slices.Contains([]grant.Action{"Ping", "Unfollow", "ReadStream", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
 						on.Room = ""
-					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:e2ee.room", "Query:e2ee.missing", "Query:e2ee.claim", "Query:rooms.readers", "Query:rooms.reach", "Query:rooms.reactions", "Query:messages.link-preview", "Query:calls.sync", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call", "Query:rooms.webhooks", "Query:rooms.webhooks.create", "Query:rooms.webhooks.delete"}, action):
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:e2ee.room", "Query:e2ee.missing", "Query:e2ee.claim", "Query:rooms.readers", "Query:rooms.reach", "Query:rooms.reactions", "Query:messages.link-preview", "Query:calls.sync", "Query:calls.group", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call", "Query:rooms.webhooks", "Query:rooms.webhooks.create", "Query:rooms.webhooks.delete"}, action):
 						on = room.ID{}
 					}
 					want := grant.Authorize(s, action, on)

@@ -102,6 +102,9 @@ func (e *event) parseDetail(f jsonl.Fields, zone *time.Location) {
 		Everyone: parseName(f, "everyone", f.Text("everyone"), client.ParseRole, roleNames),
 		TTL:      time.Duration(f.Count("ttl_s", room.LongestTTL)) * time.Second,
 	}
+	if e.Kind == client.KindMessage || e.Kind == client.KindEdit { // only nodes write calls, so their text is imported
+		e.Detail.Key = ""
+	}
 	e.Detail.AlsoInRoom = f.Bool("also_in_room")
 	e.Detail.Visibility = parseName(f, "visibility", f.Text("visibility"), client.ParseHistoryVisibility, "all or joined")
 	// "Forever" is often the year 9999, which would look like microseconds.

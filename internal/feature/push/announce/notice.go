@@ -72,7 +72,7 @@ func (a *announcer) describe(b builder, group uint32, state room.State) {
 		sameAuthor := func(m peerop.NoticeMessage) bool { return m.User == e.User }
 		if rings(&e) && inRoom(e.Detail) && !slices.ContainsFunc(b.Remaining, sameAuthor) {
 			m := messageOf(&e, &e)
-			m.Call = e.Detail.CallState(e.Kind)
+			m.Call = ringState(&e)
 			b.Remaining = append(b.Remaining, m)
 		}
 	}
@@ -127,7 +127,7 @@ func (b builder) addEvents(upto uint64) (membersChanged bool) {
 // displace mentions of everyone.
 func (b builder) addMessage(e, by *room.Event) {
 	m := messageOf(e, by)
-	m.Call = by.Detail.CallState(by.Kind)
+	m.Call = ringState(by)
 	if b.members > room.CalledMembers {
 		m.Everyone = by.Detail.Everyone
 	}
@@ -187,6 +187,14 @@ func messageOf(e, by *room.Event) peerop.NoticeMessage {
 // rings reports whether an event is a message that can alert members who follow no thread.
 func rings(e *room.Event) bool {
 	return e.Kind <= room.Action && e.Removed == "" && mayRing(e.Detail)
+}
+
+// ringState returns the state that an event gives a one-to-one call. A group call alerts like any message.
+func ringState(e *room.Event) string {
+	if state := e.Detail.CallState(e.Kind); state != room.GroupCallStarted {
+		return state
+	}
+	return ""
 }
 
 // respondsToCall reports an answer or a decline, which withdraws the call's alert as a deletion does.

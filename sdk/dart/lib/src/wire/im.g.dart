@@ -485,7 +485,7 @@ final class StreamInfo extends WireMessage {
 }
 
 final class Conversation extends WireMessage {
-  Conversation({this.room = '', this.role = 0, this.epoch = 0, this.headSeq = 0, this.messages = 0, this.last, this.kept = false, this.readSeq = 0, this.readMessages = 0, this.deliveredSeq = 0, this.unreadMessages = 0, this.mentions = const [], this.own = const [], this.ownMore = 0, this.ownUpto = 0, this.unread = false, this.pinned = false, this.archived = false, this.mutedUntilMs = 0, this.deleted = false, this.hidden = const [], this.access = 0, this.title = '', this.picture = '', this.alerts = const [], this.alertsChanged = 0, this.notify = '', this.unreadReplies = 0, this.unreadThreads = 0, this.version = 0, this.stale = false, this.returnAfter = 0});
+  Conversation({this.room = '', this.role = 0, this.epoch = 0, this.headSeq = 0, this.messages = 0, this.last, this.kept = false, this.readSeq = 0, this.readMessages = 0, this.deliveredSeq = 0, this.unreadMessages = 0, this.mentions = const [], this.own = const [], this.ownMore = 0, this.ownUpto = 0, this.unread = false, this.pinned = false, this.archived = false, this.mutedUntilMs = 0, this.deleted = false, this.hidden = const [], this.access = 0, this.title = '', this.picture = '', this.alerts = const [], this.alertsChanged = 0, this.notify = '', this.unreadReplies = 0, this.unreadThreads = 0, this.version = 0, this.stale = false, this.returnAfter = 0, this.groupCall = 0});
 
   String room;
   int role;
@@ -519,6 +519,7 @@ final class Conversation extends WireMessage {
   int version;
   bool stale;
   int returnAfter;
+  int groupCall;
 
   @override
   void readField(Reader r, int number) {
@@ -555,6 +556,7 @@ final class Conversation extends WireMessage {
       case 43: version = r.int64();
       case 44: stale = r.boolean();
       case 45: returnAfter = r.int64();
+      case 46: groupCall = r.int64();
       default: r.skip();
     }
   }
@@ -593,6 +595,7 @@ final class Conversation extends WireMessage {
     if (version != 0) w.int64(43, version);
     if (stale) w.boolean(44, stale);
     if (returnAfter != 0) w.int64(45, returnAfter);
+    if (groupCall != 0) w.int64(46, groupCall);
   }
 }
 

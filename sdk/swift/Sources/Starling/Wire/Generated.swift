@@ -512,6 +512,7 @@ extension Wire {
         var version: Int = 0
         var stale: Bool = false
         var returnAfter: Int = 0
+        var groupCall: Int = 0
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&room)
@@ -546,6 +547,7 @@ extension Wire {
             case 43: try r.int64(&version)
             case 44: try r.bool(&stale)
             case 45: try r.int64(&returnAfter)
+            case 46: try r.int64(&groupCall)
             default: try r.skip()
             }
         }
@@ -582,6 +584,7 @@ extension Wire {
             w.int64(43, version)
             w.bool(44, stale)
             w.int64(45, returnAfter)
+            w.int64(46, groupCall)
         }
     }
 
