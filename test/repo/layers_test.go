@@ -109,6 +109,7 @@ const (
 var testOnly = map[string]bool{
 	clusterHarness:                       true,
 	"internal/feature/bot/llm/llmtest":   true,
+	"internal/feature/call/calltest":     true,
 	"internal/testkit/oracle":            true,
 	"internal/feature/push/pushtest":     true,
 	"internal/testkit/simdisk":           true,
@@ -190,9 +191,11 @@ var importers = map[string][]string{
 	"github.com/gabriel-vasile/mimetype":     {"files"},
 	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
 	"code.dny.dev/ssrf":                      {"hook"},
-	"github.com/pion/turn/v5":                {"internal/feature/call"},
 	"github.com/pion/stun/v4":                {"internal/feature/call"},
 	"github.com/pion/logging":                {"internal/feature/call"},
+	"github.com/pion/ice/v4":                 {"internal/feature/call"},
+	"github.com/pion/interceptor":            {"internal/feature/call"},
+	"github.com/pion/transport/v5":           {"internal/feature/call"},
 	"github.com/evanw/esbuild":               {"internal/feature/function/jsbundle"},
 	"github.com/tetratelabs/wazero":          {"internal/feature/function/sandbox"},
 	"github.com/nlnwa/whatwg-url":            {"internal/feature/function/sandbox"},
@@ -209,6 +212,13 @@ var importers = map[string][]string{
 	"github.com/hashicorp/memberlist":        {"mesh"},
 	"golang.org/x/crypto":                    {"seal"},
 	"github.com/planetscale/vtprotobuf":      {"wire"},
+
+	// calltest is the other end of a call, for tests
+	"github.com/pion/turn/v5":   {"internal/feature/call", "internal/feature/call/calltest"},
+	"github.com/pion/webrtc/v4": {"internal/feature/call", "internal/feature/call/calltest"},
+	"github.com/pion/sdp/v3":    {"internal/feature/call", "internal/feature/call/calltest"},
+	"github.com/pion/rtp":       {"internal/feature/call", "internal/feature/call/calltest"},
+	"github.com/pion/rtcp":      {"internal/feature/call", "internal/feature/call/calltest"},
 
 	// node links, client listeners and the client each own their side of a connection
 	"github.com/quic-go/quic-go": {"mesh", "edge", "client"},

@@ -20,8 +20,9 @@ const (
 
 // source identifies a client's socket.
 type source struct {
-	addr   netip.AddrPort
-	stream *stream // nil for UDP
+	addr     netip.AddrPort
+	stream   *stream   // nil for UDP
+	endpoint *Endpoint // set instead of the others if the client is the node itself
 }
 
 // abandon follows a request that gets no answer. A UDP client repeats it. A TCP client would wait in
@@ -74,6 +75,17 @@ func (r *Relay) newClient(from source, send sendFunc) *client {
 		relay: r, from: from, send: send, requests: rate.NewLimiter(requestRate, requestBurst), closed: make(chan struct{}),
 		alias: &net.UDPAddr{IP: net.IPv4(192, 0, 2, byte(1+r.serial/portCount)), Port: firstPort + r.serial%portCount},
 	}
+}
+
+// withinLimits reports whether the client may have an allocation, and counts a refusal.
+func (c *client) withinLimits() bool {
+	r := c.relay
+	full := len(r.allocations) >= MaxAllocations || r.apps[c.grant.App] >= MaxAppAllocations
+	if full || len(r.users[c.user()]) >= MaxUserAllocations {
+		r.stats.RefusedLimit++
+		return false
+	}
+	return true
 }
 
 // allocate gives a pending client its relayed address, unless it was closed meanwhile.

@@ -113,12 +113,7 @@ func (s *control) withinLimits(string, string, net.Addr) bool {
 	r := s.relay
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := s.current.client
-	if len(r.allocations) >= MaxAllocations || r.apps[c.grant.App] >= MaxAppAllocations || len(r.users[c.user()]) >= MaxUserAllocations {
-		r.stats.RefusedLimit++
-		return false
-	}
-	return true
+	return s.current.client.withinLimits()
 }
 
 // permit also accepts the relayed addresses of other nodes, although nothing reaches them: browsers

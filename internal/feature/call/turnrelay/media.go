@@ -52,19 +52,27 @@ func (r *Relay) forward(from source, to channel, payload []byte) bool {
 	back := receiver.complete(channel{peer: sender.relayed})
 	r.mu.Unlock()
 
-	b := buffers.Get().(*[]byte)
-	defer buffers.Put(b)
-	if back.number != 0 {
-		*b = appendValue((*b)[:0], back.number, payload)
-	} else {
-		*b = appendDataIndication((*b)[:0], back.peer, payload)
-	}
-	if !receiver.send(*b) {
+	if !receiver.deliver(back, payload) {
 		r.mu.Lock()
 		r.stats.Dropped++
 		r.mu.Unlock()
 	}
 	return true
+}
+
+// deliver sends a peer's payload to the client, or returns false. It does not wait.
+func (c *client) deliver(from channel, payload []byte) bool {
+	if c.from.endpoint != nil {
+		return c.from.endpoint.deliver(from.peer, payload)
+	}
+	b := buffers.Get().(*[]byte)
+	defer buffers.Put(b)
+	if from.number != 0 {
+		*b = appendValue((*b)[:0], from.number, payload)
+	} else {
+		*b = appendDataIndication((*b)[:0], from.peer, payload)
+	}
+	return c.send(*b)
 }
 
 // route returns the receiver of a payload and counts it, or returns nil. It requires r.mu.

@@ -1,7 +1,8 @@
 // Package turnrelay is a closed TURN relay (RFC 8656) on a node's own UDP and TCP port.
 //
 // Relayed addresses exist only in memory, and the relay opens no socket. A packet can therefore
-// reach only another allocation of the same call on the same node.
+// reach only another allocation of the same call on the same node. In a group call, that
+// allocation is the node's own Endpoint.
 //
 // pion/turn answers all requests, in one goroutine that never waits. Media does not pass through
 // it: the goroutine that reads a packet hands it to the receiver, or drops it.

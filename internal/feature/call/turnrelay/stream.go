@@ -38,7 +38,7 @@ func (r *Relay) ServeConn(conn net.Conn, authenticated func()) {
 		conn: conn, authenticated: authenticated, cancel: cancel,
 		requests: rate.NewLimiter(requestRate, requestBurst), queue: make(chan []byte, maxQueuedPackets),
 	}
-	from := source{addrPort(conn.RemoteAddr()), s}
+	from := source{addr: addrPort(conn.RemoteAddr()), stream: s}
 	s.setAllocated(false)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	var writer sync.WaitGroup
