@@ -31,6 +31,10 @@ const lookUp = (client: Client, room: string, signal?: AbortSignal) =>
 /** Whether the app has calls. It is false for a guest, and with a node of an older release. */
 export const callsEnabled = (client: Client, signal?: AbortSignal): Promise<boolean> => lookUp(client, '', signal).then(({ enabled }) => !!enabled, () => false)
 
+/** Returns the `seq` of a room's open group call, or 0. It is for rooms without a `Conversation.groupCall`, such as public ones. */
+export const findGroupCall = (client: Client, room: string, signal?: AbortSignal): Promise<number> =>
+  client.query<{ call?: { seq: number } }>('calls.group', [room, '{"action":"get"}'], signal).then(({ call }) => call?.seq ?? 0)
+
 /** Returns the call that a message records. Only nodes can write such a message. */
 export const callOf = ({ type, key, metadata }: RoomEvent): CallRecord | undefined => (type === messageType && key === 'call' ? (metadata as CallRecord | undefined) : undefined)
 

@@ -31,8 +31,8 @@ export function Player({
 }
 
 interface DeviceChoiceProps {
-  call: Call
-  state: CallState
+  call: Pick<Call, 'setMicrophone'> & Partial<Pick<Call, 'setVideo'>>
+  state: Pick<CallState, 'localAudio' | 'localVideo' | 'video'>
   speaker: string
   onSpeaker(id: string): void
 }
@@ -68,7 +68,7 @@ export function DeviceChoice({ call, state: { localAudio, localVideo, video }, s
   return (
     <>
       {choice('audioinput', labels.microphone, localAudio?.getSettings().deviceId, (id) => call.setMicrophone(id))}
-      {video === 'camera' && choice('videoinput', labels.camera, localVideo?.getSettings().deviceId, (id) => call.setVideo('camera', id))}
+      {video === 'camera' && choice('videoinput', labels.camera, localVideo?.getSettings().deviceId, (id) => call.setVideo?.('camera', id))}
       {'setSinkId' in HTMLMediaElement.prototype && choice('audiooutput', labels.speaker, speaker || 'default', onSpeaker)}
     </>
   )

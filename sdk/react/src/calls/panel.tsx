@@ -1,6 +1,6 @@
 import type { StarlingError } from '@starling-im/client'
 import type { Call, CallState } from '@starling-im/client/calls'
-import { type ReactNode, useEffect, useRef, useState } from 'react'
+import { type ReactNode, type RefObject, useEffect, useRef, useState } from 'react'
 import { Avatar } from '../components/avatar.js'
 import { IconButton } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
@@ -132,7 +132,7 @@ function Controls({ call, state }: Props): ReactNode {
   )
 }
 
-function Duration({ since }: { since: Date }): ReactNode {
+export function Duration({ since }: { since: Date }): ReactNode {
   const [now, setNow] = useState(Date.now)
   useEffect(() => {
     const timer = setInterval(() => setNow(Date.now()), 1000)
@@ -142,7 +142,7 @@ function Duration({ since }: { since: Date }): ReactNode {
 }
 
 /** Focuses an element, and gives the focus back if it is lost with the element. */
-function useFocus(wanted: boolean) {
+export function useFocus(wanted: boolean): RefObject<HTMLElement | null> {
   const element = useRef<HTMLElement>(null)
   const [opener] = useState(document.activeElement)
   useEffect(() => {

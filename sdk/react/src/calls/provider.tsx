@@ -1,5 +1,6 @@
 import type { Client } from '@starling-im/client'
 import type { Call } from '@starling-im/client/calls'
+import type { GroupCall } from '@starling-im/client/group-calls'
 import { callsEnabled, detectCalls } from '@starling-im/client/incoming-calls'
 import { createContext, type ReactNode, useContext, useEffect, useMemo } from 'react'
 import { IconButton } from '../components/icon.js'
@@ -21,7 +22,11 @@ export interface CallsState {
   enabled?: boolean
   module?: CallModule
   calls: readonly Call[]
+  /** The user's group call. One that has ended stays until the user has read why. */
+  group?: GroupCall
 }
+
+export type CallKind = 'voice' | 'video' | 'group'
 
 const noCalls: CallsState = { calls: [] }
 
@@ -32,11 +37,13 @@ const stores = new SharedStores<Cell<CallsState>, []>(noCalls, (client) => {
   const stop = () => {
     abort.abort()
     for (const call of store.state.calls) call.close()
+    store.state.group?.leave()
   }
   return [store, combined(stop, client.on('node', load))]
 })
 
-const StartContext = createContext<((room: string, video: boolean) => void) | undefined>(undefined)
+/** It has a value below a `CallProvider`, if the app has calls. */
+export const StartContext = createContext<((room: string, kind: CallKind) => void) | undefined>(undefined)
 
 /** Rings for incoming calls and shows the current one, whose code it loads on demand. It must be inside a `UIProvider`. `Chat` has one. */
 export function CallProvider({ children }: { children?: ReactNode }): ReactNode {
@@ -44,7 +51,7 @@ export function CallProvider({ children }: { children?: ReactNode }): ReactNode 
   const labels = useLabels()
   const { toast } = useOverlays()
   const { conversations } = useConversations()
-  const { enabled, module, calls } = useSharedStore(stores, client)
+  const { enabled, module, calls, group } = useSharedStore(stores, client)
   const withModule = useStable(
     async (owner: Client | undefined, run: (module: CallModule, store: Cell<CallsState>, client: Client) => void) => {
       const module = await import('./calls.js').catch(() => toast(labels.callNotLoaded))
@@ -66,14 +73,13 @@ export function CallProvider({ children }: { children?: ReactNode }): ReactNode 
       Date.now() - clockAhead,
     )
   }, [detect, conversations, enabled, clockAhead])
-  const start = useMemo(
-    () => (room: string, video: boolean) => withModule(client, ({ dial }, ...from) => dial(...from, room, video)),
-    [client, withModule],
+  const start = useStable((room: string, kind: CallKind) =>
+    withModule(client, ({ dial }, ...from) => dial(...from, room, kind, { labels, toast })),
   )
   const store = stores.peek(client)
   return (
     <StartContext.Provider value={enabled ? start : undefined}>
-      {module && store && <module.CallPanels store={store} calls={calls} />}
+      {module && store && <module.CallPanels store={store} calls={calls} group={group} />}
       {children}
     </StartContext.Provider>
   )
@@ -86,17 +92,40 @@ export function CallButtons({ room }: { room: string }): ReactNode {
   const start = useContext(StartContext)
   const { blocked } = useBlocks()
   const { send } = usePermissions(room)
-  const busy = useSharedStore(stores, client).calls.some(isJoined)
+  const busy = useIsBusy()
   const other = client && otherUser(client.user, room)
   if (!useIsPlain(room)) return null // nodes relay a call's signaling, and could replace its keys
   if (!start || !send || !other || other === client.user || blocked.has(other)) return null
   return (
     <>
-      <IconButton icon="call" label={labels.voiceCall} aria-disabled={busy} onClick={() => start(room, false)} />
-      <IconButton icon="camera" label={labels.videoCall} aria-disabled={busy} onClick={() => start(room, true)} />
+      <IconButton icon="call" label={labels.voiceCall} aria-disabled={busy} onClick={() => start(room, 'voice')} />
+      <IconButton icon="camera" label={labels.videoCall} aria-disabled={busy} onClick={() => start(room, 'video')} />
     </>
   )
 }
 
+/** Joins a room's group call, unless the user is in it. */
+export function JoinButton({ room, variant }: { room: string; variant?: string }): ReactNode {
+  const { join } = useLabels()
+  const start = useContext(StartContext)
+  if (useGroupCallIn(room) || !start) return null
+  return (
+    <button type="button" className="starling-button" data-variant={variant} onClick={() => start(room, 'group')}>
+      {join}
+    </button>
+  )
+}
+
+/** Returns the room's group call if the user is in it, and renders again when its state changes. */
+export function useGroupCallIn(room: string): GroupCall | undefined {
+  const { group } = useSharedStore(stores, useClient())
+  return group?.room === room && isJoined(group) ? group : undefined
+}
+
+/** Whether the user is in a call of either kind. There is only one at a time. */
+export const isBusy = ({ calls, group }: CallsState): boolean => calls.some(isJoined) || (!!group && isJoined(group))
+
+export const useIsBusy = (): boolean => isBusy(useSharedStore(stores, useClient()))
+
 /** Whether the user has started or answered a call that has not ended. */
-export const isJoined = ({ state }: Call): boolean => state.phase !== 'incoming' && state.phase !== 'ended'
+export const isJoined = ({ state }: Call | GroupCall): boolean => state.phase !== 'incoming' && state.phase !== 'ended'

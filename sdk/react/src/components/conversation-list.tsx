@@ -1,4 +1,6 @@
 import { type ReactNode, useContext, useEffect, useRef } from 'react'
+import { OpenCallPreview } from '../calls/open-call.js'
+import { StartContext } from '../calls/provider.js'
 import { type ConversationItem, useConversations } from '../hooks/conversations.js'
 import { usePresence } from '../hooks/presence.js'
 import { useProfile } from '../hooks/profiles.js'
@@ -118,6 +120,15 @@ export const ConversationSummary = replaceable('ConversationSummary', function C
       )}
     </>
   )
+  const call = useContext(StartContext) && conversation.groupCall
+  const message = <Preview of={last} unnamed={otherUser} />
+  const preview = call ? (
+    <OpenCallPreview room={room} seq={call}>
+      {message}
+    </OpenCallPreview>
+  ) : (
+    message
+  )
   const count = unread || Number(markedUnread)
   const isPrivate = conversation.access === 'group'
   const picture = compact ? <Icon name={isPrivate ? 'lock' : 'hash'} /> : <Picture {...look} />
@@ -127,8 +138,8 @@ export const ConversationSummary = replaceable('ConversationSummary', function C
       <bdi className="starling-title">{look.name}</bdi>
       {compact && isPrivate && <span className="starling-hidden">{labels.privateChannel}</span>}
       {last && !compact && <Time of={last.time} as="recent" />}
-      <span className="starling-preview" data-notice={!!(waiting || invitation)}>
-        {waiting || invitation || <Preview of={last} unnamed={otherUser} />}
+      <span className="starling-preview" data-notice={!!(waiting || invitation || call)}>
+        {waiting || invitation || preview}
       </span>
       <UnreadCount count={count} muted={muted} mentioned={mentions.length > 0} />
       {count === 0 && (pinned || muted) && <Icon name={pinned ? 'pin' : 'mute'} />}

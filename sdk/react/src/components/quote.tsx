@@ -1,5 +1,7 @@
 import type { ReactNode } from 'react'
+import { groupCallText } from '../calls/summary.js'
 import { encryptionOf } from '../core/encryption.js'
+import { groupCallOf } from '../core/group-call.js'
 import { namedMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
 import { hasRightToLeft, isolateTokens, printable, withoutMarkup } from '../core/text.js'
@@ -30,8 +32,9 @@ export function useIsUnreadable({ event }: ChatMessage): boolean {
 
 /** Returns a message as plain text, for quotes, lists and the clipboard. */
 export function usePlainText(message: ChatMessage): string {
-  const { deleted, encryptedMessage } = useLabels()
-  const text = useNamedText(message, message.text)
+  const { deleted, encryptedMessage, groupCall } = useLabels()
+  const call = groupCallOf(message.event)
+  const text = useNamedText(message, call ? groupCallText(call, groupCall) : message.text)
   if (useIsUnreadable(message) && !message.deleted) return encryptedMessage
   return message.deleted ? deleted : text || message.attachments.map((file) => file.name).join(', ')
 }

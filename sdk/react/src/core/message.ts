@@ -1,6 +1,7 @@
 import type { FileInfo, Fold, Outgoing, RoomEvent, StarlingError } from '@starling-im/client'
 import { callOf } from '@starling-im/client/incoming-calls'
 import type { QueuedMessage } from '@starling-im/client/uploads'
+import { groupCallOf } from './group-call.js'
 import { printable } from './text.js'
 
 /** A file of a message. `room.file(id)` returns its URL. */
@@ -75,7 +76,7 @@ export function toMessage(
     status: !outgoing || outgoing.state === 'committed' ? 'sent' : outgoing.state,
     ...(outgoing?.error && { error: outgoing.error }),
     ...(outgoing?.retryAt && { retryAt: outgoing.retryAt }),
-    edited: (event.fold?.versions ?? 0) > 0 && !callOf(event),
+    edited: (event.fold?.versions ?? 0) > 0 && !callOf(event) && !groupCallOf(event),
     deleted: event.removed || (event.fold?.gone ?? false),
     reactions: event.fold?.reactions ?? [],
     replies: event.fold?.replies ?? 0,

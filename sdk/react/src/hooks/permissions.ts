@@ -47,5 +47,8 @@ export const archiveLevel = 7
 /** The feature level at which all nodes can search for the user's mentions. */
 export const mentionsLevel = 7
 
+/** The feature level of group calls. */
+export const groupCallLevel = 7
+
 /** Returns the cluster's feature level, or 0 with a node before 0.5.0. */
 export const useFeatureLevel = (): number => usePermissions().feature_level ?? 0

@@ -1,5 +1,6 @@
 import { unknownUser } from '../core/names.js'
 import type { EncryptionLabels } from './encryption-en.js'
+import type { GroupCallLabels } from './group-calls-en.js'
 
 /** The English texts of channels, saved messages, statuses and webhooks. A translation may lack them. */
 export const teamLabels = {
@@ -8,6 +9,9 @@ export const teamLabels = {
   storageCleared: 'The browser’s storage was cleared',
   /** Replaces texts of encrypted rooms, which are Chinese if `locale` is, and otherwise English. */
   encryption: {} as Partial<EncryptionLabels>,
+  groupCall: 'Group call',
+  /** Replaces the other texts of group calls, which are Chinese if `locale` is, and otherwise English. */
+  groupCalls: {} as Partial<GroupCallLabels>,
   deactivated: 'Deactivated',
   notifyByEmail: 'Email me unread mentions and direct messages',
   deactivatedUser: (name: string) => `${name} is deactivated and reads no messages.`,

@@ -5,6 +5,8 @@ export const chineseTeamLabels: typeof teamLabels = {
   encryptedRoom: '此会话已端到端加密。此应用无法阅读或发送其中的消息。',
   storageCleared: '浏览器的存储已被清除',
   encryption: {},
+  groupCall: '群组通话',
+  groupCalls: {},
   notifyByEmail: '通过邮件提醒我未读的提及和私信',
   deactivated: '已停用',
   deactivatedUser: (name) => `${name} 已停用，不会再查看消息。`,

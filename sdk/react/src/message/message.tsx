@@ -1,12 +1,13 @@
 import { callOf } from '@starling-im/client/incoming-calls'
 import { type ReactNode, useContext, useId, useState } from 'react'
-import { CallSummary } from '../calls/summary.js'
+import { CallSummary, GroupCallSummary } from '../calls/summary.js'
 import { Avatar, UserBadge } from '../components/avatar.js'
 import { Icon } from '../components/icon.js'
 import { useLabels } from '../components/labels.js'
 import { Quote, useIsUnreadable } from '../components/quote.js'
 import { Time } from '../components/time.js'
 import { QueuedFiles } from '../compose/queued.js'
+import { groupCallOf } from '../core/group-call.js'
 import type { ChatMessage } from '../core/message.js'
 import { handleOf, isIntegration } from '../core/names.js'
 import { UnreadableReason } from '../e2ee/index.js'
@@ -112,6 +113,12 @@ function Bubble({ message, quoted, read, latestAnswer }: MessageProps): ReactNod
   // Browsers ignore this without a valid colour.
   const colorBar = isIntegration(message.user) ? { borderInlineStart: `4px solid ${event.metadata?.color}` } : undefined
   const content = event.stream ? <Answer {...{ message, quoted, latestAnswer }} /> : text && <MessageText message={message} text={text} />
+  const groupCall = groupCallOf(event)
+  const summary = call ? (
+    <CallSummary call={call} own={message.user === me} />
+  ) : (
+    groupCall && <GroupCallSummary call={groupCall} room={message.room} />
+  )
   return (
     <div className="starling-bubble" data-streaming={event.stream?.state === 'open'} style={colorBar}>
       {event.forward && <Forwarded {...event.forward} />}
@@ -119,7 +126,7 @@ function Bubble({ message, quoted, read, latestAnswer }: MessageProps): ReactNod
       <Boundary resetKey={message} fallback={<em>{labels.unreadable}</em>}>
         {!!message.uploads?.length && <QueuedFiles files={message.uploads} failed={!!message.error} />}
         {!Custom && message.attachments.length > 0 && <Attachments message={message} />}
-        {Custom ? <Custom message={message} /> : call ? <CallSummary call={call} own={message.user === me} /> : content}
+        {Custom ? <Custom message={message} /> : (summary ?? content)}
         {!Custom && <FirstLinkPreview message={message} />}
       </Boundary>
       <MessageStatus message={message} read={read} />

@@ -1,5 +1,6 @@
 import type { Client, Conversation } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
+import { translatedPreview } from '../core/group-call.js'
 import { type Alert, otherUser } from '../core/inbox.js'
 import { compoundMentions, namedMentions, possibleMentions, withoutCutMention, withoutMentionedIds } from '../core/mentions.js'
 import { toMessage } from '../core/message.js'
@@ -48,7 +49,8 @@ export async function describeAlert(
 ): Promise<Description> {
   const source: Source = entry?.last?.seq === alert.seq ? entry.last : await load(client, alert)
   const { user = '', preview: excerpt = '', type, thread, encrypted } = source
-  const preview = encrypted ? withoutMentionedIds(excerpt) : excerpt
+  const readable = translatedPreview(type, excerpt, labels.groupCall)
+  const preview = encrypted ? withoutMentionedIds(readable) : readable
   const profiles = profilesOf(client)
   const [words, compound] = encrypted ? [[], []] : [possibleMentions(preview), compoundMentions(preview)]
   await optional(Promise.allSettled([user, ...words, ...compound].filter(Boolean).map(async (id) => profiles.get(id))))

@@ -3,6 +3,7 @@ import type { ReactNode } from 'react'
 import { Avatar } from '../components/avatar.js'
 import { useLabels } from '../components/labels.js'
 import { Time } from '../components/time.js'
+import { translatedPreview } from '../core/group-call.js'
 import { withoutMarkup } from '../core/text.js'
 import { useBlocks } from '../hooks/blocks.js'
 import { useProfile } from '../hooks/profiles.js'
@@ -44,7 +45,7 @@ export function Preview({ of, unnamed }: { of: Conversation['last']; unnamed?: s
   const labels = useLabels()
   const { user = '', preview = '' } = of ?? {}
   const [me, { name }] = [useClient()?.user, useProfile(user)]
-  const text = withoutMarkup(useNamedExcerpt(preview, of?.encrypted))
+  const text = withoutMarkup(useNamedExcerpt(translatedPreview(of?.type, preview, labels.groupCall), of?.encrypted))
   if (useBlocks().blocked.has(user)) return labels.blockedMessage
   return (
     <>

@@ -1,11 +1,13 @@
 'use client'
 
+export { GroupCallBanner, GroupCallButton } from '../calls/open-call.js'
 export { CallButtons, CallProvider } from '../calls/provider.js'
 export { ConversationSummary, type ConversationSummaryProps } from '../components/conversation-list.js'
 export { IconButton } from '../components/icon.js'
 export { Problem, useAction } from '../components/problem.js'
 export { EncryptionDevices, SignOutWarning } from '../e2ee/index.js'
 export type { EncryptionLabels } from '../labels/encryption-en.js'
+export type { GroupCallLabels } from '../labels/group-calls-en.js'
 export { type TabNotificationOptions, useTabNotifications } from '../notify/use-notifications.js'
 export { copyText } from '../ui/clipboard.js'
 export { Dialog, FormDialog } from '../ui/dialog.js'

@@ -1,5 +1,6 @@
 import type { Conversation, Mark } from '@starling-im/client'
 import { type ReactNode, useContext, useEffect, useMemo, useState } from 'react'
+import { GroupCallBanner, GroupCallButton } from '../calls/open-call.js'
 import { CallButtons } from '../calls/provider.js'
 import { useBlockItem } from '../components/block.js'
 import { Composer } from '../components/composer.js'
@@ -94,6 +95,7 @@ function OpenRoom(props: RoomViewProps): ReactNode {
       <div className="starling-room">
         <Header {...props} onMarkUnread={markUnread} onToggle={(panel) => setSide(side === panel ? undefined : panel)} />
         <Topic room={room} />
+        <GroupCallBanner room={room} />
         {notice && (
           <p className="starling-banner" role="status">
             {notice}
@@ -190,6 +192,7 @@ function Header({ room, headingLevel, onePane, onOpen, onSearch, onToggle, onMar
     >
       <span className="starling-inline">
         {otherUser && !encrypted && <CallButtons room={room} />}
+        {!otherUser && <GroupCallButton room={room} />}
         {tools.map(({ icon, label, run }) => (
           <IconButton key={icon} icon={icon} label={label} onClick={run} />
         ))}
