@@ -53,6 +53,9 @@ func (b limitedBackend) Query(ctx context.Context, p relay.Peer, q *wire.Query) 
 	if err := l.verdict(r.fromSite != nil && r.fromSite(l, q)); err != nil {
 		return nil, b.gate.audit(b.node, q.What, err)
 	}
+	if r.serve != nil {
+		return r.serve(l, q, func(q *wire.Query) ([]byte, error) { return b.Backend.Query(ctx, p, q) })
+	}
 	result, err := b.Backend.Query(ctx, p, q)
 	if err != nil || r.result == nil {
 		return result, err

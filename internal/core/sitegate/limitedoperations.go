@@ -19,6 +19,9 @@ type limitedRule struct {
 	fromSite, toSite func(*limit, *wire.Query) bool
 	// result trims what the site receives, and answer what it returns. Both may be nil.
 	result, answer func(*limit, *wire.Query, []byte) ([]byte, error)
+	// serve, if set, passes on a request that fromSite has allowed. It is for requests that speak for
+	// several users, of whom only some may be refused.
+	serve func(l *limit, q *wire.Query, next func(*wire.Query) ([]byte, error)) ([]byte, error)
 }
 
 // checks is the typed form of a limitedRule.
@@ -61,7 +64,7 @@ func limitWith[A, R any](op admin.Op[A, R], c checks[A, R]) {
 			return json.Marshal(result)
 		}
 	}
-	limitedRules[op.Name] = limitedRule{check(c.fromSite), check(c.toSite), trim(c.result), trim(c.answer)}
+	limitedRules[op.Name] = limitedRule{check(c.fromSite), check(c.toSite), trim(c.result), trim(c.answer), nil}
 }
 
 func anyArgs[A any](*limit, A) bool { return true }
@@ -103,6 +106,7 @@ func init() {
 	limitUsers()
 	limitRooms()
 	limitFiles()
+	limitGroupCalls()
 }
 
 // onlySignOuts allows the sign-outs of devices, whose IDs a site knows only for its own users.

@@ -17,6 +17,7 @@ var rules = byName(appRules, usageRules, membershipRules, operatorRules)
 var appRules = []rule{
 	ofApp(peerop.Blocked, bothWays),
 	ofApp(peerop.SyncCall, bothWays),
+	ofApp(peerop.SyncGroupCall, bothWays),
 	ofApp(peerop.MemberRooms, bothWays),
 	ofApp(peerop.ListedRooms, bothWays),
 	ofApp(peerop.DeriveEntries, bothWays),

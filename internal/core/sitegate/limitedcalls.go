@@ -1,0 +1,61 @@
+package sitegate
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/wire"
+)
+
+// limitGroupCalls lets a limited site take part in the calls of other rooms only with its own users,
+// and see who is in a call only if it may read the room.
+func limitGroupCalls() {
+	limitOp(peerop.SyncGroupCall, func(l *limit, a peerop.SyncGroupCallArgs) bool {
+		own := func(d peerop.GroupCallDevice) bool { return l.owns(a.App, d.User) }
+		return slices.ContainsFunc(a.Report.Devices, own) || l.reads(a.App, a.Room)
+	}, func(l *limit, a peerop.SyncGroupCallArgs) bool { return l.site.MayStore(a.Room) })
+	rule := limitedRules[peerop.SyncGroupCall.Name]
+	rule.serve = (*limit).syncGroupCall
+	limitedRules[peerop.SyncGroupCall.Name] = rule
+}
+
+// syncGroupCall refuses other users' devices one by one. A report has all of a node's participants,
+// so refusing it whole would let one visitor at the site end the call for everyone there.
+func (l *limit) syncGroupCall(q *wire.Query, next func(*wire.Query) ([]byte, error)) ([]byte, error) {
+	a, _ := peerop.SyncGroupCall.ParseArgs(q) // the check has parsed them
+	var devices []peerop.GroupCallDevice
+	var refused []peerop.GroupCallRefusal
+	for _, d := range a.Report.Devices {
+		if l.owns(a.App, d.User) {
+			devices = append(devices, d)
+			continue
+		}
+		refusal := wire.Errorf(wire.CodeForbidden,
+			"the limited site %q is not the home of %q: join this call through another node", l.site.Name, d.User)
+		refused = append(refused, peerop.GroupCallRefusal{ID: d.ID, Error: refusal, Left: "removed"})
+	}
+	if l.err != nil {
+		return nil, l.err
+	}
+	if a.Report.Devices = devices; len(refused) > 0 {
+		a.Report.Version = "" // so that the leader answers at once
+	}
+	answer, err := next(peerop.SyncGroupCall.Query(a))
+	if err != nil {
+		return nil, err
+	}
+	roster, err := peerop.SyncGroupCall.Decode(answer)
+	if err != nil {
+		return nil, err
+	}
+	admitted := slices.ContainsFunc(roster.Members, func(m peerop.GroupCallMember) bool { return m.Node == l.node })
+	if !admitted && !l.reads(a.App, a.Room) {
+		roster = peerop.GroupCallRoster{Refused: roster.Refused, Denied: a.Report.Readers}
+	}
+	if l.err != nil {
+		return nil, l.err
+	}
+	roster.Refused = append(roster.Refused, refused...)
+	return json.Marshal(roster)
+}
