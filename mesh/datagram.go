@@ -42,16 +42,26 @@ func (m *Mesh) HandleDatagrams(receive func(node string, p []byte)) { m.onDatagr
 // SendDatagram sends up to 757 bytes over the link to a node, without retransmission. It never
 // blocks, and p must not change afterwards. The datagram is dropped if there is no link, if the link
 // is over its cap of 8 Mbit/s, or if congestion would make it late; see Stats.DatagramsDropped.
-// Nodes up to release 0.6.0 receive none.
+// Nodes up to release 0.6.0 receive none. Across an uplink, a datagram must belong to a flow; see SetFlow.
 func (m *Mesh) SendDatagram(node string, p []byte) {
 	l := m.table.to(node)
-	if l == nil || l.leaf() {
+	switch {
+	case l == nil || l.leaf() && m.site:
 		m.meter.datagramsDropped.Add(1)
-		return
+	case l.leaf():
+		m.sendTowardsLeaf(l, m.cfg.Node, p)
+	default:
+		l.sendDatagram(p)
 	}
-	if l.datagrams.send(p) {
+}
+
+// sendDatagram queues p on the link's own connection, and reports whether it was within the limits.
+func (l *link) sendDatagram(p []byte) bool {
+	ok := l.datagrams.send(p)
+	if ok {
 		l.traffic[classMedia].sent.add(len(p), 1)
 	}
+	return ok
 }
 
 // receiveDatagrams passes the datagrams of a link to their receiver until the link or ctx ends.

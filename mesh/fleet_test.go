@@ -35,6 +35,7 @@ type fleet struct {
 	line      atomic.Pointer[siteLine]
 	bytes     atomic.Int64 // of the sites' sockets, with headers
 	stored    atomic.Int64 // received on file streams
+	flows     flowLog
 }
 
 func newFleet(t *testing.T, sites int) *fleet {
@@ -73,6 +74,7 @@ func (w *fleet) startCloud() {
 
 func (w *fleet) prepare(m *Mesh) {
 	echoes(m)
+	w.flows.listen(m)
 	m.Handle(StreamFiles, func(_ context.Context, _ string, s *Stream) {
 		for buf := make([]byte, 32<<10); ; {
 			n, err := s.Read(buf)

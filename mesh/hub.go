@@ -25,6 +25,7 @@ type hub struct {
 	proxies sync.Map // *link by ordinary node
 	visits  sync.Map // semaphore by node of another site
 	spares  semaphore
+	flows   *hubFlows
 }
 
 // serveHub serves an accepted uplink until it ends.
@@ -34,7 +35,8 @@ func (m *Mesh) serveHub(ctx context.Context, node string, conn *quic.Conn) {
 		_ = conn.CloseWithError(closeMoved, "no control stream")
 		return
 	}
-	h := &hub{m: m, leaf: m.newLink(node, conn), spares: make(semaphore, uplinkStreams/2)}
+	h := &hub{m: m, leaf: m.newLink(node, conn), spares: make(semaphore, uplinkStreams/2), flows: newHubFlows()}
+	h.leaf.hub, h.leaf.datagrams = h, newDatagramSender(conn, &m.meter, uplinkMediaRate)
 	h.leaf.uplink, h.leaf.routed = newUplink(conn, control), h.fromLeaf
 	up, cancel := during(ctx, conn)
 	defer cancel()
@@ -42,6 +44,7 @@ func (m *Mesh) serveHub(ctx context.Context, node string, conn *quic.Conn) {
 	m.wg.Go(func() { m.closeWhenCut(h.leaf) })
 	m.wg.Go(func() { h.maintainProxies(up) })
 	m.wg.Go(func() { h.announceSelf(up) })
+	m.wg.Go(func() { readDatagrams(up, conn, h.datagramFromLeaf) })
 	m.serveLink(ctx, h.leaf)
 }
 
@@ -50,6 +53,8 @@ func (h *hub) handle(ctx context.Context, kind byte, body []byte) {
 	case controlCap:
 		rate, _ := binary.Uvarint(body)
 		h.leaf.uplink.window.setCap(int(min(rate, math.MaxInt32)))
+	case controlFlow:
+		h.setFlow(body)
 	case controlSpare:
 		select {
 		case h.spares <- struct{}{}:

@@ -17,6 +17,7 @@ import (
 // leaf is the state of a site node that reaches the cluster through a hub.
 type leaf struct {
 	usage   usage
+	flows   leafFlows
 	search  atomic.Pointer[search]
 	failing atomic.Bool   // the last handshake with a node that answered has failed
 	retry   chan struct{} // signals new credentials or a new admission list
@@ -64,10 +65,12 @@ func (m *Mesh) serveUplink(ctx context.Context, l *link) {
 	u.spare, u.usage = make(chan *quic.Stream), &f.usage
 	u.window.setCap(m.cfg.UplinkBulkRate)
 	l.uplink, l.routed = u, m.fromHub
+	l.datagrams = newDatagramSender(l.conn, &m.meter, uplinkMediaRate)
 	f.mu.Lock()
 	f.hub, f.routes, f.links, f.visits = l, map[string]hubRoute{}, map[string]*link{}, map[string]*siteVisit{}
 	f.mu.Unlock()
 	m.wg.Go(func() { m.closeWhenCut(l) })
+	m.startFlows(ctx, l)
 	m.serveLink(ctx, l)
 
 	f.mu.Lock()

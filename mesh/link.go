@@ -27,12 +27,13 @@ type link struct {
 	proxyDials semaphore
 	state      pathState
 
+	datagrams *datagramSender // nil if shared is set
 	// These are nil if a hub lies between the two nodes.
-	datagrams   *datagramSender
 	screens     *mediaRate
 	screenConns semaphore
 
 	uplink *uplink                 // set if conn is an uplink
+	hub    *hub                    // set at the hub's end of an uplink
 	far    atomic.Pointer[farSide] // set if a hub lies between this node and the other
 	// shared is set on a leaf's link through its hub, which does not own conn. It ends with the link.
 	shared  context.Context

@@ -287,7 +287,7 @@ func (m *Mesh) serveLink(ctx context.Context, l *link) {
 	} else {
 		m.wg.Go(func() { m.watchPath(ctx, l) })
 	}
-	if m.onDatagram != nil && !l.leaf() {
+	if m.onDatagram != nil && l.uplink == nil { // an uplink's datagrams belong to flows
 		m.wg.Go(func() { m.receiveDatagrams(ctx, l) })
 	}
 	m.serveStreams(ctx, l, m.handlers)

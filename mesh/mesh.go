@@ -170,6 +170,8 @@ type Mesh struct {
 
 	pendingProbes probeTable
 
+	newFlowFilter func() func(p []byte) bool
+
 	onDatagram func(node string, p []byte)
 	onScreen   Handler // not among handlers, because no link serves it
 

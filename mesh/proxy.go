@@ -114,8 +114,10 @@ func (h *hub) runProxy(ctx context.Context, to *link) error {
 		return err
 	}
 	proxy := &link{node: to.node, conn: conn, site: true, traffic: to.traffic}
+	proxy.datagrams = newDatagramSender(conn, &h.m.meter, datagramRate)
 	proxy.routed = func(ctx context.Context, from string, kind byte, s *Stream) { splice(ctx, s, h.leaf, kind, from) }
 	h.m.wg.Go(func() { h.toLeaf(ctx, proxy) })
+	h.m.wg.Go(func() { h.passDatagrams(ctx, proxy) })
 	stalled := h.leaf.uplink.stall.Load()
 	control, err := openControl(conn, controlVouch, h.vouch(stalled.on))
 	if err == nil {
@@ -221,6 +223,7 @@ func (m *Mesh) admitVouched(ctx context.Context, conn *quic.Conn, v voucher) (*l
 	}
 	m.recordSite(name)
 	l := &link{node: name.Node, conn: conn, cert: cert, traffic: m.meter.of(name.Node), site: true, since: time.Now(), process: parseProcess(v.Process, time.Time{})}
+	l.datagrams = newDatagramSender(conn, &m.meter, datagramRate)
 	l.far.Store(&v.farSide)
 	if m.table.to(l.node) != nil { // a former hub may not know yet that its uplink is dead
 		pinging, cancel := context.WithTimeout(ctx, slowTimeout)

@@ -35,6 +35,7 @@ const (
 	controlSpare                 // from the leaf, empty; see uplink.open
 	controlCap                   // from the leaf: Config.UplinkBulkRate
 	controlVouch                 // on a proxy connection; see voucher
+	controlFlow                  // from the leaf: a FlowID and its nodes; see appendFlowNodes
 )
 
 var errBadControl = errors.New("mesh: malformed control message")
@@ -63,6 +64,7 @@ type uplink struct {
 	writing semaphore // guards writes to control
 	began   time.Time
 	window  *sendWindow
+	breaker breaker
 	spare   chan *quic.Stream // nil at the hub
 	usage   *usage            // nil at the hub
 	// overdue is how long sent packets have been unanswered.

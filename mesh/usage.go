@@ -5,11 +5,14 @@ import "sync/atomic"
 // udpHeaders is the size of a packet's IPv4 and UDP headers, in bytes.
 const udpHeaders = 28
 
-var usageKinds = [...]string{"chat", "copies", "history", "files"}
+var usageKinds = [...]string{"chat", "copies", "history", "files", "calls"}
+
+// usageCalls is the index in usageKinds of datagrams.
+const usageCalls = 4
 
 // UplinkUsage is the traffic of one kind on a site node's uplinks since [New], in bytes.
 type UplinkUsage struct {
-	// Kind is chat, copies, history, files or overhead. Chat includes all requests between nodes.
+	// Kind is chat, copies, history, files, calls or overhead. Chat includes all requests between nodes.
 	// Overhead is the rest of the QUIC packets, with UDP and IPv4 headers.
 	Kind           string
 	Sent, Received uint64

@@ -47,6 +47,8 @@ type sendWindow struct {
 
 	rate    int       // the operator's cap in bytes per second; 0 = none
 	capFree time.Time // when the cap allows the next write
+
+	voiceAt time.Time // when a datagram last crossed the uplink, in either direction
 }
 
 type mark struct {
@@ -61,6 +63,13 @@ func (w *sendWindow) setCap(rate int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.rate = rate
+}
+
+// noteVoice keeps the queue shorter, and the growth slower, for windowIdle.
+func (w *sendWindow) noteVoice() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.voiceAt = time.Now()
 }
 
 // chunk returns how many of the bytes to write at once, and how long the cap delays them.
@@ -155,6 +164,10 @@ func (w *sendWindow) echoed(arrived time.Time, minRTT time.Duration) {
 		return
 	}
 	queue, target := w.least-w.base, max(minQueueDelay, minRTT/8)
+	inCall := now.Sub(w.voiceAt) < windowIdle
+	if inCall {
+		target = minQueueDelay
+	}
 	share := min(1, max(0, queue-target).Seconds()/max(now.Sub(m.sent), time.Millisecond).Seconds())
 	if w.calm++; queue > target/2 {
 		w.calm = 0
@@ -162,7 +175,7 @@ func (w *sendWindow) echoed(arrived time.Time, minRTT time.Duration) {
 	switch excess := int(share*float64(w.size)) - windowPacket; {
 	case excess > 0:
 		w.size -= excess
-	case w.full && w.calm > calmRounds:
+	case w.full && w.calm > calmRounds && !inCall:
 		w.size += w.size / 2
 	case w.full && queue < target:
 		w.size += max(windowPacket/2, w.size/16)

@@ -66,7 +66,7 @@ type SiteInfo struct {
 
 // SiteTraffic is the number of bytes of one kind that a site has sent and received on its uplinks.
 type SiteTraffic struct {
-	// Kind is chat, copies, history, files or overhead.
+	// Kind is chat, copies, history, files, calls or overhead.
 	Kind     string `json:"kind"`
 	Sent     uint64 `json:"sent"`
 	Received uint64 `json:"received"`

@@ -46,8 +46,9 @@ func (t *Trunk) Open(key string, receive func(media.Packet)) *Call {
 }
 
 // SetNodes lists the other nodes of the call, each with the sources that it may send now. A node
-// without sources only listens.
-func (c *Call) SetNodes(nodes map[string][]uint32) {
+// without sources only listens. It returns false if this node's uplink has no room for the call, which
+// then reaches only the nodes of this site.
+func (c *Call) SetNodes(nodes map[string][]uint32) bool {
 	own := make(map[string][]uint32, len(nodes))
 	for node, sources := range nodes {
 		own[node] = slices.Clone(sources)
@@ -55,9 +56,11 @@ func (c *Call) SetNodes(nodes map[string][]uint32) {
 	delete(own, c.trunk.mesh.Self().ID)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.closed {
-		c.nodes = own
+	if c.closed {
+		return true
 	}
+	c.nodes = own
+	return c.trunk.setFlow(c.id, own)
 }
 
 // Close ends sending and receiving. A packet that is being delivered may still reach receive.
@@ -69,6 +72,7 @@ func (c *Call) Close() {
 	defer c.trunk.mu.Unlock()
 	if c.trunk.calls[c.id] == c {
 		delete(c.trunk.calls, c.id)
+		c.trunk.setFlow(c.id, nil)
 	}
 }
 
@@ -128,13 +132,19 @@ func (c *Call) sendVoice(nodes map[string][]uint32, p media.Packet) {
 	}
 	frame := encodeFrame(c.id, p)
 	withinCap := c.slots[slot].AllowN(now, len(frame))
+	throughHub := false
 	for node := range nodes {
 		switch {
 		case !single && c.trunk.voiceOnly(node):
-		case withinCap:
-			c.trunk.mesh.SendDatagram(node, frame)
-		default:
+		case !withinCap:
 			c.trunk.voiceDropped.Add(1)
+		case c.trunk.mesh.ThroughHub(node):
+			throughHub = true
+		default:
+			c.trunk.mesh.SendDatagram(node, frame)
 		}
+	}
+	if throughHub {
+		c.trunk.mesh.SendFlow(frame)
 	}
 }

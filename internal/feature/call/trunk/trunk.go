@@ -3,7 +3,7 @@
 // A node sends its loudest speakers once to each other node of a call, as datagrams, which are
 // dropped when late. A screen travels reliably and in order, on connections of its own, because one
 // lost packet would freeze it until the next keyframe. Nothing that a node receives is passed on to
-// a third one.
+// a third one, except by the hub of a site.
 package trunk
 
 import (
@@ -58,6 +58,7 @@ func New(cfg Config) *Trunk {
 		calls: map[callID]*Call{}, senders: map[string]*screenSender{}, receivers: map[sessionKey]*screenReceiver{},
 	}
 	cfg.Mesh.HandleDatagrams(func(node string, frame []byte) { t.deliver(node, frame, false) })
+	cfg.Mesh.FilterFlows(oneSpeaker)
 	cfg.Mesh.Handle(mesh.StreamScreen, t.serveStripe)
 	return t
 }
