@@ -28,13 +28,17 @@ const (
 )
 
 type wishes struct {
-	level    uint8
-	bitRate  int
-	keyFrame bool
+	level      uint8
+	voiceBytes int
+	bitRate    int
+	keyFrame   bool
 }
 
 // Speak sends voice at a level from 1 to 127, as in media.Packet. 0 stops it.
 func (c *Client) Speak(level uint8) { c.wish(func(w *wishes) { w.level = level }) }
+
+// SetVoiceBytes makes each packet of the voice larger than the answer allows.
+func (c *Client) SetVoiceBytes(n int) { c.wish(func(w *wishes) { w.voiceBytes = n }) }
 
 // Share sends a screen at a rate in bits per second, starting with a keyframe. 0 stops it.
 func (c *Client) Share(bitRate int) {
@@ -116,7 +120,7 @@ func (c *Client) send(levelExtension uint8) {
 			return
 		case <-c.changed:
 		case <-voiceDue:
-			p := voice.packet(voiceBytes, rtc.Opus.ClockRate)
+			p := voice.packet(max(voiceBytes, w.voiceBytes), rtc.Opus.ClockRate)
 			_ = p.SetExtension(levelExtension, []byte{127 - w.level})
 			_ = c.voice.track.WriteRTP(p)
 		case <-frameDue:

@@ -20,8 +20,7 @@ import (
 )
 
 const (
-	// keyFrameInterval is the least time between two requests to the sharer. A viewer repeats its
-	// request until a keyframe comes, so none needs to be remembered.
+	// keyFrameInterval is the least time between two requests to the sharer.
 	keyFrameInterval = time.Second
 	// speakingHold is how long a source counts as speaking after its last loud packet.
 	speakingHold = 500 * time.Millisecond
@@ -52,6 +51,9 @@ type Call struct {
 	forwarder *Forwarder
 	send      func(media.Packet)
 	share     atomic.Pointer[share] // nil if nobody shares a screen
+	// keyFrameOwed is set from another node's request until the local sharer's next keyframe. Local
+	// viewers repeat their own requests.
+	keyFrameOwed atomic.Bool
 
 	// mu is never held during a call to pion, the relay or a callback.
 	mu     sync.Mutex
@@ -83,6 +85,7 @@ func (c *Call) SetScreen(source uint32) {
 	} else if !c.isSharing(source) {
 		c.share.Store(&share{source})
 		c.keyFrameAsked = time.Time{}
+		c.keyFrameOwed.Store(false)
 	}
 }
 
@@ -99,7 +102,8 @@ func (c *Call) Receive(p media.Packet) {
 	// Only a local source is asked for keyframes, and no other node may speak for it.
 	local := c.peer(p.Source) != nil
 	switch {
-	case p.Kind == media.KeyFrameRequest && local:
+	case p.Kind == media.KeyFrameRequest && local && c.isSharing(p.Source):
+		c.keyFrameOwed.Store(true)
 		c.requestKeyFrame(p.Source)
 	case p.Kind == media.Voice && !local:
 		c.forwardVoice(p)
@@ -131,6 +135,9 @@ func (c *Call) forwardVoice(p media.Packet) {
 func (c *Call) forwardScreen(p media.Packet) bool {
 	if !c.isSharing(p.Source) {
 		return false
+	}
+	if startsKeyFrame(p.Payload) {
+		c.keyFrameOwed.Store(false)
 	}
 	for _, peer := range c.currentPeers() {
 		if peer.id != p.Source && peer.connected.Load() {

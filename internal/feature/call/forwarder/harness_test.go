@@ -29,11 +29,12 @@ const (
 // fixture is one call on one node. A TURN username stands for the participant of that ID.
 type fixture struct {
 	*Call
-	t     *testing.T
-	net   *simnet.Net
-	relay *turnrelay.Relay
-	lines sync.Map // a participant's host: the simnet.Line toward it
-	ended atomic.Int32
+	t       *testing.T
+	net     *simnet.Net
+	relay   *turnrelay.Relay
+	lines   sync.Map // a participant's host: the simnet.Line toward it
+	distant sync.Map // a participant's host: its latency, if that is not the usual one
+	ended   atomic.Int32
 
 	mu   sync.Mutex
 	sent []media.Packet // to other nodes
@@ -65,7 +66,14 @@ func simulate(t *testing.T, test func(*testing.T, *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{t: t, relay: newRelay()}
 		f.net = simnet.New(t, simnet.Options{
-			Latency: func(_, _ netip.Addr) time.Duration { return latency },
+			Latency: func(from, to netip.Addr) time.Duration {
+				for _, host := range []netip.Addr{from, to} {
+					if d, ok := f.distant.Load(host.String()); ok {
+						return d.(time.Duration)
+					}
+				}
+				return latency
+			},
 			Line: func(_, to netip.Addr) simnet.Line {
 				line, _ := f.lines.LoadOrStore(to.String(), simnet.Line{})
 				return line.(simnet.Line)

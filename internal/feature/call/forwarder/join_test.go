@@ -139,7 +139,8 @@ func TestCrashedJoinsLeaveNothing(t *testing.T) {
 		if goroutinesAfter > goroutines+5 || heapAfter > heap+2<<20 {
 			t.Error("goroutines or memory remain")
 		}
-		if ended, n := f.ended.Load(), f.relay.Stats().Allocations; ended != 210 || n != 0 || len(f.currentPeers()) != 0 {
+		ended, n := f.ended.Load(), f.relay.Stats().Allocations
+		if ended != 210 || n != 0 || len(f.currentPeers()) != 0 {
 			t.Errorf("%d peers ended, and %d allocations remain", ended, n)
 		}
 	})

@@ -140,11 +140,12 @@ func (p *Peer) accept(offer string) error {
 		return err
 	}
 	for i := range p.voices {
-		track, _, err := p.addTrack(rtc.Opus, fmt.Sprint("voice", i))
+		track, sender, err := p.addTrack(rtc.Opus, fmt.Sprint("voice", i))
 		if err != nil {
 			return err
 		}
-		p.voices[i].track = track
+		extension := rtc.ExtensionID(sender.GetParameters().RTPParameters, sdp.AudioLevelURI)
+		p.voices[i] = voiceSlot{track: track, extension: extension}
 	}
 	track, sender, err := p.addTrack(rtc.VP8, "screen")
 	if err != nil {
@@ -234,11 +235,18 @@ func (p *Peer) serve() {
 			}
 		case <-ticker.C:
 			if p.connected.Load() {
-				p.currentViewer().tick(time.Now())
+				p.tick()
 			} else if time.Since(started) > connectTimeout {
 				return
 			}
 		}
+	}
+}
+
+func (p *Peer) tick() {
+	p.currentViewer().tick(time.Now())
+	if p.call.keyFrameOwed.Load() {
+		p.call.requestKeyFrame(p.id)
 	}
 }
 

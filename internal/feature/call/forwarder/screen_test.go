@@ -56,13 +56,15 @@ func TestKeyFrameRequestsBetweenNodes(t *testing.T) {
 		first.Share(calltest.Still)
 		time.Sleep(3 * time.Second)
 		before := first.KeyFrameRequests()
-		for range 20 {
+		for range 15 { // the last ones are over the limit, and must not be forgotten
 			f.Receive(media.Packet{Kind: media.KeyFrameRequest, Source: 1})
 			f.Receive(media.Packet{Kind: media.KeyFrameRequest, Source: 7})
 			time.Sleep(keyFrameInterval / 10)
 		}
-		if asked, sent := first.KeyFrameRequests()-before, f.takeSent(media.KeyFrameRequest); asked != 2 || len(sent) > 0 {
-			t.Errorf("in two seconds, %d requests reached the sharer, and %d left the node", asked, len(sent))
+		time.Sleep(3 * time.Second)
+		asked, sent := first.KeyFrameRequests()-before, f.takeSent(media.KeyFrameRequest)
+		if asked != 3 || len(sent) > 0 {
+			t.Errorf("%d requests reached the sharer, and %d left the node", asked, len(sent))
 		}
 	})
 }
@@ -155,7 +157,7 @@ func TestSlowViewerKeepsVoice(t *testing.T) {
 }
 
 func testSlowViewer(t *testing.T, f *fixture, path string) {
-	const span = 23 * time.Second // ends during the third pause
+	const span = 24 * time.Second // ends during the third pause
 	sharer, fast := f.join(1), f.join(2)
 	slow, setRate := f.joinLimited(9, path)
 	setRate(200_000)
@@ -234,6 +236,21 @@ func TestLossIsRepairedWithoutAPause(t *testing.T) {
 			if !arrived[seq] {
 				t.Fatalf("packet %d is missing among %d", seq, len(packets))
 			}
+		}
+	})
+}
+
+func TestDistantViewerOpensItsWindow(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		f.distant.Store(hostOf(2), 150*time.Millisecond)
+		sharer, viewer := f.join(1), f.join(2)
+		f.SetScreen(1)
+		time.Sleep(time.Second)
+		sharer.Share(ScreenBitRate)
+		packets := viewer.Watch(8 * time.Second)
+		wantContinuous(t, packets)
+		if n := len(packets); n < 1300 || packets[n-1].Delay > 500*time.Millisecond {
+			t.Errorf("the screen is incomplete or late: %d packets", n)
 		}
 	})
 }

@@ -72,7 +72,8 @@ func (t *timeline) place(p media.Packet, now time.Time) (rtp.Header, bool) {
 // voiceSlot is one of the audio streams to a participant.
 type voiceSlot struct {
 	timeline
-	track packetWriter
+	track     packetWriter
+	extension uint8 // the ID of the audio level
 	// recent has bit n set if the packet n before the newest was sent. SRTP must not encrypt two
 	// different packets under one sequence number.
 	recent uint64
@@ -91,9 +92,16 @@ func (s *voiceSlot) write(p media.Packet, now time.Time) {
 	} else {
 		return
 	}
-	if header, ok := s.place(p, now); ok {
-		_ = s.track.WriteRTP(&rtp.Packet{Header: header, Payload: p.Payload})
+	header, ok := s.place(p, now)
+	if !ok {
+		return
 	}
+	// The level keeps a client from showing background noise as speech. Speech goes without it, because
+	// three voices would otherwise not fit into 200 kbit/s.
+	if p.Level < media.Speech {
+		_ = header.SetExtension(s.extension, []byte{127 - p.Level})
+	}
+	_ = s.track.WriteRTP(&rtp.Packet{Header: header, Payload: p.Payload})
 }
 
 func (s *voiceSlot) needsShift(p media.Packet, now time.Time) bool {

@@ -12,6 +12,9 @@ const (
 	// A viewer's screen is paused when a packet has waited maxScreenDelay for the congestion window,
 	// or when maxBacklog packets wait. The delay leaves a distant viewer time to open its window.
 	maxScreenDelay, maxBacklog = 3 * time.Second, 2048
+	// maxCongestedBacklog takes the place of maxBacklog while congestion keeps the window at a few
+	// packets. More could not be sent in time, and trying would only delay the voices.
+	maxCongestedBacklog = 64
 	// A pause doubles from minPause to maxPause, unless the screen had run for maxPause before it.
 	minPause, maxPause = 4 * time.Second, 32 * time.Second
 	// maxScreenJump is the gap in a source's sequence numbers beyond which only a keyframe helps.
@@ -84,7 +87,7 @@ func (v *viewer) flush(now time.Time) {
 			v.window.add(len(next.Payload), now)
 		}
 	}
-	if len(v.backlog) == 0 || len(v.backlog) < maxBacklog && now.Sub(v.backlog[0].since) < maxScreenDelay {
+	if !v.isBehind(now) {
 		return
 	}
 	if now.Sub(v.resumes) > maxPause {
@@ -94,6 +97,14 @@ func (v *viewer) flush(now time.Time) {
 	v.resumes = now.Add(v.pause)
 	v.window.reset()
 	v.stop()
+}
+
+func (v *viewer) isBehind(now time.Time) bool {
+	limit := maxBacklog
+	if v.window.congested && v.window.limit <= initialWindow {
+		limit = maxCongestedBacklog
+	}
+	return len(v.backlog) > limit || len(v.backlog) > 0 && now.Sub(v.backlog[0].since) > maxScreenDelay
 }
 
 // tick repeats the request for a keyframe, which may have been lost or over the call's limit.

@@ -114,6 +114,30 @@ func TestRemoteVoices(t *testing.T) {
 	})
 }
 
+func TestOnlyNoiseCarriesItsLevel(t *testing.T) {
+	var out recorder
+	slot := voiceSlot{track: &out, extension: 1}
+	slot.write(media.Packet{Source: 1, Level: media.Speech - 1}, time.Now())
+	slot.write(media.Packet{Source: 2, Level: media.Speech}, time.Now())
+	if !slices.Equal(out[0].GetExtension(1), []byte{51}) || out[1].Extension {
+		t.Errorf("got %v", out)
+	}
+}
+
+func TestVoiceRateIsLimited(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		speaker := f.join(1)
+		speaker.SetVoiceBytes(1000)
+		speaker.Speak(calltest.Loud)
+		time.Sleep(time.Second)
+		f.takeSent(media.Voice)
+		time.Sleep(time.Second)
+		if bits := 8 * 1000 * len(f.takeSent(media.Voice)); bits == 0 || bits > MaxVoiceBitRate*9/8 {
+			t.Errorf("%d bits were forwarded in a second, want about %d", bits, MaxVoiceBitRate)
+		}
+	})
+}
+
 func TestVoiceSlot(t *testing.T) {
 	var out recorder
 	slot, now := voiceSlot{track: &out}, time.Now()

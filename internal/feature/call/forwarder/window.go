@@ -40,6 +40,8 @@ type window struct {
 	repair   int      // the bytes that retransmissions may use
 	loss     float64
 	shrunk   time.Time
+	// congested is whether the last report showed a queue or heavy loss.
+	congested bool
 
 	// A delay is the time from sending to arrival, plus the unknown offset of the viewer's clock.
 	// The least of this and the previous baseInterval stands for an empty queue.
@@ -110,10 +112,11 @@ func (w *window) acknowledge(report *rtcp.TransportLayerCC, now time.Time) {
 	w.flight = w.flight[covered:]
 	w.repair = min(w.repair+arrived/repairShare, maxRepair)
 
+	w.congested = least > targetDelay || w.loss > maxLoss
 	switch {
 	case least > severeDelay:
 		w.limit = minWindow
-	case least > targetDelay || w.loss > maxLoss:
+	case w.congested:
 		if now.Sub(w.shrunk) >= shrinkInterval {
 			w.limit, w.shrunk = max(w.limit/2, minWindow), now
 		}
