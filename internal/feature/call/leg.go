@@ -79,7 +79,7 @@ func (s *Service) openLeg(a peerop.SyncCallArgs, by credential) ([]admin.CallRel
 	if isFull(s.legs, a.App) {
 		return nil, errFull
 	}
-	release, err := s.holdCall(a)
+	release, err := s.holdCall(a.App, a.User)
 	if err != nil {
 		return nil, err
 	}
@@ -121,16 +121,12 @@ func (s *Service) awaitEnd(ctx context.Context, a peerop.SyncCallArgs) {
 
 // awaitRevocation returns true once a leg has lost its authority or exceeds a quota, or false when ctx ends.
 func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool {
-	var signedOut atomic.Bool
-	signIn, stop := "", func() {}
-	defer func() { stop() }()
+	var signIn signInWatch
+	defer signIn.stop()
 	for ; ctx.Err() == nil; backoff.Sleep(ctx, untilNextCheck()) {
 		by := l.by.Load()
-		if by.SignIn != "" && by.SignIn != signIn {
-			stop()
-			signIn, stop = by.SignIn, s.cfg.Access.WatchSignIn(by.Credential, func() { signedOut.Store(true) })
-		}
-		if signedOut.Load() || s.checkAllowed(id) != nil || slices.ContainsFunc(by.parties, s.hasEnded) {
+		signIn.follow(s.cfg.Access, by.Credential)
+		if signIn.ended.Load() || s.checkAllowed(id) != nil || slices.ContainsFunc(by.parties, s.hasEnded) {
 			return true
 		}
 		if relaysHere := l.relays[0].Node != ""; relaysHere && s.cfg.Usage.AdmitCallMedia(by.App, by.User) != nil {
@@ -144,6 +140,26 @@ func (s *Service) awaitRevocation(ctx context.Context, id room.ID, l *leg) bool 
 	return false
 }
 
+// A signInWatch notices the end of the sign-in that a device has used last.
+type signInWatch struct {
+	ended  atomic.Bool
+	id     string
+	cancel func()
+}
+
+func (w *signInWatch) follow(a Access, c access.Credential) {
+	if c.SignIn != "" && c.SignIn != w.id {
+		w.stop()
+		w.id, w.cancel = c.SignIn, a.WatchSignIn(c, func() { w.ended.Store(true) })
+	}
+}
+
+func (w *signInWatch) stop() {
+	if w.cancel != nil {
+		w.cancel()
+	}
+}
+
 // untilNextCheck lets all legs share one wake-up of the process, which costs more than their checks.
 func untilNextCheck() time.Duration {
 	now := time.Now()
@@ -152,13 +168,20 @@ func untilNextCheck() time.Duration {
 
 // issueGrants returns new credentials of this node's relay for both users. s.mu is held.
 func (s *Service) issueGrants(id callID) (relays []admin.CallRelay) {
-	urls := []string{"turn:" + s.cfg.Address + "?transport=udp", "turn:" + s.cfg.Address + "?transport=tcp"}
 	for _, user := range room.Parties(id.Room) {
-		r := admin.CallRelay{Node: s.cfg.Cluster.Node, URLs: urls, Username: rand.Text(), Credential: rand.Text()}
-		s.grants[r.Username] = turnrelay.Grant{Password: r.Credential, App: id.App, Call: fmt.Sprint(id.seq, " ", id.Room), User: user}
+		r, _ := s.issueGrant(id.App, fmt.Sprint(id.seq, " ", id.Room), user)
 		relays = append(relays, r)
 	}
 	return relays
+}
+
+// issueGrant returns new credentials of this node's relay. s.mu is held.
+func (s *Service) issueGrant(app, call, user string) (admin.CallRelay, turnrelay.Grant) {
+	urls := []string{"turn:" + s.cfg.Address + "?transport=udp", "turn:" + s.cfg.Address + "?transport=tcp"}
+	r := admin.CallRelay{Node: s.cfg.Cluster.Node, URLs: urls, Username: rand.Text(), Credential: rand.Text()}
+	g := turnrelay.Grant{Password: r.Credential, App: app, Call: call, User: user}
+	s.grants[r.Username] = g
+	return r, g
 }
 
 // closeLeg drops a leg. After a revocation it also ends the call's other legs here, without waiting

@@ -57,7 +57,7 @@ func (s *Service) sync(ctx context.Context, p relay.Peer, args admin.SyncCallArg
 		return status, err
 	}
 	if a.Request.Action == actionStart {
-		settle, refusal := s.admitStart(a)
+		settle, refusal := s.admitStart(roomOf(a), a.User)
 		if refusal != nil {
 			return status, refusal
 		}
@@ -96,17 +96,17 @@ func (s *Service) admitMedia(a peerop.SyncCallArgs) error {
 }
 
 // admitStart applies the limits to a new call. The caller must pass the outcome to settle.
-func (s *Service) admitStart(a peerop.SyncCallArgs) (settle func(error), _ error) {
-	free, err := s.holdCall(a)
+func (s *Service) admitStart(id room.ID, user string) (settle func(error), _ error) {
+	free, err := s.holdCall(id.App, user)
 	if err != nil {
 		return nil, err
 	}
 	free() // only a check, so that nobody is rung in vain
-	release, err := s.cfg.Usage.Users().Hold("new calls", a.App, a.User, maxUserStarts)
+	release, err := s.cfg.Usage.Users().Hold("new calls", id.App, user, maxUserStarts)
 	if err != nil {
 		return nil, wire.Errorf(wire.CodeTooMany, "a user may start at most %d calls per minute", maxUserStarts)
 	}
-	sent, err := s.cfg.Usage.AdmitSend(roomOf(a), a.User)
+	sent, err := s.cfg.Usage.AdmitSend(id, user)
 	if err != nil {
 		release()
 		return nil, err
@@ -120,31 +120,39 @@ func (s *Service) admitStart(a peerop.SyncCallArgs) (settle func(error), _ error
 	}, nil
 }
 
-func (s *Service) holdCall(a peerop.SyncCallArgs) (release func(), err error) {
-	if release, err = s.cfg.Usage.Users().Hold("voice and video calls", a.App, a.User, maxUserCalls); err != nil {
+func (s *Service) holdCall(app, user string) (release func(), err error) {
+	if release, err = s.cfg.Usage.Users().Hold("voice and video calls", app, user, maxUserCalls); err != nil {
 		return nil, wire.Errorf(wire.CodeTooMany, "a user may be in at most %d calls at once", maxUserCalls)
 	}
 	return release, nil
 }
 
 // forward makes one request to the room's leader.
-func (s *Service) forward(ctx context.Context, a peerop.SyncCallArgs) (status admin.CallStatus, _ error) {
-	id, rt := roomOf(a), s.cfg.Router
+func (s *Service) forward(ctx context.Context, a peerop.SyncCallArgs) (admin.CallStatus, error) {
+	return askLeader(ctx, s, roomOf(a), peerop.SyncCall, a, a.Request.Action == actionStart)
+}
+
+// askLeader makes one request to a room's leader. One that starts a call may wait for a pre-send hook, so
+// only ctx limits it.
+func askLeader[A, R any](
+	ctx context.Context, s *Service, id room.ID, op admin.Op[A, R], args A, starts bool,
+) (result R, _ error) {
+	rt := s.cfg.Router
 	loc, err := rt.Find(ctx, id)
 	if err != nil {
-		return status, err
+		return result, err
 	}
 	if err := s.cfg.Cluster.CheckTransit(id, loc.Group); err != nil {
-		return status, err
+		return result, err
 	}
-	if a.Request.Action != actionStart { // which may wait for a pre-send hook
+	if !starts {
 		leader, _ := rt.Leader(loc.Group) // CallLeader reports the error
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, pollTime+time.Second+s.cfg.Cluster.UplinkDelay(leader))
 		defer cancel()
 	}
-	status, err = router.UnlessSiteOffline(ctx, rt, loc.Group, func(ctx context.Context) (admin.CallStatus, error) {
-		return s.callLeader(ctx, loc.Group, a)
+	result, err = router.UnlessSiteOffline(ctx, rt, loc.Group, func(ctx context.Context) (R, error) {
+		return callLeader(ctx, s, loc.Group, op, args)
 	})
 	switch {
 	case err == nil || wire.AsError(err).OfflineSite != "":
@@ -157,32 +165,32 @@ func (s *Service) forward(ctx context.Context, a peerop.SyncCallArgs) (status ad
 			_ = s.readHead(ctx, id) // if the room has moved, a later request goes to its new group
 		})
 	}
-	return status, err
+	return result, err
 }
 
 // callLeader lets a request run to its deadline even if ctx is cancelled, which is usual for a long
 // poll. query.CallLeader would take that for a silent leader.
-func (s *Service) callLeader(ctx context.Context, group uint32, a peerop.SyncCallArgs) (admin.CallStatus, error) {
+func callLeader[A, R any](ctx context.Context, s *Service, group uint32, op admin.Op[A, R], args A) (none R, _ error) {
 	leader, _ := s.cfg.Replicas.Leader(group)
-	var status admin.CallStatus
+	var result R
 	done := make(chan error, 1)
 	s.cfg.Tasks.Go(func() {
 		deadline, _ := ctx.Deadline()
 		detached, cancel := context.WithDeadline(s.cfg.Tasks.Context(), cmp.Or(deadline, time.Now().Add(idleTimeout)))
 		defer cancel()
 		var err error
-		status, err = query.CallLeader(detached, s.cfg.Registry, group, peerop.SyncCall, a)
+		result, err = query.CallLeader(detached, s.cfg.Registry, group, op, args)
 		done <- err
 	})
 	for tick := time.Tick(checkInterval); ; {
 		select {
 		case err := <-done:
-			return status, err
+			return result, err
 		case <-ctx.Done():
-			return admin.CallStatus{}, errRetry
+			return none, errRetry
 		case <-tick: // a dead leader never answers
 			if now, _ := s.cfg.Replicas.Leader(group); now != leader {
-				return admin.CallStatus{}, errRetry
+				return none, errRetry
 			}
 		}
 	}
