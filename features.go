@@ -214,7 +214,7 @@ func (a *assembly) buildE2EE() {
 func (a *assembly) buildCalls() {
 	a.calls = add(a, call.New(call.Config{
 		Cluster: a.cluster, Access: a.access, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Store: a.store, Tasks: &a.tasks, Log: a.log,
-		Usage: a.usage, Address: a.cfg.callAddress(),
+		Usage: a.usage, Address: a.cfg.callAddress(), Closed: func() error { return a.drain.Closed() },
 		OfflineError: func() error { return a.peers.OfflineError(wire.CodeUnavailable) },
 	}))
 	add(a, a.calls.Relay())

@@ -122,6 +122,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 	network := peer.NetworkOf(a.mesh)
 	a.peers.Attach(network)
 	network.Handle(mesh.StreamFiles, a.attachments.HandleStream)
+	add(a, a.calls.NewTrunk(a.mesh))
 	a.runs = append(a.runs, a.mesh.Run)
 	return nil
 }

@@ -21,7 +21,10 @@ import (
 // The values of admin.CallRequest.Action.
 const actionGet, actionStart, actionAnswer, actionEnd, actionWait = "get", "start", "answer", "end", "wait"
 
-var devicePattern = regexp.MustCompile(`^[\w-]{1,64}$`)
+var (
+	devicePattern    = regexp.MustCompile(`^[\w-]{1,64}$`)
+	errInvalidDevice = wire.Errorf(wire.CodeBadRequest, "device must be 1 to 64 letters, digits, '_' or '-'")
+)
 
 func validate(a peerop.SyncCallArgs) error {
 	switch r, users := a.Request, room.Parties(a.Room); {
@@ -30,7 +33,7 @@ func validate(a peerop.SyncCallArgs) error {
 	case !slices.Contains([]string{actionGet, actionStart, actionAnswer, actionEnd, actionWait}, r.Action):
 		return wire.Errorf(wire.CodeBadRequest, "invalid action %.20q: must be get, start, answer, end or wait", r.Action)
 	case r.Action != actionGet && !devicePattern.MatchString(r.Device):
-		return wire.Errorf(wire.CodeBadRequest, "device must be 1 to 64 letters, digits, '_' or '-'")
+		return errInvalidDevice
 	case r.Seq == 0 && (r.Action == actionAnswer || r.Action == actionWait), r.Seq != 0 && r.Action == actionStart:
 		return wire.Errorf(wire.CodeBadRequest, "answer and wait need the call's seq, and start takes none")
 	case len(r.Signal) > maxSignalBytes:

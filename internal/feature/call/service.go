@@ -26,6 +26,8 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/call/forwarder"
+	"github.com/starling-im/starling/internal/feature/call/trunk"
 	"github.com/starling-im/starling/internal/feature/call/turnrelay"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
@@ -72,6 +74,8 @@ type Config struct {
 	Address string
 	// OfflineError returns the error of a site whose uplink is cut.
 	OfflineError func() error
+	// Closed returns an error while the node takes no new clients.
+	Closed func() error
 }
 
 // Access is the part of access.Service that decides whether a call may begin and go on.
@@ -85,8 +89,11 @@ type Access interface {
 
 // Service serves calls.
 type Service struct {
-	cfg   Config
-	relay *turnrelay.Relay
+	cfg       Config
+	relay     *turnrelay.Relay
+	forwarder *forwarder.Forwarder
+	trunk     *trunk.Trunk
+	local     *localCalls
 
 	rosters rosters
 
@@ -125,6 +132,8 @@ func New(cfg Config) *Service {
 		outcomes: map[string]uint64{room.CallDeclined: 0, room.CallMissed: 0, room.CallEnded: 0},
 	}
 	s.relay = turnrelay.New(turnrelay.Config{Node: cfg.Cluster.Node, Authorize: s.authorize, Usage: cfg.Usage.CountCallBytes})
+	s.forwarder, s.local = forwarder.New(forwarder.Config{Relay: s.relay}), newLocalCalls()
+	query.Handle(cfg.Registry, admin.SyncGroupCall, s.syncGroup)
 	query.Handle(cfg.Registry, admin.SyncCall, s.sync)
 	query.Handle(cfg.Registry, peerop.SyncCall, s.syncHere)
 	query.Handle(cfg.Registry, peerop.SyncGroupCall, s.syncGroupHere)
@@ -136,6 +145,7 @@ func (s *Service) Relay() *turnrelay.Relay { return s.relay }
 
 // Run adopts the calls of earlier leaders and of backups, so that they time out.
 func (s *Service) Run(ctx context.Context) error {
+	defer s.forwarder.Wait() // each device closes its peer when the node stops
 	for ; ctx.Err() == nil; backoff.Sleep(ctx, scanInterval) {
 		s.adoptGroupCalls()
 		for group := range s.cfg.Replicas.LedAt(directory.LevelDerivedLists) {
@@ -159,13 +169,17 @@ func (s *Service) enabled(app string) bool {
 // checkAllowed returns an error if the directory forbids calls in a room.
 func (s *Service) checkAllowed(id room.ID) error {
 	if !s.enabled(id.App) {
-		return wire.Errorf(wire.CodeForbidden, "calls are turned off in app %q", id.App)
+		return errTurnedOff(id.App)
 	}
 	isSuspended := func(user string) bool { return s.cfg.Access.CheckUser(id.App, user) == access.ErrSuspended }
 	if slices.ContainsFunc(room.Parties(id.Room), isSuspended) {
 		return errBarred
 	}
 	return nil
+}
+
+func errTurnedOff(app string) error {
+	return wire.Errorf(wire.CodeForbidden, "calls are turned off in app %q", app)
 }
 
 var (
@@ -195,4 +209,5 @@ func (s *Service) Collect(sink metric.Sink) {
 	sink.Counter(bytesDesc, stats.Bytes)
 	sink.Counter(droppedDesc, stats.Dropped)
 	sink.CounterByLabel(refusedDesc, map[string]uint64{"credentials": stats.RefusedCredentials, "limit": stats.RefusedLimit})
+	s.collectGroupCalls(sink)
 }
