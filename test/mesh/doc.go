@@ -9,6 +9,7 @@
 //	bots        bots, functions, knowledge, the store of app settings
 //	faults      crashes, partitions, disks, clocks, replacement of nodes, recovery with loss
 //	files       uploads, their copies, references and deletion
+//	groupcalls  group calls, with WebRTC participants
 //	locality    rooms that follow their users, clients that find their node, the geography benchmark
 //	messaging   messages, history, conversation lists, threads, streams, search, profiles, moderation
 //	operations  backup and restore, drain, growth, placement, room moves, metrics, doctor, latency

@@ -1,11 +1,15 @@
-// Package call implements one-to-one voice and video calls.
+// Package call implements one-to-one voice and video calls, and group calls.
 //
 // A call is a message in a direct room, and the room's order decides all races (room.CallStarted).
 // The room's leader changes that message, passes signals between the two devices, and ends calls
 // that have timed out. Each user's node holds a leg: credentials for its relay, which last while
 // the call is open and the user's token is not revoked.
 //
-// docs/adr/0059-calls.md explains the design.
+// A group call is a message too. The room's leader keeps its roster (groupleader.go). Each node with
+// participants or watchers has a localCall, which reports them in one long poll (groupreport.go), and
+// applies the answer to packages forwarder and trunk, which carry the media.
+//
+// docs/adr/0059-calls.md and 0071-group-calls.md explain the design.
 package call
 
 import (
