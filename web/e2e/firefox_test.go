@@ -47,6 +47,8 @@ user_pref("intl.accept_languages", "en-GB");
 user_pref("media.navigator.streams.fake", true);
 user_pref("media.navigator.permission.disabled", true);
 user_pref("media.navigator.video.default_fps", 5);
+// A sound card, without which an AudioContext never runs.
+user_pref("media.cubeb.force_mock_context", true);
 // A mouse, which a machine without a display lacks.
 user_pref("ui.primaryPointerCapabilities", 6);
 user_pref("ui.allPointerCapabilities", 6);
