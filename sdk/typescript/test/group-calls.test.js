@@ -113,6 +113,7 @@ for (const [reason, error] of [
   ['full', new StarlingError('too_many', '', { retryable: true })],
   ['quota', new StarlingError('rate_limited', '', { retryable: true, quota: 'call_bytes' })],
   ['failed', new StarlingError('forbidden', '')],
+  ['failed', new StarlingError('overloaded', '', { retryable: true })],
   ['failed', new StarlingError('unavailable', '', { retryable: true, offlineSite: 'plant' })],
 ]) {
   test(`a first join that gets ${error.code} ends as ${reason}`, async (t) => {

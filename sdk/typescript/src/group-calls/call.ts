@@ -23,6 +23,9 @@ const sampleInterval = 200
 const pingInterval = 1500
 const retryDelay = [200, 2000] as const
 
+const accessErrors = ['forbidden', 'not_member', 'not_found']
+const limitErrors = ['too_many', 'rate_limited', 'overloaded']
+
 /**
  * This device's part in a group call. Its methods do not reject: failures appear in {@link GroupCall.state}. Every
  * ending releases the devices.
@@ -200,7 +203,7 @@ export class GroupCall {
     }
   }
 
-  /** Repeats a request until it has a result. {@link GroupCall.#check} ends a call that waits too long. */
+  /** Repeats a request until it has a result. `#check` ends a call that waits too long. */
   async #retry(request: () => Promise<Status | undefined>): Promise<Status> {
     for (;;) {
       this.#stop.signal.throwIfAborted()
@@ -217,21 +220,23 @@ export class GroupCall {
   #isTemporary(e: unknown): e is StarlingError {
     if (!(e instanceof StarlingError) || e.quota) return false
     // In a full call, this device's former self may still hold its place.
-    if (this.#formerIds.size > 0 || this.#status.self) return e.retryable || e.code === 'too_many'
-    return e.retryable && !e.offlineSite && e.code !== 'too_many'
+    if (this.#status.self) return e.retryable || e.code === 'too_many'
+    // The first join waits for no uplink and no limit.
+    return e.retryable && !e.offlineSite && !limitErrors.includes(e.code)
   }
 
   #reasonOf(error: Error): GroupCallEndReason {
     if (!(error instanceof StarlingError)) return 'failed'
     if (error.quota) return 'quota'
     if (error.code === 'too_many') return 'full'
-    return this.#state.since && ['forbidden', 'not_member'].includes(error.code) ? 'removed' : 'failed'
+    return this.#state.since && accessErrors.includes(error.code) ? 'removed' : 'failed'
   }
 
   #check(): void {
     const now = performance.now()
     this.#downSince = this.#peer?.connected ? undefined : (this.#downSince ?? now)
-    if (now - (this.#downSince ?? now) > connectTimeout) this.#end(this.#state.since ? 'connectionLost' : 'noRelay')
+    const onlyMediaFailed = this.#status.self && !this.#state.since
+    if (now - (this.#downSince ?? now) > connectTimeout) this.#end(onlyMediaFailed ? 'noRelay' : 'connectionLost')
     if (this.#peer?.failed) this.#poll?.abort()
     this.#peer?.sample()
     this.#refresh()

@@ -30,7 +30,8 @@ export type GroupCallProblem = CallProblem | 'screenTaken'
  * - `ended`: the call was ended for everyone.
  * - `full`, `quota`: the call has its most participants, or a quota of the app is used up.
  * - `noWebRTC`: the browser lacks WebRTC, or the page is not served over HTTPS.
- * - `noRelay`, `connectionLost`: media never reached a node, or has not for 30 seconds.
+ * - `noRelay`: the node admitted the device, but media never reached it.
+ * - `connectionLost`: there was no connection for 30 seconds.
  * - `failed`: see {@link GroupCallState.error}.
  */
 export type GroupCallEndReason =
