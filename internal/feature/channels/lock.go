@@ -20,6 +20,9 @@ const (
 	lockLife = time.Minute
 )
 
+// LockRoom is the room that has an app's locks.
+var LockRoom = room.InboxID(lockUser)
+
 // A nameLock is a version of a record, whose value is the time of its writing and its holder.
 type nameLock struct {
 	app, record string
@@ -28,7 +31,7 @@ type nameLock struct {
 
 // lockName waits for the lock on a name, and takes it for a command. A retry takes over from its first attempt.
 func (s *Service) lockName(ctx context.Context, c *room.Command, digest string) (*nameLock, error) {
-	if s.cfg.Router.RoomCutOff(room.ID{App: c.ID.App, Room: room.InboxID(lockUser)}) {
+	if s.cfg.Router.RoomCutOff(room.ID{App: c.ID.App, Room: LockRoom}) {
 		return nil, errCutOff
 	}
 	lock := &nameLock{app: c.ID.App, record: strconv.Itoa(int(sha256.Sum256([]byte(digest))[0]) % room.MaxNameLocks)}

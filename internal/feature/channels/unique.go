@@ -212,7 +212,8 @@ func (s *Service) isTaken(ctx context.Context, groups []uint32, args peerop.Chan
 }
 
 // findNamesakes asks one group. A site or a region that is offline must not stop everyone else from naming
-// channels, so the copy of its group stands in.
+// channels, so the copy of its group stands in. A group without a copy is left out, at the risk of a duplicate.
+// The lock has shown that the fault is not this node's.
 func (s *Service) findNamesakes(ctx context.Context, group uint32, args peerop.ChannelsArgs) peerop.FoundChannels {
 	found := s.askGroup(ctx, group, args)
 	if !found.Incomplete {
@@ -225,7 +226,7 @@ func (s *Service) findNamesakes(ctx context.Context, group uint32, args peerop.C
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
 	args.Group, args.Browse = group, true
-	found, err := s.askCopy(ctx, args)
-	found.Incomplete = !ofSite && (found.Incomplete || err != nil) // a site need not have a copy
+	found, _ = s.askCopy(ctx, args)
+	found.Incomplete = false
 	return found
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/audit"
+	"github.com/starling-im/starling/internal/feature/channels"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/feature/sso"
 	"github.com/starling-im/starling/room"
@@ -22,6 +23,7 @@ const (
 // appStateRooms returns the rooms in which a replica may have an app's own state, which all regions need.
 func appStateRooms(r room.Reader, app string, withReports bool) []string {
 	names := append(sso.PointerRooms(r, app), room.StoreRoom, room.RevocationsRoom, room.ErasedRoom, room.KnowledgeRoom, audit.Room)
+	names = append(names, channels.LockRoom)
 	if withReports {
 		names = append(names, rooms.ReportsRoom)
 	}

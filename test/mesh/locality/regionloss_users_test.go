@@ -244,8 +244,14 @@ func (v *townVisit) findPeople(ctx context.Context) error {
 	return cmp.Or(err, profileErr, unless(len(page.Users) == len(v.l.towns), "found %+v", page), unless(profile.Name == "Ines", "got %+v", profile))
 }
 
+// searchMessages may find that a new channel is moving to its users' region, which the result must say.
 func (v *townVisit) searchMessages(ctx context.Context) error {
-	found, err := v.user.Search(ctx, client.Search{Query: "headline"})
+	var found client.SearchResult
+	err := pollUntil(ctx, func() (err error) {
+		found, err = v.user.Search(ctx, client.Search{Query: "headline"})
+		moving := func(gap client.SearchGap) bool { return strings.HasSuffix(gap.Room, v.round) }
+		return cmp.Or(err, unless(!slices.ContainsFunc(found.Unreachable, moving), "%v is still moving", found.Unreachable))
+	})
 	marked := len(found.Unreachable) > 0
 	return cmp.Or(err, unless(len(found.Hits) == len(v.l.towns) && marked == v.stopped(v.lost.Region), "%d hits, without %v", len(found.Hits), found.Unreachable))
 }
