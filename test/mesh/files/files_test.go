@@ -37,9 +37,7 @@ func TestFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewWorld(t, "fra", "iad", "sin")
-		for _, p := range w.Peers {
-			w.Start(p.ID)
-		}
+		w.StartAll() // below feature level 5, a deleted message may not say which file it had
 		alice, bob, eve := w.Dial("alice", 0), w.Dial("bob", 1), w.Dial("eve", 2)
 		defer simcluster.CloseAll(alice, bob, eve)
 		dm := client.DirectRoom("alice", "bob")

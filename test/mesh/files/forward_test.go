@@ -20,9 +20,7 @@ func TestForwardedFile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewWorld(t, "fra", "iad")
-		for _, p := range w.Peers {
-			w.Start(p.ID)
-		}
+		w.StartAll()
 		alice, bob, eve := w.Dial("alice", 0), w.Dial("bob", 1), w.Dial("eve", 1)
 		defer simcluster.CloseAll(alice, bob, eve)
 		time.Sleep(time.Minute) // until the feature level has risen

@@ -98,11 +98,12 @@ func (w *world) expectCachedFileTrips(syd string) {
 	time.Sleep(65 * time.Second) // until the idle bulk session has closed
 	w.expectTrips("opening it later", 2*trip, open(cy))
 
-	// Sydney keeps no answer, so the very next request is refused.
+	// Sydney keeps no answer, so a request is refused as soon as the replica that it asks has the change.
 	expectRefusal := func(when string, c *client.Client, change client.Message, status int) {
 		url := simcluster.Query[admin.FileInfo](w.T, c, "files.show", room, f.ID).URL
 		w.ExpectURLStatus("before "+when, w.PeerIndex(syd), http.StatusOK, url)
 		simcluster.Say(w.T, fay, change)
+		time.Sleep(rtt("fra", "syd")) // the followers learn of the commit after the sender
 		w.ExpectURLStatus("after "+when, w.PeerIndex(syd), status, url)
 		if _, err := c.Query(w.T.Context(), "files.show", room, f.ID); wire.Code(err) != wire.CodeNotFound {
 			w.T.Errorf("files.show after %s returned %v", when, err)
