@@ -169,7 +169,12 @@ func TestDetourAroundPoorPath(t *testing.T) {
 				for _, to := range []string{"b", "c", "d"} {
 					s.a.chatter(to)
 				}
-				s.c.chatter("b")
+				// QUIC counts a loss only if a later packet reveals it. The relay must therefore send
+				// more often than its round trip, or its leg would seem to lose nothing.
+				for range 4 {
+					s.c.chatter("b")
+					time.Sleep(50 * time.Millisecond)
+				}
 				s.d.chatter("b")
 				c.harm(s)
 				time.Sleep(10 * time.Minute)
