@@ -20,6 +20,7 @@ var onDemand = []string{
 	"invite",
 	"notifier",
 	"views",
+	"voice-messages",
 }
 
 // chatChunks keeps the chat's first load small. esbuild has no option that assigns modules to chunks:

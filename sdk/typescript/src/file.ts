@@ -17,6 +17,8 @@ export interface FileInfo {
   w?: number
   /** The height of an image, in pixels. */
   h?: number
+  /** The duration of a voice message, in milliseconds. The sender adds it, and nodes do not check it. */
+  duration_ms?: number
 }
 
 /** A file with temporary download URLs. */

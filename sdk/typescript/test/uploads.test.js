@@ -45,3 +45,20 @@ test('a retry keeps finished uploads, unless they may have been deleted', async 
   await ended(message)
   assert.equal(mock.callCount(), 5)
 })
+
+test('a voice message keeps its duration through a reload and a retry', async (t) => {
+  const first = await offline(t, 'di')
+  await first.queue.send('team', '', [new FileUpload(first.client.room('team'), new Blob(['x']), 1500)]).stored
+  await Promise.all([first.client.once('state'), first.client.close()])
+
+  const client = await open({ servers: 'localhost', transports: [], app: 'shop', user: 'di', getToken: () => '' })
+  t.after(() => client.close())
+  await client.suspend()
+  const { mock } = t.mock.method(client.room('team'), 'upload', async () => ({ file_id: 'voice' }))
+  mock.mockImplementationOnce(() => Promise.reject(new Error('full')))
+  const queue = uploadQueueOf(client)
+  const failed = await new Promise((resolve) => queue.on('change', (message) => message.error && resolve(message)))
+  queue.retry(failed.event)
+  const { outgoing } = await new Promise((resolve) => queue.on('ready', resolve))
+  assert.deepEqual([outgoing.event.type, JSON.parse(outgoing.event.content)], ['file', { file_id: 'voice', duration_ms: 1500 }])
+})

@@ -16,6 +16,7 @@ import { useThreadState } from '../hooks/thread-state.js'
 import { useTyping } from '../hooks/typing.js'
 import { replaceable } from '../ui/components.js'
 import { Overlays } from '../ui/overlays.js'
+import { RecordButton, Recorder } from '../voice/index.js'
 import { Icon, IconButton } from './icon.js'
 import { useLabels } from './labels.js'
 import { Problem } from './problem.js'
@@ -34,7 +35,7 @@ export interface ComposerProps {
   className?: string
 }
 
-/** A field to write messages and attach files. Enter sends, except in a code block or on a touch screen. `@` suggests members, and `:` emoji. */
+/** A field to write messages, attach files and record voice messages. Enter sends, except in a code block or on a touch screen. `@` suggests members, and `:` emoji. */
 export const Composer = replaceable('Composer', function Composer(props): ReactNode {
   const barrier = useWriteBarrier(props.room)
   const key = JSON.stringify([useSession().identity, props.room, props.thread])
@@ -63,7 +64,7 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
   const { messages, hasNewer } = useMessages(room, thread)
   const members = useKnownMembers(room, state.text)
   const drop = useDrop(draft)
-  const { editing, uploads } = state
+  const { editing, uploads, recording } = state
   const about = editing ?? state.replyTo
   const listed = messages.find(({ seq }) => seq === about)
   const subject = useSingleMessage(room, listed ? undefined : about) ?? listed
@@ -98,9 +99,11 @@ function Form({ room, thread, autoFocus, className = '' }: ComposerProps): React
       {sent && !error && <ReachNotice room={room} sent={sent} />}
       {about && <About message={subject} editing={!!editing} onCancel={() => draft.cancel()} />}
       {!editing && uploads.length > 0 && <Uploads uploads={uploads} onRemove={(id) => draft.detach(id)} />}
-      <div className="starling-field">
+      {recording && <Recorder {...{ room, thread, alsoInRoom, draft, recording }} />}
+      <div className="starling-field" hidden={recording && !editing}>
         {!editing && <AttachButton draft={draft} />}
         <Field {...{ room, draft, state, members, autoFocus, onKey }} label={thread ? labels.writeReply : labels.writeMessage} />
+        {!editing && <RecordButton draft={draft} />}
         {/* The field keeps the focus, so that a phone's keyboard stays open. */}
         <button type="submit" aria-label={editing ? labels.save : labels.send} disabled={!enabled} onMouseDown={preventDefault}>
           <Icon name={editing ? 'sent' : 'send'} />

@@ -4,7 +4,7 @@ import { encryptionOf } from '../core/encryption.js'
 import { groupCallOf } from '../core/group-call.js'
 import { namedMentions } from '../core/mentions.js'
 import type { ChatMessage } from '../core/message.js'
-import { hasRightToLeft, isolateTokens, printable, withoutMarkup } from '../core/text.js'
+import { hasRightToLeft, isolateTokens, printable, withoutMarkup, withVoiceLabel } from '../core/text.js'
 import { isPlainWord, useGuessedMentions, useProfile, useProfiles } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
 import { useLabels } from './labels.js'
@@ -32,11 +32,11 @@ export function useIsUnreadable({ event }: ChatMessage): boolean {
 
 /** Returns a message as plain text, for quotes, lists and the clipboard. */
 export function usePlainText(message: ChatMessage): string {
-  const { deleted, encryptedMessage, groupCall } = useLabels()
+  const { deleted, encryptedMessage, groupCall, voiceMessage } = useLabels()
   const call = groupCallOf(message.event)
   const text = useNamedText(message, call ? groupCallText(call, groupCall) : message.text)
   if (useIsUnreadable(message) && !message.deleted) return encryptedMessage
-  return message.deleted ? deleted : text || message.attachments.map((file) => file.name).join(', ')
+  return message.deleted ? deleted : text || withVoiceLabel(message.attachments.map((file) => file.name).join(', '), voiceMessage)
 }
 
 /** Is `usePlainText` for display: its mentions and channels leave the order of right-to-left text alone. */

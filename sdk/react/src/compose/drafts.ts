@@ -7,6 +7,7 @@ import { Store } from '../core/store.js'
 import { printable } from '../core/text.js'
 import { isPlainWord, userProfile } from '../hooks/profiles.js'
 import { tryStorage } from '../ui/storage.js'
+import type { Recording } from '../voice/recording.js'
 
 /** A room rejects a message with more files. */
 export const maxAttachments = 10
@@ -38,6 +39,8 @@ export interface DraftState {
   replyTo?: number
   /** The seq of the message whose new text this is. */
   editing?: number
+  /** A voice message that is not sent yet. It is kept only in memory, and is sent apart from the text. */
+  recording?: Recording
   /** Grows when the field should take the focus. */
   focusRequests: number
   /** The number of mounted composers. */
@@ -172,6 +175,10 @@ export class Draft extends Store<DraftState> {
     }
   }
 
+  setRecording(recording: Recording | undefined): void {
+    this.update({ recording })
+  }
+
   /** Removes a file, and cancels its upload. */
   detach(id: number): void {
     this.#uploads.get(id)?.cancel()
@@ -217,7 +224,7 @@ export function draftOf(owner: string | undefined, room: string, thread: number,
   const key = prefix + JSON.stringify([owner, room, thread])
   const draft = drafts.get(key) ?? new Draft(key, room, storage)
   drafts.delete(key)
-  const unused = [...drafts].filter(([, { state }]) => state.composers === 0)
+  const unused = [...drafts].filter(([, { state }]) => state.composers === 0 && !state.recording)
   for (const [old] of unused.slice(0, -maxDrafts)) drafts.delete(old)
   drafts.set(key, draft)
   return draft
@@ -225,7 +232,10 @@ export function draftOf(owner: string | undefined, room: string, thread: number,
 
 /** Deletes all drafts from memory and from a storage, by default `sessionStorage`. Call it when the user signs out. */
 export function clearDrafts(storage?: Storage): void {
-  for (const draft of drafts.values()) draft.clear()
+  for (const draft of drafts.values()) {
+    draft.clear()
+    draft.state.recording?.discard()
+  }
   tryStorage(() => {
     const from = storage ?? sessionStorage
     for (const key of keysIn(from)) from.removeItem(key)

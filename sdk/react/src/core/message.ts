@@ -13,6 +13,8 @@ export interface Attachment {
   /** The size of an image, in pixels. */
   w?: number
   h?: number
+  /** Set for a voice message: its duration in milliseconds, as the sender claims. */
+  durationMs?: number
 }
 
 /** A message in its current state, or another entry of a room's history, such as a join. It never changes: an update is a new object. */
@@ -95,10 +97,13 @@ function attachmentsOf(event: RoomEvent): Attachment[] {
     // the content is shown as text
   }
   return all.flatMap((file) => {
-    const { file_id: id, name, size, mime, w, h } = file ?? {}
+    const { file_id: id, name, size, mime, w, h, duration_ms } = file ?? {}
     if (typeof id !== 'string' || typeof name !== 'string') return []
     const dimensions = Number(w) > 0 && Number(h) > 0 && { w: Number(w), h: Number(h) }
-    return [{ id, name: printable(name), size: Number(size) || 0, mime: String(mime), ...dimensions }]
+    const voice = /^audio\//.test(String(mime)) &&
+      Number.isSafeInteger(duration_ms) &&
+      Number(duration_ms) > 0 && { durationMs: duration_ms }
+    return [{ id, name: printable(name), size: Number(size) || 0, mime: String(mime), ...dimensions, ...voice }]
   })
 }
 

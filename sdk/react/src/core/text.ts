@@ -27,3 +27,7 @@ export const isComposing = (event: Pick<KeyboardEvent, 'isComposing' | 'keyCode'
 
 /** Removes the marks of code and bold text from a short excerpt. */
 export const withoutMarkup = (text: string): string => text.replace(/```\w*\n|`+|(?<!\w)\*\*(?=\S)(.+?)\*\*/g, '$1')
+
+/** Returns `label` if a preview is only the name that the recorder gives its files. */
+export const withVoiceLabel = (preview: string, label: string): string =>
+  /^(📎 )?Voice message\.(webm|ogg|m4a)$/.test(preview) ? label : preview

@@ -1,6 +1,7 @@
 import { unknownUser } from '../core/names.js'
 import type { EncryptionLabels } from './encryption-en.js'
 import type { GroupCallLabels } from './group-calls-en.js'
+import type { VoiceLabels } from './voice-en.js'
 
 /** The English texts of channels, saved messages, statuses and webhooks. A translation may lack them. */
 export const teamLabels = {
@@ -12,6 +13,10 @@ export const teamLabels = {
   groupCall: 'Group call',
   /** Replaces the other texts of group calls, which are Chinese if `locale` is, and otherwise English. */
   groupCalls: {} as Partial<GroupCallLabels>,
+  /** Replaces texts of the recorder and the player, which are English, or Chinese if `locale` is. */
+  voiceMessages: {} as Partial<VoiceLabels>,
+  voiceMessage: 'Voice message',
+  recordVoiceMessage: 'Record a voice message',
   deactivated: 'Deactivated',
   notifyByEmail: 'Email me unread mentions and direct messages',
   deactivatedUser: (name: string) => `${name} is deactivated and reads no messages.`,

@@ -8,6 +8,7 @@ import { replaceable } from '../ui/components.js'
 import { Modal } from '../ui/dialog.js'
 import { useAppeared } from '../ui/effects.js'
 import { useOverlays } from '../ui/overlays.js'
+import { VoiceMessage } from '../voice/index.js'
 import { formatSize, useFile } from './files.js'
 
 /** The longest side of an image, alone and among several, and its shortest side, in CSS pixels. */
@@ -41,8 +42,10 @@ export function Attachments({ message }: { message: ChatMessage }): ReactNode {
 
 /** One file of a message: an image, a player, or a button that opens it. */
 export const AttachmentView = replaceable('AttachmentView', (props) => {
-  if (props.message.event.encrypted && props.file.size > maxDecryptedBytes) return <FileButton {...props} />
-  return isMedia(props.file) ? <Player {...props} /> : isImage(props.file) ? <Thumbnail {...props} /> : <FileButton {...props} />
+  const button = <FileButton {...props} />
+  if (props.message.event.encrypted && props.file.size > maxDecryptedBytes) return button
+  if (props.file.durationMs) return <VoiceMessage {...props}>{button}</VoiceMessage>
+  return isMedia(props.file) ? <Player {...props} /> : isImage(props.file) ? <Thumbnail {...props} /> : button
 })
 
 function FileButton({ message, file }: AttachmentProps): ReactNode {

@@ -5,7 +5,7 @@ import { type Alert, otherUser } from '../core/inbox.js'
 import { compoundMentions, namedMentions, possibleMentions, withoutCutMention, withoutMentionedIds } from '../core/mentions.js'
 import { toMessage } from '../core/message.js'
 import { shortId } from '../core/names.js'
-import { printable, withoutMarkup } from '../core/text.js'
+import { printable, withoutMarkup, withVoiceLabel } from '../core/text.js'
 import { isPlainWord, userProfile } from '../hooks/profiles.js'
 import type { defaultLabels } from '../labels/en.js'
 import { optional } from './wait.js'
@@ -50,7 +50,7 @@ export async function describeAlert(
   const source: Source = entry?.last?.seq === alert.seq ? entry.last : await load(client, alert)
   const { user = '', preview: excerpt = '', type, thread, encrypted } = source
   const readable = translatedPreview(type, excerpt, labels.groupCall)
-  const preview = encrypted ? withoutMentionedIds(readable) : readable
+  const preview = withVoiceLabel(encrypted ? withoutMentionedIds(readable) : readable, labels.voiceMessage)
   const profiles = profilesOf(client)
   const [words, compound] = encrypted ? [[], []] : [possibleMentions(preview), compoundMentions(preview)]
   await optional(Promise.allSettled([user, ...words, ...compound].filter(Boolean).map(async (id) => profiles.get(id))))

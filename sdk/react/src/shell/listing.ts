@@ -6,7 +6,7 @@ import { encryptedPlaceholder } from '../core/encryption.js'
 import { otherUser } from '../core/inbox.js'
 import { namedMentions, withoutCutMention, withoutMentionedIds } from '../core/mentions.js'
 import { atLeast } from '../core/rights.js'
-import { hasRightToLeft, isolateTokens, printable } from '../core/text.js'
+import { hasRightToLeft, isolateTokens, printable, withVoiceLabel } from '../core/text.js'
 import { type ConversationItem, inboxes, useConversation, useConversations } from '../hooks/conversations.js'
 import { useGuessedMentions } from '../hooks/profiles.js'
 import { useClient } from '../hooks/provider.js'
@@ -80,10 +80,10 @@ export const useRoomName = (room: string): string => useListedLook(room).name
 
 /** Returns an excerpt with display names in place of mentioned IDs. It may have been cut within an ID. */
 export function useNamedExcerpt(text: string, encrypted: boolean | undefined): string {
-  const { encryptedMessage } = useLabels()
+  const { encryptedMessage, voiceMessage } = useLabels()
   const named = useNamer(encrypted ? '' : text)(withoutCutMention(text))
   if (text === encryptedPlaceholder) return encryptedMessage
-  return encrypted ? withoutMentionedIds(named) : named
+  return withVoiceLabel(encrypted ? withoutMentionedIds(named) : named, voiceMessage)
 }
 
 /** Returns the function that puts display names into the parts of a text. Excerpts have no list of mentions. */

@@ -3,7 +3,7 @@ import type { AvatarProps } from '../components/avatar.js'
 import type { ComposerProps } from '../components/composer.js'
 import type { MessageListProps } from '../components/message-list.js'
 import type { ThreadProps } from '../components/thread.js'
-import type { Upload } from '../compose/drafts.js'
+import type { Draft, Upload } from '../compose/drafts.js'
 import type { MentionSuggestionsProps } from '../compose/suggestions.js'
 import type { ChatMessage } from '../core/message.js'
 import type { MessageMenuProps } from '../message/actions.js'
@@ -46,6 +46,7 @@ export interface Parts extends ShellParts {
   EmptyList: { loading: boolean }
   EmojiPicker: { onSelect(emoji: string): void }
   Uploads: { uploads: readonly Upload[]; onRemove(id: number): void }
+  RecordButton: { draft: Draft }
   TypingUsers: { room: string }
 }
 

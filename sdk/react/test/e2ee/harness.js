@@ -30,6 +30,8 @@ await once(server.listen(0, '127.0.0.1'), 'listening')
 // Chromium's own toolbar and address bar would cost each window a further renderer.
 const args = [
   '--disable-gpu',
+  '--use-fake-device-for-media-stream',
+  '--use-fake-ui-for-media-stream',
   '--disable-features=InitialWebUI,WebUIReloadButton,WebUIToolbar,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI',
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ]

@@ -74,7 +74,11 @@ export class UploadQueue {
   send(room: string, text: string, files: readonly (FileUpload | FileInfo)[], options: Omit<SendOptions, 'attachments'> = {}): QueuedMessage | Outgoing {
     if (this.#closed) throw new StarlingError('closed', 'the client was closed')
     this.#place = Math.max(this.#place + 1, Date.now())
-    const entry = { room, text, place: this.#place, options: { ...options, id: options.id ?? newId() }, files: files.map((file) => ('file' in file ? file.file : file)) }
+    const entry = {
+      room, text, place: this.#place, options: { ...options, id: options.id ?? newId() },
+      files: files.map((file) => ('file' in file ? file.file : file)),
+      durations: files.map((file) => ('file' in file ? file.durationMs : undefined)),
+    }
     const attachments = attachmentsOf(files)
     const behind = [...this.#entries].some(([{ error }, other]) => !error && laneOf(other) === laneOf(entry))
     if (attachments && !behind) return this.#publish(entry, attachments)
@@ -88,7 +92,7 @@ export class UploadQueue {
     if (!message?.error || !entry || this.#closed) return
     const finished = Date.now() - entry.place < reusePeriod ? uploadsOf(message).filter(({ info }) => info) : []
     message.files = entry.files.map((file) => finished.find((upload) => upload.file === file) ?? file)
-    this.#upload(message)
+    this.#upload(message, entry)
     this.#setError(message, entry, undefined)
   }
 
@@ -131,12 +135,13 @@ export class UploadQueue {
     const error = failure && new StarlingError(failure.code, failure.message)
     const message: QueuedMessage = { room, event, files, stored, error, state: error ? 'failed' : 'pending' }
     this.#entries.set(message, entry)
-    if (!error) this.#upload(message)
+    if (!error) this.#upload(message, entry)
     return message
   }
 
-  #upload(message: QueuedMessage): void {
-    message.files = message.files.map((file) => (file instanceof Blob ? new FileUpload(this.#client.room(message.room), file) : file))
+  #upload(message: QueuedMessage, { durations }: Entry): void {
+    const room = this.#client.room(message.room)
+    message.files = message.files.map((file, i) => (file instanceof Blob ? new FileUpload(room, file, durations?.[i]) : file))
     for (const upload of uploadsOf(message)) upload.subscribe(() => this.#advance())
     queueMicrotask(() => this.#advance())
   }

@@ -9,6 +9,8 @@ export interface Entry {
   text: string
   options: SendOptions & { id: string }
   files: (File | FileInfo)[]
+  /** The `durationMs` of each file's upload. Earlier releases stored none. */
+  durations?: (number | undefined)[]
   /** The time of the send. It rises with each message. */
   place: number
   failure?: { code: ErrorCode; message: string } | undefined

@@ -13,11 +13,12 @@ export class FileUpload {
   readonly #abort = abortController()
   readonly #listeners = new Set<() => void>()
 
-  constructor(room: Room, readonly file: File) {
+  /** `durationMs` marks an audio file as a voice message, and becomes the `duration_ms` of `info`. */
+  constructor(room: Room, readonly file: File, readonly durationMs?: number) {
     const progress = (sent: number) => this.#update({ sent })
     stripLocation(file)
       .then((content) => room.upload(content, { signal: this.#abort.signal, progress }))
-      .then((info) => this.#update({ info }), (error: Error) => this.#update({ error }))
+      .then((info) => this.#update({ info: durationMs ? { ...info, duration_ms: durationMs } : info }), (error: Error) => this.#update({ error }))
   }
 
   /** Reports each change. It returns a function that removes the listener. */
