@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -79,12 +80,35 @@ func TestGroupCallInChat(t *testing.T) {
 	guest.shows(groupCallPanel, "You were removed from the call")
 	host.shows(groupCallPanel, "1 in the call")
 
-	host.click("Leave the call")
-	leaveCall(host, guest)
+	// Answering a one-to-one call leaves the group call, which then is empty.
+	leaveCall(guest)
+	guest.goTo(c.link(jose, direct(zoe, jose)))
+	guest.click("Voice call")
+	host.click("Answer")
 	host.showsNo(groupCallPanel + ", " + teamRoomRow + " .starling-participants")
 	host.clickOn(teamRoomRow)
 	host.until("sees the duration", `() => /^Group call · \d+:\d\d$/.test(document.querySelector('.starling-log .starling-call-summary')?.innerText)`)
 	host.showsNo(groupCallBanner)
+}
+
+// No inbox knows of a call in an open room, and a latecomer has not loaded its message.
+func TestGroupCallInOpenRoom(t *testing.T) {
+	t.Parallel()
+	c := startChat(t)
+	lobby := c.room("ACCESS_OPEN", "Lobby", zoe)
+	host := c.open(zoe, lobby).observeMedia()
+	host.click("Group call")
+	host.inCallPhase("connected")
+	const moreThanAPage = 70
+	for i := range moreThanAPage {
+		c.send(team[i%len(team)], lobby, fmt.Sprint("line ", i))
+	}
+	latecomer := c.open(c.person("Night Owl"), lobby)
+	latecomer.showsParticipant(groupCallBanner, zoe, "")
+	host.click("Leave the call")
+	leaveCall(host)
+	host.showsNo(groupCallPanel)
+	latecomer.showsNo(groupCallBanner)
 }
 
 func shareScreenInGroup(sharer, viewer *tab) {

@@ -18,6 +18,7 @@ test('each refusal has its own text in English and Chinese', () => {
   const errors = [
     ...['forbidden', 'not_found', 'not_member', 'muted', 'deleted', 'encrypted', 'region', 'unsupported', 'internal'].map((code) => [code]),
     ...['archived', 'banned', 'suspended'].map((reason) => ['forbidden', { reason }]),
+    ['rate_limited'],
     ['unavailable', { offlineSite: 'ship' }],
   ]
   const states = [

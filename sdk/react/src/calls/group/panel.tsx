@@ -11,6 +11,8 @@ import { problemText, useGroupLabels } from './texts.js'
 
 /** The most participants that the panel lists until the user asks for all. */
 const maxListed = 8
+/** The most participants that a minimized panel lists. */
+const maxMinimized = 2
 
 interface Props {
   call: GroupCall
@@ -59,7 +61,7 @@ export function GroupCallPanel({ call, state, onClose, onRejoin }: Props & { onC
           onClick={ended ? onClose : () => setMinimized(!minimized)}
         />
       </div>
-      {!minimized && !ended && <Attendance state={state} />}
+      {!ended && (minimized ? <People participants={participants} max={maxMinimized} /> : <Attendance state={state} />)}
       {problem && (
         <p className="starling-problem" role="alert">
           {problem}

@@ -6,7 +6,7 @@ import { useLabels } from '../../components/labels.js'
 import { handleOf } from '../../core/names.js'
 import { useConversations } from '../../hooks/conversations.js'
 import { useProfile } from '../../hooks/profiles.js'
-import { JoinButton } from '../provider.js'
+import { JoinButton, useGroupCallIn } from '../provider.js'
 import { featured, isWatchedRow, useRoster } from './roster.js'
 import { useGroupLabels } from './texts.js'
 
@@ -34,8 +34,10 @@ interface PeopleProps {
 
 /** Lists at most `max` participants. Who speaks is not announced, because a screen reader would talk over the call. */
 export function People({ participants, max }: PeopleProps): ReactNode {
+  const words = useGroupLabels()
+  if (participants.length === 0) return null
   return (
-    <ul className="starling-participants" aria-label={useGroupLabels().participants}>
+    <ul className="starling-participants" aria-label={words.participants}>
       {featured(participants, max).map((participant) => (
         <li key={participant.id}>
           <Person of={participant} icons />
@@ -50,11 +52,11 @@ export interface OpenCallProps {
   seq: number
 }
 
-/** A room's open call, above its messages. */
+/** A room's open call, above its messages. A participant has the panel instead, which would cover it. */
 export function OpenCallBanner({ room, seq }: OpenCallProps): ReactNode {
   const [labels, words] = [useLabels(), useGroupLabels()]
   const { participants, ended } = useRoster(room, seq)
-  if (ended) return null
+  if (useGroupCallIn(room) || ended) return null
   return (
     <section className="starling starling-banner starling-call-banner" aria-label={labels.groupCall}>
       <span className="starling-call-summary" role="status">

@@ -33,6 +33,7 @@ function failureText(error: Error | undefined, labels: Labels): string {
     forbidden: words.forbidden,
     not_found: labels.roomUnavailable,
     encrypted: words.encrypted,
+    rate_limited: words.tooOften,
     region: words.region,
     unsupported: words.unsupported,
   }
