@@ -62,7 +62,8 @@ func (m *localMedia) close() {
 
 var (
 	rostersDesc      = metric.New("group_calls_open", "Group calls whose room this node leads.")
-	participantsDesc = metric.New("group_call_participants", "Participants of group calls whose media this node forwards.")
+	participantsDesc = metric.New("group_call_participants",
+		"Participants of group calls whose media this node forwards.")
 	pollsDesc        = metric.New("group_call_rooms", "Rooms whose group call this node's clients are in, or watch.")
 	departuresDesc   = metric.New("group_call_departures_total", "Participants who have left on this node.", "reason")
 	trunkSentDesc    = metric.New("group_call_packets_sent_total", "Media packets sent to other nodes.", "kind")

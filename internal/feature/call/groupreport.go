@@ -135,7 +135,7 @@ func (s *Service) applyRoster(c *localCall, r peerop.GroupCallReport, roster pee
 		if i >= 0 {
 			d.seq, d.silenced, d.sharing = roster.Call.Seq, roster.Members[i].Silenced, roster.Members[i].Screen
 			d.allow()
-		} else if d.seq != 0 { // only those on the roster may listen
+		} else if reported.Seq != 0 { // only those on the roster may listen
 			s.local.end(d, leftLost)
 		}
 	}

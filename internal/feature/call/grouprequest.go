@@ -150,7 +150,9 @@ func (s *Service) admitJoin(key deviceKey) error {
 
 // awaitRoster returns a watcher's view once the leader has checked the watcher, and the view differs from
 // version or groupWaitTime has passed.
-func (s *Service) awaitRoster(ctx context.Context, w *watcher, version string) (status admin.GroupCallStatus, err error) {
+func (s *Service) awaitRoster(
+	ctx context.Context, w *watcher, version string,
+) (status admin.GroupCallStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, groupWaitTime)
 	defer cancel()
 	s.local.await(ctx, w.call, func() bool {

@@ -60,7 +60,8 @@ func TestMuteAndKick(t *testing.T) {
 		// The node has the roster for its participants, and must keep it from others.
 		watcher, get := w.connect("watcher", 1), admin.GroupCallRequest{Action: "get"}
 		wait := admin.GroupCallRequest{Action: "wait", Version: w.expectUsers(watcher, "team", "ann", "bob").Version}
-		simcluster.Say(t, owner, client.Message{Room: "team", Kind: client.KindKick, Detail: &client.Detail{Subject: "watcher"}})
+		kick := client.Message{Room: "team", Kind: client.KindKick, Detail: &client.Detail{Subject: "watcher"}}
+		simcluster.Say(t, owner, kick)
 		bob.do("leave")
 		if s, err := w.ask(watcher, "team", wait); wire.Code(err) != wire.CodeNotFound {
 			t.Errorf("a kicked watcher gets %+v, %v", s, err)
@@ -82,7 +83,8 @@ func TestEndsOfAccess(t *testing.T) {
 		must := func(_ any, err error) { t.Helper(); ok(t, err) }
 		change := func(c directory.Change) { ok(t, w.First().Change(t.Context(), rand.Text(), c)) }
 		key := edge.Key{App: "demo", ID: "second", Secret: []byte(rand.Text() + rand.Text())}
-		change(directory.Change{PutKey: directory.AppKey{App: "demo", Key: directory.Key{ID: key.ID, Secret: key.Secret}}})
+		stored := directory.AppKey{App: "demo", Key: directory.Key{ID: key.ID, Secret: key.Secret}}
+		change(directory.Change{PutKey: stored})
 		desk := w.SignInDesk(1)
 		signedIn := desk.Redeems(desk.Invitation(simcluster.InviteeID, ""))
 		ann := w.join("ann", "lobby", 0)
@@ -124,8 +126,8 @@ func TestEndsOfAccess(t *testing.T) {
 func TestReadOnlyToken(t *testing.T) {
 	inWorld(t, oneNode, func(t *testing.T, w *world) {
 		w.join("ann", "lobby", 0)
-		claims := edge.Claims{User: "bob", Expires: time.Now().Add(time.Hour), Rooms: map[string][]string{"lobby": {"read"}}}
-		token, err := edge.Mint(w.Key, claims)
+		rooms := map[string][]string{"lobby": {"read"}}
+		token, err := edge.Mint(w.Key, edge.Claims{User: "bob", Expires: time.Now().Add(time.Hour), Rooms: rooms})
 		ok(t, err)
 		bob := w.connectWithToken(token, 0)
 		w.expectUsers(bob, "lobby", "ann")
@@ -137,15 +139,18 @@ func TestRoomsWithoutCalls(t *testing.T) {
 	inWorld(t, twoPoPs, func(t *testing.T, w *world) {
 		owner := w.createRoom("doomed", "ann", "bob")
 		w.set("e2ee=yes")
-		encrypted := &client.Detail{Encrypted: true}
-		simcluster.Say(t, owner, client.Message{Room: "secret", Kind: client.KindCreate, Access: client.AccessGroup, Detail: encrypted})
+		simcluster.Say(t, owner, client.Message{
+			Room: "secret", Kind: client.KindCreate, Access: client.AccessGroup, Detail: &client.Detail{Encrypted: true},
+		})
 		w.expectRefusal(owner, "secret", wire.CodeEncrypted)
 
 		for _, c := range []struct {
 			room, code string
 			end        func()
 		}{
-			{"doomed", wire.CodeNotFound, func() { simcluster.Say(t, owner, client.Message{Room: "doomed", Kind: client.KindDelete}) }},
+			{"doomed", wire.CodeNotFound, func() {
+				simcluster.Say(t, owner, client.Message{Room: "doomed", Kind: client.KindDelete})
+			}},
 			{"lobby", wire.CodeForbidden, func() { w.set("calls=no") }},
 		} {
 			ann, bob := w.join("ann", c.room, 0), w.join("bob", c.room, 1)
@@ -180,7 +185,8 @@ func TestListeningCountsAgainstQuota(t *testing.T) {
 		w.set("user_call_bytes=20000")
 		listener.expectLeft("quota")
 		w.expectHearing("ann: bob: cy:", ann, bob, listener)
-		if err := w.expectRefusal(listener.session.Load(), "lobby", wire.CodeTooMany); err.Quota != admin.QuotaUserCallBytes {
+		err := w.expectRefusal(listener.session.Load(), "lobby", wire.CodeTooMany)
+		if err.Quota != admin.QuotaUserCallBytes {
 			t.Errorf("the refusal is %+v", err)
 		}
 		w.join("dee", "lobby", 0)
@@ -189,15 +195,25 @@ func TestListeningCountsAgainstQuota(t *testing.T) {
 
 func TestResidency(t *testing.T) {
 	inWorld(t, threePoPs, func(t *testing.T, w *world) {
+		stays, leaves := w.join("cy", "eu/older", 0), w.join("dee", "eu/older", 1)
 		w.Add("fra", "forbid=iad", "survive=none")
 		ok(t, w.Put("eu/*", "fra", "forbid=iad", "survive=none"))
 		time.Sleep(10 * time.Second)
 		ann := w.join("ann", "eu/lobby", 0)
 		abroad := w.connect("bob", 1)
-		if err := w.expectRefusal(abroad, "eu/lobby", wire.CodeRegion); !slices.Equal(err.Regions, []string{"fra", "lhr"}) {
+		err := w.expectRefusal(abroad, "eu/lobby", wire.CodeRegion)
+		if !slices.Equal(err.Regions, []string{"fra", "lhr"}) {
 			t.Errorf("the user is directed to %v", err.Regions)
 		}
 		w.expectHearing("ann:bob bob:ann", ann, w.join("bob", "eu/lobby", 2))
+
+		// A room from before the rule is restricted once it has moved.
+		w.expectHearing("cy:dee dee:cy", stays, leaves)
+		w.MoveDemoRoom("eu/older", "fra")
+		time.Sleep(accessDelay)
+		w.expectHearing("cy: dee:", stays, leaves)
+		stays.expectLeft("")
+		leaves.expectLeft("lost")
 		w.expectNothingLeft("iad-1")
 	})
 }

@@ -7,13 +7,16 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/feature/call/calltest"
 	"github.com/starling-im/starling/internal/feature/call/media"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -85,7 +88,8 @@ func TestOneScreen(t *testing.T) {
 		latecomer := w.join("cy", "lobby", 1)
 		expectScreen := func(p *participant) {
 			t.Helper()
-			if got := calltest.Sources(latecomer.Watch(3*time.Second), media.Screen); !slices.Equal(got, []uint32{p.id}) {
+			got := calltest.Sources(latecomer.Watch(3*time.Second), media.Screen)
+			if !slices.Equal(got, []uint32{p.id}) {
 				t.Errorf("the latecomer sees %v, want %s's %d", got, p.user, p.id)
 			}
 		}
@@ -203,6 +207,25 @@ func TestLimitsOfOneUser(t *testing.T) {
 		w.expectUsers(c, "lobby", "ann", "ann", "ann", "ann")
 		w.expectRefusal(c, "another", wire.CodeTooMany)
 		w.expectRefusal(c, "lobby", wire.CodeRateLimited)
+
+		var watches sync.WaitGroup
+		var refused atomic.Int32
+		for i := range 65 {
+			get := admin.GroupCallRequest{Action: "get"}
+			query := admin.SyncGroupCall.Query(admin.SyncGroupCallArgs{Room: fmt.Sprint("room", i), Request: get})
+			watches.Go(func() {
+				_, err := w.First().Asked(t.Context(), relay.Peer{App: "demo", User: "watcher"}, query)
+				if wire.Code(err) == wire.CodeOverloaded {
+					refused.Add(1)
+				}
+			})
+		}
+		watches.Wait()
+		if refused.Load() != 1 {
+			t.Errorf("%d of 65 watches were refused, want 1", refused.Load())
+		}
+		time.Sleep(5 * time.Second)
+		w.expectUsers(w.connect("watcher", 0), "one-more")
 	})
 }
 
@@ -210,7 +233,7 @@ func TestLimitsOfOneUser(t *testing.T) {
 func TestCrashedJoinsLeaveNothing(t *testing.T) {
 	runWorld(t, oneNode, nil, func(t *testing.T, w *world) {
 		const batch = 20
-		var sessions []admin.Caller
+		var sessions []*client.Client
 		for i := range batch {
 			sessions = append(sessions, w.connect(fmt.Sprint("user", i), 0))
 		}
@@ -220,7 +243,7 @@ func TestCrashedJoinsLeaveNothing(t *testing.T) {
 				for i, session := range sessions {
 					c := calltest.New(withoutCleanup{t})
 					join := admin.GroupCallRequest{Action: "join", Device: rand.Text(), Offer: c.Offer()}
-					s, err := admin.SyncGroupCall.Call(t.Context(), session, admin.SyncGroupCallArgs{Room: "lobby", Request: join})
+					s, err := w.ask(session, "lobby", join)
 					ok(t, err)
 					if i%2 == 0 {
 						ok(t, w.connectMedia(c, s))
@@ -242,7 +265,7 @@ func TestCrashedJoinsLeaveNothing(t *testing.T) {
 		}
 		goroutinesBefore, heapBefore := crash(1)
 		goroutines, heap := crash(200 / batch)
-		t.Logf("goroutines: %d, then %d; heap: %d KiB, then %d KiB", goroutinesBefore, goroutines, heapBefore>>10, heap>>10)
+		t.Logf("goroutines: %d, then %d; KiB: %d, then %d", goroutinesBefore, goroutines, heapBefore>>10, heap>>10)
 		// The margins are for the node's other work. A leaked connection has over 10 goroutines and 100 KiB.
 		if goroutines > goroutinesBefore+20 || heap > heapBefore+4<<20 {
 			t.Error("the crashed joins have left goroutines or memory behind")

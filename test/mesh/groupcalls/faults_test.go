@@ -19,7 +19,8 @@ const lobby = "~fra/lobby"
 
 func (p *participant) expectSameCall(other *participant) {
 	p.w.T.Helper()
-	if own, others := p.status.Load(), other.status.Load(); own.Call.Seq != others.Call.Seq || own.Left+others.Left != "" {
+	own, others := p.status.Load(), other.status.Load()
+	if own.Call.Seq != others.Call.Seq || own.Left+others.Left != "" {
 		p.w.T.Errorf("%s has %+v, and %s has %+v", p.user, own, other.user, others)
 	}
 }
@@ -121,7 +122,8 @@ func TestCallEndsAfterRestore(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.MustRestore(archive, saved, backup.RestoreOptions{MergeSettings: true})
 		time.Sleep(30 * time.Second)
-		if got := w.First().ContentsOf(t, room.ID{App: "demo", Room: "lobby"}); !slices.Contains(got, "Group call ended") {
+		got := w.First().ContentsOf(t, room.ID{App: "demo", Room: "lobby"})
+		if !slices.Contains(got, "Group call ended") {
 			t.Errorf("the room has %q", got)
 		}
 		before.expectRevoked()

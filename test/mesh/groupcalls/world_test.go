@@ -51,7 +51,7 @@ func runWorld(t *testing.T, regions []string, before func(*simcluster.NodeSetup)
 			w.StopAll()
 		}()
 		w.StartAll()
-		w.AwaitDirectory("feature level 7", func(s *directory.State) bool { return s.Level() >= directory.LevelRelease07 })
+		w.AwaitDirectory("level 7", func(s *directory.State) bool { return s.Level() >= directory.LevelRelease07 })
 		w.set("calls=yes")
 		w.ActAs = "*"
 		w.backend = w.connect("backend", 0)
