@@ -130,7 +130,7 @@ func (d *datagramSender) send(p []byte) bool {
 	stats := d.conn.ConnectionStats()
 	ok := len(p) <= maxDatagram
 	if ok {
-		_, ok = d.rate.reserve(len(p), stats.LatestRTT, mediaBurst)
+		_, ok = d.rate.reserve(len(p), stats, mediaBurst)
 	}
 	if !ok {
 		d.meter.datagramsDropped.Add(1)

@@ -17,8 +17,8 @@ import (
 // So a detour, a fallback path and a revocation apply to it too.
 
 const (
-	// The rate of all screens on a link starts at 4 Mbit/s, and is capped at 40 Mbit/s.
-	screenStartRate, screenRate = 500_000, 5_000_000
+	// The rate of all screens on a link starts at 2 Mbit/s, and is capped at 40 Mbit/s.
+	screenStartRate, screenRate = 250_000, 5_000_000
 	// screenQueueDelay is the queue on the path at which that rate falls.
 	screenQueueDelay = 25 * time.Millisecond
 	// maxScreenConns limits the connections for screens that a node accepts beside one link.
@@ -101,7 +101,7 @@ func (m *Mesh) serveScreen(ctx context.Context, node string, conn *quic.Conn) {
 func (s *Stream) writeScreen(b []byte) (written int, err error) {
 	for written < len(b) && err == nil {
 		bytes := min(len(b)-written, ledbatFewPackets)
-		pause, _ := s.screens.reserve(bytes, s.conn.ConnectionStats().LatestRTT, math.MaxInt64)
+		pause, _ := s.screens.reserve(bytes, s.conn.ConnectionStats(), math.MaxInt64)
 		if pause > shortPause {
 			sleep(s.Context(), pause)
 		}

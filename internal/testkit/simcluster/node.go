@@ -65,7 +65,13 @@ func NewTestNode(cfg starling.Config, env starling.Env) (*TestNode, error) {
 	if _, confined := env.Transport.(*egress.Allowlist); hooks.DialMail == nil && !confined {
 		hooks.DialMail = refuseMail
 	}
-	hooks.OnAssembled = func(parts testhook.Parts) { n.Parts = parts }
+	assembled := hooks.OnAssembled
+	hooks.OnAssembled = func(parts testhook.Parts) {
+		n.Parts = parts
+		if assembled != nil {
+			assembled(parts)
+		}
+	}
 	env.Hooks = &hooks
 	var err error
 	n.Node, err = starling.New(cfg, env)
