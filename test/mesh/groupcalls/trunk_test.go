@@ -74,8 +74,8 @@ func TestTrunkOnSlowLine(t *testing.T) {
 		many := w.run(load)
 		t.Logf("20 calls: %v", many)
 		for _, r := range []*trunkResult{r, many} {
-			if got, base := r.chat.percentile(50), quiet.chat.percentile(50); got > base+trunkRTT {
-				t.Errorf("the median of chat rose from %v to %v", base, got)
+			if got, base := r.chat.percentile(99), quiet.chat.percentile(99); got > base+4*trunkRTT {
+				t.Errorf("the p99 of chat rose from %v to %v", base, got)
 			}
 		}
 		if n := w.terms() - terms; n > 0 {

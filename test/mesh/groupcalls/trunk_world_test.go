@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// The link under test joins nearNode and farNode. thirdNode is 100 ms from both.
+	// The link under test joins nearNode and farNode. thirdNode is a round trip of 100 ms from both.
 	nearNode, farNode, thirdNode = "fra-1", "sin-1", "maa-1"
 	trunkRTT                     = 160 * time.Millisecond
 	// screenSource shares its screen at nearNode.
@@ -235,7 +235,7 @@ func shareTestScreen(ctx context.Context, c *trunk.Call, log *delayLog) {
 
 // chat publishes ten messages a second, and logs the time until the other client has each.
 func (w *trunkWorld) chat(ctx context.Context, from, to *client.Client, log *delayLog) {
-	tag := fmt.Sprintf("%p", from) + fmt.Sprintf("%p %%d", log)
+	tag := fmt.Sprintf("%p %p %%d", from, log) // the room also has the messages of other senders and loads
 	reading, stop := context.WithCancel(w.T.Context())
 	defer stop()
 	follow, err := to.Follow(reading, "lobby", 0)
