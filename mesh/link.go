@@ -48,7 +48,7 @@ func (m *Mesh) newLink(node string, conn *quic.Conn) *link {
 		cert: conn.ConnectionState().TLS.PeerCertificates[0], proxyDials: make(semaphore, maxProxyDials),
 		state:       pathState{moves: make(chan struct{}, 1)},
 		datagrams:   newDatagramSender(conn, &m.meter, datagramRate),
-		screens:     newMediaRate(screenStartRate, screenRate, screenQueueDelay),
+		screens:     newScreenRate(conn),
 		screenConns: make(semaphore, maxScreenConns),
 	}
 }

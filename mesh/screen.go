@@ -25,6 +25,15 @@ const (
 	maxScreenConns = 16
 )
 
+// newScreenRate returns the cap for the screens beside a link. In a tunnel they share a queue with
+// the link itself, whose window may be small, so they start slowly.
+func newScreenRate(link *quic.Conn) *mediaRate {
+	if tunnelled(link) {
+		return newMediaRate(screenStartRate/4, screenRate, screenQueueDelay)
+	}
+	return newMediaRate(screenStartRate, screenRate, screenQueueDelay)
+}
+
 // carriesScreens reports whether both ends of l are ordinary nodes, or belong to the same site.
 func (m *Mesh) carriesScreens(l *link) bool {
 	return !l.site || !l.leaf() && m.site && m.Site(l.node) == m.cfg.Region

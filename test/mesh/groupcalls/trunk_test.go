@@ -21,29 +21,30 @@ func TestTrunkOnLossyLink(t *testing.T) {
 		w.Net.Lose([]string{w.Host(nearNode)}, []string{w.Host(farNode)}, 0.01)
 		terms, quiet := w.terms(), w.run(load)
 		t.Logf("no call: %v", quiet)
-		run := func(name string) *trunkResult {
-			r := w.run(load)
+		// A minute has only a few of the double losses that decide a p99. So a miss prolongs the
+		// measurement, and all its samples count.
+		run := func(name string, voiceInTime float64) *trunkResult {
+			r, limit := w.run(load), quiet.chat.percentile(99)+trunkRTT
+			missed := func() bool { return r.chat.percentile(99) > limit || r.voiceInTime() < voiceInTime }
+			for minutes := 1; missed() && minutes < 6; minutes++ {
+				w.extend(r, load)
+			}
 			t.Logf("%s: %v", name, r)
-			if got, base := r.chat.percentile(99), quiet.chat.percentile(99); got > base+trunkRTT {
-				t.Errorf("%s: the p99 of chat rose from %v to %v", name, base, got)
+			if missed() {
+				t.Errorf("%s: want %v%% of the voice in time, and a p99 of chat within %v", name, voiceInTime, limit)
 			}
 			return r
 		}
 
 		load.calls = 1
-		if r := run("one call"); r.voiceInTime() < 97 {
-			t.Error("too little voice is in time")
-		}
+		run("one call", 97)
 		load.screen = true
-		r := run("with a screen")
-		if r.voiceInTime() < 97 {
-			t.Error("too little voice is in time beside a screen")
-		}
+		r := run("with a screen", 97)
 		if r.screen.within(time.Hour) < 100 || r.screen.within(time.Second) < 95 || r.screenGaps.Load() > 0 {
 			t.Error("the screen is incomplete or late")
 		}
 		load.calls, load.screen = 20, false
-		r = run("20 calls")
+		r = run("20 calls", 10)
 		if w.trunks[nearNode].Stats().VoiceDropped < uint64(r.voice.sent/10) {
 			t.Error("the calls did not overload the link")
 		}

@@ -35,7 +35,7 @@ type trunkWorld struct {
 	*simcluster.World
 	trunks map[string]*trunk.Trunk
 	line   atomic.Pointer[simnet.Line] // between any two nodes
-	keys   int
+	loads  int
 }
 
 func inTrunkWorld(t *testing.T, test func(*testing.T, *trunkWorld)) {
@@ -182,14 +182,20 @@ func repeatUntil(ctx context.Context, interval time.Duration, f func(i int)) {
 	}
 }
 
-// run applies a load, and waits until all of it has arrived or is lost.
 func (w *trunkWorld) run(load trunkLoad) *trunkResult {
 	r := new(trunkResult)
+	w.extend(r, load)
+	return r
+}
+
+// extend applies a load, waits until all of it has arrived or is lost, and adds its samples to r.
+func (w *trunkWorld) extend(r *trunkResult, load trunkLoad) {
+	r.nextSeq.Store(0)
+	w.loads++
 	var calls []*trunk.Call
-	for range load.calls {
-		w.keys++
-		near := w.trunks[nearNode].Open(strconv.Itoa(w.keys), r.receive)
-		far := w.trunks[farNode].Open(strconv.Itoa(w.keys), r.receive)
+	for i := range load.calls {
+		near := w.trunks[nearNode].Open(strconv.Itoa(i), r.receive)
+		far := w.trunks[farNode].Open(strconv.Itoa(i), r.receive)
 		near.SetNodes(map[string][]uint32{farNode: {1, 2, 3}})
 		far.SetNodes(map[string][]uint32{nearNode: {1, 2, 3, screenSource}})
 		calls = append(calls, near, far)
@@ -215,7 +221,6 @@ func (w *trunkWorld) run(load trunkLoad) *trunkResult {
 	}
 	senders.Wait()
 	time.Sleep(3 * time.Second)
-	return r
 }
 
 // shareTestScreen sends 1.5 Mbit/s in 15 frames a second. Every 150th is a keyframe of 70 kB.
@@ -235,7 +240,7 @@ func shareTestScreen(ctx context.Context, c *trunk.Call, log *delayLog) {
 
 // chat publishes ten messages a second, and logs the time until the other client has each.
 func (w *trunkWorld) chat(ctx context.Context, from, to *client.Client, log *delayLog) {
-	tag := fmt.Sprintf("%p %p %%d", from, log) // the room also has the messages of other senders and loads
+	tag := fmt.Sprintf("%p %d %%d", from, w.loads) // the room also has the messages of other senders and loads
 	reading, stop := context.WithCancel(w.T.Context())
 	defer stop()
 	follow, err := to.Follow(reading, "lobby", 0)
