@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -118,6 +119,7 @@ func (s *screenSender) discard() {
 func (s *screenSender) run(ctx context.Context) {
 	for {
 		err := s.runSession(ctx)
+		s.prune() // a session that fails at once does not get to it
 		if s.retire(ctx.Err() != nil) {
 			return
 		}
@@ -180,11 +182,8 @@ func (s *screenSender) runSession(ctx context.Context) error {
 func (s *screenSender) prune() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for call := range s.latest {
-		if !s.serves(call) {
-			delete(s.latest, call)
-		}
-	}
+	maps.DeleteFunc(s.latest, func(c *Call, _ uint32) bool { return !s.serves(c) })
+	maps.DeleteFunc(s.broken, func(b screen, _ bool) bool { return !s.serves(b.call) })
 	return time.Since(s.lastPut) >= screenIdle
 }
 
