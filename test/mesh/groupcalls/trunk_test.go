@@ -154,7 +154,8 @@ func TestTrunkCarriesOnlyWhatIsListed(t *testing.T) {
 		third.expect(t, "voice 1")
 		other.expect(t)
 		want := trunk.Stats{VoiceSent: 6, ScreenSent: 2}
-		if got, refused := w.trunks[nearNode].Stats(), w.trunks[thirdNode].Stats().Refused; got != want || refused != 3 {
+		got, refused := w.trunks[nearNode].Stats(), w.trunks[thirdNode].Stats().Refused
+		if got != want || refused != 3 {
 			t.Errorf("the sender counts %+v, and a receiver %d refusals", got, refused)
 		}
 

@@ -10,8 +10,8 @@ import (
 
 // Nodes of different releases exchange frames, so their bytes must not change.
 func TestFrameEncoding(t *testing.T) {
-	p := media.Packet{Kind: media.Screen, Source: 0x01020304, Level: 5, Marker: true, Seq: 0x0607, Timestamp: 0x08090a0b}
-	p.Payload = []byte("data")
+	p := media.Packet{Kind: media.Screen, Source: 0x01020304, Level: 5, Marker: true, Seq: 0x0607}
+	p.Timestamp, p.Payload = 0x08090a0b, []byte("data")
 	want := []byte("\xba\x78\x16\xbf\x8f\x01\xcf\xea\x01\x02\x85\x01\x02\x03\x04\x06\x07\x08\x09\x0a\x0bdata")
 	if got := encodeFrame(idOf("abc"), p); !bytes.Equal(got, want) {
 		t.Errorf("encoded as %x", got)
