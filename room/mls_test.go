@@ -229,6 +229,7 @@ func TestEncryptedDirectRooms(t *testing.T) {
 	}
 	r.expect("", r.reset("bea1", "ann1"))
 	r.expect(CodeEncrypted, r.from("ann", Command{Kind: Message, Detail: &Detail{Key: CallStarted}}))
+	r.expect(CodeEncrypted, r.from("ann", Command{Kind: Message, Detail: &Detail{Key: GroupCallStarted}}))
 	r.expect("", Block("acme", "ann", "bea", "block", false))
 	r.expect("", r.encrypted("ann1", "a blocked user still reads"))
 	r.must("bea", Command{Kind: Leave, Rank: Owner, Detail: &Detail{Subject: "bea"}})

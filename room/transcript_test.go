@@ -142,6 +142,7 @@ var kindOf = map[string]Kind{"msg": Message, "action": Action, "join": Join, "le
 //	mention USER ID USER,… TEXT, about USER ID SUBJECT TEXT
 //	call USER ID ROLE TEXT        mentions a role
 //	call-in USER ID SEQ TEXT      an edit that mentions all members
+//	keyed USER ID KEY [SEQ]       starts a call, or changes its state
 //	mark USER ROOM KEY [VALUE]    the value of read is a seq, and of hidden SEQ-SEQ
 //	seen USER VISIBILITY [MS]
 //	later USER ID MS ROOM TEXT    schedules a message
@@ -160,7 +161,7 @@ var kindOf = map[string]Kind{"msg": Message, "action": Action, "join": Join, "le
 //
 //	history USER [AFTER BEFORE LIMIT [newest]], under SEQ USER (a thread)
 //	inbox USER [pinned], presence USER, read AFTER
-//	state, epoch, rooms, members, transits, owed, due
+//	state, epoch, rooms, members, transits, owed, due, calls
 func (s *fixture) do(t *testing.T, line string) []string {
 	verb, rest, _ := strings.Cut(line, " ")
 	switch verb {
@@ -192,6 +193,8 @@ func (s *fixture) do(t *testing.T, line string) []string {
 		return s.sendVisibility(verb, rest)
 	case "archive", "if-private":
 		return s.sendChannelSetting(verb, rest)
+	case "keyed":
+		return s.sendCall(rest)
 	case "tell":
 		return s.updateInboxes(t)
 	case "erasing":
@@ -346,6 +349,8 @@ func (s *fixture) show(t *testing.T, verb, rest string) (out []string) {
 			}
 			out = append(out, fmt.Sprintf("%s, head %d, %s", t.ID.Room, t.State.Head, to))
 		}
+	case "calls":
+		return s.openCalls()
 	case "owed":
 		return formatBacklogs(s.store)
 	case "epoch":

@@ -69,7 +69,7 @@ func (s *Service) loadGroupCall(group uint32, id room.ID, users []string) (store
 			c.readMessage(r, &state)
 		case room.Parties(id.Room) != nil: // the call's message can create the room, as any message can
 			state.Access = room.Direct
-		case app.Open:
+		case app.Open && !app.Reserves(id.Room):
 			state.Access = room.Open
 		default:
 			state.Deleted = true

@@ -50,7 +50,7 @@ var framesWithoutContent = strings.Fields(`welcome error ack followed events pag
 var argumentsWithoutContent = strings.Fields(`App Room Rooms User Users Uploader FileID ID Devices Call Replace
 	After From Cursor TimeZone Role Approve SHA256 Type reports.add/Reason rooms.show/Name team.channels.set/Name
 	functions.call/Name functions.failures/Name functions.replay/Name hooks.replay/Name
-	rooms.webhooks.create/Name rooms.webhooks.create/Avatar rooms.webhooks.create/Format`)
+	rooms.webhooks.create/Name rooms.webhooks.create/Avatar rooms.webhooks.create/Format calls.group/Request`)
 
 // roomlessOperations are those of users and backends that name no room. What they store belongs to
 // an app or to a user's inbox. A report's outcome is the moderator's record.

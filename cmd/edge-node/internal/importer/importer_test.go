@@ -111,6 +111,17 @@ func TestStreamedMessageKeepsItsFinalText(t *testing.T) {
 	}
 }
 
+func TestCallsAreImportedAsText(t *testing.T) {
+	var f fakeCluster
+	f.importText(t, file(
+		`"text":"Group call","seq":1,"type":"starling.group_call","detail":{"key":"group_call"}`,
+		`"text":"Group call, 1:05","seq":2,"kind":"edit","detail":{"target_seq":1,"key":"ended"}`,
+	))
+	if len(f.stored) != 2 || f.stored[0].Detail.Key+f.stored[1].Detail.Key != "" || f.stored[1].Content != "Group call, 1:05" {
+		t.Errorf("got %+v", f.stored)
+	}
+}
+
 func TestEqualLinesWithOneTimestamp(t *testing.T) {
 	var f fakeCluster
 	text := file(`"text":"ok"`, `"text":"ok"`, `"kind":"join"`, `"kind":"leave"`, `"kind":"join"`, `"text":"ok"`)
