@@ -49,7 +49,7 @@ func validateReport(id room.ID, report peerop.GroupCallReport) error {
 	seen := map[uint32]bool{0: true}
 	for _, d := range report.Devices {
 		if seen[d.ID] || d.User == "" || len(d.User) > room.NameBytes || room.OfMesh(d.User) {
-			return wire.Errorf(wire.CodeBadRequest, "invalid participant %d: it needs a user and a unique ID above 0", d.ID)
+			return wire.Errorf(wire.CodeBadRequest, "participant %d needs a user and a unique ID above 0", d.ID)
 		}
 		seen[d.ID] = true
 	}
@@ -61,7 +61,8 @@ func (s *Service) syncGroupHere(
 	ctx context.Context, p relay.Peer, a peerop.SyncGroupCallArgs,
 ) (none peerop.GroupCallRoster, _ error) {
 	id, report := room.ID{App: a.App, Room: a.Room}, a.Report
-	if err := cmp.Or(validateReport(id, report), s.cfg.Cluster.Require(directory.LevelRelease07, "group calls")); err != nil {
+	err := cmp.Or(validateReport(id, report), s.cfg.Cluster.Require(directory.LevelRelease07, "group calls"))
+	if err != nil {
 		return none, err
 	}
 	group, err := s.groupOfRoom(ctx, id)
@@ -69,7 +70,7 @@ func (s *Service) syncGroupHere(
 		return none, err
 	}
 	if m, _ := s.cfg.Cluster.View().Member(p.Node); !s.cfg.Cluster.AllowsTransit(id, group, m.Region) {
-		return none, wire.Errorf(wire.CodeRegion, "the content of room %q must not pass through node %s", id.Room, p.Node)
+		return none, wire.Errorf(wire.CodeRegion, "the call in %q must not pass through node %s", id.Room, p.Node)
 	}
 	if s.cfg.Cluster.BeyondUplink(p.Node) { // an uplink carries no screen
 		report.Devices = slices.Clone(report.Devices)
@@ -82,7 +83,8 @@ func (s *Service) syncGroupHere(
 		return result, err
 	}
 	c, err := s.loadGroupCall(group, id, report.Readers)
-	result.Denied = slices.DeleteFunc(slices.Clone(report.Readers), func(user string) bool { return c.rights[user].reads })
+	mayRead := func(user string) bool { return c.rights[user].reads }
+	result.Denied = slices.DeleteFunc(slices.Clone(report.Readers), mayRead)
 	return result, err
 }
 
@@ -145,7 +147,9 @@ func (s *Service) pollRoster(
 }
 
 // await returns the roster once it differs from the report's version or refuses a device, or when ctx ends.
-func (r *roster) await(ctx context.Context, node string, report peerop.GroupCallReport) (peerop.GroupCallRoster, error) {
+func (r *roster) await(
+	ctx context.Context, node string, report peerop.GroupCallReport,
+) (peerop.GroupCallRoster, error) {
 	for {
 		result, changed := r.describe(node, report.Devices)
 		if result.Version != report.Version || len(result.Refused) > 0 || ctx.Err() != nil {

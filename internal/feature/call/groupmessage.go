@@ -134,7 +134,8 @@ func rightsInCall(r room.Reader, id room.ID, state *room.State, user string, now
 	case is.Role < state.Needs(room.Reading):
 		return callRights{refusal: errNoRoom(id)}
 	case is.Role < room.Member && needsMembership:
-		return callRights{reads: true, refusal: wire.Errorf(wire.CodeForbidden, "only members can join the call in %s", id.Room)}
+		refusal := wire.Errorf(wire.CodeForbidden, "only members can join the call in %s", id.Room)
+		return callRights{reads: true, refusal: refusal}
 	}
 	silenced := is.Role < state.Needs(room.Message) || state.Silences(r, id, user, now)
 	return callRights{reads: true, silenced: silenced, joined: is.Joined}

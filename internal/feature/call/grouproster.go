@@ -31,7 +31,7 @@ const (
 const leftLost, leftRemoved, leftEnded = "lost", "removed", "ended"
 
 var (
-	errCallFull  = wire.Errorf(wire.CodeTooMany, "the call is full: it can have at most %d participants", maxParticipants)
+	errCallFull  = wire.Errorf(wire.CodeTooMany, "the call is full: the limit is %d participants", maxParticipants)
 	errCallEnded = wire.Errorf(wire.CodeConflict, "the call has ended")
 	errIDTaken   = wire.Errorf(wire.CodeUnavailable, "another participant has this ID; join again").After(checkInterval)
 	errReplaced  = wire.Errorf(wire.CodeConflict, "the user has joined the call on another device")
@@ -265,7 +265,8 @@ func (r *roster) publish(now time.Time) {
 		p := admin.GroupCallParticipant{ID: s.device.ID, User: s.device.User, Screen: s.screen}
 		p.Muted = s.device.Muted || s.rights.silenced
 		p.Speaking = s.speaking && !p.Muted
-		members = append(members, peerop.GroupCallMember{GroupCallParticipant: p, Node: s.node, Silenced: s.rights.silenced})
+		member := peerop.GroupCallMember{GroupCallParticipant: p, Node: s.node, Silenced: s.rights.silenced}
+		members = append(members, member)
 	}
 	if r.published.Version != "" && slices.Equal(members, r.published.Members) {
 		return

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/backup"
-	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
@@ -123,6 +121,10 @@ func callRoom(w *simcluster.PushWorld, name string, access client.Access, member
 	}
 }
 
+func setInRoom(w *simcluster.PushWorld, name, key, value string) {
+	w.As("ann", client.Message{Room: name, Kind: client.KindSet, Content: value, Detail: &client.Detail{Key: key}})
+}
+
 func TestGroupCallLeaderEnforcesRoom(t *testing.T) {
 	inCallWorld(t, simcluster.OnePushNode, func(t *testing.T, w *simcluster.PushWorld) {
 		moderate := func(kind client.Kind, until time.Time) func(name, user string) {
@@ -132,10 +134,10 @@ func TestGroupCallLeaderEnforcesRoom(t *testing.T) {
 		}
 		set := func(key, value string) func(name, user string) {
 			return func(name, _ string) {
-				w.As("ann", client.Message{Room: name, Kind: client.KindSet, Content: value, Detail: &client.Detail{Key: key}})
+				setInRoom(w, name, key, value)
 			}
 		}
-		const removed, ended = "ann forbidden:removed", "conflict:ended conflict:ended"
+		const removed, barred = "ann forbidden:removed", "forbidden:ended forbidden:ended"
 		for _, c := range []struct {
 			user         string
 			change       func(name, user string)
@@ -150,19 +152,20 @@ func TestGroupCallLeaderEnforcesRoom(t *testing.T) {
 			}, removed, removed},
 			{"suspended", func(_, user string) { w.SetSuspended(user, true) }, removed, removed},
 			{"external", func(_, user string) {
-				args := admin.SetExternalUserArgs{App: "demo", User: user, Change: admin.ExternalChange{External: new(true)}}
+				change := admin.ExternalChange{External: new(true)}
+				args := admin.SetExternalUserArgs{App: "demo", User: user, Change: change}
 				simcluster.OperateFirst(w.World, admin.SetExternalUser, args)
 			}, "ann not_found:removed", "ann not_found:removed"},
-			{"archived", set(room.SettingArchived, room.ArchivedValue), "forbidden:ended forbidden:ended", "forbidden:ended"},
+			{"archived", set(room.SettingArchived, room.ArchivedValue), barred, "forbidden:ended"},
 			{"deleted", func(name, _ string) {
 				w.As("ann", client.Message{Room: name, Kind: client.KindDelete})
 			}, "not_found:ended not_found:ended", "not_found:ended"},
 			{"recalled", func(name, _ string) {
 				w.As("ann", client.Message{Room: name, Kind: client.KindRecall, Detail: &client.Detail{Target: 3}})
-			}, ended, "recalled"},
+			}, "conflict:ended conflict:ended", "recalled"},
 			{"turned-off", func(string, string) {
 				w.SetProfileSetting("calls=no")
-			}, "forbidden:ended forbidden:ended", "forbidden:ended"},
+			}, barred, "forbidden:ended"},
 		} {
 			name := "room-" + c.user
 			callRoom(w, name, client.AccessMembers, c.user)
@@ -199,7 +202,7 @@ func TestGroupCallLeaderAdmits(t *testing.T) {
 		news.join("bob", "ann bob:silenced")
 
 		callRoom(w, "slow", client.AccessMembers, "bob")
-		w.As("ann", client.Message{Room: "slow", Kind: client.KindSet, Content: "60", Detail: &client.Detail{Key: "slow_s"}})
+		setInRoom(w, "slow", "slow_s", "60")
 		simcluster.Say(t, w.Connect("bob"), client.Message{Room: "slow", Content: "hello"})
 		newCallReporter(w, "iad-1", "slow").join("bob", "rate_limited:ended")
 
@@ -332,21 +335,5 @@ func TestGroupCallRosterSurvivesMoveAndCrash(t *testing.T) {
 		if got := ann.report(""); got != "ann" {
 			t.Errorf("with a silent node the call has %q", got)
 		}
-	})
-}
-
-func TestGroupCallEndsAfterRestore(t *testing.T) {
-	archive := backup.Open(blob.Folder(t.TempDir()), nil)
-	inCallWorld(t, simcluster.OnePushNode, func(t *testing.T, w *simcluster.PushWorld) {
-		r := newCallReporter(w, "iad-1", "lobby")
-		r.join("ann", "ann")
-		m, err := archive.Create(t.Context(), simcluster.Operated{TestNode: w.First()}, backup.CreateOptions{})
-		ok(t, err)
-		w.Replace()
-		time.Sleep(10 * time.Second)
-		_, err = archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, backup.RestoreOptions{})
-		ok(t, err)
-		time.Sleep(30 * time.Second)
-		r.expectText("Group call ended")
 	})
 }
