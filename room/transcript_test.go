@@ -219,12 +219,7 @@ func (s *fixture) do(t *testing.T, line string) []string {
 		s.last = s.internalCommand(t, verb, strings.Fields(rest)).Append(nil)
 		return s.apply()
 	case "raw":
-		b, err := hex.DecodeString(strings.ReplaceAll(rest, " ", ""))
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.last = b
-		return s.apply()
+		return s.sendRaw(t, rest)
 	case "chatter":
 		s.sendMany(rest)
 	case "forget":
@@ -233,6 +228,15 @@ func (s *fixture) do(t *testing.T, line string) []string {
 		return s.show(t, verb, rest)
 	}
 	return nil
+}
+
+func (s *fixture) sendRaw(t *testing.T, text string) []string {
+	b, err := hex.DecodeString(strings.ReplaceAll(text, " ", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.last = b
+	return s.apply()
 }
 
 // switchGroup directs later commands to another group.
