@@ -3,8 +3,9 @@
 // Each participant has an ICE-lite peer on an in-memory endpoint of the TURN relay, so the forwarder
 // opens no socket. A connection is negotiated once, with three slots for voices and one for a screen.
 //
-// The goroutine that reads a packet offers it to each peer's queue, and never waits. One goroutine
-// per peer owns everything that the peer is sent, so a slow receiver delays nobody else.
+// The goroutine that reads a packet offers it to a queue, and never waits. One goroutine per call
+// sends the voices, and one per peer sends the screen. The relay drops what a client's connection
+// does not take, so a slow receiver delays nobody else.
 package forwarder
 
 import (
@@ -26,6 +27,8 @@ const (
 	speakingHold = 500 * time.Millisecond
 	// maxSpeaking limits the sources that count as speaking at once.
 	maxSpeaking = 128
+	// maxQueuedVoice limits the packets that wait for a call's goroutine. Further ones are dropped.
+	maxQueuedVoice = 64
 )
 
 // ErrClosed is the error of Join after Call.Close.
@@ -36,15 +39,15 @@ type Config struct{ Relay *turnrelay.Relay }
 
 // Forwarder opens the calls of one node. It and its calls and peers are safe for concurrent use.
 type Forwarder struct {
-	relay *turnrelay.Relay
-	peers sync.WaitGroup
+	relay   *turnrelay.Relay
+	running sync.WaitGroup
 }
 
 // New returns a forwarder. It runs nothing until somebody joins.
 func New(cfg Config) *Forwarder { return &Forwarder{relay: cfg.Relay} }
 
 // Wait returns when all peers have ended. Close the calls first.
-func (f *Forwarder) Wait() { f.peers.Wait() }
+func (f *Forwarder) Wait() { f.running.Wait() }
 
 // Call is this node's part of one group call.
 type Call struct {
@@ -58,12 +61,18 @@ type Call struct {
 	// mu is never held during a call to pion, the relay or a callback.
 	mu     sync.Mutex
 	closed bool
-	peers  []*Peer // replaced on each change, so that it can be read after unlocking
+	peers  []*Peer          // replaced on each change, so that it can be read after unlocking
+	voices chan voicePacket // to sendVoices, which runs while there are peers; otherwise nil
 	// loudest spares the peers the voices that none would pick. It has one more slot than they do,
 	// because nobody hears their own voice.
 	loudest       *media.Picker
 	spoke         map[uint32]time.Time
 	keyFrameAsked time.Time
+}
+
+type voicePacket struct {
+	media.Packet
+	peers []*Peer
 }
 
 // share is one period in which a source shares its screen. Viewers compare it by address.
@@ -115,18 +124,27 @@ func (c *Call) Receive(p media.Packet) {
 func (c *Call) forwardVoice(p media.Packet) {
 	now := time.Now()
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if p.Level >= media.Speech {
 		c.markSpeaking(p.Source, now)
 	}
-	_, loud := c.loudest.Admit(p.Source, p.Level, now)
-	peers := c.peers
-	c.mu.Unlock()
-	if !loud {
-		return
+	if _, loud := c.loudest.Admit(p.Source, p.Level, now); loud {
+		offer(c.voices, voicePacket{p, c.peers})
 	}
-	for _, peer := range peers {
-		if peer.id != p.Source && peer.connected.Load() {
-			offer(peer.voiceQueue, p)
+}
+
+// sendVoices serves all peers of a call, because waking a goroutine for each would cost almost as
+// much as sending.
+func sendVoices(queue <-chan voicePacket) {
+	for p := range queue {
+		now := time.Now()
+		for _, peer := range p.peers {
+			if peer.id == p.Source || !peer.connected.Load() || peer.isClosed() {
+				continue
+			}
+			if i, ok := peer.picker.Admit(p.Source, p.Level, now); ok {
+				peer.voices[i].write(p.Packet, now)
+			}
 		}
 	}
 }
@@ -229,17 +247,28 @@ func (c *Call) add(p *Peer) error {
 	if slices.ContainsFunc(c.peers, func(other *Peer) bool { return other.id == p.id }) {
 		return errors.New("the participant is already in the call")
 	}
+	if c.voices == nil {
+		queue := make(chan voicePacket, maxQueuedVoice)
+		c.voices = queue
+		c.forwarder.running.Go(func() { sendVoices(queue) })
+	}
 	c.peers = append(slices.Clip(c.peers), p)
-	c.forwarder.peers.Go(p.run)
+	c.forwarder.running.Go(p.run)
 	return nil
 }
 
 func (c *Call) remove(p *Peer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := slices.Index(c.peers, p); i >= 0 {
-		c.peers = slices.Concat(c.peers[:i], c.peers[i+1:])
-		c.loudest.Remove(p.id)
-		delete(c.spoke, p.id)
+	i := slices.Index(c.peers, p)
+	if i < 0 {
+		return
+	}
+	c.peers = slices.Concat(c.peers[:i], c.peers[i+1:])
+	c.loudest.Remove(p.id)
+	delete(c.spoke, p.id)
+	if len(c.peers) == 0 {
+		close(c.voices)
+		c.voices = nil
 	}
 }

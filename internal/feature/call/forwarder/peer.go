@@ -23,7 +23,7 @@ const (
 	// tickInterval is how often a viewer looks at its timeouts while no packet comes.
 	tickInterval = 250 * time.Millisecond
 	// These limit the packets that wait for a peer's goroutine. Further ones are dropped.
-	maxQueuedVoice, maxQueuedScreen, maxQueuedFeedback = 64, 512, 16
+	maxQueuedScreen, maxQueuedFeedback = 512, 16
 )
 
 // Participant is a device that joins a call at this node.
@@ -47,20 +47,21 @@ type Peer struct {
 	endpoint *turnrelay.Endpoint
 	conn     *webrtc.PeerConnection
 
-	done                    chan struct{}
-	closeOnce               sync.Once
-	connected               atomic.Bool
-	maySpeak, mayShare      atomic.Bool
-	hasVoice, hasScreen     atomic.Bool // whether a goroutine reads that track
-	screenSSRC              atomic.Uint32
-	voiceQueue, screenQueue chan media.Packet
-	feedback                chan []rtcp.Packet
-	keyFrameWanted          chan struct{}
+	done                chan struct{}
+	closeOnce           sync.Once
+	connected           atomic.Bool
+	maySpeak, mayShare  atomic.Bool
+	hasVoice, hasScreen atomic.Bool // whether a goroutine reads that track
+	screenSSRC          atomic.Uint32
+	screenQueue         chan media.Packet
+	feedback            chan []rtcp.Packet
+	keyFrameWanted      chan struct{}
 
-	// Owned by run.
+	// Owned by sendVoices.
 	picker *media.Picker
 	voices [media.Speakers]voiceSlot
-	viewer viewer
+
+	viewer viewer // owned by run
 }
 
 // Join adds a participant, and returns the answer to its offer. It waits for no network. The peer
@@ -76,7 +77,6 @@ func (c *Call) Join(ctx context.Context, who Participant) (*Peer, string, error)
 	p := &Peer{
 		call: c, id: who.ID, grant: who.Grant, onEnd: who.OnEnd,
 		done:           make(chan struct{}),
-		voiceQueue:     make(chan media.Packet, maxQueuedVoice),
 		screenQueue:    make(chan media.Packet, maxQueuedScreen),
 		feedback:       make(chan []rtcp.Packet, maxQueuedFeedback),
 		keyFrameWanted: make(chan struct{}, 1),
@@ -211,20 +211,15 @@ func (p *Peer) release() {
 	_ = p.endpoint.Close()
 }
 
-// serve sends the participant its media until the peer ends.
+// serve sends the participant the screen until the peer ends.
 func (p *Peer) serve() {
-	ticker, started := time.NewTicker(tickInterval), time.Now()
-	defer ticker.Stop()
+	timer, started := time.NewTimer(untilNextTick()), time.Now()
+	defer timer.Stop()
 	for !p.isClosed() {
 		select {
 		case <-p.done:
 		case <-p.endpoint.Done():
 			return
-		case packet := <-p.voiceQueue:
-			now := time.Now()
-			if i, ok := p.picker.Admit(packet.Source, packet.Level, now); ok {
-				p.voices[i].write(packet, now)
-			}
 		case packet := <-p.screenQueue:
 			p.currentViewer().receive(packet, time.Now())
 		case packets := <-p.feedback:
@@ -233,7 +228,8 @@ func (p *Peer) serve() {
 			if ssrc := p.screenSSRC.Load(); ssrc != 0 {
 				_ = p.conn.WriteRTCP([]rtcp.Packet{&rtcp.PictureLossIndication{MediaSSRC: ssrc}})
 			}
-		case <-ticker.C:
+		case <-timer.C:
+			timer.Reset(untilNextTick())
 			if p.connected.Load() {
 				p.tick()
 			} else if time.Since(started) > connectTimeout {
@@ -241,6 +237,11 @@ func (p *Peer) serve() {
 			}
 		}
 	}
+}
+
+// untilNextTick lets all peers share one wake-up of the process.
+func untilNextTick() time.Duration {
+	return tickInterval - time.Duration(time.Now().UnixNano())%tickInterval
 }
 
 func (p *Peer) tick() {

@@ -104,7 +104,7 @@ func newFeedback() (*interceptor.Registry, error) {
 	reports, reportErr := report.NewReceiverInterceptor(report.WithReceiverLoggerFactory(Quiet))
 	arrivals, arrivalErr := twcc.NewSenderInterceptor(twcc.WithLoggerFactory(Quiet))
 	registry := &interceptor.Registry{}
-	registry.Add(nacks)
+	registry.Add(lazyFactory{nacks})
 	registry.Add(reports)
 	registry.Add(arrivals)
 	return registry, errors.Join(nackErr, reportErr, arrivalErr)
