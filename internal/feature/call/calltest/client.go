@@ -48,6 +48,7 @@ type Client struct {
 	turn      *turn.Client
 	wishes    wishes
 	requests  int // for keyframes
+	nacks     int
 	watchers  map[*[]Packet]bool
 }
 
@@ -135,7 +136,7 @@ func (c *Client) Connect(ctx context.Context, relay Relay, answer string) error 
 	}
 	levelExtension := rtc.ExtensionID(c.voice.GetParameters().RTPParameters, sdp.AudioLevelURI)
 	c.running.Go(func() { c.send(levelExtension) })
-	c.running.Go(c.readKeyFrameRequests)
+	c.running.Go(c.readFeedback)
 	return nil
 }
 

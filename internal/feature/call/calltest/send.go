@@ -62,20 +62,30 @@ func (c *Client) KeyFrameRequests() int {
 	return c.requests
 }
 
-func (c *Client) readKeyFrameRequests() {
+// NACKs returns how often the client was asked to send packets again. It never does.
+func (c *Client) NACKs() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nacks
+}
+
+func (c *Client) readFeedback() {
 	for {
 		packets, _, err := c.screen.ReadRTCP()
 		if err != nil {
 			return
 		}
+		c.mu.Lock()
 		for _, packet := range packets {
-			if _, ok := packet.(*rtcp.PictureLossIndication); ok {
-				c.mu.Lock()
+			switch packet.(type) {
+			case *rtcp.PictureLossIndication:
 				c.requests++
 				c.wishes.keyFrame = true
-				c.mu.Unlock()
+			case *rtcp.TransportLayerNack:
+				c.nacks++
 			}
 		}
+		c.mu.Unlock()
 	}
 }
 

@@ -240,6 +240,22 @@ func TestLossIsRepairedWithoutAPause(t *testing.T) {
 	})
 }
 
+func TestSharerIsAskedForLostPackets(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fixture) {
+		sharer := f.join(1)
+		sharer.Share(ScreenBitRate)
+		time.Sleep(time.Second)
+		before := sharer.NACKs()
+		f.net.CutOneWay([]string{hostOf(1)}, []string{"10.0.0.1"})
+		time.Sleep(200 * time.Millisecond)
+		f.net.Heal()
+		time.Sleep(time.Second)
+		if after := sharer.NACKs(); before != 0 || after == 0 {
+			t.Errorf("the sharer got %d NACKs before the loss, and %d after", before, after)
+		}
+	})
+}
+
 func TestDistantViewerOpensItsWindow(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fixture) {
 		f.distant.Store(hostOf(2), 150*time.Millisecond)
