@@ -174,7 +174,7 @@ func (s *Service) startForFirst(
 	for _, d := range devices {
 		// The user's own refusal comes first, so that an outsider learns nothing about the room.
 		err, left := cmp.Or(c.rights[d.User].refusal, c.barred), leftEnded
-		if c.rights[d.User].refusal != nil && c.barred == nil {
+		if own := c.rights[d.User]; !own.reads || own.refusal != nil && c.barred == nil {
 			left = leftRemoved
 		}
 		if err == nil && d.Seq != 0 {

@@ -106,13 +106,22 @@ func (s *Service) sendReport(ctx context.Context, c *localCall, r peerop.GroupCa
 	return err
 }
 
+// knownReason limits a leader's reason to those of the protocol. The leader may be a site's, and the
+// reason becomes the label of a metric.
+func knownReason(left string) string {
+	if left == leftLost || left == leftEnded {
+		return left
+	}
+	return leftRemoved
+}
+
 // applyRoster carries out the leader's verdicts. localCalls.mu is held.
 func (s *Service) applyRoster(c *localCall, r peerop.GroupCallReport, roster peerop.GroupCallRoster) {
 	for _, refusal := range roster.Refused {
 		if d := c.deviceWithID(refusal.ID); d != nil && d.seq == 0 && refusal.Error != nil {
 			s.local.refuse(d, refusal.Error)
 		} else if d != nil {
-			s.local.end(d, cmp.Or(refusal.Left, leftRemoved))
+			s.local.end(d, knownReason(refusal.Left))
 		}
 	}
 	for _, user := range roster.Denied {

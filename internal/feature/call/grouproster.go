@@ -31,7 +31,8 @@ const (
 const leftLost, leftRemoved, leftEnded = "lost", "removed", "ended"
 
 var (
-	errCallFull  = wire.Errorf(wire.CodeTooMany, "the call is full: the limit is %d participants", maxParticipants)
+	errCallFull = wire.Errorf(wire.CodeTooMany, "the call is full: the limit is %d participants", maxParticipants).
+			WithReason("call_full")
 	errCallEnded = wire.Errorf(wire.CodeConflict, "the call has ended")
 	errIDTaken   = wire.Errorf(wire.CodeUnavailable, "another participant has this ID; join again").After(checkInterval)
 	errReplaced  = wire.Errorf(wire.CodeConflict, "the user has joined the call on another device")
@@ -108,6 +109,12 @@ func (r *roster) receive(
 	}
 	from := cmp.Or(r.reporters[node], new(reporter))
 	if report.Serial < from.serial {
+		// Silence would tell an outsider that the room has a call.
+		for _, d := range report.Devices {
+			if refusal := rights[d.User].refusal; refusal != nil {
+				from.refused[d.ID] = refusalOf(d.ID, refusal, leftRemoved)
+			}
+		}
 		return true
 	}
 	refusedBefore := from.refused

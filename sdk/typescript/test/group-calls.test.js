@@ -110,7 +110,8 @@ test('a closing page leaves without waiting, and a given track is stopped', asyn
 })
 
 for (const [reason, error] of [
-  ['full', new StarlingError('too_many', '', { retryable: true })],
+  ['full', new StarlingError('too_many', '', { retryable: true, reason: 'call_full' })],
+  ['failed', new StarlingError('too_many', '', { retryable: true })],
   ['quota', new StarlingError('rate_limited', '', { retryable: true, quota: 'call_bytes' })],
   ['failed', new StarlingError('forbidden', '')],
   ['failed', new StarlingError('overloaded', '', { retryable: true })],

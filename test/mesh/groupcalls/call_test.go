@@ -181,8 +181,9 @@ func TestFullCall(t *testing.T) {
 		}
 		joins.Wait()
 		late := w.connect("late", 1)
-		if err := w.expectRefusal(late, "lobby", wire.CodeTooMany); !strings.Contains(err.Message, "50 participants") {
-			t.Errorf("the refusal is %q", err.Message)
+		err := w.expectRefusal(late, "lobby", wire.CodeTooMany)
+		if !strings.Contains(err.Message, "50 participants") || err.Reason != "call_full" {
+			t.Errorf("the refusal is %q, with the reason %q", err.Message, err.Reason)
 		}
 		first.do("leave")
 		time.Sleep(time.Second)

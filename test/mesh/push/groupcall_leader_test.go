@@ -194,6 +194,11 @@ func TestGroupCallLeaderAdmits(t *testing.T) {
 		if secret.report("", "ann", "eve"); !slices.Equal(secret.roster.Denied, []string{"eve"}) {
 			t.Errorf("the denied readers are %q", secret.roster.Denied)
 		}
+		outsider := peerop.GroupCallDevice{GroupCallParticipant: admin.GroupCallParticipant{ID: 999, User: "eve"}}
+		ok(t, secret.ask(t.Context(), peerop.GroupCallReport{Serial: 1, Devices: []peerop.GroupCallDevice{outsider}}))
+		if len(secret.roster.Refused) != 1 {
+			t.Errorf("an outsider in an overtaken report gets the refusals %v", secret.roster.Refused)
+		}
 
 		callRoom(w, "news", client.AccessChannel, "bob")
 		news := newCallReporter(w, "iad-1", "news")
@@ -207,7 +212,7 @@ func TestGroupCallLeaderAdmits(t *testing.T) {
 		newCallReporter(w, "iad-1", "slow").join("bob", "rate_limited:ended")
 
 		w.SetProfileSetting("reserved_rooms=order-*")
-		newCallReporter(w, "iad-1", "order-1").join("bob", "not_found:ended")
+		newCallReporter(w, "iad-1", "order-1").join("bob", "not_found:removed") // as for a private room
 
 		direct := newCallReporter(w, "iad-1", client.DirectRoom("ann", "bob"))
 		direct.join("ann", "ann")

@@ -228,7 +228,7 @@ export class GroupCall {
   #reasonOf(error: Error): GroupCallEndReason {
     if (!(error instanceof StarlingError)) return 'failed'
     if (error.quota) return 'quota'
-    if (error.code === 'too_many') return 'full'
+    if (error.reason === 'call_full') return 'full'
     return this.#state.since && accessErrors.includes(error.code) ? 'removed' : 'failed'
   }
 

@@ -34,6 +34,7 @@ function failureText(error: Error | undefined, labels: Labels): string {
     not_found: labels.roomUnavailable,
     encrypted: words.encrypted,
     rate_limited: words.tooOften,
+    too_many: words.tooOften,
     region: words.region,
     unsupported: words.unsupported,
   }
