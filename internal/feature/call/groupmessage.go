@@ -71,8 +71,8 @@ func (s *Service) loadGroupCall(group uint32, id room.ID, users []string) (store
 			state.Access = room.Direct
 		case app.Open && !app.Reserves(id.Room):
 			state.Access = room.Open
-		default:
-			state.Deleted = true
+		default: // a missing room must look like a private one
+			state.Access, state.Deleted = room.Group, true
 		}
 		if !exists {
 			moved = s.cfg.Router.Elsewhere(r, id)
