@@ -119,7 +119,7 @@ func TestOnlyNoiseCarriesItsLevel(t *testing.T) {
 	slot := voiceSlot{track: &out, extension: 1}
 	slot.write(media.Packet{Source: 1, Level: media.Speech - 1}, time.Now())
 	slot.write(media.Packet{Source: 2, Level: media.Speech}, time.Now())
-	if !slices.Equal(out[0].GetExtension(1), []byte{51}) || out[1].Extension {
+	if len(out) != 2 || !slices.Equal(out[0].GetExtension(1), []byte{51}) || out[1].Extension {
 		t.Errorf("got %v", out)
 	}
 }
