@@ -174,7 +174,9 @@ func (s *Service) startForFirst(
 	for _, d := range devices {
 		// The user's own refusal comes first, so that an outsider learns nothing about the room.
 		err, left := cmp.Or(c.rights[d.User].refusal, c.barred), leftEnded
-		if own := c.rights[d.User]; !own.reads || own.refusal != nil && c.barred == nil {
+		own := c.rights[d.User]
+		isOutsider := !own.reads && !c.deleted
+		if isOutsider || own.refusal != nil && c.barred == nil {
 			left = leftRemoved
 		}
 		if err == nil && d.Seq != 0 {

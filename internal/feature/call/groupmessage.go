@@ -29,8 +29,9 @@ type storedCall struct {
 	caller string
 	since  time.Time
 	// barred is set if the room allows no call now. An open one must end.
-	barred error
-	rights map[string]callRights
+	barred  error
+	rights  map[string]callRights
+	deleted bool // the room has existed
 }
 
 // callRights is what a room allows one user in its call.
@@ -66,6 +67,7 @@ func (s *Service) loadGroupCall(group uint32, id room.ID, users []string) (store
 		state, exists := room.Load(r, id)
 		switch {
 		case exists:
+			c.deleted = state.Deleted
 			c.readMessage(r, &state)
 		case room.Parties(id.Room) != nil: // the call's message can create the room, as any message can
 			state.Access = room.Direct
