@@ -30,7 +30,7 @@ type callView struct {
 	Phase, Reason, Error, Node, Protocol, Microphone string
 	Listed, Speaking, Muted, Hears                   []string
 	Screen                                           bool
-	Packets                                          int // of audio, received
+	Packets, Frames                                  int // received, of audio and of the screen
 }
 
 // startMeeting starts a cluster with a private group of the users, which the first owns.
@@ -48,7 +48,8 @@ func startMeeting(t *testing.T, users ...string) *meeting {
 	for _, user := range users[1:] {
 		m.run(t, "rooms", "add-member", meetingRoom, user)
 	}
-	return &meeting{t: t, mesh: m, users: users, pageOf: map[string]*tab{}, script: string(script.OutputFiles[0].Contents)}
+	code := string(script.OutputFiles[0].Contents)
+	return &meeting{t: t, mesh: m, users: users, pageOf: map[string]*tab{}, script: code}
 }
 
 // emptyPage is a page of the nodes' origin that runs no script.
@@ -171,9 +172,14 @@ func (m *meeting) awaitVoices(loud ...string) {
 	})
 }
 
+// awaitScreen waits for further frames, because a frozen screen looks the same.
 func (m *meeting) awaitScreen(sharer string) {
 	m.t.Helper()
+	before := m.observe()
 	m.await("sees the screen of "+sharer, m.present, func(user string, v callView) bool {
-		return v.Screen == (user != sharer)
+		if user == sharer {
+			return !v.Screen
+		}
+		return v.Screen && v.Frames > before[user].Frames+2
 	})
 }

@@ -6,6 +6,7 @@ import { joinGroupCall, watchGroupCall } from '../dist/group-calls.js'
 import { StarlingError } from '../dist/starling.js'
 
 const newTrack = () => ({ addEventListener() {}, stop() { this.stopped = true } })
+const deny = () => Promise.reject(new DOMException('', 'NotAllowedError'))
 const [alice, bob] = [{ id: 1, user: 'alice' }, { id: 2, user: 'bob' }]
 const inCall = { version: 'a', self: 1, participants: [alice, bob] }
 
@@ -13,7 +14,12 @@ class Connection {
   transceivers = []
   addTransceiver() {
     const sender = { async replaceTrack(track) { this.track = track } }
-    const receiver = { track: {}, sources: [], getSynchronizationSources: () => [], getContributingSources: () => receiver.sources }
+    const receiver = {
+      track: {},
+      sources: [],
+      getSynchronizationSources: () => [],
+      getContributingSources: () => receiver.sources,
+    }
     this.transceivers.push({ sender, receiver })
     return { sender, receiver }
   }
@@ -84,12 +90,14 @@ test('leaving during the join frees the microphone at once, and leaves after the
   call.leave()
   assert.deepEqual([track.stopped, connections[0].closed, actions(requests)], [true, true, 'join'])
   await answer(inCall)
-  assert.deepEqual([call.state.reason, actions(requests), requests[1].device], ['left', 'join leave', requests[0].device])
+  assert.deepEqual([call.state.reason, actions(requests)], ['left', 'join leave'])
+  assert.equal(requests[1].device, requests[0].device)
 })
 
 test('a microphone that is allowed after leaving is closed, and nothing is sent', async (t) => {
   let allow
-  const { call, requests, track } = await start(t, { getUserMedia: () => new Promise((resolve) => { allow = resolve }) })
+  const getUserMedia = () => new Promise((resolve) => { allow = resolve })
+  const { call, requests, track } = await start(t, { getUserMedia })
   call.leave()
   allow({ getTracks: () => [track] })
   await settled()
@@ -97,7 +105,7 @@ test('a microphone that is allowed after leaving is closed, and nothing is sent'
 })
 
 test('without a microphone the user listens', async (t) => {
-  const { call, requests } = await join(t, { getUserMedia: () => Promise.reject(new DOMException('', 'NotAllowedError')) })
+  const { call, requests } = await join(t, { getUserMedia: deny })
   assert.deepEqual([call.state.problem, requests[0].muted], ['microphoneDenied', true])
 })
 
@@ -148,7 +156,8 @@ test('a lost device joins again with its microphone and screen, although its for
   assert.deepEqual([call.state.phase, call.state.participants.map(({ id }) => id)], ['connected', [2, 3]])
   await answer({ version: 'c', self: 3, participants: [bob, { ...alice, id: 3, screen: true }] })
   const sent = connections[1].transceivers.map(({ sender }) => sender.track)
-  assert.deepEqual([sent[0] === track, sent[3] === screen, track.stopped, screen.stopped], [true, true, undefined, undefined])
+  assert.deepEqual([sent[0] === track, sent[3] === screen], [true, true])
+  assert.deepEqual([track.stopped, screen.stopped], [undefined, undefined])
 })
 
 test('an interrupted connection is replaced, unless it recovers', async (t) => {
@@ -212,7 +221,7 @@ test('a participant is speaking while packets name them', async (t) => {
 
 test('blocked audio is reported, and can be resumed', async (t) => {
   let clicked = false
-  const { call } = await join(t, { play: async () => clicked || Promise.reject(new DOMException('', 'NotAllowedError')) })
+  const { call } = await join(t, { play: async () => clicked || deny() })
   assert.equal(call.state.audioBlocked, true)
   clicked = true
   call.resumeAudio()
@@ -228,7 +237,8 @@ test('a watcher reports changes only, and stops after an error', async (t) => {
     versions.push(JSON.parse(request).version)
     return results.shift() ?? Promise.reject(new StarlingError('forbidden', ''))
   }
-  watchGroupCall({ query }, 'team', ({ call, participants }) => seen.push([call?.seq, participants.length]), ({ code }) => seen.push(code))
+  const onChange = ({ call, participants }) => seen.push([call?.seq, participants.length])
+  watchGroupCall({ query }, 'team', onChange, ({ code }) => seen.push(code))
   for (let i = 0; i < 6; i++) {
     await settled()
     t.mock.timers.tick(250)

@@ -17,7 +17,8 @@ let setup
 export async function prepare(options) {
   setup = options
   audio = new AudioContext({ sampleRate })
-  const button = Object.assign(document.createElement('button'), { textContent: 'Play', onclick: () => audio.resume() })
+  const button = Object.assign(document.createElement('button'), { textContent: 'Play' })
+  button.onclick = () => audio.resume()
   document.body.replaceChildren(button)
   window.RTCPeerConnection = class extends RTCPeerConnection {
     constructor(config) {
@@ -141,7 +142,8 @@ async function statsOf({ connection }) {
   const pair = stats.get(selected) ?? all.find((s) => s.selected)
   const voices = all.filter((s) => s.type === 'inbound-rtp' && s.kind === 'audio')
   const packets = voices.reduce((sum, { packetsReceived }) => sum + packetsReceived, 0)
-  return { protocol: stats.get(pair?.localCandidateId)?.relayProtocol, packets }
+  const frames = all.find((s) => s.type === 'inbound-rtp' && s.kind === 'video')?.framesDecoded
+  return { protocol: stats.get(pair?.localCandidateId)?.relayProtocol, packets, frames }
 }
 
 /** Returns what each participant of the page sees and hears now, as JSON. */

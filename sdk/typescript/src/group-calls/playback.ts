@@ -1,4 +1,4 @@
-/** @internal Plays the call's audio. Each track has its own element, because some browsers play only one of a stream. */
+/** @internal Plays the call's audio. Each track has its own element: some browsers play only one of a stream. */
 export class Playback {
   #elements: HTMLAudioElement[] = []
   #speaker = ''
