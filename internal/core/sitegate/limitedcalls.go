@@ -13,7 +13,7 @@ import (
 func limitGroupCalls() {
 	limitOp(peerop.SyncGroupCall, func(l *limit, a peerop.SyncGroupCallArgs) bool {
 		own := func(d peerop.GroupCallDevice) bool { return l.owns(a.App, d.User) }
-		return slices.ContainsFunc(a.Report.Devices, own) || l.reads(a.App, a.Room)
+		return len(a.Report.Devices) == 0 || slices.ContainsFunc(a.Report.Devices, own) || l.reads(a.App, a.Room)
 	}, func(l *limit, a peerop.SyncGroupCallArgs) bool { return l.site.MayStore(a.Room) })
 	rule := limitedRules[peerop.SyncGroupCall.Name]
 	rule.serve = (*limit).syncGroupCall
@@ -34,6 +34,10 @@ func (l *limit) syncGroupCall(q *wire.Query, next func(*wire.Query) ([]byte, err
 		refusal := wire.Errorf(wire.CodeForbidden,
 			"the limited site %q is not the home of %q: join this call through another node", l.site.Name, d.User)
 		refused = append(refused, peerop.GroupCallRefusal{ID: d.ID, Error: refusal, Left: "removed"})
+	}
+	// Watchers of a room that they have just left ask too, so this is not logged as an abuse.
+	if len(devices) == 0 && !l.reads(a.App, a.Room) && l.err == nil {
+		return nil, wire.Errorf(wire.CodeForbidden, "no user of the limited site %q may read room %q", l.site.Name, a.Room)
 	}
 	if l.err != nil {
 		return nil, l.err
