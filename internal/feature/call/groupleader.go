@@ -69,10 +69,12 @@ func (s *Service) syncGroupHere(
 	if err != nil {
 		return none, err
 	}
-	if m, _ := s.cfg.Cluster.View().Member(p.Node); !s.cfg.Cluster.AllowsTransit(id, group, m.Region) {
+	m, _ := s.cfg.Cluster.View().Member(p.Node)
+	if !s.cfg.Cluster.AllowsTransit(id, group, m.Region) {
 		return none, wire.Errorf(wire.CodeRegion, "the call in %q must not pass through node %s", id.Room, p.Node)
 	}
-	if s.cfg.Cluster.BeyondUplink(p.Node) { // an uplink carries no screen
+	// An uplink carries no screen. Ordinary nodes can show one to each other, even in a site's room.
+	if s.cfg.Cluster.State().IsSite(m.Region) && s.cfg.Cluster.BeyondUplink(p.Node) {
 		report.Devices = slices.Clone(report.Devices)
 		for i := range report.Devices {
 			report.Devices[i].Screen = false

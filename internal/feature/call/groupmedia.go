@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // NewTrunk connects the service to the mesh, which must not run yet. The caller must run the result.
@@ -34,8 +35,8 @@ func (s *Service) openMedia(id room.ID) *localMedia {
 // connect exchanges media with the nodes of a roster. The leader lists only nodes that may serve the room.
 //
 // A participant's own node stops what the room forbids. Leaving such sources out here as well covers a
-// node that has lost the leader.
-func (m *localMedia) connect(self string, members []peerop.GroupCallMember, voiceOnly bool) {
+// node that has lost the leader. The result is false if this node's uplink has no room for the call.
+func (m *localMedia) connect(self string, members []peerop.GroupCallMember, voiceOnly bool) bool {
 	nodes := map[string][]uint32{}
 	var sharer uint32
 	for _, member := range members {
@@ -51,9 +52,12 @@ func (m *localMedia) connect(self string, members []peerop.GroupCallMember, voic
 		}
 		nodes[member.Node] = sources
 	}
-	m.remote.SetNodes(nodes)
 	m.local.SetScreen(sharer)
+	return m.remote.SetNodes(nodes)
 }
+
+var errUplinkFull = wire.Errorf(wire.CodeTooMany,
+	"the uplink of this site's node already carries %d group calls, which is its limit", mesh.MaxFlows)
 
 func (m *localMedia) close() {
 	m.remote.Close()

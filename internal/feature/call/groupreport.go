@@ -148,8 +148,13 @@ func (s *Service) applyRoster(c *localCall, r peerop.GroupCallReport, roster pee
 			s.local.end(d, leftLost)
 		}
 	}
-	if c.media != nil {
-		c.media.connect(s.cfg.Cluster.Node, roster.Members, c.view.VoiceOnly)
+	if c.media == nil || c.media.connect(s.cfg.Cluster.Node, roster.Members, c.view.VoiceOnly) {
+		return
+	}
+	for _, reported := range r.Devices {
+		if d := c.deviceWithID(reported.ID); d != nil && reported.Seq == 0 {
+			s.local.refuse(d, errUplinkFull)
+		}
 	}
 }
 
