@@ -46,7 +46,8 @@
 //
 // Such a node is a leaf: its only connection out of the site is its uplink to one ordinary node, its
 // hub. The hub splices streams, so that the leaf and all ordinary nodes see links to each other.
-// Other sites are linked on demand, by [Mesh.Reach]. See docs/adr/0053-a-site-is-a-leaf.md.
+// Other sites are linked on demand, by [Mesh.Reach]. Datagrams cross an uplink in flows; see
+// [Mesh.SetFlow]. See docs/adr/0053-a-site-is-a-leaf.md.
 //
 // # Terms
 //

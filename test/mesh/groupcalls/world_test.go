@@ -44,12 +44,8 @@ func runWorld(t *testing.T, regions []string, before func(*simcluster.NodeSetup)
 		if len(regions) == 1 {
 			w.Survive = geo.SurviveNone
 		}
-		defer func() {
-			for _, cleanup := range slices.Backward(w.cleanups) {
-				cleanup()
-			}
-			w.StopAll()
-		}()
+		defer w.StopAll()
+		defer w.cleanUp()
 		w.StartAll()
 		w.AwaitDirectory("level 7", func(s *directory.State) bool { return s.Level() >= directory.LevelRelease07 })
 		w.set("calls=yes")
