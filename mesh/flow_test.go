@@ -119,7 +119,8 @@ func TestHubLimitsFlows(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		extra := FlowID{MaxFlows}
-		for _, body := range [][]byte{nil, {1}, append(extra[:], 200), append(extra[:], 1, 'a'), appendFlowNodes(extra[:], to)} {
+		malformed := [][]byte{nil, {1}, append(extra[:], 200), append(extra[:], 1, 'a')}
+		for _, body := range append(malformed, appendFlowNodes(extra[:], to)) {
 			uplink.uplink.send(controlFlow, body)
 		}
 		time.Sleep(time.Second)
@@ -190,7 +191,8 @@ func TestVoiceBesideChatOnUplink(t *testing.T) {
 				delays := w.flows.take()
 				for _, way := range []string{"s0>" + other.cfg.Node, other.cfg.Node + ">s0"} {
 					arrived := len(delays[way])
-					timely := slices.DeleteFunc(delays[way], func(d time.Duration) bool { return d > c.line.rtt/2+60*time.Millisecond })
+					late := func(d time.Duration) bool { return d > c.line.rtt/2+60*time.Millisecond }
+					timely := slices.DeleteFunc(delays[way], late)
 					t.Logf("%s: of %d packets, %d arrived, %d at most 60 ms late", way, packets, arrived, len(timely))
 					if float64(arrived) < c.arrives*packets {
 						t.Errorf("want a share of %v to arrive", c.arrives)
@@ -234,7 +236,8 @@ func TestBreakerAcceptsLongerRoute(t *testing.T) {
 			}
 			return n
 		}
-		if n := pauses(least, time.Second) + pauses(time.Second, breakerPatience/2) + pauses(least, time.Second); n != 0 {
+		n := pauses(least, time.Second) + pauses(time.Second, breakerPatience/2) + pauses(least, time.Second)
+		if n != 0 {
 			t.Errorf("a short queue caused %d pauses", n)
 		}
 		if n := pauses(700*time.Millisecond, time.Minute); n != 1 {

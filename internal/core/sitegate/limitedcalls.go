@@ -37,7 +37,8 @@ func (l *limit) syncGroupCall(q *wire.Query, next func(*wire.Query) ([]byte, err
 	}
 	// Watchers of a room that they have just left ask too, so this is not logged as an abuse.
 	if len(devices) == 0 && !l.reads(a.App, a.Room) && l.err == nil {
-		return nil, wire.Errorf(wire.CodeForbidden, "no user of the limited site %q may read room %q", l.site.Name, a.Room)
+		return nil, wire.Errorf(wire.CodeForbidden,
+			"no user of the limited site %q may read room %q", l.site.Name, a.Room)
 	}
 	if l.err != nil {
 		return nil, l.err

@@ -98,7 +98,8 @@ func TestCallStartsAtOfflineSite(t *testing.T) {
 		ann.Share(0)
 
 		c, began := w.connect("pia", 1), time.Now()
-		if err := w.expectRefusal(c, lobby, wire.CodeUnavailable); err.OfflineSite == "" || time.Since(began) > 2*time.Second {
+		err := w.expectRefusal(c, lobby, wire.CodeUnavailable)
+		if err.OfflineSite == "" || time.Since(began) > 2*time.Second {
 			t.Errorf("a join in a distant room gave %v after %v", err, time.Since(began))
 		}
 		w.Net.Heal()
@@ -136,7 +137,8 @@ func TestUplinkCarriesOneSpeakerAndNoScreen(t *testing.T) {
 			t.Errorf("the screens %v have crossed the uplink, and bob sees %v", seen, shown)
 		}
 		const packets = int(talk / calltest.VoiceInterval)
-		for way, share := range map[string]float64{"up": timely(atAnn, pia, packets), "down": timely(atPia, bob, packets)} {
+		shares := map[string]float64{"up": timely(atAnn, pia, packets), "down": timely(atPia, bob, packets)}
+		for way, share := range shares {
 			if t.Logf("%s: %.0f %% of the voice is at most 60 ms late", way, 100*share); share < 0.8 {
 				t.Error("want at least 80 %")
 			}
@@ -144,7 +146,8 @@ func TestUplinkCarriesOneSpeakerAndNoScreen(t *testing.T) {
 		// One copy goes up for both PoPs, so each direction carries the same.
 		sent, received := w.voiceBytes(box)
 		sent, received = sent-sentBefore, received-receivedBefore
-		if t.Logf("%d bytes up and %d down in %v", sent, received, talk); sent == 0 || sent > received || received > sent*5/4 {
+		t.Logf("%d bytes up and %d down in %v", sent, received, talk)
+		if sent == 0 || sent > received || received > sent*5/4 {
 			t.Error("want one speaker in each direction")
 		}
 	})

@@ -83,7 +83,8 @@ func TestLimitedSiteJoinsOnlyWithItsUsers(t *testing.T) {
 				report.Devices = append(report.Devices, peerop.GroupCallDevice{GroupCallParticipant: p})
 			}
 			q := peerop.SyncGroupCall.Query(peerop.SyncGroupCallArgs{App: "demo", Room: "board", Report: report})
-			answer, err := w.Nodes[simcluster.PlantBox].Node.AskPeer(limited.Soon(), "fra-1", simcluster.QueryFrame(q), false)
+			box := w.Nodes[simcluster.PlantBox].Node
+			answer, err := box.AskPeer(limited.Soon(), "fra-1", simcluster.QueryFrame(q), false)
 			roster, _ := peerop.SyncGroupCall.Decode(answer.GetAnswer().GetJson())
 			refused := wire.Code(err) == wire.CodeForbidden
 			if slices.Contains(users, "pia") {
