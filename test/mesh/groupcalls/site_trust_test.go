@@ -37,8 +37,10 @@ func (w *world) forgeVoice(node int, source uint32, listener *participant) []cal
 
 func TestSiteCannotReachCallThatItIsNotIn(t *testing.T) {
 	withPlant(t, oneNode, 1, 0, func(t *testing.T, w *world) {
+		const madeUp = 1
 		ann, bob := w.join("ann", lobby, 0), w.join("bob", lobby, 0)
 		expectVoices(t, bob, w.forgeVoice(1, ann.id, bob))
+		expectVoices(t, bob, w.forgeVoice(1, madeUp, bob))
 		w.expectHearing("ann:bob bob:ann", ann, bob)
 		if sent, received := w.voiceBytes(1); sent == 0 || received != 0 {
 			t.Errorf("the site has sent %d bytes of voice, and received %d", sent, received)
@@ -48,6 +50,7 @@ func TestSiteCannotReachCallThatItIsNotIn(t *testing.T) {
 		pia := w.join("pia", lobby, 1)
 		time.Sleep(time.Second)
 		expectVoices(t, bob, w.forgeVoice(1, ann.id, bob))
+		expectVoices(t, bob, w.forgeVoice(1, madeUp, bob))
 		expectVoices(t, bob, w.forgeVoice(1, pia.id, bob), pia)
 	})
 }
