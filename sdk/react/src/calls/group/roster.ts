@@ -40,8 +40,10 @@ export function watchRoster(client: Client, room: string, watch = watchGroupCall
   }
   const onError = (error: Error) => {
     clearTimeout(timer)
-    if ((error as StarlingError).retryable) timer = setTimeout(restart, retryDelay)
-    store.update(unknown)
+    const { retryable, code } = error as StarlingError
+    if (retryable) timer = setTimeout(restart, retryDelay)
+    // A user who has lost the room must not be offered its call.
+    store.update(code === 'not_found' ? { ...unknown, ended: true } : unknown)
   }
   const restart = () => {
     pause()
