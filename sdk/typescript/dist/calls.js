@@ -85,15 +85,20 @@ var Capture = class {
     try {
       const [track] = (await capture(source, deviceId ? { exact: deviceId } : this.#deviceId)).getTracks();
       if (request !== this.#request) return void track?.stop();
-      this.stop();
-      track?.addEventListener("ended", this.onEnded);
-      this.track = track;
-      this.source = source;
+      this.use(source, track);
       this.#deviceId = deviceId ?? this.#deviceId;
       return void 0;
     } catch (e) {
       return request === this.#request ? problemOf(source, e.name === "NotAllowedError") : void 0;
     }
+  }
+  /** Replaces the track with one that is already open. */
+  use(source, track) {
+    if (track === this.track) this.track = void 0;
+    this.stop();
+    track?.addEventListener("ended", this.onEnded);
+    this.track = track;
+    this.source = source;
   }
   stop() {
     this.#request++;
@@ -202,13 +207,16 @@ async function attempt(client, room, request) {
   try {
     const { value } = await session.ask({ case: "query", value: { what: "calls.sync", args: [room, JSON.stringify(request)] } }, "answer", AbortSignal.timeout(attemptTimeout));
     const result = JSON.parse(new TextDecoder().decode(value.json));
-    const own = result.relays?.find(({ node }) => node === client.node.id);
-    if (own && client.session === session) addAddress(own, new URL(await client.at("")));
-    for (const { urls } of result.relays ?? []) urls?.push(...urls.filter((url) => /^turn:127\.0\.0\.1:.*tcp$/.test(url)).map((url) => url.replace("127.0.0.1", "localhost")));
+    await addRelayAddresses(client, result.relays ?? [], client.session === session);
     return result;
   } finally {
     clearTimeout(overdue);
   }
+}
+async function addRelayAddresses(client, relays, sameSession) {
+  const own = relays.find(({ node }) => node === client.node.id);
+  if (own && sameSession) addAddress(own, new URL(await client.at("")));
+  for (const { urls } of relays) urls?.push(...urls.filter((url) => /^turn:127\.0\.0\.1:.*tcp$/.test(url)).map((url) => url.replace("127.0.0.1", "localhost")));
 }
 function addAddress(relay, { protocol, hostname, port }) {
   if (protocol !== "https:") return;

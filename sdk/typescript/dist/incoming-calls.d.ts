@@ -15,6 +15,8 @@ export interface IncomingCall {
 }
 /** Whether the app has calls. It is false for a guest, and with a node of an older release. */
 export declare const callsEnabled: (client: Client, signal?: AbortSignal) => Promise<boolean>;
+/** Returns the `seq` of a room's open group call, or 0. It is for rooms without a `Conversation.groupCall`, such as public ones. */
+export declare const findGroupCall: (client: Client, room: string, signal?: AbortSignal) => Promise<number>;
 /** Returns the call that a message records. Only nodes can write such a message. */
 export declare const callOf: ({ type, key, metadata }: RoomEvent) => CallRecord | undefined;
 /**

@@ -5,6 +5,7 @@ var maxRooms = 5e3;
 var ringTimeout = 45e3;
 var lookUp = (client, room, signal) => client.query("calls.sync", [room, '{"action":"get"}'], signal);
 var callsEnabled = (client, signal) => lookUp(client, "", signal).then(({ enabled }) => !!enabled, () => false);
+var findGroupCall = (client, room, signal) => client.query("calls.group", [room, '{"action":"get"}'], signal).then(({ call }) => call?.seq ?? 0);
 var callOf = ({ type, key, metadata }) => type === messageType && key === "call" ? metadata : void 0;
 function detectCalls(client, onRing) {
   const [checked, rung] = [/* @__PURE__ */ new Map(), /* @__PURE__ */ new Map()];
@@ -31,5 +32,6 @@ function detectCalls(client, onRing) {
 export {
   callOf,
   callsEnabled,
-  detectCalls
+  detectCalls,
+  findGroupCall
 };

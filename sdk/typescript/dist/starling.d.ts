@@ -419,6 +419,8 @@ export interface Conversation {
 	version?: number;
 	/** The room is unreachable, so this is its last known state, and the preview may have no text. */
 	stale?: boolean;
+	/** The `seq` of the room's open group call. See `@starling-im/client/group-calls`. */
+	groupCall?: number;
 }
 /** The user's view of a thread. See `@starling-im/client/threads`. */
 export interface Thread {
@@ -564,6 +566,8 @@ export interface FileInfo {
 	w?: number;
 	/** The height of an image, in pixels. */
 	h?: number;
+	/** The duration of a voice message, in milliseconds. The sender adds it, and nodes do not check it. */
+	duration_ms?: number;
 }
 /** A file with temporary download URLs. */
 export interface FileLinks extends FileInfo {

@@ -3611,7 +3611,7 @@ StreamInfo'
 	reasoning (	\f
 data (	
 \finput_tokens (\r
-\routput_tokens\x07 (\r"\xA5
+\routput_tokens\x07 (\r"\xB9
 \fConversation\f
 room (	
 role (2.starling.v1.Role\r
@@ -3639,7 +3639,9 @@ StreamInfo'
 unread_threads* (
 \x07version+ (\r
 stale, (\b
-\freturn_after- ("p
+\freturn_after- (
+
+group_call. ("p
 \x07Glimpse\v
 seq (\f
 user (	\f
@@ -4084,6 +4086,7 @@ function conversationOf(c) {
   if (c.notify) is.notify = c.notify;
   if (c.version) is.version = Number(c.version);
   if (c.stale) is.stale = true;
+  if (c.groupCall) is.groupCall = Number(c.groupCall);
   return is;
 }
 function markOf(mark) {

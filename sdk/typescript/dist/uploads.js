@@ -126,12 +126,15 @@ var Records = class {
 // src/uploads/upload.ts
 import { stripLocation } from "./photos.js";
 var FileUpload = class {
-  constructor(room, file) {
+  /** `durationMs` marks an audio file as a voice message, and becomes the `duration_ms` of `info`. */
+  constructor(room, file, durationMs) {
     this.file = file;
+    this.durationMs = durationMs;
     const progress = (sent) => this.#update({ sent });
-    stripLocation(file).then((content) => room.upload(content, { signal: this.#abort.signal, progress })).then((info) => this.#update({ info }), (error) => this.#update({ error }));
+    stripLocation(file).then((content) => room.upload(content, { signal: this.#abort.signal, progress })).then((info) => this.#update({ info: durationMs ? { ...info, duration_ms: durationMs } : info }), (error) => this.#update({ error }));
   }
   file;
+  durationMs;
   /** The bytes that the node has received. */
   sent = 0;
   /** Set when the upload is complete. */
@@ -190,7 +193,14 @@ var UploadQueue = class {
   send(room, text, files, options = {}) {
     if (this.#closed) throw new StarlingError("closed", "the client was closed");
     this.#place = Math.max(this.#place + 1, Date.now());
-    const entry = { room, text, place: this.#place, options: { ...options, id: options.id ?? newId() }, files: files.map((file) => "file" in file ? file.file : file) };
+    const entry = {
+      room,
+      text,
+      place: this.#place,
+      options: { ...options, id: options.id ?? newId() },
+      files: files.map((file) => "file" in file ? file.file : file),
+      durations: files.map((file) => "file" in file ? file.durationMs : void 0)
+    };
     const attachments = attachmentsOf(files);
     const behind = [...this.#entries].some(([{ error }, other]) => !error && laneOf(other) === laneOf(entry));
     if (attachments && !behind) return this.#publish(entry, attachments);
@@ -203,7 +213,7 @@ var UploadQueue = class {
     if (!message?.error || !entry || this.#closed) return;
     const finished = Date.now() - entry.place < reusePeriod ? uploadsOf(message).filter(({ info }) => info) : [];
     message.files = entry.files.map((file) => finished.find((upload) => upload.file === file) ?? file);
-    this.#upload(message);
+    this.#upload(message, entry);
     this.#setError(message, entry, void 0);
   }
   /** Removes a pending or failed message, and cancels its uploads. */
@@ -240,11 +250,12 @@ var UploadQueue = class {
     const error = failure && new StarlingError(failure.code, failure.message);
     const message = { room, event, files, stored, error, state: error ? "failed" : "pending" };
     this.#entries.set(message, entry);
-    if (!error) this.#upload(message);
+    if (!error) this.#upload(message, entry);
     return message;
   }
-  #upload(message) {
-    message.files = message.files.map((file) => file instanceof Blob ? new FileUpload(this.#client.room(message.room), file) : file);
+  #upload(message, { durations }) {
+    const room = this.#client.room(message.room);
+    message.files = message.files.map((file, i) => file instanceof Blob ? new FileUpload(room, file, durations?.[i]) : file);
     for (const upload of uploadsOf(message)) upload.subscribe(() => this.#advance());
     queueMicrotask(() => this.#advance());
   }

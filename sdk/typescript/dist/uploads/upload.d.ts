@@ -3,13 +3,15 @@ import type { FileInfo, Room } from '../starling.js';
 export declare class FileUpload {
     #private;
     readonly file: File;
+    readonly durationMs?: number | undefined;
     /** The bytes that the node has received. */
     sent: number;
     /** Set when the upload is complete. */
     info?: FileInfo;
     /** Set when it has failed. */
     error?: Error;
-    constructor(room: Room, file: File);
+    /** `durationMs` marks an audio file as a voice message, and becomes the `duration_ms` of `info`. */
+    constructor(room: Room, file: File, durationMs?: number | undefined);
     /** Reports each change. It returns a function that removes the listener. */
     subscribe(listener: () => void): () => void;
     cancel(): void;
