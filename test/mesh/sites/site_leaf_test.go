@@ -38,7 +38,7 @@ func TestSitesAreLinkedOnlyWhileInUse(t *testing.T) {
 		expectLink("long after it", false)
 		read := readingNewest(pia, "mill/floor", client.Linearizable())
 		ok(t, read(t.Context()))
-		if traffic := showPlant(w, "fra-1").Traffic; len(traffic) != 5 || traffic[0].Sent == 0 || traffic[1].Sent == 0 {
+		if traffic := showPlant(w, "fra-1").Traffic; len(traffic) != 6 || traffic[0].Sent == 0 || traffic[1].Sent == 0 {
 			t.Errorf("the traffic is %v", traffic)
 		}
 		w.CutSite("mill")
