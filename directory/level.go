@@ -23,11 +23,13 @@ const (
 	LevelRelease05
 	// LevelRelease06 has the replicated rules that release 0.6.0 added.
 	LevelRelease06
-	// LevelRelease07 is for all replicated rules that release 0.7.0 adds.
+	// LevelRelease07 has the replicated rules that release 0.7.0 added.
 	LevelRelease07
+	// LevelRelease08 is for all replicated rules that release 0.8.0 adds.
+	LevelRelease08
 
 	// MaxLevel is the highest level that this release supports. It rises with a level's first rule.
-	MaxLevel = LevelRelease07
+	MaxLevel = LevelRelease08
 )
 
 // LevelRaise is the change that raises the cluster's feature level to To.

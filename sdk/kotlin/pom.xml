@@ -5,7 +5,7 @@
 
   <groupId>im.starling</groupId>
   <artifactId>starling-client</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
 
   <name>Starling client for Kotlin</name>
   <description>Realtime chat client for the JVM and Android, on OkHttp and coroutines</description>

@@ -11,6 +11,7 @@ import (
 // releasedSections has the digest of each released section of the changelog. Operators plan their
 // upgrades from these sections, so change a digest only to correct a statement that is false.
 var releasedSections = map[string]string{
+	"0.7.0": "58c69e8a78fae5e3",
 	"0.6.0": "92a3142a2891e340",
 	"0.5.0": "dba484c877054e45",
 	"0.4.0": "9aa915e2d1877996",

@@ -23,7 +23,7 @@
     <dependency>
       <groupId>im.starling</groupId>
       <artifactId>starling-client</artifactId>
-      <version>0.7.0</version>
+      <version>0.8.0</version>
     </dependency>
     <dependency>
       <groupId>junit</groupId>
