@@ -90,12 +90,7 @@ func stripMetadata(data []byte) {
 			copy(match[1], bytes.Repeat([]byte(" "), len(match[1])))
 		}
 	}
-	for at := range occurrences(data, "\xa9xyz") { // in the video of a motion photo
-		if position := videoCoordinates.Find(from(at + 8)); position != nil {
-			clear(position)
-			copy(data[at:], "free")
-		}
-	}
+	stripVideoMetadata(data)
 }
 
 func occurrences(data []byte, text string) iter.Seq[int] {

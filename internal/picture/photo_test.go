@@ -122,7 +122,7 @@ func TestTiles(t *testing.T) {
 }
 
 func FuzzPhoto(f *testing.F) {
-	for _, pattern := range []string{"*.jpg", "location/*"} {
+	for _, pattern := range []string{"*.jpg", "location/*", "video/*"} {
 		for _, file := range samples(f, pattern) {
 			f.Add(file)
 		}
@@ -130,5 +130,6 @@ func FuzzPhoto(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, file []byte) {
 		_, _ = decodeReduced(bytes.NewReader(file), 20, 1<<17)
 		StripLocation(bytes.Clone(file))
+		_, _ = WithoutLocation(bytes.NewReader(file), int64(len(file)))
 	})
 }

@@ -12,6 +12,7 @@ async function bytesOf(blob) {
 // src/photos.ts
 import { StarlingError } from "./starling.js";
 var maxPhotoBytes = 256 << 20;
+var maxBoxes = 4096;
 var maxDirectories = 64;
 var maxEntries = 1024;
 var maxValueBytes = 1024;
@@ -26,16 +27,50 @@ var videoCoordinates = /^[-+][\d.]+[-+][-+\d.]+/;
 var opaqueText = /^((tEX|zTX|iTX)t(Raw profile type (exif|APP1|xmp)|exif:GPS)|zTXtXML:com\.adobe\.xmp|iTXtXML:com\.adobe\.xmp\0[^\0])/;
 async function stripLocation(content) {
   const begin = textAt(await bytesOf(content.slice(0, 12)), 0);
-  if (!container.test(begin) && !["\xFF\xD8\xFF", pngSignature, ...tiffSignatures].some((signature) => begin.startsWith(signature))) return content;
-  if (content.size > maxPhotoBytes) {
-    throw new StarlingError("too_large", `cannot remove the location from a photo of ${content.size} bytes: the limit is 256 MiB`, { limit: maxPhotoBytes });
-  }
-  const photo = await bytesOf(content);
-  if (begin.startsWith(pngSignature)) stripPng(photo);
-  else stripMetadata(photo);
+  const isPhoto = container.test(begin) || ["\xFF\xD8\xFF", pngSignature, ...tiffSignatures].some((signature) => begin.startsWith(signature));
+  if (!isPhoto && !/^.{4}(ftyp|moov|mdat|wide).{4}/s.test(begin)) return content;
+  const parts = await (isPhoto ? photoParts(content) : videoParts(content));
+  if (parts[0] === content) return content;
   const { name, type, lastModified } = content;
-  return name === void 0 ? new Blob([photo], { type }) : new File([photo], name, { type, lastModified });
+  return name === void 0 ? new Blob(parts, { type }) : new File(parts, name, { type, lastModified });
 }
+var tooLarge = (what, limit) => new StarlingError("too_large", `cannot remove the location from ${what}: the limit is ${limit}`, { limit });
+async function photoParts(content) {
+  if (content.size > maxPhotoBytes) throw tooLarge(`a photo of ${content.size} bytes`, maxPhotoBytes);
+  const photo = await bytesOf(content);
+  if (textAt(photo, 0, 8) === pngSignature) stripPng(photo);
+  else stripMetadata(photo);
+  return [photo];
+}
+async function videoParts(video) {
+  const parts = [];
+  let taken = 0;
+  for (let at = 0, boxes = 0, held = 0; at + 8 <= video.size; boxes++) {
+    if (boxes === maxBoxes) throw tooLarge("a video with so many boxes", maxBoxes);
+    const head = new Uint8Array(16);
+    head.set(await bytesOf(video.slice(at, at + 16)));
+    const view = viewOf(head);
+    const kind = textAt(head, 4, 4);
+    const header = view.getUint32(0) === 1 ? 16 : 8;
+    let length = header === 8 ? view.getUint32(0) : view.getUint32(8) * 2 ** 32 + view.getUint32(12);
+    if (length < header || length > video.size - at) length = video.size - at;
+    if (kind === "moof") break;
+    if (/udta|meta|uuid|free/.test(kind)) {
+      held += length;
+      if (held > maxPhotoBytes) throw tooLarge(`a video with ${held} bytes of metadata`, maxPhotoBytes);
+      const data = await bytesOf(video.slice(at, at + length));
+      const before = data.slice();
+      stripMetadata(data);
+      if (differs(data, before)) {
+        parts.push(video.slice(taken, at), data);
+        taken = at + length;
+      }
+    }
+    at += /moov|trak/.test(kind) ? header : length;
+  }
+  return taken ? [...parts, video.slice(taken)] : [video];
+}
+var differs = (a, b) => a.some((byte, i) => byte !== b[i]);
 var textAt = (data, at, length = 256) => String.fromCharCode(...data.subarray(at, at + length));
 var codesOf = (text) => Array.from(text, (c) => c.charCodeAt(0));
 var viewOf = (data) => new DataView(data.buffer, data.byteOffset, data.length);
@@ -65,7 +100,7 @@ function stripPng(file) {
     const before = chunk.slice();
     if (opaqueText.test(textAt(chunk, 0))) chunk.fill(0).set(codesOf("voId"));
     stripMetadata(chunk);
-    if (chunk.some((byte, i) => byte !== before[i])) view.setInt32(end, crc32(chunk));
+    if (differs(chunk, before)) view.setInt32(end, crc32(chunk));
   }
   stripMetadata(file.subarray(at));
 }
@@ -83,6 +118,14 @@ function stripMetadata(data) {
   for (const at of occurrences(data, "\xA9xyz")) {
     const position = videoCoordinates.exec(textAt(data, at + 8));
     if (position) data.fill(0, at + 8, at + 8 + position[0].length).set(codesOf("free"), at);
+  }
+  for (const at of occurrences(data, "data\0\0\0")) {
+    const [position = ""] = videoCoordinates.exec(textAt(data, at + 12)) ?? [];
+    if (position.includes(".")) data.fill(0, at + 12, at + 12 + position.length);
+  }
+  for (const at of occurrences(data, "loci\0\0\0\0")) {
+    const end = at < 4 ? 0 : at - 4 + viewOf(data).getUint32(at - 4);
+    if (end >= at + 8 && end <= data.length) data.fill(0, at, end).set(codesOf("free"), at);
   }
 }
 function stripExif(tiff) {

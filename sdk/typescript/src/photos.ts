@@ -1,9 +1,11 @@
-// internal/picture/location.go does the same as this file, and explains the method. Both are tested with the same photos.
+// location.go and video.go in internal/picture do the same as this file, and explain the method. They share their test files.
 import { bytesOf } from './bytes.js'
 import { StarlingError } from './starling.js'
 
-/** The largest photo that is held in memory. */
+/** The largest photo, or metadata of a video, that is held in memory. */
 const maxPhotoBytes = 256 << 20
+/** The most boxes of a video whose headers are read. */
+const maxBoxes = 4096
 /** These limit the search in one block of Exif data. */
 const maxDirectories = 64
 const maxEntries = 1024
@@ -22,23 +24,62 @@ const videoCoordinates = /^[-+][\d.]+[-+][-+\d.]+/
 const opaqueText = /^((tEX|zTX|iTX)t(Raw profile type (exif|APP1|xmp)|exif:GPS)|zTXtXML:com\.adobe\.xmp|iTXtXML:com\.adobe\.xmp\0[^\0])/
 
 /**
- * Returns a photo without its GPS position, for `room.upload`. The pixels, the orientation, the size and a `File`'s
- * name stay the same. It handles JPEG, PNG, WebP, HEIC, AVIF, TIFF and DNG, and rejects with `too_large` if such a
- * file exceeds 256 MiB. Any other content, including video, is returned unchanged.
+ * Returns a photo or video without its GPS position, for `room.upload`. The pixels, the orientation, the size and a
+ * `File`'s name stay the same. It handles JPEG, PNG, WebP, HEIC, AVIF, TIFF and DNG of up to 256 MiB, and rejects a
+ * larger photo with `too_large`. MP4, QuickTime and 3GP can have any size. Any other content is returned unchanged.
  */
 export async function stripLocation(content: Blob): Promise<Blob> {
   const begin = textAt(await bytesOf(content.slice(0, 12)), 0)
-  if (!container.test(begin) && !['\xff\xd8\xff', pngSignature, ...tiffSignatures].some((signature) => begin.startsWith(signature))) return content
-  if (content.size > maxPhotoBytes) {
-    throw new StarlingError('too_large', `cannot remove the location from a photo of ${content.size} bytes: the limit is 256 MiB`, { limit: maxPhotoBytes })
-  }
-  const photo = await bytesOf(content) as Uint8Array<ArrayBuffer>
-  if (begin.startsWith(pngSignature)) stripPng(photo)
-  else stripMetadata(photo)
+  const isPhoto = container.test(begin) || ['\xff\xd8\xff', pngSignature, ...tiffSignatures].some((signature) => begin.startsWith(signature))
+  if (!isPhoto && !/^.{4}(ftyp|moov|mdat|wide).{4}/s.test(begin)) return content
+  const parts = await (isPhoto ? photoParts(content) : videoParts(content))
+  if (parts[0] === content) return content
   const { name, type, lastModified } = content as File
-  return name === undefined ? new Blob([photo], { type }) : new File([photo], name, { type, lastModified })
+  return name === undefined ? new Blob(parts, { type }) : new File(parts, name, { type, lastModified })
 }
 
+const tooLarge = (what: string, limit: number) =>
+  new StarlingError('too_large', `cannot remove the location from ${what}: the limit is ${limit}`, { limit })
+
+async function photoParts(content: Blob): Promise<BlobPart[]> {
+  if (content.size > maxPhotoBytes) throw tooLarge(`a photo of ${content.size} bytes`, maxPhotoBytes)
+  const photo = await bytesOf(content) as Uint8Array<ArrayBuffer>
+  if (textAt(photo, 0, 8) === pngSignature) stripPng(photo)
+  else stripMetadata(photo)
+  return [photo]
+}
+
+/** Reads only the metadata. The other parts are slices of the file. */
+async function videoParts(video: Blob): Promise<BlobPart[]> {
+  const parts: BlobPart[] = []
+  let taken = 0
+  for (let at = 0, boxes = 0, held = 0; at + 8 <= video.size; boxes++) {
+    if (boxes === maxBoxes) throw tooLarge('a video with so many boxes', maxBoxes)
+    const head = new Uint8Array(16)
+    head.set(await bytesOf(video.slice(at, at + 16)))
+    const view = viewOf(head)
+    const kind = textAt(head, 4, 4)
+    const header = view.getUint32(0) === 1 ? 16 : 8
+    let length = header === 8 ? view.getUint32(0) : view.getUint32(8) * 2 ** 32 + view.getUint32(12)
+    if (length < header || length > video.size - at) length = video.size - at
+    if (kind === 'moof') break
+    if (/udta|meta|uuid|free/.test(kind)) {
+      held += length
+      if (held > maxPhotoBytes) throw tooLarge(`a video with ${held} bytes of metadata`, maxPhotoBytes)
+      const data = await bytesOf(video.slice(at, at + length)) as Uint8Array<ArrayBuffer>
+      const before = data.slice()
+      stripMetadata(data)
+      if (differs(data, before)) {
+        parts.push(video.slice(taken, at), data)
+        taken = at + length
+      }
+    }
+    at += /moov|trak/.test(kind) ? header : length
+  }
+  return taken ? [...parts, video.slice(taken)] : [video]
+}
+
+const differs = (a: Uint8Array, b: Uint8Array) => a.some((byte, i) => byte !== b[i])
 const textAt = (data: Uint8Array, at: number, length = 256) => String.fromCharCode(...data.subarray(at, at + length))
 const codesOf = (text: string) => Array.from(text, (c) => c.charCodeAt(0))
 const viewOf = (data: Uint8Array) => new DataView(data.buffer, data.byteOffset, data.length)
@@ -71,7 +112,7 @@ function stripPng(file: Uint8Array): void {
     const before = chunk.slice()
     if (opaqueText.test(textAt(chunk, 0))) chunk.fill(0).set(codesOf('voId')) // a private type that readers skip
     stripMetadata(chunk)
-    if (chunk.some((byte, i) => byte !== before[i])) view.setInt32(end, crc32(chunk))
+    if (differs(chunk, before)) view.setInt32(end, crc32(chunk))
   }
   stripMetadata(file.subarray(at))
 }
@@ -87,9 +128,17 @@ function stripMetadata(data: Uint8Array): void {
     const [all = '', markup = ''] = xmpCoordinate.exec(textAt(data, at)) ?? []
     data.fill(0x20, at + markup.length, at + all.length)
   }
-  for (const at of occurrences(data, '\xa9xyz')) { // in the video of a motion photo
+  for (const at of occurrences(data, '\xa9xyz')) {
     const position = videoCoordinates.exec(textAt(data, at + 8))
     if (position) data.fill(0, at + 8, at + 8 + position[0].length).set(codesOf('free'), at)
+  }
+  for (const at of occurrences(data, 'data\0\0\0\x01')) {
+    const [position = ''] = videoCoordinates.exec(textAt(data, at + 12)) ?? []
+    if (position.includes('.')) data.fill(0, at + 12, at + 12 + position.length)
+  }
+  for (const at of occurrences(data, 'loci\0\0\0\0')) {
+    const end = at < 4 ? 0 : at - 4 + viewOf(data).getUint32(at - 4)
+    if (end >= at + 8 && end <= data.length) data.fill(0, at, end).set(codesOf('free'), at)
   }
 }
 

@@ -73,7 +73,8 @@ run the same command again.`,
 }
 
 func addStripLocationFlag(cmd *cobra.Command, to *bool) {
-	cmd.Flags().BoolVar(to, "strip-location", false, "remove the GPS position from photos before the upload; videos keep theirs")
+	cmd.Flags().BoolVar(to, "strip-location", true,
+		"remove the GPS position from photos and videos; --strip-location=false uploads the exact bytes")
 }
 
 // openUpload opens a file that is to be uploaded.
@@ -89,7 +90,8 @@ func (a *app) upload(ctx context.Context, c *client.Client, room string, file *o
 	var content io.ReadSeeker = file
 	if stripLocation {
 		if content, err = client.StripLocation(file); err != nil {
-			return client.File{}, fmt.Errorf("cannot upload %s: %w", file.Name(), err)
+			return client.File{}, fmt.Errorf("cannot upload %s: %w; --strip-location=false uploads it unchanged",
+				file.Name(), err)
 		}
 	}
 	progress, stop := a.transferProgress("sent")

@@ -1,5 +1,5 @@
 import type { FileInfo, Room } from '../starling.js';
-/** An upload that starts at once, and that a message can take over before it ends. A photo loses its GPS position. */
+/** An upload that starts at once, and that a message can take over before it ends. A photo or video loses its GPS position. */
 export declare class FileUpload {
     #private;
     /** The file as it was given, before its GPS position is removed. */

@@ -2,7 +2,7 @@ import { abortController } from '../abort.js'
 import { stripLocation } from '../photos.js'
 import type { FileInfo, Room } from '../starling.js'
 
-/** An upload that starts at once, and that a message can take over before it ends. A photo loses its GPS position. */
+/** An upload that starts at once, and that a message can take over before it ends. A photo or video loses its GPS position. */
 export class FileUpload {
   /** The bytes that the node has received. */
   sent = 0
