@@ -63,7 +63,7 @@ func (p Proxies) Client(peer netip.AddrPort, h http.Header) (client netip.AddrPo
 	}
 	lines := h.Values("X-Forwarded-For")
 	if len(lines) == 0 {
-		if h.Get("Forwarded") != "" || h.Get("X-Real-Ip") != "" || h.Get("X-Forwarded-Proto") != "" {
+		if HasForwardingHeader(h) {
 			return unknown, true
 		}
 		return peer, false
@@ -74,6 +74,16 @@ func (p Proxies) Client(peer netip.AddrPort, h http.Header) (client netip.AddrPo
 		}
 	}
 	return client, true
+}
+
+// forwardingHeaders are added by HTTP proxies, and by no client that connects directly.
+var forwardingHeaders = []string{
+	"X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Real-Ip", "Forwarded", "Via",
+}
+
+// HasForwardingHeader reports whether a request says that a proxy has forwarded it.
+func HasForwardingHeader(h http.Header) bool {
+	return slices.ContainsFunc(forwardingHeaders, func(name string) bool { return h.Get(name) != "" })
 }
 
 // parseEntry reads an address. Some proxies add a port or brackets.

@@ -90,7 +90,7 @@ func (s *Server) resolveClient(next http.Handler) http.Handler {
 		if !forwarded {
 			if r.Header.Get("X-Forwarded-For") != "" && mayReadMetrics(r.RemoteAddr, nil) {
 				s.untrustedProxy.Do(func() {
-					s.cfg.Log.Warn("ignored X-Forwarded-For from an address that is not in trusted_proxies; if it is a proxy, its clients share one address's limits and may be able to read /metrics", "remote", peer.Addr().String())
+					s.cfg.Log.Warn("ignored X-Forwarded-For from an address that is not in trusted_proxies; if it is a proxy, its clients share one address's limits", "remote", peer.Addr().String())
 				})
 			}
 			next.ServeHTTP(w, r)

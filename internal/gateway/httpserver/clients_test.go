@@ -44,9 +44,24 @@ func TestMetricsStayPrivateBehindAProxy(t *testing.T) {
 		{"127.0.0.1", "", 200}, {"127.0.0.1", "10.0.0.5", 200},
 		{"127.0.0.1", "203.0.113.1", 403}, {"127.0.0.1", "127.0.0.1, 203.0.113.1", 403}, {"127.0.0.1", "unknown", 403},
 		{"203.0.113.1", "127.0.0.1", 403},
+		{"10.0.0.9", "", 200}, {"10.0.0.9", "203.0.113.1", 403}, {"10.0.0.9", "10.0.0.5", 403}, // an unlisted proxy
 	} {
 		if got := forward(h, c.peer, c.forwardedFor, "/metrics"); got != c.want {
 			t.Errorf("%+v: status %d", c, got)
+		}
+	}
+}
+
+func TestAnyForwardingHeaderHidesMetrics(t *testing.T) {
+	h := behindProxy(connlimit.Config{}).resolveClient(restrictMetrics(nil, http.NotFoundHandler()))
+	for _, header := range []string{"Forwarded", "Via", "X-Real-IP", "X-Forwarded-Proto", "X-Forwarded-Host"} {
+		for _, peer := range []string{"10.0.0.9:1", "127.0.0.1:1"} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/metrics", nil)
+			r.RemoteAddr = peer
+			r.Header.Set(header, "x")
+			if h.ServeHTTP(w, r); w.Code != http.StatusForbidden {
+				t.Errorf("%s from %s: status %d", header, peer, w.Code)
+			}
 		}
 	}
 }

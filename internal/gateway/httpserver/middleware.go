@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+
+	"github.com/starling-im/starling/internal/connlimit/realip"
 )
 
 // withSecurityHeaders tells browsers not to sniff, embed or run scripts in any response.
@@ -64,11 +66,16 @@ func servePreflight(w http.ResponseWriter, _ *http.Request) {
 // restrictMetrics limits who may read metrics, because they reveal apps and their usage.
 func restrictMetrics(networks []netip.Prefix, metrics http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !mayReadMetrics(r.RemoteAddr, networks) {
+		switch {
+		case realip.HasForwardingHeader(r.Header) && r.Context().Value(forwardedKey{}) == nil:
+			// The address is that of the proxy, so it says nothing about the client.
+			http.Error(w, r.RemoteAddr+" may not forward requests for metrics: see trusted_proxies in the node's configuration",
+				http.StatusForbidden)
+		case !mayReadMetrics(r.RemoteAddr, networks):
 			http.Error(w, r.RemoteAddr+" may not read metrics: see metrics_networks in the node's configuration", http.StatusForbidden)
-			return
+		default:
+			metrics.ServeHTTP(w, r)
 		}
-		metrics.ServeHTTP(w, r)
 	})
 }
 
