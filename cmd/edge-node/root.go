@@ -137,6 +137,9 @@ func (a *app) prepare(cmd *cobra.Command, _ []string) error {
 	if _, err := a.Level(); err != nil {
 		return err
 	}
+	if err := cli.RefuseEmptyFlags(cmd); err != nil {
+		return err
+	}
 	if !slices.Contains(cli.Transports, a.Transport) {
 		return cli.Usagef("invalid --transport %q: must be one of %s", a.Transport, strings.Join(cli.Transports, ", "))
 	}

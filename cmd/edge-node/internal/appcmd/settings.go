@@ -305,6 +305,9 @@ cluster). Put it in the "kid" header of each token.`,
 		Example: "  edge-node apps keys create demo backend\n  edge-node apps keys create demo search-indexer --scopes read,act_as --json",
 		Args:    cli.RequireArgs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("scopes") && len(scopes) == 0 { // an unset shell variable must not give all scopes
+				return cli.Usagef("invalid --scopes: must not be empty; omit the flag for a key with all scopes")
+			}
 			return a.keys(cmd.Context(), admin.PutAppKey.Query(admin.PutAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Scopes: scopes}))
 		},
 	}

@@ -69,9 +69,6 @@ func (a *app) chatCommand() *cobra.Command {
 		Args:              cli.RequireArgs("ROOM"),
 		ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("as") && strings.TrimSpace(u.Name) == "" {
-				return cli.Usagef("invalid --as %q: must not be empty", u.Name)
-			}
 			level, err := client.ParseLevel(ack)
 			if err != nil {
 				return cli.Usagef("invalid --ack %q: must be committed, accepted or geo", ack)

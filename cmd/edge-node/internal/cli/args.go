@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // RequireArgs accepts exactly the named arguments. It checks that GROUP is a number.
@@ -24,6 +25,28 @@ func RequireArgs(what ...string) cobra.PositionalArgs {
 		}
 		return atMost(cmd, args, len(what))
 	}
+}
+
+// narrowingFlags limit what a command acts on, or whose rights it has.
+var narrowingFlags = []string{"app", "as", "device", "room", "uploader"}
+
+// RefuseEmptyFlags refuses an empty value for a flag that narrows a command. Otherwise an unset shell
+// variable would widen the command to all rooms or apps, or to the rights of a backend or operator.
+func RefuseEmptyFlags(cmd *cobra.Command) error {
+	for _, name := range narrowingFlags {
+		if !cmd.Flags().Changed(name) {
+			continue
+		}
+		flag := cmd.Flag(name).Value
+		value := flag.String()
+		if list, ok := flag.(pflag.SliceValue); ok {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		if strings.TrimSpace(value) == "" {
+			return Usagef("invalid --%s %q: must not be empty", name, value)
+		}
+	}
+	return nil
 }
 
 // GroupArg converts a GROUP argument that RequireArgs has validated.

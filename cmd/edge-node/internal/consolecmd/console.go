@@ -48,9 +48,6 @@ read-only session sees the same pages as an administrator, and changes nothing.`
 			if u, err := url.Parse(base); base != "" && (err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "") {
 				return cli.Usagef("invalid --url %q: use https://HOST or https://HOST:PORT", base)
 			}
-			if cmd.Flags().Changed("app") && args.App == "" { // an unset shell variable must not yield an operator's link
-				return cli.Usagef("--app is empty: name an app, or leave the flag out for an operator's link")
-			}
 			if cmd.Flags().Changed("role") && !slices.Contains(roles, args.Role) {
 				return cli.Usagef("invalid --role %q: use one of %s", args.Role, strings.Join(roles, ", "))
 			}

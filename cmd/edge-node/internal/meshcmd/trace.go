@@ -121,8 +121,6 @@ func (o *traceOptions) check(changed func(flag string) bool) error {
 	switch id, err := hex.DecodeString(o.id); {
 	case changed("id") && (err != nil || len(id) != room.TraceBytes):
 		return cli.Usagef("invalid --id %q: must be %d hex digits", o.id, 2*room.TraceBytes)
-	case strings.TrimSpace(o.Name) == "":
-		return cli.Usagef("invalid --as %q: must not be empty", o.Name)
 	case o.within <= 0:
 		return cli.Usagef("invalid --within %v: must be greater than 0", o.within)
 	case o.otlp == "":

@@ -20,8 +20,7 @@ func (a *app) mcpCommand() *cobra.Command {
 this command can list rooms, read their history and send messages. The command exits
 when its input ends.
 
-The agent has the permissions of --as or --token. Without them, it acts as the app's
-backend, which can read every room of the app and send as any user.
+The agent has the permissions of --as or --token.
 
 With --operator, or an operator's token, the agent instead gets read-only tools for the
 cluster: findings, nodes, groups, links, forecasts and usage.
@@ -35,6 +34,9 @@ Nodes serve the same tools over HTTP at /mcp.`,
 			if operator && u != (cli.UserFlags{}) {
 				return cli.Usagef("cannot use --operator with --as, --app, --token or --region")
 			}
+			if !operator && u.Token == "" && u.Name == "" {
+				return cli.Usagef("missing --as, --token or --operator: specify whose permissions the agent has")
+			}
 			dial := func() (*client.Client, error) { return a.DialActor(cmd, &u) }
 			if operator {
 				dial = func() (*client.Client, error) { return a.DialOperator(cmd.Context()) }
@@ -44,7 +46,7 @@ Nodes serve the same tools over HTTP at /mcp.`,
 				return err
 			}
 			defer c.Close()
-			agent := mcpserver.Agent{Caller: mcpserver.CallerOf(c), User: cmp.Or(cli.ReadToken(u.Token).User, u.Name, cli.ServerUser)}
+			agent := mcpserver.Agent{Caller: mcpserver.CallerOf(c), User: cmp.Or(cli.ReadToken(u.Token).User, u.Name)}
 			agent.Operator = operator || cli.ReadToken(u.Token).Role == edge.Operator
 			err = mcpserver.ServeStdio(cmd.Context(), agent, cli.BuildInfo().Version, a.Stdin, a.Stdout)
 			if cmd.Context().Err() != nil { // agents stop their servers with a signal
@@ -53,7 +55,8 @@ Nodes serve the same tools over HTTP at /mcp.`,
 			return err
 		},
 	}
-	u.AddActorFlags(a.App, cmd)
+	u.AddFlags(a.App, cmd)
+	cmd.Flags().StringVar(&u.Name, "as", "", "act as this user, with the user's permissions")
 	cmd.Flags().BoolVar(&operator, "operator", false, "serve read-only tools for the cluster instead of the tools for rooms")
 	return cmd
 }

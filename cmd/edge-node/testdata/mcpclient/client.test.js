@@ -32,7 +32,7 @@ for (const [name, transport, user] of [
   ["the page port of dev", () => http(PAGE_URL, token("alice")), "alice"],
   ["stdio with --as", () => stdio("--as", "alice"), "alice"],
   ["stdio with --token", () => stdio("--token", token("alice")), "alice"],
-  ["stdio without flags", () => stdio(), "server"],
+  ["stdio with a backend's token", () => stdio("--token", token("server", "--act-as-any")), "server"],
 ]) {
   test(`reads and sends over ${name}`, async (t) => {
     const call = await connect(t, transport());
@@ -65,6 +65,6 @@ test("an invalid token is refused", async (t) => {
 });
 
 test("the command exits at the end of its input", () => {
-  const { status, stdout } = spawnSync(EDGE_NODE, ["mcp"], { input: "", encoding: "utf8", timeout: 60_000 });
+  const { status, stdout } = spawnSync(EDGE_NODE, ["mcp", "--as", "alice"], { input: "", encoding: "utf8", timeout: 60_000 });
   assert.deepEqual([status, stdout], [0, ""]);
 });
