@@ -71,7 +71,7 @@ func startAuthority(t *testing.T, port string, life time.Duration, observe func(
 func TestNodeGetsItsWebCertificate(t *testing.T) {
 	c := newJoiner(t)
 	acme := startAuthority(t, c.port, time.Hour, func(*authority, *http.Request) {})
-	output(t, c.home, "", "cluster", "init", c.data("box"), "--regions", "ward", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("box"), "--open-app", "--regions", "ward", "--listen", c.addr(1))
 	file := filepath.Join(c.data("box"), nodecmd.NodeFile)
 	text, err := os.ReadFile(file)
 	cli.Must(err)

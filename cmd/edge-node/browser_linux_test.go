@@ -32,7 +32,7 @@ func TestBrowser(t *testing.T) {
 	needChromium(t)
 	c := newJoiner(t)
 	root := webCertificate(t, c.data("web.crt"), c.data("web.key"))
-	output(t, c.home, "", "cluster", "init", c.data("box"), "--regions", "ward", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("box"), "--open-app", "--regions", "ward", "--listen", c.addr(1))
 	c.run("box", "--data", c.data("box"), "--web-cert", c.data("web.crt"), "--web-key", c.data("web.key"))
 	waitFor(t, "the node", func() bool { return c.try("members", "--data", c.data("box")) == nil })
 	token := strings.TrimSpace(output(t, c.home, "", "token", "alice", "--data", c.data("box")))

@@ -60,7 +60,7 @@ func TestBrowserOverQUIC(t *testing.T) {
 	t.Parallel()
 	needChromium(t)
 	c := newJoiner(t)
-	output(t, c.home, "", "cluster", "init", c.data("box"), "--regions", "ward", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("box"), "--open-app", "--regions", "ward", "--listen", c.addr(1))
 	c.run("box", "--data", c.data("box"))
 	waitFor(t, "the node", func() bool { return c.try("members", "--data", c.data("box")) == nil })
 	token := strings.TrimSpace(output(t, c.home, "", "token", "alice", "--data", c.data("box")))

@@ -45,7 +45,7 @@ func startSmallCluster(t *testing.T, sizes ...string) *smallCluster {
 	for i, size := range sizes {
 		smallDisk(t, c.folder(i+1), size)
 	}
-	cli.Must(c.command("cluster", "init", c.folder(1), "--regions", "fra", "--listen", c.addr(1)).Run())
+	cli.Must(c.command("cluster", "init", c.folder(1), "--open-app", "--regions", "fra", "--listen", c.addr(1)).Run())
 	c.start(1, "--data", c.folder(1), "--limits", "bench")
 	c.waitAlive("fra-1", 1)
 	if len(sizes) == 3 {

@@ -26,7 +26,7 @@ type fileCluster struct {
 
 func startFileCluster(t *testing.T, binary string) *fileCluster {
 	c := &fileCluster{joiner: newJoiner(t), binary: binary, nodes: map[int]*exec.Cmd{}, files: map[string][]byte{}}
-	cli.Must(c.command("cluster", "init", c.folder(1), "--regions", "fra", "--listen", c.addr(1)).Run())
+	cli.Must(c.command("cluster", "init", c.folder(1), "--open-app", "--regions", "fra", "--listen", c.addr(1)).Run())
 	c.start(1, "--data", c.folder(1))
 	c.waitAlive("fra-1", 1)
 	c.join(2, 2)

@@ -59,7 +59,7 @@ func TestUploadOutlivesKills(t *testing.T) {
 			if name == "bucket" {
 				stored = inBucket
 			}
-			output(t, c.home, "", "cluster", "init", data, "--regions", "fra", "--listen", c.addr(1))
+			output(t, c.home, "", "cluster", "init", data, "--open-app", "--regions", "fra", "--listen", c.addr(1))
 			run := append([]string{"run", "--data", data, "--log-level", "error"}, args...)
 			node := program(t, c.home, run...)
 			if err := node.Start(); err != nil {

@@ -15,7 +15,7 @@ import (
 func TestHangupReloads(t *testing.T) {
 	t.Parallel()
 	c := newJoiner(t)
-	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--open-app", "--regions", "fra", "--listen", c.addr(1))
 	log, err := os.Create(c.data("log"))
 	cli.Must(err)
 	defer log.Close()

@@ -42,7 +42,7 @@ func newJoiner(t *testing.T) *joiner {
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	c := newJoiner(t)
-	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra,iad", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--open-app", "--regions", "fra,iad", "--listen", c.addr(1))
 	if err := os.Rename(filepath.Join(c.data("fra-1"), nodecmd.OfflineFolder), c.data("drawer")); err != nil {
 		t.Fatal(err) // nodes start without it
 	}
@@ -173,7 +173,7 @@ func TestInit(t *testing.T) {
 	t.Parallel()
 	c := newJoiner(t)
 	token := c.data("token")
-	first := []string{"run", "--data", c.data("fra-1"), "--init", "fra,iad", "--survive", "none", "--listen", c.addr(1)}
+	first := []string{"run", "--data", c.data("fra-1"), "--init", "fra,iad", "--open-app", "--survive", "none", "--listen", c.addr(1)}
 	second := []string{"run", "--data", c.data("iad-1"), "--listen", c.addr(2), "--join", c.addr(1), "--token-file", token}
 	for _, again := range []bool{false, true} {
 		nodes := []*exec.Cmd{program(t, c.home, first...), program(t, c.home, second...)}

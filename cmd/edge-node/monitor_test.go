@@ -12,7 +12,7 @@ import (
 func TestMonitor(t *testing.T) {
 	t.Parallel()
 	c := newJoiner(t)
-	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--open-app", "--regions", "fra", "--listen", c.addr(1))
 	node := program(t, c.home, "run", "--data", c.data("fra-1"), "--log-level", "error")
 	if err := node.Start(); err != nil {
 		t.Fatal(err)

@@ -116,7 +116,7 @@ func (n *lan) node(machine, id string, args ...string) *exec.Cmd {
 // found makes the first node, fra-1 at 10.77.0.1, of a cluster of two regions.
 func (n *lan) found(machine, other string) *exec.Cmd {
 	n.t.Helper()
-	output(n.t, n.home, "", "cluster", "init", n.data("fra-1"), "--regions", "fra,"+other, "--listen", n.at(1))
+	output(n.t, n.home, "", "cluster", "init", n.data("fra-1"), "--open-app", "--regions", "fra,"+other, "--listen", n.at(1))
 	// One group per region, so that it does not take long until all are where they should be.
 	cmd := n.node(machine, "fra-1", "--groups-per-region", "1")
 	waitFor(n.t, "the first node", func() bool { return len(n.members("fra-1")) == 1 })

@@ -14,7 +14,7 @@ import (
 func TestNotify(t *testing.T) {
 	t.Parallel()
 	c, systemd := newJoiner(t), newManager(t)
-	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--open-app", "--regions", "fra", "--listen", c.addr(1))
 	node := program(t, c.home, "run", "--data", c.data("fra-1"))
 	node.Env = append(node.Env, "NOTIFY_SOCKET="+systemd.path, "WATCHDOG_USEC=3000000")
 	node.Stderr = testLog{t, "fra-1"}

@@ -22,7 +22,7 @@ func TestJoinThroughProxy(t *testing.T) {
 	var connected atomic.Int64
 	proxy := "http://box:open%20sesame@" + connectProxy(t, &connected)
 	c := newJoiner(t)
-	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra,iad", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--open-app", "--regions", "fra,iad", "--listen", c.addr(1))
 	c.run("fra-1", "--data", c.data("fra-1"))
 	waitFor(t, "the first node", func() bool { return c.try("members", "--data", c.data("fra-1")) == nil })
 	c.run("iad-1", append(c.joining("iad-1", 2, 1, "iad", c.token("fra-1", "iad")), "--proxy", proxy, "--reachability", starling.ReachOutbound)...)

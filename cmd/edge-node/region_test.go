@@ -25,8 +25,8 @@ func TestClusterRegion(t *testing.T) {
 	t.Parallel()
 	c := newJoiner(t)
 	fra, drawer := c.data("fra-1"), c.data("drawer")
-	output(t, c.home, "", "cluster", "init", fra, "--regions", "fra", "--listen", c.addr(1))
-	output(t, c.home, "", "cluster", "init", c.data("other"), "--regions", "fra")
+	output(t, c.home, "", "cluster", "init", fra, "--open-app", "--regions", "fra", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", c.data("other"), "--open-app", "--regions", "fra")
 	if err := os.Rename(filepath.Join(fra, nodecmd.OfflineFolder), drawer); err != nil {
 		t.Fatal(err)
 	}

@@ -93,16 +93,21 @@ func TestSetupWritesConfiguration(t *testing.T) {
 	}
 }
 
-func TestClusterInitWarnsAboutOpenApp(t *testing.T) {
-	for flags, open := range map[string]bool{"": true, "--no-app": false} {
+func TestClusterInitCreatesClosedApp(t *testing.T) {
+	demo := regexp.MustCompile(`(?s)\bname: demo\s+open: (\w+)`)
+	for flags, want := range map[string]string{"": "false", "--open-app": "true", "--no-app": ""} {
 		data := filepath.Join(t.TempDir(), "node")
 		out, status := runHere(t, "", strings.Fields("cluster init "+data+" --regions fra "+flags)...)
 		config, err := os.ReadFile(filepath.Join(data, "node.yaml"))
 		if status != 0 || err != nil {
 			t.Fatalf("status %d, %v: %s", status, err, out)
 		}
-		if warned, has := strings.Contains(out, `the app "demo" is open`), regexp.MustCompile(`\bdemo\b`).Match(config); warned != open || has != open {
-			t.Errorf("flags %q: warned %t, has the app %t; want %t", flags, warned, has, open)
+		var open string
+		if match := demo.FindSubmatch(config); match != nil {
+			open = string(match[1])
+		}
+		if open != want {
+			t.Errorf("flags %q: the app demo has open: %q, want %q", flags, open, want)
 		}
 		if strings.Contains(string(config), "chat_page") {
 			t.Error("the configuration has the key chat_page, which older releases refuse")

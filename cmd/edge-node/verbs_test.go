@@ -159,7 +159,7 @@ func TestOtherListenPortAndRefusal(t *testing.T) {
 	}
 	listen := freeAddr(t)
 	advertised.Close()
-	output(t, home, "", "cluster", "init", data, "--regions", "fra", "--listen", advertised.Addr())
+	output(t, home, "", "cluster", "init", data, "--open-app", "--regions", "fra", "--listen", advertised.Addr())
 	_, stop := background(t, home, "run", "--data", data, "--listen", listen)
 	waitFor(t, "ready node", func() bool { _, status := attempt(t, home, "health --data "+data); return status == exitOK })
 	token := lines[admin.TokenInfo](t, output(t, home, "", "join-tokens", "create", "--data", data, "--region", "fra", "--json"))[0]

@@ -73,7 +73,7 @@ func allVersions(t *testing.T, s3 *minio.Client) (all []string) {
 func startWithBucket(t *testing.T, bucket, endpoint string) (*joiner, string) {
 	c := newJoiner(t)
 	data := c.data("fra-1")
-	output(t, c.home, "", "cluster", "init", data, "--regions", "fra", "--listen", c.addr(1))
+	output(t, c.home, "", "cluster", "init", data, "--open-app", "--regions", "fra", "--listen", c.addr(1))
 	node := program(t, c.home, "run", "--data", data, "--log-level", "error", "--files", bucket, "--files-endpoint", endpoint)
 	cli.Must(node.Start())
 	waitFor(t, "the node", func() bool { return c.try("members", "--data", data) == nil })

@@ -80,7 +80,7 @@ func startWebNode(t *testing.T, openFiles string, flags ...string) *webNode {
 	check(t, os.WriteFile(n.key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600))
 	check(t, os.WriteFile(n.cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: source.Certificate().Raw}), 0o600))
 
-	output(t, dir, "", "cluster", "init", data, "--regions", "fra", "--listen", n.addr)
+	output(t, dir, "", "cluster", "init", data, "--open-app", "--regions", "fra", "--listen", n.addr)
 	cmd := program(t, dir, append([]string{"run", "--data", data, "--log-level", "warn", "--web-cert", n.cert, "--web-key", n.key}, flags...)...)
 	if openFiles != "" {
 		cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", "ulimit -n " + openFiles + ` && exec "$0" "$@"`}, cmd.Args...)

@@ -38,6 +38,7 @@ services:
       STARLING_ADVERTISE_CLIENTS: "127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402"
       STARLING_CALL_ADDRESS: "127.0.0.1:7400"
       STARLING_NO_APP: ${STARLING_NO_APP:-false}
+      STARLING_OPEN_APP: ${STARLING_OPEN_APP:-false}
       # With a new volume, fra-1 needs a token to join. It does not create a second cluster.
       STARLING_INIT_MARKER: /run/starling/created
       STARLING_TOKEN: ${STARLING_JOIN_TOKEN:-}

@@ -210,6 +210,7 @@ func firstCluster(t *testing.T, page *document) {
 	show := run("show")
 	show.end(t)
 	show.wait(t, "region   iad")
+	run("room").end(t)
 	alice := run("chat")
 	alice.say(t, "three of three")
 	alice.wait(t, "three of three")

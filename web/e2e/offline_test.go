@@ -34,7 +34,7 @@ func startCloudAndSiteAt(t *testing.T, regions string, nextAddress func() string
 	m, home := &mesh{env: os.Environ()}, t.TempDir()
 	fra, plant := filepath.Join(home, "fra"), filepath.Join(home, "plant")
 	cloudAddr := nextAddress()
-	m.run(t, "cluster", "init", fra, "--regions", regions, "--app", "works", "--listen", cloudAddr)
+	m.run(t, "cluster", "init", fra, "--regions", regions, "--app", "works", "--open-app", "--listen", cloudAddr)
 	file, _ := program() // built by run
 	cloud := exec.Command(file, "run", "--data", fra, "--groups-per-region", "1")
 	serve(t, cloud, "feature_level=")

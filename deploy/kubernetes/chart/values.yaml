@@ -15,7 +15,7 @@ replicas: 3
 
 # These two apply when this release creates the cluster.
 otherRegions: [] # regions whose releases will join
-demoApp: true # an open app, in which any user can create rooms; use false in production
+demoApp: true # create the app demo with a new cluster; the setting STARLING_OPEN_APP: "true" makes it open
 
 image:
   repository: ghcr.io/starling-im/edge-node

@@ -35,12 +35,15 @@ type clusterOptions struct {
 	zone     string
 	survive  string
 	app      string
-	noApp    bool // leave out the open app
+	noApp    bool
+	openApp  bool
 	certLife time.Duration
 	groups   int // per region; 0 is automatic
 	// customize, if set, completes the configuration before it is checked and written.
 	customize func(*starling.Config) error
 }
+
+const openAppMeaning = "a message to an unused room ID creates a room that all its users can read"
 
 // OfflineFolder is the subfolder of the first node's data folder with the keys to store offline.
 const OfflineFolder = "offline"
@@ -84,8 +87,8 @@ CA after five years; see "edge-node cluster region".`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.dir = args[0]
-			if o.noApp && cmd.Flags().Changed("app") {
-				return cli.Usagef("--app and --no-app cannot be combined")
+			if o.noApp && (o.openApp || cmd.Flags().Changed("app")) {
+				return cli.Usagef("--no-app cannot be combined with --app or --open-app")
 			}
 			if err := o.check(); err != nil {
 				return err
@@ -103,8 +106,9 @@ CA after five years; see "edge-node cluster region".`,
 	f.StringVar(&o.listen, "listen", "127.0.0.1:7400", "host:port at which other nodes reach this node")
 	f.StringVar(&o.zone, "zone", "", "availability zone of this node (optional)")
 	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "failure that rooms must survive: node (needs three nodes in the region, or borrowed voters), region (needs three regions) or none")
-	f.StringVar(&o.app, "app", "demo", "name of the first app; this app is open, so its rooms are created on first use")
-	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app; add closed ones later with apps create")
+	f.StringVar(&o.app, "app", "demo", "name of the first app")
+	f.BoolVar(&o.noApp, "no-app", false, "do not create an app; add one later with apps create")
+	f.BoolVar(&o.openApp, "open-app", false, "make the first app open: "+openAppMeaning)
 	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "lifetime of node certificates; nodes renew them after two thirds of this time")
 	cli.Must(cmd.RegisterFlagCompletionFunc("regions", cobra.FixedCompletions(geo.Pops().Regions(), cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions([]string{string(geo.SurviveRegion), string(geo.SurviveNode), string(geo.SurviveNone)}, cobra.ShellCompDirectiveNoFileComp)))
@@ -175,9 +179,6 @@ func (a *app) initCluster(o clusterOptions) error {
 	dir, cfg, err := o.createAtomically()
 	if err != nil {
 		return err
-	}
-	if !o.noApp {
-		a.Warn(fmt.Sprintf("the app %q is open: each of its users can create rooms and write to them. For production, use --no-app or `edge-node setup`", o.app))
 	}
 	if a.JSON {
 		return a.PrintJSON(struct {
@@ -255,7 +256,8 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	}
 	for _, app := range apps {
 		cfg.Apps = append(cfg.Apps, starling.App{
-			Name: app, Open: true, // without Homes, it may also use the regions that are added later
+			Name: app, // without Homes, it may also use the regions that are added later
+			Open: o.openApp || app == directory.SystemApp,
 			Keys: []starling.AppKey{{ID: app + "-1", Secret: base64.StdEncoding.EncodeToString(NewSecret())}},
 		})
 	}

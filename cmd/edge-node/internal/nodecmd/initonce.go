@@ -18,20 +18,29 @@ import (
 // variables can be rolled back.
 const (
 	noAppVariable      = EnvPrefix + "NO_APP"
+	openAppVariable    = EnvPrefix + "OPEN_APP"
 	initMarkerVariable = EnvPrefix + "INIT_MARKER"
 )
 
 // readInitVariables takes the options of --init that no flag sets from the environment.
-func (o *joinOptions) readInitVariables(flags *pflag.FlagSet) (err error) {
+func (o *joinOptions) readInitVariables(flags *pflag.FlagSet) error {
 	if len(o.init) == 0 {
 		o.marker = ""
 		return nil
 	}
 	o.marker = cmp.Or(o.marker, os.Getenv(initMarkerVariable))
-	if text := os.Getenv(noAppVariable); text != "" && !flags.Changed("no-app") {
-		if o.noApp, err = strconv.ParseBool(text); err != nil {
-			return cli.Usagef("invalid $%s %q: must be true or false", noAppVariable, text)
-		}
+	return cmp.Or(readSwitch(flags, "no-app", noAppVariable, &o.noApp),
+		readSwitch(flags, "open-app", openAppVariable, &o.openApp))
+}
+
+// readSwitch sets a boolean option from its variable, unless its flag was given.
+func readSwitch(flags *pflag.FlagSet, flag, variable string, option *bool) (err error) {
+	text := os.Getenv(variable)
+	if text == "" || flags.Changed(flag) {
+		return nil
+	}
+	if *option, err = strconv.ParseBool(text); err != nil {
+		return cli.Usagef("invalid $%s %q: must be true or false", variable, text)
 	}
 	return nil
 }

@@ -55,3 +55,12 @@ func TestNoAppVariable(t *testing.T) {
 		t.Error("an invalid value created a cluster")
 	}
 }
+
+func TestFirstAppIsOpenOnlyOnRequest(t *testing.T) {
+	for text, open := range map[string]bool{"": false, "false": false, "true": true} {
+		t.Setenv(openAppVariable, text)
+		if l, err := resolveFirstNode(t, t.TempDir()); err != nil || l.Config.Apps[0].Open != open {
+			t.Errorf("%q: want an app with open=%t, got %+v, %v", text, open, l, err)
+		}
+	}
+}

@@ -30,6 +30,7 @@ import (
 type joinOptions struct {
 	init      []string
 	noApp     bool
+	openApp   bool
 	marker    string
 	join      string
 	token     string
@@ -41,7 +42,9 @@ type joinOptions struct {
 
 func (o *joinOptions) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&o.init, "init", nil, "create a new cluster with these regions, starting with this node's region (ignored after the first start)")
-	f.BoolVar(&o.noApp, "no-app", false, "with --init, do not create the open app demo (ignored after the first start; $STARLING_NO_APP)")
+	f.BoolVar(&o.noApp, "no-app", false, "with --init, do not create the app demo (ignored after the first start; $STARLING_NO_APP)")
+	f.BoolVar(&o.openApp, "open-app", false,
+		"with --init, make the app demo open: "+openAppMeaning+" (ignored after the first start; $STARLING_OPEN_APP)")
 	f.StringVar(&o.marker, "init-marker", "", "with --init, a file on another disk that records that the cluster exists; an empty data folder then needs a join token ($STARLING_INIT_MARKER)")
 	f.StringVar(&o.join, "join", "", "host:port of a cluster node to join through ($STARLING_JOIN; default: the address in the token)")
 	f.StringVar(&o.token, "token", "", `join token from "edge-node join-token create" ($STARLING_TOKEN)`)
@@ -65,7 +68,8 @@ func (o *joinOptions) initFirstNode(l *loaded) error {
 	}
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
-		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, noApp: o.noApp, certLife: life,
+		zone: persistentZone(cfg), survive: cfg.Survive, certLife: life,
+		app: cli.DevApp, noApp: o.noApp, openApp: o.openApp,
 	}
 	c.customize = func(node *starling.Config) error {
 		node.PublicAddress = persistentPublicAddress(cfg)

@@ -103,7 +103,7 @@ ports that its Services list in the annotation starling.im/ports.`,
 	f.StringSliceVar(&o.otherRegions, "other-regions", nil, "further regions, used if this pod creates the cluster")
 	f.StringSliceVar(&o.addresses, "addresses", nil, "public host:port of each pod, starting with pod 0 (default: the DNS names of --service)")
 	f.StringSliceVar(&o.callAddresses, "call-addresses", nil, "host:port at which calls reach each pod, starting with pod 0 (default: $STARLING_CALL_ADDRESS, or else --addresses)")
-	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app demo if this pod creates the cluster")
+	f.BoolVar(&o.noApp, "no-app", false, "do not create the app demo if this pod creates the cluster")
 	return cmd
 }
 

@@ -52,7 +52,7 @@ const EnvPrefix = "STARLING_"
 
 // Variables returns the environment variables that configure a node.
 func Variables() []string {
-	names := []string{EnvPrefix + "JOIN", EnvPrefix + "TOKEN", noAppVariable, initMarkerVariable}
+	names := []string{EnvPrefix + "JOIN", EnvPrefix + "TOKEN", noAppVariable, openAppVariable, initMarkerVariable}
 	for _, s := range settings() {
 		if s.settable() {
 			names = append(names, s.env())

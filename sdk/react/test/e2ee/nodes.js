@@ -55,7 +55,7 @@ export async function stopNodes() {
   await rm(home, { recursive: true })
 }
 
-export const fra = await startFirstNode('fra', '--regions', 'fra,iad', '--app', app)
+export const fra = await startFirstNode('fra', '--regions', 'fra,iad', '--app', app, '--open-app')
 await fra.cli('apps', 'set', app, '--e2ee', '--link-previews', '--chat-page')
 export const [key] = JSON.parse(await fra.cli('apps', 'keys', 'create', app, 'backend', '--json'))
 const token = (await fra.cli('join-token', 'create', '--region', 'iad')).trim()

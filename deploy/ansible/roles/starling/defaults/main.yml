@@ -25,8 +25,11 @@ starling_settings: {}
 # Drain a node even if rooms become unavailable. Required for clusters of one or two nodes.
 starling_force: false
 
-# Create the open app "demo" with a new cluster. Set this to false for production.
+# Create the app "demo" with a new cluster.
 starling_demo_app: true
+
+# Make that app open: a message to an unused room ID creates a room that all its users can read.
+starling_open_app: false
 
 # The archive for scheduled backups: s3://BUCKET/PREFIX, or a folder on the backup host. Empty means no backups.
 starling_backup_to: ""

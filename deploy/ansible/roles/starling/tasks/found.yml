@@ -10,7 +10,7 @@
       - /var/lib/starling
       - --listen={{ starling_listen }}
       - --regions={{ starling_ordinary_hosts | map(attribute='starling_region') | unique | join(',') }}
-      - "{{ '--app=demo' if starling_demo_app | bool else '--no-app' }}"
+      - "{{ ('--open-app' if starling_open_app | bool else '--app=demo') if starling_demo_app | bool else '--no-app' }}"
     creates: /var/lib/starling/node.yaml
   vars:
     starling_ordinary_hosts: "{{ groups.starling | map('extract', hostvars) | rejectattr('starling_site', 'defined') | list }}"
