@@ -313,7 +313,8 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs, Web: a.webCerts.Health,
 		Ambiguous: a.nearest.Ambiguous, Regions: pops.Health, Erasures: a.retention.Unfinished,
 		LocalityPreviews: a.moves.LocalityPreviews, Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
-		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
+		FunctionChecks: a.functions.Checks,
+		ProcessUsage:   a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(), DiskReservePercent: a.cfg.DiskReservePercent,
 		LoadAnomalies: func() (list []peerop.Anomaly) {
 			for _, x := range a.predict.Anomalies() {

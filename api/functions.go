@@ -37,6 +37,7 @@ func (service) UploadFunction(ctx context.Context, r *apiv1.UploadFunctionReques
 func (service) DeployFunction(ctx context.Context, r *apiv1.DeployFunctionRequest) (*apiv1.DeployFunctionResponse, error) {
 	spec := admin.FunctionSpec{
 		Filename: r.Filename, Source: []byte(r.Source), Upload: r.UploadId, Hosts: r.Hosts, Rooms: r.Rooms, FailClosed: r.FailClosed, Secrets: map[string]string{},
+		FailOpen: r.FailOpen, FailOpenAtSites: r.FailOpenAtSites,
 	}
 	for _, secret := range r.Secrets {
 		if _, twice := spec.Secrets[secret.Name]; twice {
@@ -128,6 +129,7 @@ func functionMessage(f admin.FunctionInfo) *apiv1.Function {
 	m := &apiv1.Function{
 		Name: f.Name, Version: f.Version, Kind: f.Kind, Filename: f.Filename, SourceSha256: f.SourceHash, Bytes: uint32(f.Bytes), Exports: f.Exports,
 		Hosts: f.Hosts, Rooms: f.Rooms, FailClosed: f.FailClosed, Secrets: f.SecretNames, CreateTime: timestamppb.New(f.Created), DeployTime: timestamppb.New(f.Deployed),
+		FailOpen: f.FailOpen, FailOpenAtSites: f.FailOpenAtSites,
 	}
 	for _, s := range f.Schedules {
 		m.Schedules = append(m.Schedules, &apiv1.FunctionSchedule{Cron: s.Cron, Timezone: s.Timezone, Room: s.Room})

@@ -34,6 +34,7 @@ func hooksOf[A any](ctx context.Context, op admin.Op[A, []admin.HookInfo], args 
 		}
 		is := &apiv1.Hook{
 			Name: h.Name, Url: h.URL, Events: h.Events, Batch: uint32(h.Batch), WithinMs: uint32(h.WithinMs), Closed: h.Closed,
+			FailOpen: h.FailOpen, FailOpenAtSites: h.FailOpenAtSites,
 			Words: h.Words, Domains: h.Domains, Mask: h.Mask, WaitingRooms: uint32(h.Rooms), Failure: cmp.Or(h.Warning, h.Failure),
 		}
 		for kind, name := range hookKinds {
@@ -77,7 +78,7 @@ func (service) SetHook(ctx context.Context, r *apiv1.SetHookRequest) (*apiv1.Hoo
 	}
 	is := directory.Hook{
 		Name: h.Name, Kind: hookKinds[h.Kind], URL: h.Url, Events: h.Events, Batch: int(h.Batch), WithinMs: int(h.WithinMs), Closed: h.Closed,
-		Words: h.Words, Domains: h.Domains, Mask: h.Mask,
+		Words: h.Words, Domains: h.Domains, Mask: h.Mask, FailOpen: h.FailOpen, FailOpenAtSites: h.FailOpenAtSites,
 	}
 	secret, err := secretOf(h.Secret)
 	if err != nil {

@@ -26,10 +26,14 @@ type Hook struct {
 	// Since directory format 7.
 	Disabled bool `json:"disabled,omitzero"`
 
-	// For BeforeSend: WithinMs is the response timeout. Closed makes the hook fail closed: a
-	// message is refused if the hook does not answer.
+	// For BeforeSend: WithinMs is the response timeout. A message is refused if the hook does not
+	// answer, and Closed says that this also holds at sites.
 	WithinMs int  `json:"within_ms,omitzero"`
 	Closed   bool `json:"closed,omitzero"`
+	// FailOpen accepts such a message on every node, and FailOpenAtSites on the nodes of sites. They
+	// need feature level 8.
+	FailOpen        bool `json:"fail_open,omitzero"`
+	FailOpenAtSites bool `json:"fail_open_at_sites,omitzero"`
 
 	// For a Filter: a message that contains any of Words or Domains is refused. With Mask, the
 	// matches are masked instead.
@@ -81,6 +85,8 @@ func (a App) hook(name string) int {
 func (a App) hasDisabledHook() bool {
 	return slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Disabled })
 }
+
+func (h Hook) needsLevel8() bool { return h.FailOpen || h.FailOpenAtSites }
 
 // DisableHook returns the change that disables a webhook, unless its URL has changed.
 func DisableHook(app string, h Hook) Change {
@@ -164,6 +170,7 @@ func checkHook(h Hook) *Refusal {
 		}
 	case BeforeSend:
 		allowed.WithinMs, allowed.Closed = h.WithinMs, h.Closed
+		allowed.FailOpen, allowed.FailOpenAtSites = h.FailOpen, h.FailOpenAtSites
 		if h.WithinMs < 1 || h.WithinMs > maxWithinMs {
 			return refuse(CodeBadRequest, "hook %q has the invalid timeout %d ms: must be between 1 and %d", h.Name, h.WithinMs, maxWithinMs)
 		}
@@ -210,5 +217,6 @@ var hookURL = regexp.MustCompile(`^https?://[^/?#@[:space:][:cntrl:]]+(/[^#[:spa
 
 func sameHook(a, b Hook) bool {
 	return a.URL == b.URL && len(a.Secrets) == len(b.Secrets) && len(a.Events) == len(b.Events) && a.Since == b.Since && a.Batch == b.Batch && a.Disabled == b.Disabled &&
+		a.FailOpen == b.FailOpen && a.FailOpenAtSites == b.FailOpenAtSites &&
 		a.WithinMs == b.WithinMs && a.Closed == b.Closed && len(a.Words) == len(b.Words) && len(a.Domains) == len(b.Domains) && a.Mask == b.Mask && a.Stored == b.Stored
 }

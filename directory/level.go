@@ -49,6 +49,9 @@ func (s *State) Level() Level { return s.level }
 // Level returns the feature level that a cluster needs before c may be proposed.
 func (c Change) Level() Level {
 	switch d := documentOf(c); {
+	case c.PutHook.Hook.needsLevel8(), slices.ContainsFunc(c.PutApp.Hooks, Hook.needsLevel8),
+		slices.ContainsFunc(c.ReplaceApp.App.Hooks, Hook.needsLevel8):
+		return LevelRelease08
 	case d.Op == opLendersSet, d.Op == opRehearsal:
 		return LevelRelease07
 	case c.PutRule.Rule.ForHomes, c.SetApp.GuestSearch != "", c.PutApp.needsLevel7(), c.ReplaceApp.App.needsLevel7():

@@ -98,8 +98,23 @@ func (c *Caller) Close() {
 // must be the same on a retry. Any status other than 2xx is an error. Redirects are not followed,
 // because they would send the signed body to a URL that the app did not configure.
 func (c *Caller) Call(ctx context.Context, app string, h directory.Hook, id string, body []byte) (answer []byte, err error) {
+	return c.callAndParse(ctx, app, h, id, body, func([]byte) error { return nil })
+}
+
+// errInvalidResponse marks a response that has a status of success and an unusable body.
+var errInvalidResponse = errors.New("invalid response")
+
+// callAndParse is Call, but also counts a response that parse refuses as a failure of the hook.
+func (c *Caller) callAndParse(
+	ctx context.Context, app string, h directory.Hook, id string, body []byte, parse func([]byte) error,
+) (answer []byte, err error) {
 	c.called(app)
-	if answer, err = c.call(ctx, h, id, body); err != nil {
+	if answer, err = c.call(ctx, h, id, body); err == nil {
+		if err = parse(answer); err != nil {
+			err = fmt.Errorf("%w: %w", errInvalidResponse, err)
+		}
+	}
+	if err != nil {
 		c.failed.Add(1)
 	} else {
 		c.answered.Add(1)

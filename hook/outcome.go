@@ -23,6 +23,8 @@ func classify(err error) string {
 		return ""
 	case status != 0:
 		return fmt.Sprint("status ", status)
+	case errors.Is(err, errInvalidResponse):
+		return "the response is not a valid decision"
 	case errors.Is(err, errResponded):
 		return "a redirect or an oversized response"
 	case errors.Is(err, ErrNotAllowed):

@@ -62,8 +62,7 @@ func NewAsker(caller *Caller, log *slog.Logger) *Asker {
 }
 
 // Ask submits c to the before_send hook h and returns the command to send, possibly rewritten. If
-// the hook gives no valid response, c is returned unchanged, unless the hook fails closed
-// (h.Closed).
+// the hook gives no valid response, Ask fails, or with h.FailOpen returns c unchanged.
 //
 // Errors are of type *wire.Error, with the code rejected and the hook's reason; hook_away if a
 // fail-closed hook gives no valid response; overloaded if too many requests to the hook are in
@@ -83,9 +82,9 @@ func (a *Asker) Ask(ctx context.Context, h directory.Hook, c room.Command, now t
 	case err == errBusy: // never fail open here, or a flood could bypass the hook
 		return c, wire.Errorf(wire.CodeOverloaded, "the app's before_send hook is already checking %d other messages; retry later", AskedAtOnce).After(senderRetryDelay)
 	case err != errBreakerOpen:
-		a.log.Warn("a before_send hook did not respond", "app", c.ID.App, "hook", h.Name, "closed", h.Closed, "err", err)
+		a.log.Warn("a before_send hook did not respond", "app", c.ID.App, "hook", h.Name, "fail_open", h.FailOpen, "err", err)
 	}
-	if !h.Closed {
+	if h.FailOpen {
 		return c, nil
 	}
 	return c, wire.Errorf(wire.CodeHookAway, "the app's before_send hook did not respond; retry later").After(senderRetryDelay)
@@ -111,16 +110,19 @@ func (a *Asker) call(ctx context.Context, h directory.Hook, c *room.Command, now
 	// A retried message has the same request ID on every node.
 	sum := sha256.Sum256([]byte(c.ID.String() + "\x00" + c.User + "\x00" + c.ClientMsgID))
 	id := hex.EncodeToString(sum[:16])
-	b, err := a.caller.Call(ctx, c.ID.App, h, id, encode(TypeBeforeSend+"."+c.Kind.String(), id, c.ID, 0, room.Event{
+	body := encode(TypeBeforeSend+"."+c.Kind.String(), id, c.ID, 0, room.Event{
 		User: c.User, ClientMsgID: c.ClientMsgID, Type: c.Type, Content: c.Content, Detail: c.Detail, TS: now.UnixMilli(),
-	}))
+	})
+	_, err = a.caller.callAndParse(ctx, c.ID.App, h, id, body, func(b []byte) (err error) {
+		if len(b) > 0 {
+			reply, err = a.parseVerdict(h, c, b)
+		}
+		return err
+	})
 	// An error status counts as a response. Otherwise a sender could open the circuit breaker, and
 	// so disable checks for everyone, with messages that make the hook fail.
-	a.recordOutcome(state, err == nil || errors.Is(err, errResponded))
-	if err != nil || len(b) == 0 {
-		return reply, err
-	}
-	return a.parseVerdict(h, c, b)
+	a.recordOutcome(state, err == nil || errors.Is(err, errResponded) || errors.Is(err, errInvalidResponse))
+	return reply, err
 }
 
 // stateOf returns a hook's state. ok is false if its circuit breaker is open.

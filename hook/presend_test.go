@@ -82,7 +82,7 @@ func TestAsk(t *testing.T) {
 			for _, closed := range []bool{false, true} {
 				j := &fixedBackend{response: x.says, status: x.status}
 				a := NewAsker(NewCaller(nil, j, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
-				h := directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://judge.example", WithinMs: 100, Closed: closed}
+				h := directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://judge.example", WithinMs: 100, FailOpen: !closed}
 				want := x.open
 				if closed {
 					want = x.closed
@@ -141,7 +141,7 @@ func TestFloodCannotBypassHook(t *testing.T) {
 		var flood sync.WaitGroup
 		for range 2*AskedAtOnce + 1 {
 			flood.Go(func() {
-				_, err := a.Ask(t.Context(), directory.Hook{URL: "https://judge.example", WithinMs: 500}, room.Command{}, time.Now())
+				_, err := a.Ask(t.Context(), directory.Hook{URL: "https://judge.example", WithinMs: 500, FailOpen: true}, room.Command{}, time.Now())
 				if code := wire.Code(err); code != wire.CodeRejected && code != wire.CodeOverloaded {
 					t.Errorf("during a flood, Ask returned %v", err)
 				}

@@ -54,10 +54,12 @@ type Function struct {
 	Exports   []string           `json:"exports"`
 	Schedules []FunctionSchedule `json:"schedules,omitempty"`
 	Tool      *FunctionTool      `json:"tool,omitempty"` // set if Exports has ExportOnTool
-	// Hosts, Rooms and FailClosed are those of FunctionSpec.
-	Hosts      []string `json:"hosts,omitempty"`
-	Rooms      []string `json:"rooms,omitempty"`
-	FailClosed bool     `json:"fail_closed,omitzero"`
+	// Hosts, Rooms and the Fail fields are those of FunctionSpec.
+	Hosts           []string `json:"hosts,omitempty"`
+	Rooms           []string `json:"rooms,omitempty"`
+	FailClosed      bool     `json:"fail_closed,omitzero"`
+	FailOpen        bool     `json:"fail_open,omitzero"`
+	FailOpenAtSites bool     `json:"fail_open_at_sites,omitzero"`
 	// SecretNames lists the secrets, which belong to the function and not to a version.
 	SecretNames []string `json:"secrets,omitempty"`
 	// Created is the time of the first deployment, and Deployed when this version last became active.
@@ -166,8 +168,11 @@ type FunctionSpec struct {
 	Hosts []string `json:"hosts,omitempty"`
 	// Rooms lists prefixes of the names of the rooms that trigger the function; none = all.
 	Rooms []string `json:"rooms,omitempty"`
-	// FailClosed rejects a send if beforeSend fails. The default allows it.
-	FailClosed bool `json:"fail_closed,omitzero"`
+	// A send is refused if beforeSend fails. FailClosed says that this also holds at sites. FailOpen
+	// allows the send on every node, and FailOpenAtSites at sites; both need feature level 8.
+	FailClosed      bool `json:"fail_closed,omitzero"`
+	FailOpen        bool `json:"fail_open,omitzero"`
+	FailOpenAtSites bool `json:"fail_open_at_sites,omitzero"`
 	// Secrets are added or replaced together with the code. Other secrets remain.
 	Secrets map[string]string `json:"secrets,omitempty"`
 }

@@ -2,6 +2,9 @@ package admin
 
 import "github.com/starling-im/starling/directory"
 
+// DefaultHookWithinMs is the timeout of a pre-send hook that sets none.
+const DefaultHookWithinMs = 5000
+
 // HookInfo describes a webhook, a pre-send hook or a filter.
 type HookInfo struct {
 	directory.Hook // without its secrets

@@ -1017,7 +1017,7 @@ type UploadFunctionRequest = pb.UploadFunctionRequest
 type UploadFunctionResponse = pb.UploadFunctionResponse
 
 // DeployFunctionRequest has either source or upload_id. It replaces hosts, rooms
-// and fail_closed.
+// and the choice of what a failure of beforeSend does.
 type DeployFunctionRequest = pb.DeployFunctionRequest
 
 // FunctionSecret is a value that only the function can read.

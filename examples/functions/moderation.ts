@@ -1,5 +1,4 @@
 // Checks each message before it is sent: rejects links to other sites, and masks some words.
-// Deploy it with --fail-closed, so that no message passes if the check fails.
 import type { BeforeSend } from './starling-functions'
 
 const maxLength = 4000 // also keeps the check within its budget of computation

@@ -65,6 +65,7 @@ var layers = map[int][]string{
 	layerPeerOp: {"internal/peerop", "internal/feature/usage/usagereport"},
 	layerContract: {
 		"grant", "internal/retry/addrrace", "internal/core/outgoing",
+		"internal/core/sendcheck",
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
 		"internal/core/clock", "internal/core/origin", "internal/core/revocations/entry", "internal/tasks/keyed", "internal/testkit/egress",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",

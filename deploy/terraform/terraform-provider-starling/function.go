@@ -24,15 +24,17 @@ const (
 )
 
 type function struct {
-	App          string            `tfsdk:"app"`
-	Name         string            `tfsdk:"name"`
-	File         *string           `tfsdk:"file"` // null after an import
-	Hosts        []string          `tfsdk:"hosts"`
-	Rooms        []string          `tfsdk:"rooms"`
-	FailClosed   *bool             `tfsdk:"fail_closed"`
-	Secrets      map[string]string `tfsdk:"secrets"`
-	SourceSHA256 types.String      `tfsdk:"source_sha256"`
-	Version      types.Int64       `tfsdk:"version"`
+	App             string            `tfsdk:"app"`
+	Name            string            `tfsdk:"name"`
+	File            *string           `tfsdk:"file"` // null after an import
+	Hosts           []string          `tfsdk:"hosts"`
+	Rooms           []string          `tfsdk:"rooms"`
+	FailClosed      *bool             `tfsdk:"fail_closed"`
+	FailOpen        *bool             `tfsdk:"fail_open"`
+	FailOpenAtSites *bool             `tfsdk:"fail_open_at_sites"`
+	Secrets         map[string]string `tfsdk:"secrets"`
+	SourceSHA256    types.String      `tfsdk:"source_sha256"`
+	Version         types.Int64       `tfsdk:"version"`
 }
 
 // deployedFunction is the API's Function.
@@ -41,20 +43,27 @@ type deployedFunction struct {
 	SourceSHA256          string
 	Hosts, Rooms, Secrets []string
 	FailClosed            *bool
+	FailOpen              *bool
+	FailOpenAtSites       *bool
 }
 
 func newFunction() resource.Resource {
+	failure := func(description string) schema.Attribute {
+		return schema.BoolAttribute{Optional: true, MarkdownDescription: description}
+	}
 	return &kind[function]{
 		name: "function", ids: []string{"app", "name"},
 		schema: schema.Schema{
 			MarkdownDescription: "A function: code that the cluster runs for an app. If the cluster refuses a new file, the previous version keeps running.",
 			Attributes: map[string]schema.Attribute{
-				"app":         required("The app that the function belongs to."),
-				"name":        required("Unique in the app."),
-				"file":        required("The path of a JavaScript or TypeScript file without imports, of a bundle, or of a WASI module. Up to 8 MiB."),
-				"hosts":       optionalSet("What `fetch` may call: `HOST`, `HOST:PORT` or `*.DOMAIN`."),
-				"rooms":       optionalSet("Prefixes of the names of the rooms that trigger the function. Defaults to all rooms."),
-				"fail_closed": schema.BoolAttribute{Optional: true, MarkdownDescription: "Rejects a send if `beforeSend` fails."},
+				"app":                required("The app that the function belongs to."),
+				"name":               required("Unique in the app."),
+				"file":               required("The path of a JavaScript or TypeScript file without imports, of a bundle, or of a WASI module. Up to 8 MiB."),
+				"hosts":              optionalSet("What `fetch` may call: `HOST`, `HOST:PORT` or `*.DOMAIN`."),
+				"rooms":              optionalSet("Prefixes of the names of the rooms that trigger the function. Defaults to all rooms."),
+				"fail_closed":        failure("Refuses a send if `beforeSend` fails, also at sites."),
+				"fail_open":          failure("Allows a send if `beforeSend` fails. By default it is refused."),
+				"fail_open_at_sites": failure("Like `fail_open`, but only at sites."),
 				"secrets": schema.MapAttribute{
 					Optional: true, Sensitive: true, ElementType: types.StringType,
 					MarkdownDescription: "All secrets of the function, by name. Omit it to manage them elsewhere. The cluster never returns values, so Terraform notices added and deleted secrets, but not changed ones.",
@@ -135,6 +144,7 @@ func deployFunction(ctx context.Context, m *mesh, f, was *function) error {
 	request := fields{
 		"app": f.App, "name": f.Name, "filename": filepath.Base(*f.File), "uploadId": upload.UploadID,
 		"hosts": f.Hosts, "rooms": f.Rooms, "failClosed": f.FailClosed, "secrets": secrets,
+		"failOpen": f.FailOpen, "failOpenAtSites": f.FailOpenAtSites,
 	}
 	var result struct{ Function *deployedFunction }
 	for result.Function == nil { // each call waits for a few seconds
@@ -161,6 +171,8 @@ func readFunction(ctx context.Context, m *mesh, f *function) error {
 		return err
 	}
 	f.SourceSHA256, f.Version, f.FailClosed = types.StringValue(d.SourceSHA256), types.Int64Value(d.Version), optionalValue(f.FailClosed, d.FailClosed, false)
+	f.FailOpen = optionalValue(f.FailOpen, d.FailOpen, false)
+	f.FailOpenAtSites = optionalValue(f.FailOpenAtSites, d.FailOpenAtSites, false)
 	var hosts []string
 	for _, host := range f.Hosts {
 		hosts = append(hosts, strings.ToLower(host))

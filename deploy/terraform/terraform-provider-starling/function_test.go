@@ -30,7 +30,7 @@ func TestFunction(t *testing.T) {
 	config := func(settings string) string {
 		return fmt.Sprintf("resource \"starling_function\" \"f\" {\napp = \"demo\"\nname = \"answer\"\nfile = %q\n%s\n}\n", file, settings)
 	}
-	full := config("hosts = [\"API.example.test\"]\nrooms = [\"lob\"]\nfail_closed = false\nsecrets = { KEY = \"sk-1\" }") + `
+	full := config("hosts = [\"API.example.test\"]\nrooms = [\"lob\"]\nfail_closed = false\nfail_open = true\nsecrets = { KEY = \"sk-1\" }") + `
 resource "starling_app" "shop" {
   name  = "shop"
   quota = { function_calls = 1000, function_memory = 60 }

@@ -66,6 +66,7 @@ resource "starling_webhook" "censor" {
   url         = "https://crm.example.org/before"
   before_send = true
   within_ms   = 200
+  fail_open   = true
 }
 resource "starling_join_token" "pops" {
   region = "fra"

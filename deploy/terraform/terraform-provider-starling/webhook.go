@@ -12,16 +12,18 @@ import (
 )
 
 type webhook struct {
-	App      string   `tfsdk:"app" json:"-"`
-	Name     string   `tfsdk:"name" json:"name"`
-	URL      *string  `tfsdk:"url" json:"url"`
-	Before   *bool    `tfsdk:"before_send" json:"-"`
-	Kind     string   `tfsdk:"-" json:"kind"`
-	Events   []string `tfsdk:"events" json:"events"`
-	Batch    *int64   `tfsdk:"batch" json:"batch"`
-	WithinMs *int64   `tfsdk:"within_ms" json:"withinMs"`
-	Closed   *bool    `tfsdk:"closed" json:"closed"`
-	Secret   *string  `tfsdk:"secret" json:"secret"`
+	App             string   `tfsdk:"app" json:"-"`
+	Name            string   `tfsdk:"name" json:"name"`
+	URL             *string  `tfsdk:"url" json:"url"`
+	Before          *bool    `tfsdk:"before_send" json:"-"`
+	Kind            string   `tfsdk:"-" json:"kind"`
+	Events          []string `tfsdk:"events" json:"events"`
+	Batch           *int64   `tfsdk:"batch" json:"batch"`
+	WithinMs        *int64   `tfsdk:"within_ms" json:"withinMs"`
+	Closed          *bool    `tfsdk:"closed" json:"closed"`
+	FailOpen        *bool    `tfsdk:"fail_open" json:"failOpen"`
+	FailOpenAtSites *bool    `tfsdk:"fail_open_at_sites" json:"failOpenAtSites"`
+	Secret          *string  `tfsdk:"secret" json:"secret"`
 }
 
 const (
@@ -32,19 +34,24 @@ const (
 func newWebhook() resource.Resource {
 	return &kind[webhook]{
 		name: "webhook", ids: []string{"app", "name"}, fixed: map[string]string{"before_send": ""},
-		defaults: map[string]attr.Value{"before_send": off, "events": noNames, "batch": zero, "within_ms": zero, "closed": off},
+		defaults: map[string]attr.Value{
+			"before_send": off, "events": noNames, "batch": zero, "within_ms": zero, "closed": off,
+			"fail_open": off, "fail_open_at_sites": off,
+		},
 		schema: schema.Schema{
 			MarkdownDescription: "A webhook that receives an app's room events, or a pre-send hook that checks its messages.",
 			Attributes: map[string]schema.Attribute{
-				"app":         required("The app that the webhook belongs to."),
-				"name":        required("Unique in the app."),
-				"url":         required("The endpoint URL."),
-				"before_send": yes("Makes this a pre-send hook, which can reject or rewrite a message before it is committed."),
-				"events":      names("The event types to deliver, such as `message` or `offline`. Defaults to all except `offline`."),
-				"batch":       number("Delivers arrays of up to this many events. If 0, delivers single events without an array."),
-				"within_ms":   number("Required with `before_send`: the timeout in milliseconds, up to 5,000."),
-				"closed":      yes("With `before_send`: rejects messages when the hook does not respond."),
-				"secret":      secret("The secret that signs requests. Returned only on creation, so an imported webhook has none."),
+				"app":                required("The app that the webhook belongs to."),
+				"name":               required("Unique in the app."),
+				"url":                required("The endpoint URL."),
+				"before_send":        yes("Makes this a pre-send hook, which can reject or rewrite a message before it is committed."),
+				"events":             names("The event types to deliver, such as `message` or `offline`. Defaults to all except `offline`."),
+				"batch":              number("Delivers arrays of up to this many events. If 0, delivers single events without an array."),
+				"within_ms":          number("Required with `before_send`: the timeout in milliseconds, up to 5,000."),
+				"closed":             yes("With `before_send`: messages wait while the hook fails, also at sites."),
+				"fail_open":          yes("With `before_send`: accepts messages while the hook fails. By default they wait."),
+				"fail_open_at_sites": yes("Like `fail_open`, but only at sites."),
+				"secret":             secret("The secret that signs requests. Returned only on creation, so an imported webhook has none."),
 			},
 		},
 		create: createWebhook, read: readWebhook, check: checkWebhook,
@@ -78,8 +85,8 @@ func checkWebhook(_ context.Context, _ *mesh, is, was *webhook) error {
 		return errors.New("events and batch cannot be combined with before_send")
 	case before:
 		return inRange("within_ms", new(valueOf(is.WithinMs)), 1, maxWithinMs)
-	case valueOf(is.WithinMs) != 0 || valueOf(is.Closed):
-		return errors.New("within_ms and closed require before_send")
+	case valueOf(is.WithinMs) != 0 || valueOf(is.Closed) || valueOf(is.FailOpen) || valueOf(is.FailOpenAtSites):
+		return errors.New("within_ms, closed, fail_open and fail_open_at_sites require before_send")
 	}
 	return errors.Join(inRange("batch", is.Batch, 0, maxBatch), eachOneOf("event", is.Events, eventKinds...))
 }
@@ -123,8 +130,8 @@ func readWebhook(ctx context.Context, m *mesh, is *webhook) error {
 				*number = new(int64)
 			}
 		}
-		if h.Closed == nil {
-			h.Closed = new(bool)
+		for _, choice := range []**bool{&h.Closed, &h.FailOpen, &h.FailOpenAtSites} {
+			*choice = new(valueOf(*choice))
 		}
 		*is = h
 		return nil

@@ -7,6 +7,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/sendcheck"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/host"
 	"github.com/starling-im/starling/room"
@@ -49,7 +51,7 @@ func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command,
 			return c, err
 		case code == wire.CodeUnavailable && !hasCode(f): // the function has not failed, and the node downloads it again
 			return c, err
-		case !f.FailClosed:
+		case s.failsOpen(f):
 		case isGuests && !failure.timeout: // a retry would fail too, and hold up the sender's later messages
 			return c, wire.Errorf(wire.CodeRejected, "the app's function %q failed to check this message", f.Name).
 				WithReason(wire.ReasonAppFailed)
@@ -58,6 +60,22 @@ func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command,
 		}
 	}
 	return c, nil
+}
+
+// failsOpen reports whether this node allows a send that a function has failed to check.
+func (s *Service) failsOpen(f *deploy.Function) bool {
+	check, _ := sendcheck.OfFunction(&f.Function)
+	return check.FailsOpen(s.cfg.Cluster.AtSite()) || check.CallsOut && s.cfg.Cluster.State().Rehearsal()
+}
+
+// Checks returns the beforeSend functions of an app that this node knows.
+func (s *Service) Checks(app string) (checks []sendcheck.Check) {
+	for _, f := range s.cfg.Deployed.Functions(app) {
+		if check, ok := sendcheck.OfFunction(&f.Function); ok {
+			checks = append(checks, check)
+		}
+	}
+	return checks
 }
 
 func hasCode(f *deploy.Function) bool {
@@ -73,8 +91,22 @@ func (s *Service) check(ctx context.Context, f *deploy.Function, c room.Command)
 	}
 	e := room.Event{User: c.User, Kind: c.Kind, ClientMsgID: c.ClientMsgID, Type: c.Type, Content: c.Content, Detail: c.Detail, TS: s.cfg.Cluster.Now().UnixMilli()}
 	output, err := r.call(ctx, admin.ExportBeforeSend, messageOf(c.ID, 0, e).encode())
-	if err != nil || len(output) == 0 {
+	if err != nil {
 		return c.Content, err
+	}
+	content, err := r.applyVerdict(c, output)
+	outcome := ""
+	if isGuestError(err) {
+		outcome = "beforeSend returned an invalid result"
+	}
+	s.cfg.Failures.Record(failures.Function, c.ID.App, f.Name, outcome)
+	return content, err
+}
+
+// applyVerdict returns the content that the result of beforeSend lets a command have.
+func (r *run) applyVerdict(c room.Command, output []byte) (string, error) {
+	if len(output) == 0 {
+		return c.Content, nil
 	}
 	var verdict struct {
 		Action, Reason string
@@ -102,7 +134,7 @@ func (s *Service) check(ctx context.Context, f *deploy.Function, c room.Command)
 		}
 		return c.Content, nil
 	}
-	failure := r.fail("beforeSend returned %s: it must return nothing, or the action allow, reject, or rewrite with content", cut(host.Redact(string(output), f.Secrets), 100))
+	failure := r.fail("beforeSend returned %s: it must return nothing, or the action allow, reject, or rewrite with content", cut(host.Redact(string(output), r.Secrets), 100))
 	r.log("error", failure.message)
 	return "", failure
 }

@@ -22,7 +22,7 @@ import (
 
 const (
 	// runTimeout limits a run, including its host calls, and beforeSendTimeout a run of beforeSend.
-	runTimeout, beforeSendTimeout = 10 * time.Second, 2 * time.Second
+	runTimeout, beforeSendTimeout = 10 * time.Second, 5 * time.Second
 	// maxHistoryBytes limits the stored size of the messages that a run reads at once, and maxHistoryPages
 	// the reads for them in a room that has few messages among its events.
 	maxHistoryBytes, maxHistoryPages = 256 << 10, 8
@@ -115,7 +115,9 @@ func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, er
 	switch err = r.classify(ctx, context.Cause(running), err, timeout); {
 	case err == nil:
 		r.s.stats.countCall(export, outcomeOK)
-		cfg.Failures.Record(failures.Function, app, r.fn.Name, "")
+		if export != admin.ExportBeforeSend { // whose result may still be invalid
+			cfg.Failures.Record(failures.Function, app, r.fn.Name, "")
+		}
 		return result.Output, nil
 	case isGuestError(err):
 		r.s.stats.countCall(export, outcomeFailed)

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -91,8 +92,30 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([
 		if err == nil && h.URL != "" && !p.Grants(grant.Read, "") {
 			err = wire.Errorf(wire.CodeForbidden, "setting a hook with a URL also requires the read scope, because the hook receives messages")
 		}
+		if err == nil {
+			err = s.admitCheck(app, h)
+		}
 		return h, err
 	})
+}
+
+// admitCheck returns why an app cannot have a pre-send hook.
+func (s *Service) admitCheck(app directory.App, h directory.Hook) error {
+	check, ok := sendcheck.OfHook(h)
+	if !ok {
+		return nil
+	}
+	if err := check.Validate(); err != nil {
+		return err
+	}
+	if check.Open || check.OpenAtSites {
+		return s.cfg.Cluster.Require(directory.LevelRelease08, "a pre-send hook that fails open")
+	}
+	stored, _ := app.Hook(h.Name)
+	if old, ok := sendcheck.OfHook(stored); ok {
+		return check.Admit(s.cfg.Cluster.State(), app.Name, &old)
+	}
+	return check.Admit(s.cfg.Cluster.State(), app.Name, nil)
 }
 
 // prepareHook validates a hook for an app. A webhook receives the events from the
@@ -109,6 +132,9 @@ func prepareHook(app directory.App, h directory.Hook, now time.Time) (directory.
 		}
 	}
 	h.Disabled = false
+	if h.Kind == directory.BeforeSend {
+		h.WithinMs = cmp.Or(h.WithinMs, admin.DefaultHookWithinMs)
+	}
 	if h.Kind == directory.Webhook {
 		old, _ := app.Hook(h.Name)
 		h.Since = cmp.Or(old.Since, now.UnixMilli())

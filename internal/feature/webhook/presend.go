@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/feature/filter"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -84,9 +85,11 @@ func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Co
 		return c, err
 	}
 	for _, h := range hooks {
-		if !isPreSend(h) {
+		check, ok := sendcheck.OfHook(h)
+		if !ok || s.cfg.Cluster.State().Rehearsal() { // a rehearsal calls no backend
 			continue
 		}
+		h.FailOpen = check.FailsOpen(s.cfg.Cluster.AtSite())
 		if c, err = s.asker.Ask(s.cfg.Tasks.Context(), h, c, s.cfg.Cluster.Now()); err != nil {
 			return c, err
 		}

@@ -7009,9 +7009,10 @@ type Hook struct {
 	// Webhooks: delivers arrays of up to this many events, at most 100. If 0,
 	// delivers single events without an array.
 	Batch uint32 `protobuf:"varint,5,opt,name=batch,proto3" json:"batch,omitempty"`
-	// Pre-send hooks: the timeout, at most 5,000 ms.
+	// Pre-send hooks: the timeout. The default and maximum is 5,000 ms.
 	WithinMs uint32 `protobuf:"varint,6,opt,name=within_ms,json=withinMs,proto3" json:"within_ms,omitempty"`
-	// Pre-send hooks: rejects a message if the hook does not respond.
+	// Pre-send hooks: a message waits while the hook fails, also at sites. A new
+	// hook of an app with sites needs this, fail_open or fail_open_at_sites.
 	Closed bool `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`
 	// Filters: the blocked words. If mask is set, matches of words and domains
 	// are replaced with * and the message is accepted.
@@ -7027,9 +7028,14 @@ type Hook struct {
 	// Output only. The number of rooms with undelivered events.
 	WaitingRooms uint32 `protobuf:"varint,12,opt,name=waiting_rooms,json=waitingRooms,proto3" json:"waiting_rooms,omitempty"`
 	// Output only. The last delivery error, or empty.
-	Failure       string `protobuf:"bytes,13,opt,name=failure,proto3" json:"failure,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failure string `protobuf:"bytes,13,opt,name=failure,proto3" json:"failure,omitempty"`
+	// Pre-send hooks: accepts a message unchecked if the hook fails. By default
+	// the message waits.
+	FailOpen bool `protobuf:"varint,14,opt,name=fail_open,json=failOpen,proto3" json:"fail_open,omitempty"`
+	// Pre-send hooks: like fail_open, but only at sites.
+	FailOpenAtSites bool `protobuf:"varint,15,opt,name=fail_open_at_sites,json=failOpenAtSites,proto3" json:"fail_open_at_sites,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Hook) Reset() {
@@ -7151,6 +7157,20 @@ func (x *Hook) GetFailure() string {
 		return x.Failure
 	}
 	return ""
+}
+
+func (x *Hook) GetFailOpen() bool {
+	if x != nil {
+		return x.FailOpen
+	}
+	return false
+}
+
+func (x *Hook) GetFailOpenAtSites() bool {
+	if x != nil {
+		return x.FailOpenAtSites
+	}
+	return false
 }
 
 // Bot is a user whose messages a language model writes. A number that is 0
@@ -7571,7 +7591,8 @@ type BotTool struct {
 	Type string `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`
 	// The JSON Schema of an HTTP tool's arguments, as JSON text.
 	Parameters string `protobuf:"bytes,5,opt,name=parameters,proto3" json:"parameters,omitempty"`
-	// Authenticates the calls. It is never returned.
+	// Authenticates the calls. For an HTTP tool without one, SetBot generates a
+	// secret and returns it once. Otherwise it is never returned.
 	Secret string `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
 	// Output only.
 	HasSecret bool `protobuf:"varint,7,opt,name=has_secret,json=hasSecret,proto3" json:"has_secret,omitempty"`
@@ -13898,7 +13919,7 @@ const file_api_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\"r\n" +
 	"\x12ExportUserResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.starling.api.v1.MessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd9\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa3\x03\n" +
 	"\x04Hook\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.starling.api.v1.HookKindR\x04kind\x12\x10\n" +
@@ -13913,7 +13934,9 @@ const file_api_proto_rawDesc = "" +
 	" \x01(\bR\x04mask\x12\x16\n" +
 	"\x06secret\x18\v \x01(\tR\x06secret\x12#\n" +
 	"\rwaiting_rooms\x18\f \x01(\rR\fwaitingRooms\x12\x18\n" +
-	"\afailure\x18\r \x01(\tR\afailure\"\xa1\b\n" +
+	"\afailure\x18\r \x01(\tR\afailure\x12\x1b\n" +
+	"\tfail_open\x18\x0e \x01(\bR\bfailOpen\x12+\n" +
+	"\x12fail_open_at_sites\x18\x0f \x01(\bR\x0ffailOpenAtSites\"\xa1\b\n" +
 	"\x03Bot\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x14\n" +

@@ -48,7 +48,7 @@ type Function struct {
 	Hosts []string `protobuf:"bytes,10,rep,name=hosts,proto3" json:"hosts,omitempty"`
 	// The prefixes of the rooms that trigger it. Empty means all rooms.
 	Rooms []string `protobuf:"bytes,11,rep,name=rooms,proto3" json:"rooms,omitempty"`
-	// A send is rejected if beforeSend fails.
+	// A send is refused if beforeSend fails, also at sites.
 	FailClosed bool `protobuf:"varint,12,opt,name=fail_closed,json=failClosed,proto3" json:"fail_closed,omitempty"`
 	// The names of the secrets.
 	Secrets []string `protobuf:"bytes,13,rep,name=secrets,proto3" json:"secrets,omitempty"`
@@ -57,9 +57,13 @@ type Function struct {
 	// When this version last became active.
 	DeployTime *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=deploy_time,json=deployTime,proto3" json:"deploy_time,omitempty"`
 	// The retained versions, newest first, including the active one.
-	Versions      []*FunctionVersion `protobuf:"bytes,16,rep,name=versions,proto3" json:"versions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Versions []*FunctionVersion `protobuf:"bytes,16,rep,name=versions,proto3" json:"versions,omitempty"`
+	// A send is allowed if beforeSend fails.
+	FailOpen bool `protobuf:"varint,17,opt,name=fail_open,json=failOpen,proto3" json:"fail_open,omitempty"`
+	// Like fail_open, but only at sites.
+	FailOpenAtSites bool `protobuf:"varint,18,opt,name=fail_open_at_sites,json=failOpenAtSites,proto3" json:"fail_open_at_sites,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Function) Reset() {
@@ -202,6 +206,20 @@ func (x *Function) GetVersions() []*FunctionVersion {
 		return x.Versions
 	}
 	return nil
+}
+
+func (x *Function) GetFailOpen() bool {
+	if x != nil {
+		return x.FailOpen
+	}
+	return false
+}
+
+func (x *Function) GetFailOpenAtSites() bool {
+	if x != nil {
+		return x.FailOpenAtSites
+	}
+	return false
 }
 
 // FunctionSchedule says when, and for which room, onSchedule runs.
@@ -721,7 +739,7 @@ func (x *UploadFunctionResponse) GetReceived() uint32 {
 }
 
 // DeployFunctionRequest has either source or upload_id. It replaces hosts, rooms
-// and fail_closed.
+// and the choice of what a failure of beforeSend does.
 type DeployFunctionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
@@ -739,12 +757,17 @@ type DeployFunctionRequest struct {
 	// Prefixes of the names of the rooms that trigger the function. Defaults to
 	// all rooms.
 	Rooms []string `protobuf:"bytes,7,rep,name=rooms,proto3" json:"rooms,omitempty"`
-	// Rejects a send if beforeSend fails. The default allows it.
+	// Refuses a send if beforeSend fails, also at sites. In an app with sites, a
+	// new beforeSend with hosts needs this, fail_open or fail_open_at_sites.
 	FailClosed bool `protobuf:"varint,8,opt,name=fail_closed,json=failClosed,proto3" json:"fail_closed,omitempty"`
 	// Secrets to add or replace together with the code. Other secrets remain.
-	Secrets       []*FunctionSecret `protobuf:"bytes,9,rep,name=secrets,proto3" json:"secrets,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Secrets []*FunctionSecret `protobuf:"bytes,9,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	// Allows a send if beforeSend fails. By default it is refused.
+	FailOpen bool `protobuf:"varint,10,opt,name=fail_open,json=failOpen,proto3" json:"fail_open,omitempty"`
+	// Like fail_open, but only at sites.
+	FailOpenAtSites bool `protobuf:"varint,11,opt,name=fail_open_at_sites,json=failOpenAtSites,proto3" json:"fail_open_at_sites,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DeployFunctionRequest) Reset() {
@@ -838,6 +861,20 @@ func (x *DeployFunctionRequest) GetSecrets() []*FunctionSecret {
 		return x.Secrets
 	}
 	return nil
+}
+
+func (x *DeployFunctionRequest) GetFailOpen() bool {
+	if x != nil {
+		return x.FailOpen
+	}
+	return false
+}
+
+func (x *DeployFunctionRequest) GetFailOpenAtSites() bool {
+	if x != nil {
+		return x.FailOpenAtSites
+	}
+	return false
 }
 
 // FunctionSecret is a value that only the function can read.
@@ -2009,7 +2046,7 @@ var File_functions_proto protoreflect.FileDescriptor
 
 const file_functions_proto_rawDesc = "" +
 	"\n" +
-	"\x0ffunctions.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd0\x04\n" +
+	"\x0ffunctions.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9a\x05\n" +
 	"\bFunction\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x12\n" +
@@ -2030,7 +2067,9 @@ const file_functions_proto_rawDesc = "" +
 	"createTime\x12;\n" +
 	"\vdeploy_time\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"deployTime\x12<\n" +
-	"\bversions\x18\x10 \x03(\v2 .starling.api.v1.FunctionVersionR\bversions\"V\n" +
+	"\bversions\x18\x10 \x03(\v2 .starling.api.v1.FunctionVersionR\bversions\x12\x1b\n" +
+	"\tfail_open\x18\x11 \x01(\bR\bfailOpen\x12+\n" +
+	"\x12fail_open_at_sites\x18\x12 \x01(\bR\x0ffailOpenAtSites\"V\n" +
 	"\x10FunctionSchedule\x12\x12\n" +
 	"\x04cron\x18\x01 \x01(\tR\x04cron\x12\x1a\n" +
 	"\btimezone\x18\x02 \x01(\tR\btimezone\x12\x12\n" +
@@ -2068,7 +2107,7 @@ const file_functions_proto_rawDesc = "" +
 	"\x04data\x18\x05 \x01(\fR\x04data\"Q\n" +
 	"\x16UploadFunctionResponse\x12\x1b\n" +
 	"\tupload_id\x18\x01 \x01(\tR\buploadId\x12\x1a\n" +
-	"\breceived\x18\x02 \x01(\rR\breceived\"\x96\x02\n" +
+	"\breceived\x18\x02 \x01(\rR\breceived\"\xe0\x02\n" +
 	"\x15DeployFunctionRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -2079,7 +2118,10 @@ const file_functions_proto_rawDesc = "" +
 	"\x05rooms\x18\a \x03(\tR\x05rooms\x12\x1f\n" +
 	"\vfail_closed\x18\b \x01(\bR\n" +
 	"failClosed\x129\n" +
-	"\asecrets\x18\t \x03(\v2\x1f.starling.api.v1.FunctionSecretR\asecrets\":\n" +
+	"\asecrets\x18\t \x03(\v2\x1f.starling.api.v1.FunctionSecretR\asecrets\x12\x1b\n" +
+	"\tfail_open\x18\n" +
+	" \x01(\bR\bfailOpen\x12+\n" +
+	"\x12fail_open_at_sites\x18\v \x01(\bR\x0ffailOpenAtSites\":\n" +
 	"\x0eFunctionSecret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xa3\x01\n" +

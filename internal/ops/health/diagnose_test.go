@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/peerop"
 )
 
@@ -205,6 +206,10 @@ var diagnoses = []struct {
 		c.nodes[0].report.Erasures = []peerop.UnfinishedErasures{{App: "shop", Users: 1, CutOff: []uint32{2}}}
 	}},
 	{"a disabled webhook", "warning webhook_failing: app shop", func(c *snapshot) { c.apps[0].disabledHooks = []string{"crm"} }},
+	{"a hook of an earlier release", "warning presend_bypassed: app shop; warning presend_timeout_short: app shop",
+		func(c *snapshot) {
+			c.apps[0].checks = []sendCheck{{withinMs: 500, bypasses: []directory.Site{{Name: "plant"}}}}
+		}},
 	{"anomalies", "info load_anomaly: region fra; info node_anomaly: node b", func(c *snapshot) {
 		c.each(func(n *node) {
 			n.report.Anomalies = []peerop.Anomaly{{Region: "fra", Series: "sessions", Value: 900, High: 300}}

@@ -63,11 +63,12 @@ type group struct {
 
 type app struct {
 	name          string
-	sealed        bool     // it requires encryption at rest
-	disabledHooks []string // those that answered 410 Gone
-	relaysCalls   bool     // through the nodes
-	restoring     string   // the backup of an unfinished restore
-	unlimited     []string // the flags of the default limits that an upgrade has left off, and that would apply
+	sealed        bool        // it requires encryption at rest
+	disabledHooks []string    // those that answered 410 Gone
+	checks        []sendCheck // its pre-send hooks and beforeSend functions
+	relaysCalls   bool        // through the nodes
+	restoring     string      // the backup of an unfinished restore
+	unlimited     []string    // the flags of the default limits that an upgrade has left off, and that would apply
 	// guestsSearchAll reports that guests search all open rooms, although no operator has chosen that.
 	guestsSearchAll bool
 	stolenKeys      []string // the valid keys that a stolen site had
@@ -97,6 +98,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 				entry.disabledHooks = append(entry.disabledHooks, h.Name)
 			}
 		}
+		entry.checks = s.sendChecks(a)
 		c.apps = append(c.apps, entry)
 	}
 	c.nodes = slices.DeleteFunc(s.expectedNodes(c), func(n *node) bool { return omitted(n.Region) })

@@ -228,6 +228,9 @@ func failingWork(c *snapshot) (findings []admin.Finding) {
 	for _, n := range c.reporting() {
 		for _, f := range n.report.Failures {
 			add(f.Kind, f.App, f.Name, fmt.Sprintf("%s: %d failures in a row; the last: %s", n.ID, f.Count, f.Reason))
+			if i, ok := index[[3]string{f.Kind, f.App, f.Name}]; ok {
+				c.explainFailedCheck(&findings[i], n, f)
+			}
 		}
 	}
 	return findings

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/internal/peerop"
@@ -45,6 +46,8 @@ type Config struct {
 	// Certificates is pki.Manager.Certificates, and Signs is pki.Manager.Signs.
 	Certificates func() []peerop.CertificateHealth
 	Signs        func() []string
+	// FunctionChecks is function.Service.Checks.
+	FunctionChecks func(app string) []sendcheck.Check
 	// Erasures is retention.Service.Unfinished.
 	Erasures func() []peerop.UnfinishedErasures
 	// Web is webcert.Service.Health.

@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -33,6 +34,9 @@ func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AddSiteArgs) (a
 		return added, err
 	}
 	if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "a limited site"); err != nil && a.Options.Limited {
+		return added, err
+	}
+	if err := s.admitChecks(ctx, p, state, a); err != nil {
 		return added, err
 	}
 	if err := s.put(ctx, p, state, a); err != nil {
@@ -70,6 +74,31 @@ func checkAddArgs(a admin.AddSiteArgs) error {
 		return wire.Errorf(wire.CodeBadRequest, "invalid node count %d: a site has 1 node or %d", o.Nodes, directory.MaxSiteNodes)
 	case o.TokenSeconds < 0 || o.TokenSeconds > maxTokenSeconds:
 		return wire.Errorf(wire.CodeBadRequest, "invalid token lifetime of %d seconds: must be between one second and one week", o.TokenSeconds)
+	}
+	return nil
+}
+
+// admitChecks returns an error if the site would bypass a pre-send check of an app that it does not have yet.
+func (s *Service) admitChecks(ctx context.Context, p relay.Peer, state *directory.State, a admin.AddSiteArgs) error {
+	was, exists := state.Site(a.Site)
+	site := directory.Site{Name: a.Site, Limited: a.Options.Limited || was.Limited}
+	for _, name := range a.Apps {
+		if exists && was.Removed == 0 && was.HasApp(name) {
+			continue
+		}
+		app, _ := state.App(name)
+		var functions []admin.FunctionInfo
+		if app.BeforeSendFunctions != "" {
+			var err error
+			if functions, err = admin.AllFunctions(ctx, s.cfg.Registry.As(p), name); err != nil {
+				return err
+			}
+		}
+		for _, check := range sendcheck.All(app.Hooks, functions) {
+			if check.BypassedAt(site) {
+				return check.Refusal(name, site)
+			}
+		}
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func TestBeforeSendKeepsOrder(t *testing.T) {
 		simcluster.Holds(t, simcluster.Scenario{Seed: seed, Told: b, Acts: []simcluster.Act{
 			simcluster.UntilAcked,
 			func(s *simcluster.Story) {
-				s.PutHook("judge", directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://crm.example.com/ask", Secrets: [][]byte{b.Secret}, WithinMs: int(500 - 200*(seed%2)), Closed: seed%2 == 0})
+				s.PutHook("judge", directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://crm.example.com/ask", Secrets: [][]byte{b.Secret}, WithinMs: int(500 - 200*(seed%2)), FailOpen: seed%2 == 1})
 			},
 			simcluster.BusyChat(5 * time.Second), simcluster.Kill(simcluster.Leader, 50), simcluster.Chat(10 * time.Second), simcluster.Restart, simcluster.Chat(10 * time.Second),
 		}})

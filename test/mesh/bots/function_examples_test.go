@@ -59,7 +59,7 @@ func TestFunctionExamples(t *testing.T) {
 }
 
 func checkModerationExample(w *simcluster.FunctionWorld, alice *client.Client) {
-	// The longest messages must fit the budget of beforeSend, or they would pass unchecked.
+	// The longest messages must fit the budget of beforeSend, or they would be refused.
 	long := strings.Repeat("heck ", 800)
 	for _, c := range [][2]string{
 		{"Darn, see https://docs.example.com/a.", "****, see https://docs.example.com/a."},

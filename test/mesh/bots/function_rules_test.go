@@ -213,7 +213,7 @@ func TestFunctionLimitsAndIsolation(t *testing.T) {
 func TestBeforeSendFunction(t *testing.T) {
 	withFunctions(t, func(t *testing.T, w *simcluster.FunctionWorld, alice *client.Client) {
 		w.Web.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
-		spec := admin.FunctionSpec{Filename: "f.js", Hosts: []string{"web.test"}, Source: []byte(`
+		spec := admin.FunctionSpec{Filename: "f.js", Hosts: []string{"web.test"}, FailOpen: true, Source: []byte(`
 			export async function beforeSend(m, ctx) {
 				if (m.content === 'slow') await ctx.fetch('https://web.test/slow')
 				if (m.content === 'state') await ctx.state.set('k', 1)
@@ -238,7 +238,7 @@ func TestBeforeSendFunction(t *testing.T) {
 		}
 		_, err = publish(client.Message{Content: "spam"})
 		expectFunctionError(t, err, wire.CodeRejected, "no spam")
-		spec.FailClosed = true
+		spec.FailOpen = false
 		w.DeploySpec("demo", "check", spec)
 		for _, text := range []string{"state", "odd"} {
 			_, err = publish(client.Message{Content: text})

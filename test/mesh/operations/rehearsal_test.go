@@ -98,7 +98,7 @@ func (w *rehearsalWorld) setUpEffects() {
 	w.PutBot(admin.Bot{Name: "helper"})
 	w.Deploy("echo", pausedFunction)
 	hooks := []directory.Hook{
-		{Name: "crm", Kind: directory.Webhook}, {Name: "check", Kind: directory.BeforeSend, WithinMs: 500},
+		{Name: "crm", Kind: directory.Webhook}, {Name: "check", Kind: directory.BeforeSend, WithinMs: 2000},
 	}
 	for _, h := range hooks {
 		h.URL, h.Secrets = "https://"+h.Name+".example.com/", [][]byte{[]byte(rand.Text() + rand.Text())}

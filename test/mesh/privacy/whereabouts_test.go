@@ -158,7 +158,7 @@ func (w *whereabouts) addFeatures() {
 	w.Call("SetHook", `{"hook":{"name":"away","kind":"HOOK_KIND_WEBHOOK",
 		"url":"https://backend.test/events","events":["offline"]}}`)
 	w.Call("SetHook", `{"hook":{"name":"check","kind":"HOOK_KIND_BEFORE_SEND",
-		"url":"https://backend.test/check","withinMs":1000}}`)
+		"url":"https://backend.test/check","withinMs":1000,"closed":true}}`)
 	w.Call("ConfigurePush", `{"webpush":{"subject":%q}}`, pushtest.Subject)
 	d := w.Providers.NewDevice(push.WebPush)
 	w.Call("RegisterPushDevice", `{"user":"odo","device":"laptop","provider":"webpush","address":%q,"p256dh":%q,"auth":%q}`,

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/textfile"
@@ -33,6 +34,11 @@ func (s *Service) newDeployment(a admin.DeployFunctionArgs) (d *deployment, err 
 	d = &deployment{s: s, app: a.App, name: a.Name, source: a.Spec.Source, secrets: a.Spec.Secrets}
 	if d.version.settings, err = checkSpec(a.App, a.Name, a.Spec); err != nil {
 		return nil, err
+	}
+	if a.Spec.FailOpen || a.Spec.FailOpenAtSites {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease08, "a function that fails open"); err != nil {
+			return nil, err
+		}
 	}
 	if a.Spec.Upload != "" {
 		if d.source, err = s.uploads.file(a.App, a.Spec.Upload); err != nil {
@@ -145,6 +151,9 @@ func (d *deployment) apply(ctx context.Context, doc *document) (*function, error
 		v.Code.Value = doc.codeName(v.Code.Hash)
 		stored = append(stored, appstore.Info{Name: v.Code.Value, Size: len(d.packed)})
 	}
+	if err := d.s.admitCheck(d.app, f, v); err != nil {
+		return nil, err
+	}
 	f.activate(v)
 	if err := doc.fit(d.app, stored); err != nil {
 		return nil, err
@@ -159,6 +168,21 @@ func (d *deployment) apply(ctx context.Context, doc *document) (*function, error
 		f.Created = f.active().Deployed
 	}
 	return f, nil
+}
+
+// admitCheck returns an error if a site would bypass the beforeSend of a version that is to become active.
+func (s *Service) admitCheck(app string, f *function, v version) error {
+	next := (&function{Name: f.Name, Active: v.Number, Versions: []version{v}}).describe()
+	check, ok := sendcheck.OfFunction(&next.Function)
+	if !ok {
+		return nil
+	}
+	if f.active() != nil {
+		if old, ok := sendcheck.OfFunction(new(f.describe().Function)); ok {
+			return check.Admit(s.cfg.Cluster.State(), app, &old)
+		}
+	}
+	return check.Admit(s.cfg.Cluster.State(), app, nil)
 }
 
 // activate adds a version. If there are too many, it drops the oldest one that was not active until now.

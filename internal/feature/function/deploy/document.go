@@ -61,6 +61,9 @@ type settings struct {
 	Hosts      []string `json:"hosts,omitempty"`
 	Rooms      []string `json:"rooms,omitempty"`
 	FailClosed bool     `json:"fail_closed,omitzero"`
+	// These need feature level 8.
+	FailOpen        bool `json:"fail_open,omitzero"`
+	FailOpenAtSites bool `json:"fail_open_at_sites,omitzero"`
 }
 
 func (d *document) find(name string) (int, bool) {
@@ -83,6 +86,7 @@ func (f *function) describe() admin.FunctionInfo {
 	info := admin.FunctionInfo{Function: admin.Function{
 		Name: f.Name, Version: v.Number, Kind: v.Code.Kind, Hash: v.Code.Hash, Bytes: v.Code.Bytes, Filename: v.Filename, SourceHash: v.SourceHash,
 		Exports: v.Exports, Schedules: v.Schedules, Tool: v.Tool, Hosts: v.Hosts, Rooms: v.Rooms, FailClosed: v.FailClosed,
+		FailOpen: v.FailOpen, FailOpenAtSites: v.FailOpenAtSites,
 		SecretNames: slices.Sorted(maps.Keys(f.Secrets)), Created: f.Created, Deployed: v.Deployed,
 	}}
 	for _, v := range f.Versions {

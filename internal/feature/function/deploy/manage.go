@@ -112,6 +112,9 @@ func (s *Service) rollback(ctx context.Context, p relay.Peer, a admin.RollbackFu
 			v := &f.Versions[i]
 			if v.Number == a.Version || a.Version == 0 && v.Number < f.Active {
 				if v.Number != f.Active {
+					if err := s.admitCheck(a.App, f, *v); err != nil {
+						return err
+					}
 					f.Active, v.Deployed, v.RolledBack = v.Number, s.now(), false
 					for newer := range i {
 						f.Versions[newer].RolledBack = s.cfg.Cluster.Supports(directory.LevelLifecycle)

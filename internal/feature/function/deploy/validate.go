@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/feature/function/cron"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/room"
@@ -95,7 +96,10 @@ func checkSpec(app, name string, spec admin.FunctionSpec) (s settings, err error
 	}
 	slices.Sort(s.Hosts)
 	s.Hosts, s.Rooms, s.FailClosed = slices.Compact(s.Hosts), slices.Compact(slices.Sorted(slices.Values(spec.Rooms))), spec.FailClosed
-	return s, checkSecrets(spec.Secrets)
+	s.FailOpen, s.FailOpenAtSites = spec.FailOpen, spec.FailOpenAtSites
+	check := sendcheck.Check{Name: name, Function: true}
+	check.Closed, check.Open, check.OpenAtSites = s.FailClosed, s.FailOpen, s.FailOpenAtSites
+	return s, cmp.Or(check.Validate(), checkSecrets(spec.Secrets))
 }
 
 func validHost(entry string) bool {

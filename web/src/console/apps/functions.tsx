@@ -10,6 +10,7 @@ import { password, text } from '../ui/fields'
 import { Badge, Badges, Button, Card, Facts, Loaded, Page, Switch } from '../ui/page'
 import { Table, TwoLines } from '../ui/table'
 import { t } from '../words'
+import { onFailure } from './failure'
 import { Failures, type FunctionName, Logs } from './functionruns'
 
 export const Functions = ({ app, rest: [name] }: Place) => (name ? <FunctionPage app={app} name={name} /> : <FunctionList app={app} />)
@@ -75,7 +76,7 @@ function FunctionPage(id: FunctionName) {
                   f.schedules && ['Schedules', f.schedules.map((s) => <p>{`${s.cron} (${s.timezone ?? 'UTC'}) · ${s.room}`}</p>)],
                   ['Room prefixes', joined(f.rooms, t('All'))],
                   ['Allowed hosts', joined(f.hosts)],
-                  f.exports?.includes('beforeSend') && ['If beforeSend fails', t(f.failClosed ? 'Reject the message' : 'Accept the message')],
+                  f.exports?.includes('beforeSend') && ['If beforeSend fails', onFailure(f)],
                 ]}
               />
             </Card>

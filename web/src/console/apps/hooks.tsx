@@ -8,6 +8,7 @@ import { type Fields, checkbox, integer, lineList, list, select, text, time } fr
 import { Badge, Button, Card, Loaded, Notice, Page, Secrets } from '../ui/page'
 import { type Action, Table, TwoLines } from '../ui/table'
 import { t } from '../words'
+import { onFailure } from './failure'
 
 export function Hooks({ app }: Place) {
   const hooks = useQuery(async () => (await call('HookService/ListHooks', { app })).hooks ?? [], [], 5000)
@@ -47,7 +48,7 @@ export function Hooks({ app }: Place) {
                 empty="A pre-send hook lets the backend reject or rewrite a message before it is stored."
                 columns={[
                   ['Name', endpoint, 'prose'],
-                  ['Without a response', (h) => <TwoLines below={h.failure}>{t(h.closed ? 'Reject the message' : 'Accept the message')}</TwoLines>],
+                  ['Without a response', (h) => <TwoLines below={h.failure}>{onFailure(h)}</TwoLines>],
                 ]}
                 actions={common}
               />
@@ -82,14 +83,26 @@ const Delivery = ({ of: { failure, waitingRooms } }: { of: Hook }) => (
   </TwoLines>
 )
 
+/** The fields of a pre-send hook that say what its failure does. At most one is set. */
+const choices = ['closed', 'failOpenAtSites', 'failOpen'] as const
+
 function fieldsOf(h: Hook): Fields {
   const url = text('URL', { required: true, value: h.url, placeholder: 'https://' })
   switch (h.kind) {
     case 'HOOK_KIND_BEFORE_SEND':
       return {
         url,
-        withinMs: integer('Timeout in milliseconds', { required: true, value: h.withinMs ?? 500, max: 5000 }),
-        closed: checkbox('Reject messages if it does not respond', { value: h.closed }),
+        withinMs: integer('Timeout in milliseconds', { required: true, value: h.withinMs ?? 5000, max: 5000 }),
+        failure: select(
+          'Without a response',
+          [
+            ['unset', t('Reject the message')],
+            ['closed', t('Reject the message, also at sites')],
+            ['failOpenAtSites', t('Accept the message only at sites')],
+            ['failOpen', t('Accept the message')],
+          ],
+          { value: choices.find((choice) => h[choice]), hint: 'In an app with sites, choose one of the last three.' },
+        ),
       }
     case 'HOOK_KIND_FILTER':
       return {
@@ -113,13 +126,15 @@ const edit = (app: string, old: Hook, existing?: Hook[]) =>
       : t(old.kind === 'HOOK_KIND_FILTER' ? 'Add filter' : old.kind === 'HOOK_KIND_BEFORE_SEND' ? 'Add pre-send hook' : 'Add webhook'),
     fields: { name: text('Name', { required: true, value: old.name, disabled: !!old.name }), ...fieldsOf(old) },
     submit: 'Save',
-    async run(values) {
+    async run(all) {
+      const { failure, ...values } = all as typeof all & { failure?: string }
+      const choice = Object.fromEntries(choices.filter((field) => field === failure).map((field) => [field, true]))
       const name = old.name ?? values.name
       requireNew(
         name,
         existing?.map((h) => h.name),
       )
-      const { secret } = await call('HookService/SetHook', { app, hook: { ...values, name, kind: old.kind } })
+      const { secret } = await call('HookService/SetHook', { app, hook: { ...values, ...choice, name, kind: old.kind } })
       return secret && <Secrets of={[['Signing secret', secret]]} />
     },
   })
