@@ -128,7 +128,7 @@ func botMessage(b admin.BotInfo) *apiv1.Bot {
 	for _, t := range b.Tools {
 		m.Tools = append(m.Tools, &apiv1.BotTool{
 			Name: t.Name, Description: t.Description, Url: t.URL, Type: t.Type, Parameters: string(t.Parameters),
-			HasSecret: t.HasSecret, ReadOnly: t.ReadOnly, Idempotent: t.Idempotent, Allow: t.Allow,
+			Secret: t.Secret, HasSecret: t.HasSecret, ReadOnly: t.ReadOnly, Idempotent: t.Idempotent, Allow: t.Allow,
 		})
 	}
 	return m

@@ -11,7 +11,8 @@ import (
 )
 
 // Bot is a user of an app whose messages a language model writes. A zero setting
-// selects its default. Answers never contain Key or Secret fields, or the values of headers.
+// selects its default. Answers never contain Key or Secret fields, or the values of headers,
+// except for the tool secrets that PutBot has generated.
 type Bot struct {
 	// Name is the bot's user ID.
 	Name string `json:"name"`
@@ -104,6 +105,7 @@ type BotTool struct {
 	// Parameters is the JSON Schema of an HTTP tool's arguments.
 	Parameters json.RawMessage `json:"parameters,omitempty"`
 	// Secret authenticates the calls. HasSecret reports that one is stored; PutBot ignores it.
+	// For an HTTP tool without one, PutBot generates a secret and returns it once.
 	Secret    string `json:"secret,omitempty"`
 	HasSecret bool   `json:"has_secret"`
 	// ReadOnly tools change nothing, so they run without the asker's approval.

@@ -128,7 +128,7 @@ func botAttributes() map[string]schema.Attribute {
 			"type":        optional("`http` (the default), `mcp`, or `function`, which calls the app's function of the same name."),
 			"description": optional("Tells the model what the tool does."),
 			"parameters":  optional("The JSON Schema of an HTTP tool's arguments. Use `jsonencode`."),
-			"secret":      sensitive("Authenticates the calls."),
+			"secret":      sensitive("Authenticates the calls. Required for an HTTP tool."),
 			"read_only":   toggle("The tool changes nothing, so it runs without the asker's approval."),
 			"idempotent":  toggle("The tool honors the idempotency key, so a call may be repeated."),
 			"allow":       optionalSet("The tools of an MCP server that the bot may use. Defaults to all."),
@@ -142,6 +142,10 @@ func (b bot) set(ctx context.Context, m *mesh) error {
 		t := b.Tools[name]
 		if t.Allow != nil && len(t.Allow) == 0 {
 			return fmt.Errorf("tool %s: allow is empty: list some tools, or remove it to allow all", name)
+		}
+		// The cluster would generate another secret at each update, and the endpoint would know none of them.
+		if kind := valueOf(t.Type); (kind == "" || kind == "http") && valueOf(t.Secret) == "" {
+			return fmt.Errorf("tool %s: an HTTP tool needs a secret, with which its calls are signed", name)
 		}
 		t.Name = name
 		b.ToolList = append(b.ToolList, t)

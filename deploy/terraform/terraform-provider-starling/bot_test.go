@@ -78,6 +78,10 @@ func TestBot(t *testing.T) {
 			}},
 			{Config: fullBot, Check: complete},
 			{Config: plainBot, Check: lists(`"model":"large","has_key":false,"context_tokens"`)},
+			{
+				Config:      strings.Replace(plainBot, "model", `tools = { t = { url = "http://127.0.0.1:8081" } }`+"\nmodel", 1),
+				ExpectError: regexp.MustCompile(`needs\s+a\s+secret`),
+			},
 			{Config: strings.Replace(plainBot, "/v1", "/v1#top", 1), ExpectError: regexp.MustCompile(`not\s+have\s+a\s+fragment`)},
 		},
 	})

@@ -1,14 +1,20 @@
 package bots_test
 
 import (
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -34,6 +40,32 @@ func TestBotCallsTools(t *testing.T) {
 		}
 		w.Model.Script = func(llmtest.Request) llmtest.Reply { return callTool("look") }
 		w.ExpectAnswer(w.AskBot(alice, dm, "for ever"), client.StreamFailed, "I could not answer: the model wanted more than 12 tool calls.")
+	})
+}
+
+func TestHTTPToolGetsASecret(t *testing.T) {
+	withFunctions(t, func(t *testing.T, w *simcluster.FunctionWorld, alice *client.Client) {
+		tools := []admin.BotTool{botTools[0], {Name: "chat", Type: admin.BotToolMCP, URL: toolset.RoomURL}}
+		put := admin.PutBotArgs{App: "demo", Bot: admin.Bot{Name: "helper", URL: llmtest.URL, Model: llmtest.Model, Tools: tools}}
+		first := simcluster.OperateFirst(w.World, admin.PutBot, put)
+		if !strings.HasPrefix(first.Tools[0].Secret, "whsec_") || first.Tools[1].HasSecret {
+			t.Fatalf("the new bot has the tools %+v", first.Tools)
+		}
+		again := simcluster.OperateFirst(w.World, admin.PutBot, put)
+		shown := simcluster.OperateFirst(w.World, admin.ShowBot, admin.BotArgs{App: "demo", Name: "helper"})
+		if again.Tools[0].Secret != "" || shown.Tools[0].Secret != "" || !shown.Tools[0].HasSecret {
+			t.Errorf("the secret is returned again, or lost: %+v, %+v", again.Tools, shown.Tools)
+		}
+
+		receiver, err := standardwebhooks.NewWebhook(first.Tools[0].Secret)
+		ok(t, err)
+		w.Web.HandleFunc("/run", func(rw http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			fmt.Fprint(rw, "signature error: ", receiver.Verify(body, r.Header))
+		})
+		w.Model.Enqueue(callTool("look"))
+		answer := w.AskBot(alice, client.DirectRoom("alice", "helper"), "tea?")
+		w.ExpectAnswer(answer, client.StreamDone, "You said: signature error: <nil>")
 	})
 }
 

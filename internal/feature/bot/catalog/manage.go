@@ -98,10 +98,14 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutBotArgs) (ad
 		case !a.ClearKeys:
 			next, dropped = keepSecrets(b, bots[i])
 		}
+		next, generated := withToolSecrets(next)
 		if err := validate(next); err != nil { // with the stored headers
 			return nil, err
 		}
 		bots[i], info = next, describe(effective(next))
+		for tool, secret := range generated {
+			info.Tools[tool].Secret = secret
+		}
 		info.Warnings = append(dropped, unreachable...)
 		return bots, nil
 	})

@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"cmp"
+	"crypto/rand"
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"net"
@@ -78,6 +80,21 @@ func keepSecrets(b, old admin.Bot) (_ admin.Bot, warnings []string) {
 		}
 	}
 	return b, warnings
+}
+
+// withToolSecrets gives each HTTP tool without a secret a new one, because an endpoint cannot trust the
+// asker in an unsigned call. It also returns those secrets, by the index of their tool.
+func withToolSecrets(b admin.Bot) (_ admin.Bot, generated map[int]string) {
+	b.Tools, generated = slices.Clone(b.Tools), map[int]string{}
+	for i, t := range b.Tools {
+		if cmp.Or(t.Type, admin.BotToolHTTP) == admin.BotToolHTTP && t.Secret == "" {
+			key := make([]byte, 32)
+			_, _ = rand.Read(key) // it never fails
+			generated[i] = "whsec_" + base64.StdEncoding.EncodeToString(key)
+			b.Tools[i].Secret = generated[i]
+		}
+	}
+	return b, generated
 }
 
 // effective returns a stored bot as it is used: with its defaults, and with its

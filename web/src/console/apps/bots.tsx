@@ -5,7 +5,7 @@ import { useList } from '../query'
 import type { Bot } from '../schema'
 import { ask, confirm, notify, requireNew } from '../ui/dialog'
 import { integer, lines, list, password, text } from '../ui/fields'
-import { Button, Card, Facts, Page, Warnings } from '../ui/page'
+import { Button, Card, Facts, Page, Secrets, Warnings } from '../ui/page'
 import { Table, TwoLines } from '../ui/table'
 import { t } from '../words'
 
@@ -63,8 +63,20 @@ const edit = (app: string, old?: Bot) =>
     async run(values) {
       const name = old?.name ?? values.name
       if (!old) requireNew(name, [(await call('BotService/GetBot', { app, name }).catch(ignoreMissing))?.name])
-      const { warnings } = await call('BotService/SetBot', { app, bot: { ...old, ...values, name } })
-      return warnings && <Warnings of={warnings} />
+      const { warnings, tools = [] } = await call('BotService/SetBot', { app, bot: { ...old, ...values, name } })
+      const generated = tools.filter((tool) => tool.secret)
+      if (!warnings && generated.length === 0) return undefined
+      return (
+        <>
+          {warnings && <Warnings of={warnings} />}
+          {generated.map(({ name, secret }) => (
+            <div key={name}>
+              <h3>{name}</h3>
+              <Secrets of={[['Signing secret', secret]]} />
+            </div>
+          ))}
+        </>
+      )
     },
   })
 
