@@ -1,5 +1,6 @@
 """Verification of real deliveries from a node."""
 
+import dataclasses
 import json
 import queue
 import time
@@ -59,6 +60,9 @@ def test_event(app, backend, room, register, batch):
     assert (event.kind, event.app, event.user, event.content) == ("message", app.key.app, "alice", message["content"])
     assert (event.detail["mentions"]["users"], event.before_send) == (["bob"], False)
     assert backend.messages.get_message(room=room, seq=event.seq).time.to_datetime() == event.time
+    assert event.position == (event.epoch, round(event.time.timestamp() * 1000), event.seq)
+    before_rollback = dataclasses.replace(event, seq=event.seq + 10, data={"ts_ms": event.data["ts_ms"] - 1})
+    assert event.position > before_rollback.position
 
 
 def test_altered_and_old_requests_are_refused(backend, room, register, monkeypatch):

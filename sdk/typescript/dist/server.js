@@ -1134,6 +1134,7 @@ var webhooks_exports = {};
 __export(webhooks_exports, {
   VerificationError: () => VerificationError,
   accept: () => accept,
+  isAfter: () => isAfter,
   reject: () => reject,
   rewrite: () => rewrite,
   verify: () => verify
@@ -1143,6 +1144,9 @@ var maxWebhookBytes = 32 << 20;
 var maxSignatures = 4;
 var VerificationError = class extends StarlingError2 {
 };
+function isAfter(position, last) {
+  return !last || (position[0] - last[0] || position[1] - last[1] || position[2] - last[2]) > 0;
+}
 async function verify(request, secret, { toleranceSeconds = 300 } = {}) {
   const key = await keyOf(secret);
   const [id, timestamp, signatures] = [header(request, "webhook-id"), header(request, "webhook-timestamp"), header(request, "webhook-signature")];
@@ -1181,7 +1185,8 @@ function eventsOf2(body) {
     return [JSON.parse(new TextDecoder().decode(body))].flat().map(({ id, type: name, time, data }) => {
       const [, beforeSend, kind] = /^im\.starling\.(before_send\.)?(.+)$/.exec(name);
       const { app, room = "", seq = 0, epoch = 0, user = "", content = "", type = "", client_msg_id: clientMsgId = "", detail = {} } = data;
-      return { id, kind, beforeSend: Boolean(beforeSend), time: new Date(time), app, room, seq, epoch, user, content, type, clientMsgId, detail, data };
+      const position = [epoch, data.ts_ms ?? 0, seq];
+      return { id, position, kind, beforeSend: Boolean(beforeSend), time: new Date(time), app, room, seq, epoch, user, content, type, clientMsgId, detail, data };
     });
   } catch (cause) {
     throw new VerificationError("bad_request", "the signed request is not a Starling event", { cause });

@@ -47,7 +47,7 @@ class Event:
     room: str
     """The room's ID."""
     seq: int
-    """Events arrive at least once. Skip those whose `seq` you have processed for this room and epoch."""
+    """The event's number in its room. It can repeat after a loss of data, so drop duplicates by `position`."""
     epoch: int
     """The room's epoch, which changes if the room is recovered with data loss."""
     user: str
@@ -62,6 +62,14 @@ class Event:
     """The values that depend on the kind, such as the target of an edit."""
     data: Mapping[str, Any]
     """All fields of the event, such as `to` and `badge` of an offline notification."""
+
+    @property
+    def position(self) -> tuple[int, int, int]:
+        """The epoch, the time in milliseconds and the `seq`, which together order a room's events.
+
+        Events arrive at least once. Store each room's last position, and skip an event unless its own is greater.
+        """
+        return self.epoch, self.data.get("ts_ms", 0), self.seq
 
 
 def verify(body: bytes, headers: Headers, secret: str, *, tolerance: float = DEFAULT_TOLERANCE) -> list[Event]:

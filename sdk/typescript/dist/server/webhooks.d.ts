@@ -10,6 +10,10 @@ export interface Delivery {
     /** The request's headers. It needs `webhook-id`, `webhook-timestamp` and `webhook-signature`, in any case. */
     headers: Headers | Readonly<Record<string, string | readonly string[] | undefined>>;
 }
+/** Orders a room's events, also if the cluster's disks were rolled back and a `seq` is used again. */
+export type Position = readonly [epoch: number, timeMs: number, seq: number];
+/** Reports whether an event is new. `last` is the position of its room's last processed event, if there is one. */
+export declare function isAfter(position: Position, last: Position | undefined): boolean;
 /** One delivered event. docs/reference/webhooks.md describes the fields. */
 export interface Event {
     /** Stays the same when the event is delivered again. Use it to drop duplicates of `offline` events. */
@@ -24,7 +28,9 @@ export interface Event {
     app: string;
     /** The ID of the message's room. */
     room: string;
-    /** Events arrive at least once. Skip those whose `seq` you have processed for this room and epoch. */
+    /** Events arrive at least once. Store each room's last position, and skip an event unless it {@link isAfter} that. */
+    position: Position;
+    /** The event's number in its room. It can repeat after a loss of data, so drop duplicates by `position`. */
     seq: number;
     /** Grows when the room is recovered or restored. A new epoch can use a `seq` again. */
     epoch: number;

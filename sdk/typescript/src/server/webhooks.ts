@@ -20,6 +20,14 @@ export interface Delivery {
   headers: Headers | Readonly<Record<string, string | readonly string[] | undefined>>
 }
 
+/** Orders a room's events, also if the cluster's disks were rolled back and a `seq` is used again. */
+export type Position = readonly [epoch: number, timeMs: number, seq: number]
+
+/** Reports whether an event is new. `last` is the position of its room's last processed event, if there is one. */
+export function isAfter(position: Position, last: Position | undefined): boolean {
+  return !last || (position[0] - last[0] || position[1] - last[1] || position[2] - last[2]) > 0
+}
+
 /** One delivered event. docs/reference/webhooks.md describes the fields. */
 export interface Event {
   /** Stays the same when the event is delivered again. Use it to drop duplicates of `offline` events. */
@@ -34,7 +42,9 @@ export interface Event {
   app: string
   /** The ID of the message's room. */
   room: string
-  /** Events arrive at least once. Skip those whose `seq` you have processed for this room and epoch. */
+  /** Events arrive at least once. Store each room's last position, and skip an event unless it {@link isAfter} that. */
+  position: Position
+  /** The event's number in its room. It can repeat after a loss of data, so drop duplicates by `position`. */
   seq: number
   /** Grows when the room is recovered or restored. A new epoch can use a `seq` again. */
   epoch: number
@@ -52,7 +62,7 @@ export interface Event {
   data: JsonObject
 }
 
-interface CloudEvent { id: string; type: string; time: string; data: Partial<Event> & { app: string; client_msg_id?: string } }
+interface CloudEvent { id: string; type: string; time: string; data: Partial<Event> & { app: string; client_msg_id?: string; ts_ms?: number } }
 
 /**
  * Checks a request's signature and age, and returns its events: one, or several if the webhook has batches. It throws a
@@ -122,7 +132,8 @@ function eventsOf(body: Uint8Array): Event[] {
     return [JSON.parse(new TextDecoder().decode(body)) as CloudEvent | CloudEvent[]].flat().map(({ id, type: name, time, data }) => {
       const [, beforeSend, kind] = /^im\.starling\.(before_send\.)?(.+)$/.exec(name)!
       const { app, room = '', seq = 0, epoch = 0, user = '', content = '', type = '', client_msg_id: clientMsgId = '', detail = {} } = data
-      return { id, kind: kind!, beforeSend: Boolean(beforeSend), time: new Date(time), app, room, seq, epoch, user, content, type, clientMsgId, detail, data }
+      const position = [epoch, data.ts_ms ?? 0, seq] as const
+      return { id, position, kind: kind!, beforeSend: Boolean(beforeSend), time: new Date(time), app, room, seq, epoch, user, content, type, clientMsgId, detail, data }
     })
   } catch (cause) {
     throw new VerificationError('bad_request', 'the signed request is not a Starling event', { cause })

@@ -207,6 +207,20 @@ async function deliveryOf(t, batch) {
   })
 }
 
+test('a position tells a duplicate from a new event that reuses a seq', async (t) => {
+  const [event] = await webhooks.verify(await deliveryOf(t, 0), hookSecret)
+  const [epoch, timeMs, seq] = event.position
+  assert.deepEqual(event.position, [event.epoch, event.time.getTime(), event.seq])
+  for (const [last, isNew] of [
+    [undefined, true],
+    [[epoch, timeMs, seq], false],
+    [[epoch, timeMs, seq - 1], true],
+    [[epoch, timeMs + 1, seq + 1], false],
+    [[epoch, timeMs - 1, seq + 10], true], // before a disk rollback
+    [[epoch - 1, timeMs + 1, seq + 10], true], // before a restore
+  ]) assert.equal(webhooks.isAfter(event.position, last), isNew, `after ${last}`)
+})
+
 test("a node's webhook verifies, unless it is altered or old", async (t) => {
   const { body, headers } = await deliveryOf(t, 10)
   const rotated = { ...headers, 'webhook-signature': `v1,${'A'.repeat(43)}= ${headers['webhook-signature']}` }
