@@ -62,6 +62,7 @@ home regions.`,
 func (a *app) rulesPutCommand() *cobra.Command {
 	var first, transit bool
 	var class cli.ClassFlags
+	var keeper *cli.Keeper
 	cmd := &cobra.Command{
 		Use: "put APP PATTERN REGION[,REGION…]", Short: "Add or replace a placement rule",
 		Long: `Add a rule at the end of the list, or replace the rule with the same pattern. The rule
@@ -84,6 +85,9 @@ Nodes in regions that may not store a room refuse its clients with the error "re
 			if err := class.Check(); err != nil {
 				return err
 			}
+			if err := a.keepRule(cmd.Context(), keeper, args[0], args[1], &class, &transit); err != nil {
+				return err
+			}
 			rules, err := a.rules(cmd.Context(), admin.PutRule.Query(admin.PutRuleArgs{
 				ID: rand.Text(), App: args[0], Pattern: args[1], Homes: args[2],
 				First: first, Transit: transit, Survive: class.Survive, Allow: class.Allow, Forbid: class.Forbid,
@@ -96,6 +100,7 @@ Nodes in regions that may not store a room refuse its clients with the error "re
 	cmd.Flags().BoolVar(&first, "first", false, "insert a new rule at the start of the list")
 	cmd.Flags().BoolVar(&transit, "transit", false, "let nodes in any region serve the rooms without storing them")
 	class.AddFlags(cmd)
+	keeper = cli.NewKeeper(cmd, "survive", "allow", "forbid", "transit")
 	return cmd
 }
 

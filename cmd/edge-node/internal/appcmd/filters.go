@@ -52,9 +52,11 @@ func (a *app) filtersListCommand() *cobra.Command {
 func (a *app) filtersPutCommand() *cobra.Command {
 	h := directory.Hook{Kind: directory.Filter}
 	file := ""
+	var keeper *cli.Keeper
 	cmd := &cobra.Command{
-		Use: "put APP NAME", Short: "Add or replace a filter",
-		Long: `Add a filter, or replace the filter with the same name.
+		Use: "put APP NAME", Short: "Add or change a filter",
+		Long: `Add a filter, or change the filter with the same name. --words and --file replace its words,
+and --domains its domains. The flags that you omit keep their values.
 
 Words match as whole words and can contain spaces. Add * before or after a word to also
 match it inside other words. !WORD allows a word that another entry would match. Emoji and
@@ -74,6 +76,9 @@ A domain also matches its subdomains. * matches all links, and !DOMAIN allows a 
 				}
 				h.Words = append(h.Words, more...)
 			}
+			if err := a.keepFilter(cmd.Context(), keeper, args[0], &h); err != nil {
+				return err
+			}
 			return a.filters(cmd.Context(), args[0], admin.PutHook.Query(admin.PutHookArgs{ID: rand.Text(), App: args[0], Hook: h}))
 		},
 	}
@@ -82,6 +87,7 @@ A domain also matches its subdomains. * matches all links, and !DOMAIN allows a 
 	f.StringVar(&file, "file", "", "file with more words, one per line")
 	f.StringSliceVar(&h.Domains, "domains", nil, "link domains to block, such as spam.example")
 	f.BoolVar(&h.Mask, "mask", false, "replace matches with * instead of rejecting the message")
+	keeper = cli.NewKeeper(cmd, "words", "domains", "mask")
 	for _, flag := range []string{"words", "domains"} {
 		cli.Must(cmd.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions))
 	}

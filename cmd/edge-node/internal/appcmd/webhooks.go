@@ -16,7 +16,6 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -53,71 +52,6 @@ and the last delivery error.`,
 			return a.webhooks(cmd.Context(), admin.Hooks.Query(admin.AppArgs{App: args[0]}))
 		},
 	}
-}
-
-func (a *app) webhooksPutCommand() *cobra.Command {
-	h := directory.Hook{Kind: directory.Webhook}
-	before, within := false, 500*time.Millisecond
-	cmd := &cobra.Command{
-		Use: "put APP NAME URL", Short: "Add or replace a webhook",
-		Long: `Add or replace a webhook, and print its signing secret. A replaced webhook keeps its
-secret. A new webhook receives only events that happen after its creation.
-
-The command warns if a node cannot call the URL. It also resumes a webhook that is
-disabled after 410 Gone, or paused by Retry-After.
-
-With --before-send, the hook is called before each message is committed. It can accept,
-reject or rewrite the message. If the hook does not respond in time, the message is
-accepted, or rejected if you set --closed.`,
-		Example: `  edge-node webhooks put demo crm https://crm.example.com/starling --events message,edit,recall
-  edge-node webhooks put demo moderation https://crm.example.com/moderate --before-send --within 300ms --closed`,
-		Args: cli.RequireArgs("APP", "NAME", "URL"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			h.Name, h.URL = args[1], args[2]
-			switch {
-			case before && (len(h.Events) > 0 || h.Batch > 0):
-				return cli.Usagef("cannot use --events or --batch with --before-send")
-			case before:
-				h.Kind, h.WithinMs = directory.BeforeSend, int(within.Milliseconds())
-			case h.Closed || cmd.Flags().Changed("within"):
-				return cli.Usagef("--within and --closed require --before-send")
-			}
-			return a.putWebhook(cmd.Context(), args[0], h)
-		},
-	}
-	f := cmd.Flags()
-	f.StringSliceVar(&h.Events, "events", nil, "event kinds to deliver, such as message,edit; offline only if listed (default all)")
-	f.IntVar(&h.Batch, "batch", 0, "deliver JSON arrays of up to this many events, at most 100 (default: one event per request, not in an array)")
-	f.BoolVar(&before, "before-send", false, "call the hook before each message is committed")
-	f.DurationVar(&within, "within", within, "timeout of the pre-send hook (at most 5s)")
-	f.BoolVar(&h.Closed, "closed", false, "reject messages if the pre-send hook does not respond (fail closed)")
-	cli.Must(cmd.RegisterFlagCompletionFunc("events", cobra.FixedCompletions(hook.Kinds(), cobra.ShellCompDirectiveNoFileComp)))
-	return cmd
-}
-
-// putWebhook stores a webhook, with a new secret if it has none. It always prints the secret, so
-// that repeating the command does not empty a file that receives the output.
-func (a *app) putWebhook(ctx context.Context, app string, h directory.Hook) error {
-	is, err := a.FindApp(ctx, app)
-	if err != nil {
-		return err
-	}
-	secret := newSecret()
-	if was, _ := is.Hook(h.Name); len(was.Secrets) > 0 {
-		secret = was.Secrets[0]
-	} else {
-		h.Secrets = [][]byte{secret}
-	}
-	hooks, err := cli.CallOp(ctx, a.App, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: app, Hook: h})
-	if err != nil {
-		return err
-	}
-	for _, info := range hooks {
-		if info.Warning != "" {
-			a.Warn(cli.Printable(info.Warning))
-		}
-	}
-	return a.showSecret(secret)
 }
 
 func newSecret() []byte {
@@ -272,19 +206,26 @@ func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
 		if h.URL == "" {
 			return nil
 		}
-		hears := cmp.Or(strings.Join(h.Events, ","), "(all)")
-		if h.Kind == directory.BeforeSend {
-			hears = fmt.Sprintf("before-send, %v", time.Duration(h.WithinMs)*time.Millisecond)
-			if h.Closed {
-				hears += ", closed"
-			}
-		}
 		waiting := fmt.Sprintf("%d rooms", h.Rooms)
 		if h.Failure != "" {
 			waiting += ": " + h.Failure
 		}
-		return []any{h.Name, h.URL, hears, waiting}
+		return []any{h.Name, h.URL, eventsText(h.Hook), waiting}
 	}, q)
+}
+
+// eventsText describes what a webhook or pre-send hook receives.
+func eventsText(h directory.Hook) string {
+	if h.Kind != directory.BeforeSend {
+		return cmp.Or(strings.Join(h.Events, ","), "(all)")
+	}
+	text := fmt.Sprintf("before-send, %v", time.Duration(h.WithinMs)*time.Millisecond)
+	for i, chosen := range []bool{h.Closed, h.FailOpen, h.FailOpenAtSites} {
+		if chosen {
+			text += ", " + failureFlags[i]
+		}
+	}
+	return text
 }
 
 // hooks sends a query that returns an app's hooks, and prints those for which row is not nil.

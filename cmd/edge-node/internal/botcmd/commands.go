@@ -154,6 +154,7 @@ func (a *app) printBot(b description) error {
 			continue
 		}
 		line("tool "+t.Name, fmt.Sprintf("%s at %s, secret %s, read_only %t, idempotent %t", t.Type, t.URL, keyState(t.HasSecret), t.ReadOnly, t.Idempotent))
+		line("tool "+t.Name+" new secret", t.Secret)
 		line("tool "+t.Name+" allow", strings.Join(t.Allow, ", "))
 	}
 	printBudget(line, b.Budget)

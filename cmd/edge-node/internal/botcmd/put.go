@@ -19,17 +19,20 @@ import (
 	"github.com/starling-im/starling/internal/textfile"
 )
 
-const putLong = `Add a bot, or replace all settings of an existing one. The bot is the user NAME.
+const putLong = `Add or change a bot. The bot is the user NAME. A new one needs --url and --model. An existing
+one keeps the settings that you omit.
 
 --url is the base URL of an OpenAI-compatible API. It usually ends in /v1, and may have a
 query. A private address or plain http requires the node setting hook_networks.
 
 Keys and headers are stored encrypted and never shown again. If you omit one, the bot keeps
-the stored one, unless the scheme, host or port of the URL changes.
+the stored one, unless the scheme, host or port of the URL changes. An HTTP tool without a
+secret gets a new one, which the command prints once.
 
 --file reads the settings from a JSON file in the format of "edge-node bots show --json".
-It may have comments and trailing commas. Presets and tools can be set only there. Flags
-override the file. Any FILE can be "-" for standard input.
+It may have comments and trailing commas. Presets and tools can be set only there, and the
+file replaces all of them. Flags override the file.
+Any FILE can be "-" for standard input.
 
 The command warns if the tools do not fit in the model's context window.`
 
@@ -46,6 +49,7 @@ type putFlags struct {
 	toolSecretFiles                            []string
 	clearKeys                                  bool
 
+	keeper  *cli.Keeper
 	changed func(flag string) bool
 	stdin   io.Reader // nil once it was read
 }
@@ -53,17 +57,23 @@ type putFlags struct {
 func (a *app) putCommand() *cobra.Command {
 	var p putFlags
 	cmd := &cobra.Command{
-		Use: "put APP NAME --url BASE_URL --model MODEL", Short: "Add or replace a bot", Long: putLong,
+		Use: "put APP NAME --url BASE_URL --model MODEL", Short: "Add or change a bot", Long: putLong,
 		Example: `  edge-node bots put demo helper --url http://127.0.0.1:11434/v1 --model llama3.2 --auto-context
   edge-node bots put shop support --url https://api.openai.com/v1 --model gpt-4o-mini --key-file openai.key --knowledge manual
   edge-node bots put shop support --file support.json`,
 		Args: cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p.changed, p.stdin = cmd.Flags().Changed, a.Stdin
-			b, err := p.build(args[1])
+			name := admin.BotArgs{App: args[0], Name: args[1]}
+			stored, err := cli.Stored(cli.CallOp(cmd.Context(), a.App, admin.ShowBot, name))
 			if err != nil {
 				return err
 			}
+			b, err := p.build(args[1], stored)
+			if err != nil {
+				return err
+			}
+			p.keeper.Report(a.App)
 			info, err := cli.CallOp(cmd.Context(), a.App, admin.PutBot, admin.PutBotArgs{App: args[0], Bot: b, ClearKeys: p.clearKeys, Extended: b.Extended()})
 			if err != nil && b.Extended() && strings.Contains(err.Error(), `"bots.put"`) && strings.Contains(err.Error(), "argument") {
 				return errors.New("auto_context, request and allow need feature level 3, which the node's release lacks: upgrade the cluster")
@@ -121,21 +131,29 @@ func (p *putFlags) define(cmd *cobra.Command) {
 	f.IntVar(&b.MaxHops, "max-hops", admin.DefaultBotMaxHops, "longest chain of bot answers; with 1, the bot never answers another bot")
 	f.BoolVar(&b.AskerContextOnly, "asker-context-only", false, "leave the messages of other users out of the prompt")
 	f.StringSliceVar(&b.Regions, "regions", nil, "regions whose nodes may call the provider (default: all)")
+	p.keeper = cli.NewKeeper(cmd, keptSettings...)
 	cli.Must(cmd.MarkFlagFilename("file", "json"))
 }
 
-// build returns the bot that the file and the flags describe.
-func (p *putFlags) build(name string) (b admin.Bot, err error) {
+// build returns the bot that the file and the flags make of the stored one, which may be nil.
+func (p *putFlags) build(name string, stored *admin.BotInfo) (b admin.Bot, err error) {
 	if p.changed("system") && p.changed("system-file") {
 		return b, cli.Usagef("cannot use --system with --system-file")
 	}
 	if math.IsNaN(p.temperature) || math.IsInf(p.temperature, 0) {
 		return b, cli.Usagef("invalid --temperature %v: must be from 0 to 2", p.temperature)
 	}
+	file := ""
 	if p.changed("file") {
-		if b, err = p.readSettings(); err != nil {
+		if file, err = p.read("file", p.file); err != nil {
 			return b, err
 		}
+		if b, err = parseSettings(file); err != nil {
+			return b, fmt.Errorf("invalid bot settings in %s: %w", p.file, err)
+		}
+	}
+	if stored != nil {
+		p.keepStored(&b, stored.Bot, file)
 	}
 	b.Name = name
 	p.override(&b)
@@ -182,18 +200,6 @@ func (p *putFlags) override(b *admin.Bot) {
 	}
 }
 
-func (p *putFlags) readSettings() (admin.Bot, error) {
-	text, err := p.read("file", p.file)
-	if err != nil {
-		return admin.Bot{}, err
-	}
-	b, err := parseSettings(text)
-	if err != nil {
-		return b, fmt.Errorf("invalid bot settings in %s: %w", p.file, err)
-	}
-	return b, nil
-}
-
 func (p *putFlags) readSecrets(b *admin.Bot) (err error) {
 	if p.changed("key-file") {
 		if b.Key, err = p.readKey("key-file", p.keyFile); err != nil {
@@ -212,7 +218,7 @@ func (p *putFlags) readSecrets(b *admin.Bot) (err error) {
 		name, path, _ := strings.Cut(arg, "=")
 		i := slices.IndexFunc(b.Tools, func(t admin.BotTool) bool { return t.Name == name })
 		if i < 0 || path == "" {
-			return cli.Usagef("invalid --tool-secret-file %q: must be TOOL=FILE, with a tool from --file", arg)
+			return cli.Usagef("invalid --tool-secret-file %q: must be TOOL=FILE, with a tool from --file or a stored one", arg)
 		}
 		if b.Tools[i].Secret, err = p.readKey("tool-secret-file", path); err != nil {
 			return err

@@ -3,6 +3,7 @@ package botcmd
 import (
 	"encoding/json"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -14,6 +15,12 @@ import (
 
 // build parses the flags of put in a folder that holds files.
 func build(t *testing.T, files map[string]string, flags string) (admin.Bot, error) {
+	t.Helper()
+	return change(t, nil, files, flags)
+}
+
+// change is build for a bot that may exist.
+func change(t *testing.T, stored *admin.BotInfo, files map[string]string, flags string) (admin.Bot, error) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	for name, content := range files {
@@ -27,7 +34,7 @@ func build(t *testing.T, files map[string]string, flags string) (admin.Bot, erro
 	if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
 		t.Fatal(err)
 	}
-	return p.build("helper")
+	return p.build("helper", stored)
 }
 
 const required = "--url https://a.example/v1 --model m "
@@ -51,6 +58,39 @@ func TestFlagsOverrideTheFile(t *testing.T) {
 		`"tools":[{"name":"t","url":"https://t.example","secret":"s3","has_secret":false}]}`
 	if err != nil || string(got) != want {
 		t.Errorf("got %s, %v\nwant %s", got, err, want)
+	}
+}
+
+func TestOmittedSettingsAreKept(t *testing.T) {
+	full := admin.Bot{
+		Name: "helper", URL: "https://a.example/v1", Model: "m", System: "Be brief.", Knowledge: []string{"faq"},
+		Presets: map[string]admin.BotPreset{"poet": {Model: "p"}}, Fallback: &admin.BotFallback{Model: "spare"},
+		ContextTokens: 1, MaxOutputTokens: 2, Temperature: new(0.5), FirstTokenTimeout: 3, SilenceTimeout: 4,
+		MaxHops: 1, AskerContextOnly: true, Regions: []string{"fra"}, AutoContext: true,
+		Tools:   []admin.BotTool{{Name: "t", URL: "https://t.example", Type: admin.BotToolHTTP}},
+		Request: &admin.BotRequest{Fields: map[string]json.RawMessage{"top_k": json.RawMessage("5")}},
+	}
+	for field, value := range reflect.ValueOf(full).Fields() {
+		if value.IsZero() && field.Name != "Key" && field.Name != "HasKey" {
+			t.Errorf("the test does not set %s", field.Name)
+		}
+	}
+	files := map[string]string{"bot.json": `{"model": "n", "knowledge": [], "max_hops": 0}`}
+	for flags, edit := range map[string]func(*admin.Bot){
+		"--url https://b.example/v1": func(b *admin.Bot) { b.URL = "https://b.example/v1" },
+		"--reset regions,fallback":   func(b *admin.Bot) { b.Regions, b.Fallback = nil, nil },
+		"--asker-context-only=false": func(b *admin.Bot) { b.AskerContextOnly = false },
+		required + "--reset all":     func(b *admin.Bot) { *b = admin.Bot{Name: b.Name, URL: b.URL, Model: b.Model} },
+		"--file bot.json": func(b *admin.Bot) {
+			b.Model, b.Knowledge, b.MaxHops, b.Tools, b.Presets = "n", []string{}, 0, nil, nil
+		},
+	} {
+		want := full
+		edit(&want)
+		got, err := change(t, &admin.BotInfo{Bot: full.WithDefaults()}, files, flags)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v\nwant %+v", flags, got, err, want)
+		}
 	}
 }
 

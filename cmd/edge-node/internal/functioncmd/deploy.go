@@ -25,21 +25,28 @@ bundled with its imports, or a WASI module (.wasm). Types are not checked.
 A node builds and loads the code first. If that fails, the previous version keeps running.
 When the command returns, every reachable node has the new version.
 
-Each deployment sets hosts, rooms and --fail-closed anew. State and secrets remain.
+The flags that you omit keep their values, and state and secrets remain.
+
+If beforeSend fails, the message is refused, unless you set --fail-open. In an app with sites,
+a new beforeSend with --allow-host needs --fail-closed, --fail-open-at-sites or --fail-open.
 
 --watch deploys again whenever FILE or one of its imports changes, and prints the
 function's log. It reports errors and continues until you interrupt it.`
+
+// failureFlags choose what a failure of beforeSend does.
+var failureFlags = []string{"fail-closed", "fail-open", "fail-open-at-sites"}
 
 func (a *app) deployCommand() *cobra.Command {
 	var (
 		spec    admin.FunctionSpec
 		secrets []string
 		watch   bool
+		keeper  *cli.Keeper
 	)
 	cmd := &cobra.Command{
 		Use: "deploy APP NAME FILE", Short: "Deploy a function", Long: deployLong,
 		Example: `  edge-node functions deploy demo poll poll.ts --watch
-  edge-node functions deploy demo filter filter.js --room-prefix public/ --fail-closed
+  edge-node functions deploy demo filter filter.js --room-prefix public/
   edge-node functions deploy demo weather weather.wasm --allow-host api.example.com --secret-file API_KEY=key.txt`,
 		Args: cli.RequireArgs("APP", "NAME", "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -52,7 +59,7 @@ func (a *app) deployCommand() *cobra.Command {
 			spec.Filename = filepath.Base(args[2])
 			request := admin.DeployFunctionArgs{App: args[0], Name: args[1], Spec: spec}
 			if watch {
-				return a.watch(cmd.Context(), request, args[2])
+				return a.watch(cmd.Context(), keeper, request, args[2])
 			}
 			built, err := load(args[2])
 			if a.warnAll(built.Warnings); err != nil {
@@ -63,16 +70,39 @@ func (a *app) deployCommand() *cobra.Command {
 				return err
 			}
 			defer c.Close()
+			if err := a.keepStored(cmd.Context(), c, keeper, &request); err != nil {
+				return err
+			}
 			return a.deploy(cmd.Context(), c, request, built.Code)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&spec.Hosts, "allow-host", nil, "let ctx.fetch call this HOST, HOST:PORT or *.DOMAIN; repeatable (default: none)")
 	flags.StringArrayVar(&spec.Rooms, "room-prefix", nil, "run only for rooms whose names start with this, except on a schedule; repeatable (default: all rooms)")
-	flags.BoolVar(&spec.FailClosed, "fail-closed", false, "reject a send if beforeSend fails (default: allow it)")
+	flags.BoolVar(&spec.FailClosed, "fail-closed", false, "refuse a send if beforeSend fails, also at sites")
+	flags.BoolVar(&spec.FailOpen, "fail-open", false, "allow a send if beforeSend fails")
+	flags.BoolVar(&spec.FailOpenAtSites, "fail-open-at-sites", false, "like --fail-open, but only at sites")
+	keeper = cli.NewKeeper(cmd, append([]string{"allow-host", "room-prefix"}, failureFlags...)...)
 	flags.StringArrayVar(&secrets, "secret-file", nil, `set a secret together with the code, as SECRET=FILE; "-" is standard input; repeatable`)
 	flags.BoolVar(&watch, "watch", false, "deploy again after each change, and print the log")
 	return cmd
+}
+
+// keepStored fills in the flags that the command omits from the function's active version.
+func (a *app) keepStored(ctx context.Context, c admin.Caller, k *cli.Keeper, request *admin.DeployFunctionArgs) error {
+	ctx, cancel := withTimeout(ctx, cli.QueryTimeout)
+	defer cancel()
+	f, err := cli.Stored(admin.ShowFunction.Call(ctx, c, admin.FunctionArgs{App: request.App, Name: request.Name}))
+	if f == nil {
+		return err
+	}
+	spec := &request.Spec
+	cli.Keep(k, "allow-host", &spec.Hosts, f.Hosts)
+	cli.Keep(k, "room-prefix", &spec.Rooms, f.Rooms)
+	cli.KeepChoice(k, failureFlags, []*bool{&spec.FailClosed, &spec.FailOpen, &spec.FailOpenAtSites},
+		f.FailClosed, f.FailOpen, f.FailOpenAtSites)
+	k.Report(a.App)
+	return nil
 }
 
 func (a *app) readSecrets(args []string) (secrets map[string]string, err error) {
@@ -118,6 +148,11 @@ func (a *app) deploy(ctx context.Context, c admin.Caller, request admin.DeployFu
 	details := strings.Join(f.Exports, ", ") + "; rooms: " + roomsText(f.Rooms)
 	if len(f.Hosts) > 0 {
 		details += "; hosts: " + strings.Join(f.Hosts, ",")
+	}
+	for i, chosen := range []bool{f.FailClosed, f.FailOpen, f.FailOpenAtSites} {
+		if chosen {
+			details += "; " + failureFlags[i]
+		}
 	}
 	if f.Has(admin.ExportFetch) {
 		details += "; path: " + requestPath(request.App, f.Name)

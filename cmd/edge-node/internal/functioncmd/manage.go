@@ -81,6 +81,8 @@ func (a *app) printFunction(appName string, f admin.FunctionInfo) error {
 	line("rooms", roomsText(f.Rooms))
 	line("hosts", strings.Join(f.Hosts, ", "))
 	line("fail_closed", f.FailClosed)
+	line("fail_open", f.FailOpen)
+	line("fail_open_at_sites", f.FailOpenAtSites)
 	line("secrets", strings.Join(f.SecretNames, ", "))
 	for _, v := range f.Versions {
 		text := fmt.Sprintf("%s, %s, %s", v.Filename, cli.FormatSize(v.Bytes), timeText(v.Deployed))

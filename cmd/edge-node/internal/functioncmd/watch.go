@@ -45,7 +45,7 @@ func stampOf(file string) stamp {
 	return stamp{info.Size(), info.ModTime().UnixNano()}
 }
 
-func (a *app) watch(ctx context.Context, request admin.DeployFunctionArgs, file string) error {
+func (a *app) watch(ctx context.Context, keeper *cli.Keeper, request admin.DeployFunctionArgs, file string) error {
 	if _, err := os.Stat(file); err != nil {
 		return err
 	}
@@ -54,6 +54,9 @@ func (a *app) watch(ctx context.Context, request admin.DeployFunctionArgs, file 
 		return err
 	}
 	defer c.Close()
+	if err := a.keepStored(ctx, c, keeper, &request); err != nil {
+		return err
+	}
 	return (&watcher{app: a, caller: c, request: request, file: file}).run(ctx)
 }
 
