@@ -18,8 +18,8 @@ var (
 		Name: "users.external.set", Permission: AppManage, Audit: AuditAllArgs, Throttled: true,
 	})
 	// ImportExternalUsers makes users external and gives them channels, which need not exist and are not
-	// joined. It gives no channel that was taken from a user. It skips administrators and those who were
-	// made full members, and returns them.
+	// joined. It adds the private rooms that a user owns, and gives no channel that was taken from them.
+	// It skips administrators and those who were made full members, and returns them.
 	ImportExternalUsers = Define[ImportExternalUsersArgs, []string](Spec{
 		Name: "users.external.import", Permission: AppManage, Audit: AuditFirstArg, Throttled: true,
 	})

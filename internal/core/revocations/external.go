@@ -4,7 +4,7 @@ import "github.com/starling-im/starling/internal/core/revocations/entry"
 
 // Mark is what the log says about whether a user is external. Times are in Unix milliseconds.
 type Mark struct {
-	// Since is when the user became external, or 0 for a full member.
+	// Since is when the user became external or, if that is later, was erased. It is 0 for a full member.
 	Since int64
 	// Changed is the time of the last entry that has decided this, or 0. A new one must be later.
 	Changed int64
@@ -12,7 +12,8 @@ type Mark struct {
 	Lifted bool
 }
 
-// MarkOf returns a user's Mark. The entry of an erasure clears it, so the user's tokens end in the same moment.
+// MarkOf returns a user's Mark. An erasure leaves the ID external, because the person's login may still work.
+// It renews the mark, which takes all channels.
 func (m *Mirror) MarkOf(app, user string) Mark {
 	t := m.table(app)
 	if t == nil {
@@ -24,6 +25,8 @@ func (m *Mirror) MarkOf(app, user string) Mark {
 	mark := t.entryLocked(entry.Key{Kind: entry.External, ID: id})
 	erasure := t.entryLocked(entry.Key{Kind: entry.Erasure, ID: id})
 	switch {
+	case erasure.At >= mark.At && mark.At > 0 && !mark.Lifted():
+		return Mark{Since: erasure.At, Changed: erasure.At}
 	case erasure.At >= mark.At:
 		return Mark{Changed: erasure.At}
 	case mark.Lifted():

@@ -212,7 +212,7 @@ func (s *Service) append(ctx context.Context, app string, entries []entry.Entry)
 func (s *Service) give(users map[string]record, app, user string, names []string, newID func(string) string) error {
 	since := s.cfg.Revocations.ExternalSince(app, user)
 	if since == 0 {
-		return wire.Errorf(wire.CodeConflict, "%q has meanwhile become a full member, or was erased", user)
+		return wire.Errorf(wire.CodeConflict, "%q has meanwhile become a full member", user)
 	}
 	r := users[user]
 	if r.Since > since {

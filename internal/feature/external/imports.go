@@ -11,30 +11,32 @@ import (
 	"github.com/starling-im/starling/internal/core/revocations/entry"
 )
 
-// sortImported separates the users whom an import restricts from those who stay full members.
-func (s *Service) sortImported(ctx context.Context, a admin.ImportExternalUsersArgs) (users, skipped []string, _ error) {
+// sortImported returns the channels of the users whom an import restricts, and those who stay full members.
+// A user keeps the private rooms that they own, because nobody could give those back.
+func (s *Service) sortImported(
+	ctx context.Context, a admin.ImportExternalUsersArgs,
+) (channels map[string][]string, skipped []string, _ error) {
 	all := slices.Sorted(maps.Keys(a.Channels))
-	staysFull := make([]bool, len(all))
+	staysFull, owned := make([]bool, len(all)), make([][]string, len(all))
 	err := forEachRoom(all, func(i int, user string) (err error) {
 		if err := cmp.Or(s.cfg.Team.CheckPerson(a.App, user), checkNames(a.App, a.Channels[user])); err != nil {
 			return err
 		}
 		staysFull[i] = s.cfg.Revocations.MarkOf(a.App, user).Lifted || s.cfg.Team.IsAdmin(a.App, user)
-		if !staysFull[i] && !s.cfg.Access.IsExternal(a.App, user) { // nobody could give an owner's room back
-			change := admin.ExternalChange{Give: a.Channels[user]}
-			staysFull[i], err = s.losesOwnPrivateRoom(ctx, request{ExternalChange: change, app: a.App, user: user})
+		if !staysFull[i] { // also for an external user, whom an interrupted import may have marked
+			owned[i], err = s.ownPrivateRooms(ctx, a.App, user)
 		}
 		return err
 	})
-	skipped = []string{}
+	channels, skipped = map[string][]string{}, []string{}
 	for i, user := range all {
 		if staysFull[i] {
 			skipped = append(skipped, user)
 		} else {
-			users = append(users, user)
+			channels[user] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Channels[user], owned[i]))))
 		}
 	}
-	return users, skipped, err
+	return channels, skipped, err
 }
 
 // barImports keeps later imports from giving a user the rooms from which they are being removed. An import

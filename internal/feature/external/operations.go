@@ -50,10 +50,11 @@ func (s *Service) importUsers(ctx context.Context, p relay.Peer, a admin.ImportE
 	if err := s.prepare(ctx, a.App); err != nil {
 		return nil, err
 	}
-	users, skipped, err := s.sortImported(ctx, a)
+	channels, skipped, err := s.sortImported(ctx, a)
 	if err != nil {
 		return nil, err
 	}
+	users := slices.Sorted(maps.Keys(channels))
 	if err := s.checkSpace(a.App, users...); err != nil || len(users) == 0 {
 		return skipped, err
 	}
@@ -63,7 +64,7 @@ func (s *Service) importUsers(ctx context.Context, p relay.Peer, a admin.ImportE
 	err = s.update(ctx, a.App, func(records map[string]record) (err error) {
 		for _, user := range users {
 			newID := func(name string) string { return importedGrant(s.cfg.Revocations.ExternalSince(a.App, user), name) }
-			err = cmp.Or(err, s.give(records, a.App, user, a.Channels[user], newID))
+			err = cmp.Or(err, s.give(records, a.App, user, channels[user], newID))
 		}
 		return err
 	})
@@ -71,7 +72,7 @@ func (s *Service) importUsers(ctx context.Context, p relay.Peer, a admin.ImportE
 		return nil, err
 	}
 	return skipped, forEachRoom(users, func(_ int, user string) error {
-		s.audit(request{admin.ExternalChange{Give: a.Channels[user]}, a.App, user, ""}, p.User, "SetExternalUser")
+		s.audit(request{admin.ExternalChange{Give: channels[user]}, a.App, user, ""}, p.User, "SetExternalUser")
 		return s.leaveOthers(ctx, a.App, user, nil)
 	})
 }

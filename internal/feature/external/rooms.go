@@ -156,24 +156,26 @@ func (s *Service) checkOwnership(ctx context.Context, r request) error {
 	if r.by == "" {
 		return nil
 	}
-	owns, err := s.losesOwnPrivateRoom(ctx, r)
-	if owns {
-		return wire.Errorf(wire.CodeForbidden,
-			"%q owns a private room: they must pass it on or leave it first, or an operator must make this change", r.user)
+	owned, err := s.ownPrivateRooms(ctx, r.app, r.user)
+	for _, name := range owned {
+		stays := slices.Contains(r.Give, name) || s.HasChannel(r.app, r.user, name) && !slices.Contains(r.Take, name)
+		if !stays {
+			return wire.Errorf(wire.CodeForbidden,
+				"%q owns a private room: they must pass it on or leave it first, or an operator must make this change", r.user)
+		}
 	}
 	return err
 }
 
-// losesOwnPrivateRoom reports whether a change would remove its user from a private room that they own.
-func (s *Service) losesOwnPrivateRoom(ctx context.Context, r request) (bool, error) {
-	all, err := s.conversations(ctx, r.app, r.user, true)
+// ownPrivateRooms returns the private rooms that a user owns.
+func (s *Service) ownPrivateRooms(ctx context.Context, app, user string) (names []string, _ error) {
+	all, err := s.conversations(ctx, app, user, true)
 	for _, c := range all {
-		stays := slices.Contains(r.Give, c.Room) || s.HasChannel(r.app, r.user, c.Room) && !slices.Contains(r.Take, c.Room)
-		if !stays && c.Role == wire.Role_ROLE_OWNER && c.Access == wire.Access_ACCESS_GROUP {
-			return true, nil
+		if c.Role == wire.Role_ROLE_OWNER && c.Access == wire.Access_ACCESS_GROUP {
+			names = append(names, c.Room)
 		}
 	}
-	return false, err
+	return names, err
 }
 
 // leaveOthers removes a user from the rooms that they were not given. The inbox may not list a room that

@@ -194,7 +194,7 @@ func (s *Service) HasChannel(app, user, name string) bool {
 }
 
 // erased is the access.Step that removes an erased user's ID from the document. The erasure's entry in the
-// revocation log clears the mark.
+// revocation log renews the mark, so a restored record gives no channel.
 func (s *Service) erased(ctx context.Context, e *access.Ending) error {
 	users, _ := s.stored.Get(e.App)
 	if _, found := users[e.User]; !found {

@@ -44,16 +44,23 @@ func TestExternalUsersAfterErasureAndRestore(t *testing.T) {
 			t.Errorf("the erased user is still stored: %s, %v", stored, err)
 		}
 		time.Sleep(time.Minute)
+		returning := w.Dial("erased", 0)
+		expectReads(t, returning, rooms, "")
+		simcluster.CloseAll(returning)
 		w.MustBackUp(archive)
 		w.RepeatSetup()
 		w.MustRestore(archive, older, backup.RestoreOptions{})
 		time.Sleep(time.Minute)
-		for user, want := range map[string]string{"vendor": "website", "bob": "", "erased": rooms} {
+		for user, want := range map[string]string{"vendor": "website", "bob": "", "erased": ""} {
 			expectReads(t, w.DialForTest(user, 0), rooms, want)
 		}
 		if list, _, err := w.DialForTest("bob", 0).Conversations(t.Context(), 0); err != nil || len(list) > 0 {
 			t.Errorf("the restored memberships of an external user are listed: %+v, %v", list, err)
 		}
+		setExternal(w, "erased", giving("launch"))
+		expectReads(t, w.DialForTest("erased", 0), rooms, "launch")
+		setExternal(w, "erased", promoting)
+		expectReads(t, w.DialForTest("erased", 0), rooms, rooms)
 	})
 }
 

@@ -259,7 +259,7 @@ func TestImportRespectsEarlierDecisionsOnExternalUsers(t *testing.T) {
 	})
 }
 
-func TestImportSparesOwnersAndReopensNoChannel(t *testing.T) {
+func TestImportKeepsOwnedRoomsAndReopensNoChannel(t *testing.T) {
 	inExternalTeam(t, func(t *testing.T, w externalTeam) {
 		dee := w.DialForTest("dee", 0)
 		w.DialForTest("eve", 0) // she joins general
@@ -270,10 +270,11 @@ func TestImportSparesOwnersAndReopensNoChannel(t *testing.T) {
 
 		channels := map[string][]string{"dee": {"website"}, "eve": {"general", "website"}}
 		args := admin.ImportExternalUsersArgs{App: "demo", Channels: channels}
-		if skipped := simcluster.OperateFirst(w.World, admin.ImportExternalUsers, args); fmt.Sprint(skipped) != "[dee]" {
-			t.Errorf("the import has skipped %q, want the owner of a private room", skipped)
+		if skipped := simcluster.OperateFirst(w.World, admin.ImportExternalUsers, args); len(skipped) > 0 {
+			t.Errorf("the import has left %q full members", skipped)
 		}
-		expectExternals(w.World, "eve[website] vendor[website]")
+		expectExternals(w.World, "dee[plans website] eve[website] vendor[website]")
+		expectReads(t, w.DialForTest("dee", 0), "general plans website", "plans website")
 	})
 }
 

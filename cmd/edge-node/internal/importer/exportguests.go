@@ -64,7 +64,7 @@ func (s exportSender) sendGuests(ctx context.Context) error {
 			return fmt.Errorf("cannot make the export's guests external users, so no room was imported: %w", err)
 		}
 		for range skipped {
-			x.leaveOut("restrictions of guests who are administrators here, own another private room, or were made full members")
+			x.leaveOut("restrictions of guests who are administrators here, or were made full members")
 		}
 		batch, size = map[string][]string{}, 0
 	}
