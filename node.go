@@ -216,8 +216,9 @@ func (a *assembly) buildOps() {
 	a.recovery = add(a, recovery.New(recovery.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree, BeforeRecovery: a.moves.BeforeRecovery,
-		ExportSignIn: a.signIns.Export,
+		ExportSignIn: a.signIns.Export, ErasedSince: a.retention.ErasedSince,
 	}))
+	a.retention.BeforeConfirmingPurge(a.recovery.PurgeSaved)
 	a.drain = add(a, drain.New(drain.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
 		DataDir: cfg.Data, AdvertiseClients: cfg.AdvertiseClients, Outbound: cfg.Reachability == ReachOutbound,

@@ -126,10 +126,15 @@ func (t Token) isAccepted(state *directory.State, app directory.App) bool {
 	return !t.Backend && slices.ContainsFunc(state.SiteKeys(app.Name), supports) // a limited site has no backend
 }
 
-// CheckUser returns ErrSuspended for a suspended user, and a retryable error if the node cannot know yet.
+// CheckUser returns ErrSuspended for a suspended user, and a retryable error if the node cannot know yet or the
+// ID's last user is still being erased.
 func (s *Service) CheckUser(app, user string) error {
 	if s.cfg.Revocations.Suspended(app, user) {
 		return ErrSuspended
+	}
+	if s.cfg.Revocations.BeingErased(app, user) {
+		return wire.Errorf(wire.CodeUnavailable,
+			"the user ID %.140q is still being erased: try again when that has finished, or use another ID", user)
 	}
 	return s.cfg.Revocations.Ready(app)
 }

@@ -49,6 +49,7 @@ type Revocations interface {
 	SignedOutAt(app, user string) int64
 	SignedOut(app, user, id string) bool
 	Suspended(app, user string) bool
+	BeingErased(app, user string) bool
 	ExternalSince(app, user string) int64
 	MarkedAt(app, user string) int64
 	Knows(r directory.Expelled) bool

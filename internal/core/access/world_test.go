@@ -34,6 +34,7 @@ func (l *fakeLog) SignedOutAt(_, user string) int64 {
 	return max(l.signedOut[user], l.disconnected[user])
 }
 func (l *fakeLog) Suspended(_, user string) bool { return l.suspended[user] }
+func (l *fakeLog) BeingErased(_, _ string) bool  { return false }
 func (l *fakeLog) SignedOut(_, user, id string) bool {
 	return slices.Contains(l.removed, entry.DeviceID(user, id))
 }

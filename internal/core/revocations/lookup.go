@@ -91,6 +91,16 @@ func (m *Mirror) SuspendedByOperator(app, user string) bool {
 // Suspended reports whether a user is suspended from an app.
 func (m *Mirror) Suspended(app, user string) bool { return m.SuspendedSince(app, user) > 0 }
 
+// BeingErased reports whether the erasure of a user has yet to reach some rooms.
+func (m *Mirror) BeingErased(app, user string) bool {
+	t := m.table(app)
+	if t == nil {
+		return false
+	}
+	e := t.entry(entry.Key{Kind: entry.Erasing, ID: entry.UserID(user)})
+	return e.At > 0 && !e.Lifted()
+}
+
 // SignedOut reports whether a user's device was signed out.
 func (m *Mirror) SignedOut(app, user, signIn string) bool {
 	t := m.table(app)

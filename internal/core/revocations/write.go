@@ -22,10 +22,11 @@ const MaxEntries = 5_000_000
 
 // levelOf returns the feature level from which all nodes can read the entries.
 func levelOf(entries []entry.Entry) directory.Level {
-	if slices.ContainsFunc(entries, func(e entry.Entry) bool { return e.Kind.NeedsLevel7() }) {
-		return directory.LevelRelease07
+	level := directory.LevelRelease05
+	for _, e := range entries {
+		level = max(level, e.Kind.Level())
 	}
-	return directory.LevelRelease05
+	return level
 }
 
 // Append adds entries to an app's log, and returns once this node enforces them. It does not retry.
@@ -123,6 +124,8 @@ func (m *Mirror) restore(ctx context.Context, _ relay.Peer, a admin.RestoreRevoc
 	if err != nil {
 		return none, err
 	}
+	// Nothing would lift these: the restore applies the backup's erasures itself.
+	entries = slices.DeleteFunc(entries, func(e entry.Entry) bool { return e.Kind == entry.Erasing })
 	if level := levelOf(entries); !m.cfg.Directory.AwaitLevel(ctx, level) { // retries would not help
 		tooLow := wire.AsError(m.cfg.Cluster.Require(level, "this backup"))
 		return none, wire.Errorf(wire.CodeConflict, "%s", tooLow.Message)

@@ -118,7 +118,7 @@ func (s *Service) localPurges(ctx context.Context, _ relay.Peer, a peerop.PurgeP
 		})
 		node.Replicas = append(node.Replicas, replica)
 	}
-	unpurged, err := s.unpurged() // after the replicas, so that one that is dropped meanwhile is listed
+	unpurged, err := s.unpurged(ctx) // after the replicas, so that one that is dropped meanwhile is listed
 	node.Unpurged = unpurged
 	return []peerop.NodePurges{node}, err
 }

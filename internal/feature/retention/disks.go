@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
@@ -43,15 +44,27 @@ func (s *Service) describeDisks(ctx context.Context, _ relay.Peer, a admin.Disks
 	return disks, nil
 }
 
+// BeforeConfirmingPurge registers a function that applies the erasures so far to data outside the store.
+// The node reports its disk as purged only if that succeeds. Call it before the node runs.
+func (s *Service) BeforeConfirmingPurge(purge func(context.Context) error) {
+	s.purges = append(s.purges, purge)
+}
+
+// ErasedSince reads an app's erasure log from a time on.
+func (s *Service) ErasedSince(ctx context.Context, app string, since time.Time) (room.Erased, error) {
+	return s.log.Since(ctx, app, since)
+}
+
 // unpurged returns peerop.NodePurges.Unpurged, which is never nil.
-func (s *Service) unpurged() ([]uint32, error) {
+func (s *Service) unpurged(ctx context.Context) ([]uint32, error) {
 	host := s.cfg.Replicas.Host()
 	groups, err := host.Unpurged()
 	if err != nil {
 		return nil, cluster.WireError(err)
 	}
 	due, err := host.Note(localScrubKey(0))
-	if due != nil && !slices.Contains(groups, 0) {
+	fails := func(purge func(context.Context) error) bool { return purge(ctx) != nil }
+	if (slices.ContainsFunc(s.purges, fails) || due != nil) && !slices.Contains(groups, 0) {
 		groups = append(groups, 0)
 	}
 	return append([]uint32{}, groups...), err

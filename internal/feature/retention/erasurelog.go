@@ -74,7 +74,9 @@ func (s *Service) appendRecord(ctx context.Context, app, id string, r erasurelog
 	if err != nil {
 		return admin.ErasedUser{}, err
 	}
-	return admin.ErasedUser{Seq: ack.GetSeq(), User: r.User, TS: cmp.Or(r.Until, ack.GetTsMs()), Continues: c.Consumers != ""}, nil
+	r.Until = cmp.Or(r.Until, ack.GetTsMs())
+	s.announceRecord(ctx, app, r)
+	return admin.ErasedUser{Seq: ack.GetSeq(), User: r.User, TS: r.Until, Continues: c.Consumers != ""}, nil
 }
 
 func (s *Service) erasures(ctx context.Context, _ relay.Peer, a admin.ErasuresArgs) ([]admin.ErasedUser, error) {

@@ -127,6 +127,9 @@ func (s *Service) readUnfinished(r consumer.Range, u *unfinishedErasures) error 
 			if err != nil {
 				return err
 			}
+			if record, ok := erasurelog.Parse(&e); ok && !room.OfMesh(record.User) {
+				s.queueRecord(r.ID.App, record)
+			}
 			u.add(&e)
 			u.read = e.Seq
 		}

@@ -85,6 +85,7 @@ type Service struct {
 
 	reencrypting reencryptJobs
 	localErasure localErasure
+	purges       []func(context.Context) error // see BeforeConfirmingPurge
 
 	nextWeeklyCheck time.Time // belongs to runScrubs
 }

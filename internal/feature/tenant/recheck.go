@@ -39,9 +39,9 @@ func (s *Service) closeSessions(app string, revoked []directory.Expelled) int {
 	return s.cfg.Disconnect(app, func(user string) bool { return hashes[directory.Expel(app, user, 0, 0).User] })
 }
 
-// logChanged ends the sessions of users whom an app's revocation log has suspended.
+// logChanged ends the sessions of users whom an app's revocation log has suspended, or is erasing.
 func (s *Service) logChanged(app string, added []entry.Entry) {
-	if slices.ContainsFunc(added, func(e entry.Entry) bool { return e.Kind.Suspends() }) {
+	if slices.ContainsFunc(added, func(e entry.Entry) bool { return e.Kind.Suspends() || e.Kind == entry.Erasing }) {
 		s.recheck(app)
 	}
 }

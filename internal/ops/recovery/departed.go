@@ -46,6 +46,8 @@ func (s *Service) SaveDeparted(ctx context.Context, group uint32, id room.ID) er
 	s.cfg.Log.Warn("a recovered group has accepted messages for a room that had moved away; saving them",
 		"app", id.App, "room", id.Room, "group", group, "messages", len(events),
 		"folder", filepath.Join(s.cfg.DataDir, RecoveredFolder))
+	s.filesMu.Lock()
+	defer s.filesMu.Unlock()
 	return appendRecovered(s.cfg.DataDir, group, epoch, events)
 }
 
@@ -77,13 +79,13 @@ func appendRecovered(dataDir string, group uint32, epoch uint64, events []Recove
 		return err
 	}
 	var all []Recovered
-	saved := map[[3]string]bool{}
+	saved := map[savedID]bool{}
 	for line := range bytes.Lines(text) {
 		var e Recovered
 		if json.Unmarshal(line, &e) == nil { // the operator may have edited the file
-			all, saved[[3]string{e.App, e.Room, e.MsgID}] = append(all, e), true
+			all, saved[e.id()] = append(all, e), true
 		}
 	}
-	events = slices.DeleteFunc(events, func(e Recovered) bool { return saved[[3]string{e.App, e.Room, e.MsgID}] })
+	events = slices.DeleteFunc(events, func(e Recovered) bool { return saved[e.id()] })
 	return writeRecovered(dataDir, group, epoch, append(all, events...))
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/appstore"
@@ -37,6 +38,8 @@ type Config struct {
 	// CheckAppNameFree returns an error if data of a deleted app of that name remains;
 	// see retention.Service.CheckAppNameFree.
 	CheckAppNameFree func(ctx context.Context, app string) error
+	// ErasedSince is retention.Service.ErasedSince.
+	ErasedSince func(ctx context.Context, app string, since time.Time) (room.Erased, error)
 	// BeforeRecovery is migration.Service.BeforeRecovery.
 	BeforeRecovery func(group uint32)
 	// ExportSignIn is signin.Service.Export.
@@ -49,6 +52,7 @@ type Service struct {
 
 	salvageMu sync.Mutex        // allows one salvage at a time
 	salvaged  map[uint32]uint64 // by group, the local epoch that was salvaged since the node started
+	filesMu   sync.Mutex        // guards the files in RecoveredFolder; never held during a request
 
 	exportsMu sync.Mutex
 	exports   map[string]*export // by name
@@ -61,6 +65,7 @@ type Service struct {
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, salvaged: map[uint32]uint64{}, exports: map[string]*export{}}
+	cfg.Cluster.OnAppPurge(s.purgeSavedApp)
 	reg := cfg.Registry
 	query.Handle(reg, admin.RecoverGroup, s.recoverGroup)
 	query.Handle(reg, admin.RenewGroups, s.renewGroups)

@@ -30,13 +30,18 @@ const (
 	digestPageSize = 400
 )
 
-// Run salvages the lost replicas on this node until ctx ends.
+// Run salvages the lost replicas on this node, and applies erasures to what it has saved, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	tick := time.NewTicker(salvageInterval)
 	defer tick.Stop()
+	purge := time.NewTicker(savedPurgeInterval)
+	defer purge.Stop()
 	for {
 		select {
 		case <-tick.C:
+		case <-purge.C:
+			s.purgeSavedInBackground(ctx)
+			continue
 		case <-ctx.Done():
 			return nil
 		}
@@ -96,7 +101,9 @@ func (s *Service) Salvage(ctx context.Context, group uint32) bool {
 		err = readErr
 	}
 	if err == nil && len(events) > 0 {
+		s.filesMu.Lock()
 		err = writeRecovered(s.cfg.DataDir, group, epoch, events)
+		s.filesMu.Unlock()
 		s.cfg.Log.Warn("a lost replica has returned with messages that its recovered group lacks",
 			"group", group, "messages", len(events), "folder", filepath.Join(s.cfg.DataDir, RecoveredFolder), "err", err)
 	}

@@ -39,7 +39,13 @@ type Recovered struct {
 	SealedMetadata    []byte `json:"sealed_metadata,omitempty"`
 	SealedAttachments []byte `json:"sealed_attachments,omitempty"`
 	ForwardedFrom     string `json:"forwarded_from,omitempty"` // the original author
+	Subject           string `json:"subject,omitempty"`        // the user whom a message answers or describes
 }
+
+// savedID identifies a Recovered.
+type savedID struct{ app, room, msgID string }
+
+func (e Recovered) id() savedID { return savedID{e.App, e.Room, e.MsgID} }
 
 func newRecovered(id room.ID, e room.Event) Recovered {
 	r := Recovered{
@@ -50,6 +56,9 @@ func newRecovered(id room.ID, e room.Event) Recovered {
 	if d := e.Detail; d != nil {
 		r.Metadata, r.SealedMetadata = plainOrSealed(d.Metadata)
 		r.Attachments, r.SealedAttachments = plainOrSealed(d.Attachments)
+		if e.Kind == room.Message || e.Kind == room.Edit || e.Kind == room.Describe {
+			r.Subject = d.Subject
+		}
 		if d.Forward != nil {
 			r.ForwardedFrom = d.Forward.User
 		}
@@ -86,16 +95,22 @@ func listRecovered(dataDir, node string) []admin.RecoveredInfo {
 	entries, _ := os.ReadDir(filepath.Join(dataDir, RecoveredFolder)) // usually there is no such folder
 	for _, entry := range entries {
 		name := entry.Name()
-		info := admin.RecoveredInfo{Node: node, File: filepath.Join(RecoveredFolder, name)}
-		_, err := fmt.Sscanf(name, recoveredFileName, &info.Group, &info.Epoch)
-		if err != nil || !strings.HasSuffix(name, ".jsonl") {
+		group, epoch, ok := parseRecoveredName(name)
+		if !ok {
 			continue
 		}
+		info := admin.RecoveredInfo{Node: node, File: filepath.Join(RecoveredFolder, name), Group: group, Epoch: epoch}
+		var err error
 		if info.Rooms, info.Events, err = countRecovered(filepath.Join(dataDir, info.File)); err == nil {
 			infos = append(infos, info)
 		}
 	}
 	return infos
+}
+
+func parseRecoveredName(name string) (group uint32, epoch uint64, ok bool) {
+	_, err := fmt.Sscanf(name, recoveredFileName, &group, &epoch)
+	return group, epoch, err == nil && strings.HasSuffix(name, ".jsonl")
 }
 
 // countRecovered counts the rooms and events of a file, up to the first invalid line.

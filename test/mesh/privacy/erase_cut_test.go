@@ -148,6 +148,7 @@ func TestErasureSparesNewUserWhileLinksReturn(t *testing.T) {
 		regions := []string{"fra", "iad", "sin"}
 		w := &simcluster.HomesWorld{World: simcluster.NewWorld(t, regions...)}
 		defer w.Close()
+		admitReusedID(w.World)
 		w.Survive = geo.SurviveNone
 		w.StartAll()
 		parts := w.First().Parts

@@ -24,6 +24,9 @@ import (
 // reusedID belongs to an erased user, and then to a new one.
 const reusedID = "0b8f6c1e-52d4-4a7b-9c35-e1d27f40a6b9"
 
+// admitReusedID holds the last feature level at which a node that knows of an unfinished erasure admits the ID.
+func admitReusedID(w *simcluster.World) { w.MaxFeatureLevel = 7 }
+
 func expectContents(w *simcluster.HomesWorld, name string, want ...string) {
 	w.T.Helper()
 	w.Expect(fmt.Sprintf("%s %q", name, want), func() string {
@@ -58,7 +61,8 @@ func answerAsSDKBot(w *simcluster.HomesWorld, bot *client.Client, name string, q
 // The erased user goes on writing at the offline site, a new user with that ID writes on both
 // sides, and both nodes lose power before the site returns.
 func TestErasureFinishesAfterCut(t *testing.T) {
-	simcluster.WithHomesWorld(t, func(w *simcluster.World) { w.Sync = true }, func(t *testing.T, w *simcluster.HomesWorld) {
+	prepare := func(w *simcluster.World) { admitReusedID(w); w.Sync = true }
+	simcluster.WithHomesWorld(t, prepare, func(t *testing.T, w *simcluster.HomesWorld) {
 		const line = "plant/line"
 		w.SetHome("plant", reusedID, "ola")
 		w.AwaitHome(reusedID, "plant")
@@ -108,7 +112,7 @@ func TestErasureFinishesAfterCut(t *testing.T) {
 
 // A send that has waited for only a moment is committed before the site learns of the erasure.
 func TestErasureFollowsSendIntoCloud(t *testing.T) {
-	simcluster.WithHomesWorld(t, nil, func(t *testing.T, w *simcluster.HomesWorld) {
+	simcluster.WithHomesWorld(t, admitReusedID, func(t *testing.T, w *simcluster.HomesWorld) {
 		w.AwaitHome(reusedID, "")
 		old := w.SignIn(simcluster.ViaBox, edge.Claims{User: reusedID})
 		w.Say(old, "lobby", "before")

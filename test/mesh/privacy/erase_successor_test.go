@@ -1,10 +1,13 @@
 package privacy_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
@@ -88,6 +91,9 @@ func TestErasureSparesLaterImport(t *testing.T) {
 		by := func(user string) client.Message {
 			return client.Message{Room: "archive", ActAs: user, Content: user, Detail: &client.Detail{Sent: sent}}
 		}
+		simcluster.Say(t, backend, client.Message{
+			Room: "archive", Kind: client.KindCreate, Access: client.AccessOpen, Detail: &client.Detail{Sent: sent},
+		})
 		simcluster.Say(t, backend, by("ola"))
 		if _, err := backend.Publish(w.Soon(), by(reusedID)); wire.Code(err) != wire.CodeRejected {
 			t.Errorf("importing during the erasure: %v", err)
@@ -127,7 +133,7 @@ func TestErasureWaitsForMovingRoom(t *testing.T) {
 		_, err := simcluster.OperateOn(w.World, "fra-1", admin.RecordErasure, admin.RecordErasureArgs{ID: "interrupted", App: "demo", User: reusedID})
 		ok(t, err)
 		time.Sleep(55 * time.Second)
-		w.Say(w.SignIn(0, edge.Claims{User: reusedID}), name, "new")
+		sayForReusedID(w, 0, name, "new")
 		tr.Lost.Store(true)
 		_, _ = simcluster.OperateOn(w.World, "fra-1", admin.MoveRoom, admin.MoveRoomArgs{App: "demo", Room: name, Region: "iad"})
 		time.Sleep(25 * time.Second)
@@ -138,4 +144,59 @@ func TestErasureWaitsForMovingRoom(t *testing.T) {
 		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
 		expectContents(w, name, "new")
 	})
+}
+
+// The site's room still has the erased user as a member.
+func TestIDIsRefusedUntilErasureHasFinished(t *testing.T) {
+	withSync := func(w *simcluster.World) { w.Sync = true }
+	simcluster.WithHomesWorld(t, withSync, func(t *testing.T, w *simcluster.HomesWorld) {
+		w.AwaitHome(reusedID, "")
+		old := w.SignIn(simcluster.ViaBox, edge.Claims{User: reusedID})
+		ola := w.SignIn(simcluster.ViaBox, edge.Claims{User: "ola"})
+		w.Group("plant/team", ola, old)
+		w.Say(ola, "plant/team", "for members")
+		simcluster.CloseAll(old, ola)
+		eraseDuringCut(w)
+		time.Sleep(time.Minute)
+		expectRead(w, simcluster.ViaCloud, "503", "still being erased")
+		w.PowerCycle(simcluster.ViaCloud)
+		time.Sleep(10 * time.Second)
+		expectRead(w, simcluster.ViaCloud, "503", "still being erased")
+		w.Say(w.SignIn(simcluster.ViaCloud, edge.Claims{User: "kai"}), "lobby", "others are not affected")
+
+		w.Net.Heal()
+		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
+		time.Sleep(5 * time.Second)
+		expectRead(w, simcluster.ViaCloud, "404", "not_found")
+		expectRead(w, simcluster.ViaBox, "404", "not_found")
+	})
+}
+
+// A backup has the beginning of an erasure, and not its end.
+func TestRestoreLeavesNoIDRefused(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, one *simcluster.World) {
+		one.StartAll()
+		w := &simcluster.HomesWorld{World: one}
+		time.Sleep(15 * time.Second)
+		simcluster.OperateFirst(one, admin.RecordErasure, admin.RecordErasureArgs{ID: "1", App: "demo", User: reusedID})
+		time.Sleep(35 * time.Second)
+		expectRead(w, 0, "503", "still being erased")
+		archive := backup.Open(blob.Folder(t.TempDir()), nil)
+		unfinished := one.MustBackUp(archive)
+		one.RepeatSetup()
+		one.MustRestore(archive, unfinished, backup.RestoreOptions{})
+		time.Sleep(5 * time.Second)
+		expectRead(w, 0, "404", "not_found")
+	})
+}
+
+// expectRead reads the room plant/team with a new token of reusedID.
+func expectRead(w *simcluster.HomesWorld, node int, status, text string) {
+	w.T.Helper()
+	token, err := edge.Mint(w.Key, edge.Claims{User: reusedID, Expires: time.Now().Add(time.Hour)})
+	ok(w.T, err)
+	body := w.SignInDesk(node).Calls(status, token, "ListMessages", `{"room":"plant/team"}`)
+	if !strings.Contains(body, text) {
+		w.T.Errorf("the ID's next user gets %s, want %q", body, text)
+	}
 }

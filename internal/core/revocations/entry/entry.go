@@ -14,11 +14,12 @@ import (
 // MaxBatch limits the entries in one message of the log.
 const MaxBatch = 500
 
-// The first byte of an encoded batch is its format. Only a batch with a kind of level 7 has the newer one,
+// The first byte of an encoded batch is its format. Only a batch with a kind of level 7 or 8 has a newer one,
 // so that older releases read all others, and do not take that one for damaged.
 const (
 	baseFormat         = 1
 	deactivationFormat = 2
+	erasingFormat      = 3
 )
 
 // Kind says what has ended.
@@ -34,13 +35,24 @@ const (
 	// Administrators write no other kind, so not even a race lets them replace an operator's Suspension.
 	// A later Suspension, lifted or not, supersedes it.
 	Deactivation Kind = 'a'
-	// External ends a user's access to all rooms but those that they were given, until it is lifted or a later
-	// Erasure supersedes it. It needs feature level 7.
+	// External ends a user's access to all rooms but those that they were given, until it is lifted.
+	// It needs feature level 7.
 	External Kind = 'x'
+	// Erasing keeps everyone from using an ID while rooms may still have its erased user as a member. It is lifted
+	// when the erasure has finished, and needs feature level 8.
+	Erasing Kind = 'g'
 )
 
-// NeedsLevel7 reports whether older releases cannot read the kind.
-func (k Kind) NeedsLevel7() bool { return k == Deactivation || k == External }
+// Level returns the feature level from which all nodes can read the kind.
+func (k Kind) Level() directory.Level {
+	switch k {
+	case Erasing:
+		return directory.LevelRelease08
+	case Deactivation, External:
+		return directory.LevelRelease07
+	}
+	return directory.LevelRelease05
+}
 
 // Suspends reports whether entries of the kind lock a user out until they are lifted.
 func (k Kind) Suspends() bool { return k == Suspension || k == Deactivation }
@@ -76,18 +88,18 @@ type Key struct {
 type Entry struct {
 	Key
 	At int64
-	// Until is when the affected credentials have expired. In External and in a kind that suspends it is 0,
-	// or At once that is lifted.
+	// Until is when the affected credentials have expired. In External, Erasing and a kind that suspends
+	// it is 0, or At once that is lifted.
 	Until int64
 }
 
-// Lifted reports whether a Suspension, a Deactivation or an External has ended.
+// Lifted reports whether a Suspension, a Deactivation, an External or an Erasing has ended.
 func (e Entry) Lifted() bool { return e.Until != 0 }
 
 // Merge returns the entry that includes both. other may be the zero Entry.
 func (e Entry) Merge(other Entry) Entry {
 	switch {
-	case !e.Kind.Suspends() && e.Kind != External:
+	case !e.Kind.Suspends() && e.Kind != External && e.Kind != Erasing:
 		e.At, e.Until = max(e.At, other.At), max(e.Until, other.Until)
 	case other.At > e.At, other.At == e.At && !other.Lifted():
 		return other
@@ -122,8 +134,11 @@ func (e Entry) Expelled(app string) directory.Expelled {
 func Encode(entries []Entry) string {
 	b := []byte{baseFormat}
 	for _, e := range entries {
-		if e.Kind.NeedsLevel7() {
-			b[0] = deactivationFormat
+		switch e.Kind.Level() {
+		case directory.LevelRelease07:
+			b[0] = max(b[0], deactivationFormat)
+		case directory.LevelRelease08:
+			b[0] = erasingFormat
 		}
 		b = append(append(b, byte(e.Kind)), e.ID[:]...)
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(e.At)), uint64(e.Until))
@@ -141,9 +156,9 @@ func Decode(text string) (entries []Entry, _ error) {
 		return nil, errDamaged
 	case len(b) == 0:
 		return nil, nil
-	case b[0] != baseFormat && b[0] != deactivationFormat:
+	case b[0] < baseFormat || b[0] > erasingFormat:
 		return nil, wire.Errorf(wire.CodeNewerFormat,
-			"a revocation log has format %d; this release supports up to format %d", b[0], deactivationFormat)
+			"a revocation log has format %d; this release supports up to format %d", b[0], erasingFormat)
 	}
 	for b = b[1:]; len(b) > 0; {
 		var e Entry
@@ -171,7 +186,7 @@ func cut(b []byte) (e Entry, rest []byte) {
 
 func (e Entry) valid() bool {
 	switch e.Kind {
-	case Revocation, Erasure, Suspension, SignOut, Deactivation, External:
+	case Revocation, Erasure, Suspension, SignOut, Deactivation, External, Erasing:
 		return e.At > 0
 	}
 	return false

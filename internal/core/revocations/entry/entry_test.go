@@ -23,14 +23,14 @@ func TestEncoding(t *testing.T) {
 			t.Errorf("%d of %d bytes were accepted", size, len(whole))
 		}
 	}
-	if _, err := Decode("Aw"); wire.Code(err) != wire.CodeNewerFormat {
-		t.Errorf("format 3: %v", err)
+	if _, err := Decode("BA"); wire.Code(err) != wire.CodeNewerFormat {
+		t.Errorf("format 4: %v", err)
 	}
 }
 
-// Release 0.6.0 reads only format 1.
-func TestOnlyDeactivationsNeedFormat2(t *testing.T) {
-	for kind, want := range map[Kind]byte{Suspension: 1, Deactivation: 2} {
+// Release 0.6.0 reads only format 1, and 0.7.0 up to format 2.
+func TestOnlyNewKindsNeedNewFormats(t *testing.T) {
+	for kind, want := range map[Kind]byte{Suspension: 1, Deactivation: 2, Erasing: 3} {
 		entries := []Entry{{Key{SignOut, UserID("al")}, 1, 2}, {Key{kind, UserID("bo")}, 7, 0}}
 		text := Encode(entries)
 		raw, _ := base64.RawStdEncoding.DecodeString(text)
