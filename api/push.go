@@ -13,7 +13,7 @@ func (service) GetPushConfig(ctx context.Context, r *apiv1.GetPushConfigRequest)
 }
 
 func (service) ConfigurePush(ctx context.Context, r *apiv1.ConfigurePushRequest) (*apiv1.PushConfig, error) {
-	change := admin.PushChange{Privacy: r.Privacy, Remove: r.Remove}
+	change := admin.PushChange{Privacy: r.Privacy, Remove: r.Remove, SharedDevices: r.SharedDevices}
 	if m := r.Webpush; m != nil {
 		change.WebPush = &admin.WebPushSetup{Subject: m.Subject, PrivateKey: m.PrivateKey}
 	}
@@ -31,7 +31,7 @@ func (service) ConfigurePush(ctx context.Context, r *apiv1.ConfigurePushRequest)
 }
 
 func pushConfigMessage(info admin.PushConfigInfo) *apiv1.PushConfig {
-	m := &apiv1.PushConfig{App: info.App, Enabled: info.Enabled, Privacy: info.Privacy}
+	m := &apiv1.PushConfig{App: info.App, Enabled: info.Enabled, Privacy: info.Privacy, SharedDevices: info.SharedDevices}
 	if p := info.WebPush; p != nil {
 		m.Webpush = &apiv1.WebPushConfig{Subject: p.Subject, PublicKey: p.PublicKey}
 	}
@@ -52,7 +52,7 @@ func (service) GetPushKey(ctx context.Context, _ *apiv1.GetPushKeyRequest) (*api
 func (service) RegisterPushDevice(ctx context.Context, r *apiv1.RegisterPushDeviceRequest) (*apiv1.PushDevice, error) {
 	d, err := query(ctx, admin.RegisterPush, admin.RegisterPushArgs{User: r.User, Device: r.Device, Registration: admin.PushRegistration{
 		Provider: r.Provider, Address: r.Address, P256dh: r.P256Dh, Auth: r.Auth, Environment: r.Environment, FID: r.Fid, Exclusive: r.Exclusive,
-		ThreadBadge: r.ThreadBadge, Topic: r.Topic,
+		ThreadBadge: r.ThreadBadge, Topic: r.Topic, Shared: r.Shared,
 	}})
 	return pushDeviceMessage(d), err
 }

@@ -36,8 +36,8 @@ func (c *Client) PushKey(ctx context.Context) (PushKey, error) {
 
 // RegisterPush makes nodes send the user's notifications to a device. device is its name, and
 // defaults to Config.Device. Registering the name again replaces the address, so call it
-// at each start of the app. Set Exclusive unless several users can be signed in on the device at
-// once. A backend registers for a user with admin.RegisterPush.
+// at each start of the app. Other users lose the address, so set Shared if several can be signed in
+// at once. A backend registers for a user with admin.RegisterPush.
 func (c *Client) RegisterPush(ctx context.Context, device string, r PushRegistration) (PushDevice, error) {
 	return admin.RegisterPush.Call(ctx, c, admin.RegisterPushArgs{Device: cmp.Or(device, c.cfg.Device), Registration: r})
 }

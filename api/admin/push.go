@@ -41,6 +41,8 @@ type PushConfigInfo struct {
 	WebPush *WebPushInfo `json:"webpush,omitempty"`
 	APNs    *APNsInfo    `json:"apns,omitempty"`
 	FCM     *FCMInfo     `json:"fcm,omitempty"`
+	// SharedDevices is as in PushChange.
+	SharedDevices bool `json:"shared_devices,omitzero"`
 }
 
 // WebPushInfo describes the settings for Web Push and UnifiedPush.
@@ -89,6 +91,8 @@ type PushChange struct {
 	FCM     *FCMSetup     `json:"fcm,omitempty"`
 	// Remove lists providers to turn off: webpush, apns or fcm. Their devices stay registered.
 	Remove []string `json:"remove,omitempty"`
+	// SharedDevices makes PushRegistration.Shared the default. Turning it on needs feature level 8.
+	SharedDevices *bool `json:"shared_devices,omitempty"`
 }
 
 // WebPushSetup turns on Web Push and UnifiedPush. The cluster generates the app's VAPID
@@ -139,8 +143,11 @@ type PushRegistration struct {
 	Environment string `json:"environment,omitempty"`
 	// FID means that an fcm Address is a Firebase installation ID.
 	FID bool `json:"fid,omitzero"`
-	// Exclusive removes the devices with this address from the app's other users.
+	// Exclusive removes the devices with this address from the app's other users. From feature level 8, that is
+	// the default for a new or changed registration.
 	Exclusive bool `json:"exclusive,omitzero"`
+	// Shared leaves the address with other users, for an app in which several can be signed in at once.
+	Shared bool `json:"shared,omitzero"`
 	// ThreadBadge counts unread thread replies in the badge. Set it if the app can mark threads as read.
 	ThreadBadge bool `json:"thread_badge,omitzero"`
 	// Topic is the bundle ID of an apns device. It defaults to APNsSetup.Topic.

@@ -22,31 +22,42 @@ const (
 	maxReleases, releaseLifetime = 1024, time.Hour
 )
 
-// takeOver removes a device's address from all other users. Groups that do not respond are retried
-// in the background, so that one offline site does not fail every sign-in.
-func (s *Service) takeOver(ctx context.Context, app, user string, key deviceKey, d device) (incomplete bool, _ error) {
-	done, err := s.cfg.AdmitSend(inboxOf(app, user), user)
-	if err != nil {
-		return false, err
+func (r registration) releaseArgs() peerop.ReleaseDeviceArgs {
+	return peerop.ReleaseDeviceArgs{App: r.app, Address: r.key.addressHash(r.device), Keep: r.user}
+}
+
+// takeOver removes a device's address from all other users, and returns the groups that have not responded.
+// That is no error, so that one offline site does not fail every sign-in.
+func (s *Service) takeOver(ctx context.Context, r registration) (unreached []uint32, incomplete bool) {
+	state, groups := s.cfg.Cluster.State(), s.cfg.Cluster.GroupsOf(r.app)
+	own, _ := state.Site(s.cfg.Cluster.Region)
+	if own.Limited { // it may not ask for the devices of others
+		groups = slices.DeleteFunc(groups, func(group uint32) bool {
+			site, _ := state.SiteOfGroup(group)
+			return site.Name != own.Name
+		})
 	}
-	done(nil)
-	groups := s.cfg.Cluster.GroupsOf(app)
-	args := peerop.ReleaseDeviceArgs{App: app, Address: key.addressHash(d), Keep: user}
-	if groups = s.release(ctx, groups, args); len(groups) == 0 {
-		return false, nil
+	unreached = s.release(ctx, groups, r.releaseArgs())
+	return unreached, own.Limited || len(unreached) > 0
+}
+
+// continueTakeOver retries the groups that takeOver has not reached, in the background.
+func (s *Service) continueTakeOver(r registration, groups []uint32) {
+	if len(groups) == 0 {
+		return
 	}
 	if s.releasing.Add(1) > maxReleases {
 		s.releasing.Add(-1)
-		return true, nil
+		return
 	}
-	args.BeforeMs = d.Registered.UnixMilli()
-	retries, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), app)
+	args := r.releaseArgs()
+	args.BeforeMs = r.device.Registered.UnixMilli()
+	retries, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), r.app)
 	s.cfg.Tasks.Go(func() {
 		defer s.releasing.Add(-1)
 		defer cancel()
-		s.retryRelease(retries, groups, args, key, d)
+		s.retryRelease(retries, groups, args, r.key, r.device)
 	})
-	return true, nil
 }
 
 // retryRelease repeats release while the user still has the device.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/access"
@@ -75,6 +76,9 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 	if err := grant.Authorize(p, grant.Query(admin.PushDevices.Name), inboxOf(p.App, user)); err != nil {
 		return none, wire.Errorf(wire.CodeForbidden, "registering a device requires a token that can read the user's inbox")
 	}
+	if a.Registration.Exclusive && a.Registration.Shared {
+		return none, wire.Errorf(wire.CodeBadRequest, "device %q cannot be both exclusive and shared", a.Device)
+	}
 	d := device{name: a.Device}
 	if d.Device, err = provider.NewDevice(a.Registration, s.cfg.Cluster.Now().UTC()); err != nil {
 		return none, wire.Errorf(wire.CodeBadRequest, "cannot register device %q: %v", a.Device, err)
@@ -99,16 +103,27 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 		return none, err
 	}
 	current := usable(devices)
-	var info admin.PushDevice
+	r := registration{app: p.App, user: user, key: settings.DeviceKey, device: d, displaces: displaced(devices, d)}
+	info := d.Describe(d.name)
 	if i := slices.IndexFunc(current, d.repeats); i >= 0 { // clients register at every start
-		info = current[i].Describe(d.name)
-	} else {
-		info, err = d.Describe(d.name), s.store(ctx, p, user, settings.DeviceKey, d, displaced(devices, d))
+		info, r.repeats = current[i].Describe(d.name), true
 	}
-	if err == nil && a.Registration.Exclusive {
-		info.Incomplete, err = s.takeOver(ctx, p.App, user, settings.DeviceKey, d)
+	// Below level 8, an app with several accounts could not turn the default off.
+	shared := a.Registration.Shared || settings.SharedDevices || !s.cfg.Cluster.Supports(directory.LevelRelease08)
+	if r.exclusive = a.Registration.Exclusive || !shared && !r.repeats; r.exclusive || !r.repeats {
+		info.Incomplete, err = s.store(ctx, r)
 	}
 	return info, err
+}
+
+// A registration is a checked request to store a device.
+type registration struct {
+	app, user string
+	key       deviceKey
+	device    device
+	displaces []device // of the same user
+	repeats   bool     // the device is already stored
+	exclusive bool
 }
 
 // repeats reports whether a registration equals a recent one, and so need not be stored.
@@ -118,20 +133,29 @@ func (d device) repeats(old device) bool {
 	return d == old && age < renewAfter
 }
 
-// store writes a device after removing others.
-func (s *Service) store(ctx context.Context, p relay.Peer, user string, key deviceKey, d device, remove []device) (err error) {
-	done, err := s.cfg.AdmitSend(inboxOf(p.App, user), user)
+// store writes a device after removing others. Other users lose the address first: once the device is
+// written, the retry of an interrupted request would count as a repetition.
+func (s *Service) store(ctx context.Context, r registration) (incomplete bool, err error) {
+	done, err := s.cfg.AdmitSend(inboxOf(r.app, r.user), r.user)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer func() { done(err) }()
-	if err := s.checkEndpoint(ctx, d); err != nil {
-		return err
+	if err := s.checkEndpoint(ctx, r.device); err != nil {
+		return false, err
 	}
-	if err := s.remove(ctx, p.App, user, remove...); err != nil {
-		return err
+	if r.exclusive {
+		var unreached []uint32
+		unreached, incomplete = s.takeOver(ctx, r)
+		defer s.continueTakeOver(r, unreached) // after the write, because it ends if the user lacks the device
 	}
-	return s.write(ctx, p.App, user, key, d)
+	if r.repeats {
+		return incomplete, nil
+	}
+	if err := s.remove(ctx, r.app, r.user, r.displaces...); err != nil {
+		return false, err
+	}
+	return incomplete, s.write(ctx, r.app, r.user, r.key, r.device)
 }
 
 // write stores a device's record. For one that was read, it fails with conflict if that has changed.

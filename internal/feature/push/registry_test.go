@@ -8,7 +8,6 @@ import (
 
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/feature/push/provider"
-	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -24,7 +23,8 @@ func TestAPrivateEndpointNeedsHookNetworks(t *testing.T) {
 		return device{Device: provider.Device{Provider: provider.UnifiedPush, Address: url}, name: "phone"}
 	}
 	for _, url := range []string{"https://127.0.0.2/up", "http://127.0.0.2/up", "https://[::1]/up"} {
-		err := s.store(t.Context(), relay.Peer{App: "demo"}, "bob", nil, at(url), nil) // without a router, it could write nothing
+		r := registration{app: "demo", user: "bob", device: at(url), exclusive: true}
+		_, err := s.store(t.Context(), r) // without a router, it could write nothing
 		if wire.Code(err) != wire.CodeBadRequest || !strings.Contains(err.Error(), "hook_networks") {
 			t.Errorf("registering %s returns %v", url, err)
 		}

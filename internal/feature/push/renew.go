@@ -14,7 +14,6 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/feature/push/provider"
-	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -137,7 +136,9 @@ func (s *Service) renew(ctx context.Context, a renewal, next provider.Device) er
 		return err
 	}
 	// The version makes the write fail if the device was removed since it was read.
-	return s.store(ctx, relay.Peer{App: a.App}, a.User, settings.DeviceKey, d, displaced(devices, d))
+	r := registration{app: a.App, user: a.User, key: settings.DeviceKey, device: d, displaces: displaced(devices, d)}
+	_, err = s.store(ctx, r)
+	return err
 }
 
 // hasSecret reports whether a browser's subscription has an auth secret, with or without padding.

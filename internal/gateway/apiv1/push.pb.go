@@ -77,10 +77,12 @@ type PushConfig struct {
 	// Whether ConfigurePush has been called, so that devices can register.
 	Enabled bool `protobuf:"varint,2,opt,name=enabled,proto3" json:"enabled,omitempty"`
 	// text, sender, none or default.
-	Privacy       string         `protobuf:"bytes,3,opt,name=privacy,proto3" json:"privacy,omitempty"`
-	Webpush       *WebPushConfig `protobuf:"bytes,4,opt,name=webpush,proto3" json:"webpush,omitempty"`
-	Apns          *ApnsConfig    `protobuf:"bytes,5,opt,name=apns,proto3" json:"apns,omitempty"`
-	Fcm           *FcmConfig     `protobuf:"bytes,6,opt,name=fcm,proto3" json:"fcm,omitempty"`
+	Privacy string         `protobuf:"bytes,3,opt,name=privacy,proto3" json:"privacy,omitempty"`
+	Webpush *WebPushConfig `protobuf:"bytes,4,opt,name=webpush,proto3" json:"webpush,omitempty"`
+	Apns    *ApnsConfig    `protobuf:"bytes,5,opt,name=apns,proto3" json:"apns,omitempty"`
+	Fcm     *FcmConfig     `protobuf:"bytes,6,opt,name=fcm,proto3" json:"fcm,omitempty"`
+	// Whether registrations are shared by default.
+	SharedDevices bool `protobuf:"varint,7,opt,name=shared_devices,json=sharedDevices,proto3" json:"shared_devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -155,6 +157,13 @@ func (x *PushConfig) GetFcm() *FcmConfig {
 		return x.Fcm
 	}
 	return nil
+}
+
+func (x *PushConfig) GetSharedDevices() bool {
+	if x != nil {
+		return x.SharedDevices
+	}
+	return false
 }
 
 // WebPushConfig describes the settings for Web Push and UnifiedPush.
@@ -371,7 +380,10 @@ type ConfigurePushRequest struct {
 	Apns    *ApnsSetup    `protobuf:"bytes,4,opt,name=apns,proto3" json:"apns,omitempty"`
 	Fcm     *FcmSetup     `protobuf:"bytes,5,opt,name=fcm,proto3" json:"fcm,omitempty"`
 	// Providers to turn off: webpush, apns or fcm. Their devices stay registered.
-	Remove        []string `protobuf:"bytes,6,rep,name=remove,proto3" json:"remove,omitempty"`
+	Remove []string `protobuf:"bytes,6,rep,name=remove,proto3" json:"remove,omitempty"`
+	// Makes registrations shared by default, for an app in which several users can be signed in
+	// at once. Requires feature level 8.
+	SharedDevices *bool `protobuf:"varint,7,opt,name=shared_devices,json=sharedDevices,proto3,oneof" json:"shared_devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -446,6 +458,13 @@ func (x *ConfigurePushRequest) GetRemove() []string {
 		return x.Remove
 	}
 	return nil
+}
+
+func (x *ConfigurePushRequest) GetSharedDevices() bool {
+	if x != nil && x.SharedDevices != nil {
+		return *x.SharedDevices
+	}
+	return false
 }
 
 // WebPushSetup turns on Web Push and UnifiedPush.
@@ -762,12 +781,15 @@ type RegisterPushDeviceRequest struct {
 	Environment string `protobuf:"bytes,7,opt,name=environment,proto3" json:"environment,omitempty"`
 	// For fcm: the address is a Firebase installation ID.
 	Fid bool `protobuf:"varint,8,opt,name=fid,proto3" json:"fid,omitempty"`
-	// Removes the devices with this address from the app's other users.
+	// Removes the devices with this address from the app's other users. From feature level 8, that
+	// is the default for a new or changed registration.
 	Exclusive bool `protobuf:"varint,9,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
 	// Counts unread thread replies in the badge. Set it if the app can mark threads as read.
 	ThreadBadge bool `protobuf:"varint,10,opt,name=thread_badge,json=threadBadge,proto3" json:"thread_badge,omitempty"`
 	// For apns: the bundle ID. Defaults to the topic of the app's settings.
-	Topic         string `protobuf:"bytes,11,opt,name=topic,proto3" json:"topic,omitempty"`
+	Topic string `protobuf:"bytes,11,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Leaves the address with other users, for an app in which several can be signed in at once.
+	Shared        bool `protobuf:"varint,12,opt,name=shared,proto3" json:"shared,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -877,6 +899,13 @@ func (x *RegisterPushDeviceRequest) GetTopic() string {
 		return x.Topic
 	}
 	return ""
+}
+
+func (x *RegisterPushDeviceRequest) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
 }
 
 // PushDevice describes a registered device.
@@ -1794,7 +1823,7 @@ const file_push_proto_rawDesc = "" +
 	"\n" +
 	"push.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"(\n" +
 	"\x14GetPushConfigRequest\x12\x10\n" +
-	"\x03app\x18\x01 \x01(\tR\x03app\"\xeb\x01\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\"\x92\x02\n" +
 	"\n" +
 	"PushConfig\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
@@ -1802,7 +1831,8 @@ const file_push_proto_rawDesc = "" +
 	"\aprivacy\x18\x03 \x01(\tR\aprivacy\x128\n" +
 	"\awebpush\x18\x04 \x01(\v2\x1e.starling.api.v1.WebPushConfigR\awebpush\x12/\n" +
 	"\x04apns\x18\x05 \x01(\v2\x1b.starling.api.v1.ApnsConfigR\x04apns\x12,\n" +
-	"\x03fcm\x18\x06 \x01(\v2\x1a.starling.api.v1.FcmConfigR\x03fcm\"H\n" +
+	"\x03fcm\x18\x06 \x01(\v2\x1a.starling.api.v1.FcmConfigR\x03fcm\x12%\n" +
+	"\x0eshared_devices\x18\a \x01(\bR\rsharedDevices\"H\n" +
 	"\rWebPushConfig\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1d\n" +
 	"\n" +
@@ -1818,14 +1848,16 @@ const file_push_proto_rawDesc = "" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12!\n" +
 	"\fclient_email\x18\x02 \x01(\tR\vclientEmail\x12\x10\n" +
-	"\x03url\x18\x03 \x01(\tR\x03url\"\xf0\x01\n" +
+	"\x03url\x18\x03 \x01(\tR\x03url\"\xaf\x02\n" +
 	"\x14ConfigurePushRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aprivacy\x18\x02 \x01(\tR\aprivacy\x127\n" +
 	"\awebpush\x18\x03 \x01(\v2\x1d.starling.api.v1.WebPushSetupR\awebpush\x12.\n" +
 	"\x04apns\x18\x04 \x01(\v2\x1a.starling.api.v1.ApnsSetupR\x04apns\x12+\n" +
 	"\x03fcm\x18\x05 \x01(\v2\x19.starling.api.v1.FcmSetupR\x03fcm\x12\x16\n" +
-	"\x06remove\x18\x06 \x03(\tR\x06remove\"I\n" +
+	"\x06remove\x18\x06 \x03(\tR\x06remove\x12*\n" +
+	"\x0eshared_devices\x18\a \x01(\bH\x00R\rsharedDevices\x88\x01\x01B\x11\n" +
+	"\x0f_shared_devices\"I\n" +
 	"\fWebPushSetup\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1f\n" +
 	"\vprivate_key\x18\x02 \x01(\tR\n" +
@@ -1843,7 +1875,7 @@ const file_push_proto_rawDesc = "" +
 	"\x11GetPushKeyRequest\"9\n" +
 	"\aPushKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
-	"\tproviders\x18\x02 \x03(\tR\tproviders\"\xb4\x02\n" +
+	"\tproviders\x18\x02 \x03(\tR\tproviders\"\xcc\x02\n" +
 	"\x19RegisterPushDeviceRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n" +
@@ -1856,7 +1888,8 @@ const file_push_proto_rawDesc = "" +
 	"\texclusive\x18\t \x01(\bR\texclusive\x12!\n" +
 	"\fthread_badge\x18\n" +
 	" \x01(\bR\vthreadBadge\x12\x14\n" +
-	"\x05topic\x18\v \x01(\tR\x05topic\"\xa5\x02\n" +
+	"\x05topic\x18\v \x01(\tR\x05topic\x12\x16\n" +
+	"\x06shared\x18\f \x01(\bR\x06shared\"\xa5\x02\n" +
 	"\n" +
 	"PushDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n" +
@@ -2024,6 +2057,7 @@ func file_push_proto_init() {
 	if File_push_proto != nil {
 		return
 	}
+	file_push_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

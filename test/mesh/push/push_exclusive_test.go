@@ -1,6 +1,7 @@
 package push_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -8,9 +9,11 @@ import (
 	"github.com/starling-im/starling/geo"
 	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/pushtest"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 func TestExclusiveDevice(t *testing.T) {
@@ -33,6 +36,7 @@ func TestExclusiveDevice(t *testing.T) {
 		w.Expect("after bob's sign-in", simcluster.PushSettles, phone, "carol: hello (1)")
 
 		// The indexes exist now, and must follow registrations and moves.
+		w.Configure(admin.PushChange{SharedDevices: new(true)})
 		w.Register("alice", "again", phone)
 		w.Register("dave", "phone", phone)
 		w.ExpectDevices("bob", "phone")
@@ -50,6 +54,60 @@ func TestExclusiveDevice(t *testing.T) {
 		time.Sleep(40 * time.Second)
 		w.ExpectDevices(away)
 		w.ExpectDevices(userInRegion(w, "fra"), "phone")
+	})
+}
+
+func TestRegistrationIsExclusiveByDefault(t *testing.T) {
+	simcluster.InPushWorld(t, simcluster.OnePushNode, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		phone := w.Device("alice", push.FCM)
+		w.Register("bob", "phone", phone)
+		w.Tell("carol", "alice", "private")
+		w.Tell("carol", "bob", "hello")
+		w.Expect("after bob's sign-in", simcluster.PushSettles, phone, "carol: hello (1)")
+
+		args := admin.RegisterPushArgs{Device: "phone", Registration: pushtest.Registration(phone)}
+		args.Registration.Shared = true
+		_, err := simcluster.PushCall(w, relay.Peer{App: "demo", User: "dave"}, admin.RegisterPush, args)
+		ok(t, err)
+		w.ExpectDevices("bob", "phone")
+		args.Registration.Exclusive = true
+		_, err = simcluster.PushCall(w, relay.Peer{App: "demo", User: "dave"}, admin.RegisterPush, args)
+		w.ExpectCode("both options", err, wire.CodeBadRequest)
+
+		w.Configure(admin.PushChange{SharedDevices: new(true)})
+		w.Configure(admin.PushChange{Privacy: admin.PushPrivacyText})
+		w.Register("erin", "phone", phone)
+		w.ExpectDevices("bob", "phone")
+		w.Configure(admin.PushChange{SharedDevices: new(false)})
+		w.Register("frank", "phone", phone)
+		for _, user := range []string{"bob", "dave", "erin"} {
+			w.ExpectDevices(user)
+		}
+	})
+}
+
+func TestCostOfExclusiveRegistration(t *testing.T) {
+	regions := []string{"fra", "iad", "sin"}
+	simcluster.InPushWorld(t, regions, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		w.Device("bob", push.APNs)
+		time.Sleep(30 * time.Second)
+		measure := func(what, name string, d push.Device) (requests int) {
+			start := time.Now()
+			requests = w.PeerCalls(func() { w.Register("bob", name, d) })[peerop.ReleaseDevice.Name]
+			t.Logf("%s: %d requests, %v", what, requests, time.Since(start))
+			return requests
+		}
+		phone, groups := w.Providers.NewDevice(push.FCM), len(w.First().Parts.Cluster.GroupsOf("demo"))
+		if got := measure(fmt.Sprint("new, with ", groups, " groups"), "phone", phone); got == 0 || got > groups {
+			t.Errorf("a new registration has made %d requests to %d groups", got, groups)
+		}
+		if got := measure("repeated", "phone", phone); got > 0 {
+			t.Errorf("a repeated registration has made %d requests", got)
+		}
+		w.Configure(admin.PushChange{SharedDevices: new(true)})
+		if got := measure("new and shared", "tablet", w.Providers.NewDevice(push.FCM)); got > 0 {
+			t.Errorf("a shared registration has made %d requests", got)
+		}
 	})
 }
 

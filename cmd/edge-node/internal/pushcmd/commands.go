@@ -29,7 +29,8 @@ setting hook_networks lists the private networks in which a push server may be.`
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.setupCommand(), a.disableCommand(), a.privacyCommand(), a.showCommand(), a.listCommand(), a.registerCommand(), a.removeCommand(), a.pruneCommand(), a.testCommand(), a.preferencesCommand())
+	cmd.AddCommand(a.setupCommand(), a.disableCommand(), a.privacyCommand(), a.sharingCommand(),
+		a.showCommand(), a.listCommand(), a.registerCommand(), a.removeCommand(), a.pruneCommand(), a.testCommand(), a.preferencesCommand())
 	for _, c := range cmd.Commands() {
 		a.user.AddFlags(shared, c)
 	}

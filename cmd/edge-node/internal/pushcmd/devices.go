@@ -83,7 +83,9 @@ themselves, through an SDK.`,
 	flags.StringVar(&r.Environment, "environment", "", "apns: production or sandbox (default: production)")
 	flags.StringVar(&r.Topic, "topic", "", "apns: the bundle ID (default: the app's first topic)")
 	flags.BoolVar(&r.FID, "fid", false, "fcm: the address is a Firebase installation ID")
-	flags.BoolVar(&r.Exclusive, "exclusive", false, "remove the devices with this address from the app's other users")
+	flags.BoolVar(&r.Exclusive, "exclusive", false, "remove the address from other users, even if the app has sharing on")
+	flags.BoolVar(&r.Shared, "shared", false, "leave the address with the app's other users")
+	cmd.MarkFlagsMutuallyExclusive("exclusive", "shared")
 	flags.BoolVar(&r.ThreadBadge, "thread-badge", false, "count unread thread replies in the badge")
 	for _, name := range []string{"address", "p256dh", "auth"} {
 		cmd.MarkFlagsMutuallyExclusive("subscription", name)

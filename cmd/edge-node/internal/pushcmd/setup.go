@@ -179,6 +179,26 @@ APNs and FCM. LEVEL is one of:
 	}
 }
 
+func (a *app) sharingCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "sharing MODE", Short: "Choose whether users can share a device", Args: cli.RequireArgs("MODE"),
+		ValidArgsFunction: oneOf("on", "off"),
+		Long: `Choose what happens when a user registers a push address that another user has. MODE is one of:
+
+  off  the other user loses it, so a phone's next user sees none of their messages (default)
+  on   both are notified, for apps in which several users can be signed in at once
+
+A registration overrides this with "exclusive" or "shared".`,
+		Example: "  edge-node push sharing on",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if args[0] != "on" && args[0] != "off" {
+				return cli.Usagef("unknown mode %q: use on or off", args[0])
+			}
+			return a.configure(cmd, admin.PushChange{SharedDevices: new(args[0] == "on")})
+		},
+	}
+}
+
 func (a *app) showCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "show [APP]", Short: "Show an app's push settings", Args: cli.AtMostOne,
@@ -206,13 +226,16 @@ func (a *app) configure(cmd *cobra.Command, change admin.PushChange) error {
 		return err
 	}
 	if ignored(change, info) {
-		return errors.New("the node ignored the VAPID key or the further topics: upgrade it, and repeat the command")
+		return errors.New("the node ignored the VAPID key, the further topics or the sharing: upgrade it, and repeat the command")
 	}
 	return a.printConfig(info)
 }
 
-// ignored reports whether a node has dropped the fields of a change that release 0.3.0 lacks.
+// ignored reports whether a node has dropped the fields of a change that older releases lack.
 func ignored(change admin.PushChange, result admin.PushConfigInfo) bool {
+	if change.SharedDevices != nil {
+		return *change.SharedDevices != result.SharedDevices
+	}
 	if c := change.WebPush; c != nil && c.PrivateKey != "" {
 		raw, _ := push.ParseVAPIDKey(c.PrivateKey) // checked when it was read
 		key, err := push.NewVAPID(c.Subject, raw)
@@ -247,5 +270,8 @@ func (a *app) printConfig(info admin.PushConfigInfo) error {
 	}
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "app\t%s\nprivacy\t%s\nwebpush\t%s\napns\t%s\nfcm\t%s\n", cell(info.App), cell(info.Privacy), cell(webPush), cell(apns), cell(fcm))
+	if info.SharedDevices {
+		fmt.Fprintln(w, "sharing\ton")
+	}
 	return w.Flush()
 }

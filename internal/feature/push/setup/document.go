@@ -25,6 +25,8 @@ type Settings struct {
 	Privacy string
 	// DeviceKey is 32 random bytes that never change, for encrypting devices and hashing tags.
 	DeviceKey []byte
+	// SharedDevices means that a registration takes its address from other users only if it asks for that.
+	SharedDevices bool
 }
 
 // document is the stored form of an app's settings.
@@ -37,6 +39,8 @@ type document struct {
 	WebPush  *admin.WebPushSetup `json:"webpush,omitempty"`
 	APNs     *admin.APNsSetup    `json:"apns,omitempty"`
 	FCM      *admin.FCMSetup     `json:"fcm,omitempty"`
+	// SharedDevices needs feature level 8.
+	SharedDevices bool `json:"shared_devices,omitzero"`
 }
 
 // apply returns the document after a change, and generates the keys that it lacks. A provider's
@@ -50,6 +54,9 @@ func (d document) apply(c admin.PushChange) (_ document, err error) {
 		d.Privacy = c.Privacy
 	default:
 		return d, fmt.Errorf("unknown privacy level %.40q: use text, sender, none or default", c.Privacy)
+	}
+	if c.SharedDevices != nil {
+		d.SharedDevices = *c.SharedDevices
 	}
 	if c.WebPush != nil && c.WebPush.PrivateKey != "" {
 		if d.VAPIDKey, err = provider.ParseVAPIDKey(c.WebPush.PrivateKey); err != nil {
@@ -88,7 +95,7 @@ func (d document) apply(c admin.PushChange) (_ document, err error) {
 
 // settings parses the keys of a document.
 func (d document) settings() (Settings, error) {
-	s := Settings{Privacy: d.Privacy, DeviceKey: d.DeviceKey}
+	s := Settings{Privacy: d.Privacy, DeviceKey: d.DeviceKey, SharedDevices: d.SharedDevices}
 	var webErr, apnsErr, fcmErr error
 	if d.WebPush != nil {
 		s.Credentials.WebPush, webErr = provider.NewVAPID(d.WebPush.Subject, d.VAPIDKey)
@@ -105,6 +112,7 @@ func (d document) settings() (Settings, error) {
 // describe returns the settings without their secrets.
 func (s Settings) describe(app string) admin.PushConfigInfo {
 	info := admin.PushConfigInfo{App: app, Enabled: s.DeviceKey != nil, Privacy: cmp.Or(s.Privacy, admin.PushPrivacyDefault)}
+	info.SharedDevices = s.SharedDevices
 	if key := s.Credentials.WebPush; key != nil {
 		info.WebPush = &key.WebPushInfo
 	}

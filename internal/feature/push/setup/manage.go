@@ -90,6 +90,11 @@ func (s *Service) check(ctx context.Context, p relay.Peer, a admin.ConfigurePush
 	if err != nil {
 		return badRequest(err)
 	}
+	if d.SharedDevices {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease08, "sharing push devices"); err != nil {
+			return err
+		}
+	}
 	if key := settings.Credentials.APNs; key != nil && len(key.Topics()) > 1 {
 		if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "a second APNs topic"); err != nil {
 			return err

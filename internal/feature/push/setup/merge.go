@@ -35,6 +35,9 @@ func (s *Service) merge(app string, d *document, archived document) (items []adm
 	mergeField(&d.APNs, archived.APNs, "apns", item)
 	mergeField(&d.FCM, archived.FCM, "fcm", item)
 	mergeField(&d.Privacy, archived.Privacy, "privacy", item)
+	if archived.SharedDevices && !d.SharedDevices { // a merge must not widen who is notified
+		item("sharing", admin.ItemDiffers, "")
+	}
 	return items
 }
 
@@ -42,7 +45,7 @@ func (s *Service) merge(app string, d *document, archived document) (items []adm
 func (s *Service) isGenerated(name string, d document) bool {
 	app, _ := s.cfg.Cluster.State().App(name)
 	onlyWebPush := d.WebPush != nil && d.APNs == nil && d.FCM == nil
-	if !onlyWebPush || app.TeamDomain == "" || d.Privacy != "" {
+	if !onlyWebPush || app.TeamDomain == "" || d.Privacy != "" || d.SharedDevices {
 		return false
 	}
 	return d.WebPush.Subject == "https://"+app.TeamDomain || d.WebPush.Subject == fallbackSubject

@@ -21,8 +21,10 @@ export interface Device {
   topic?: string
   /** For `fcm`: the address is a Firebase installation ID. */
   fid?: boolean
-  /** Removes this address from the app's other users. Set it unless several users can be signed in at once. */
+  /** Removes this address from the app's other users. From feature level 8, that is the default. */
   exclusive?: boolean
+  /** Leaves this address with other users. Set it if several can be signed in at once. */
+  shared?: boolean
   /** Counts unread thread replies in the badge. Set it if your app can mark threads as read. */
   thread_badge?: boolean
 }

@@ -80,16 +80,18 @@ class Push:
         auth: str = "",
         environment: Literal["production", "sandbox"] | None = None,
         exclusive: bool = False,
+        shared: bool = False,
         thread_badge: bool = False,
         topic: str = "",
     ) -> PushDevice:
         """Adds or replaces a device. docs/guide/push.md describes each provider's address and keys.
 
-        `exclusive` removes the address from the app's other users. `thread_badge` counts unread thread replies in the
-        badge. `topic` is the bundle ID of an `apns` device, if the app has several.
+        `exclusive` removes the address from the app's other users, which is the default from feature level 8. `shared`
+        leaves it with them. `thread_badge` counts unread thread replies in the badge.
+        `topic` is the bundle ID of an `apns` device, if the app has several.
         """
         fields = {"provider": provider, "address": address, "p256dh": p256dh, "auth": auth, "environment": environment}
-        options = {"exclusive": exclusive, "thread_badge": thread_badge, "topic": topic}
+        options = {"exclusive": exclusive, "shared": shared, "thread_badge": thread_badge, "topic": topic}
         registration = dump_json({name: value for name, value in {**fields, **options}.items() if value})
         return _device(await self._connection.query("push.register", self._name(device), registration))
 
