@@ -772,7 +772,8 @@ type MessageServiceClient interface {
 	BroadcastMessage(context.Context, *BroadcastMessageRequest) (*BroadcastMessageResponse, error)
 	// Imports messages from another chat system with their original senders and
 	// times. They trigger no webhooks and do not count as unread. Send them
-	// oldest first, to a new room or one whose last event is older. Each message
+	// oldest first, to a room whose last event is older. Unless it is a direct
+	// conversation, create it first, with CreateRoom and its time. Each message
 	// has a separate result, and repeating an import changes nothing. Requires
 	// act_as and the scope manage.
 	ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error)
@@ -1148,7 +1149,8 @@ type MessageServiceHandler interface {
 	BroadcastMessage(context.Context, *BroadcastMessageRequest) (*BroadcastMessageResponse, error)
 	// Imports messages from another chat system with their original senders and
 	// times. They trigger no webhooks and do not count as unread. Send them
-	// oldest first, to a new room or one whose last event is older. Each message
+	// oldest first, to a room whose last event is older. Unless it is a direct
+	// conversation, create it first, with CreateRoom and its time. Each message
 	// has a separate result, and repeating an import changes nothing. Requires
 	// act_as and the scope manage.
 	ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error)

@@ -22,7 +22,10 @@ func TestImportKeepsGroupsPrivate(t *testing.T) {
 		many.WriteString(strings.ReplaceAll(create, "ROOM", fmt.Sprint("group-", i)))
 	}
 	for _, step := range []struct{ room, file, refusal string }{
+		{"public", hello, "the file does not create it"},
+		{"public", strings.Replace(hello, "{", `{"access":"open",`, 1), ""},
 		{"public", hello, ""},
+		{"dm/3/ann/bob", hello, ""},
 		{"public", create + secret, "exists with the type open"},
 		{"late", hello + create + secret, "cannot become a private group"},
 		{"private", create + hello, ""},

@@ -89,13 +89,13 @@ func TestImport(t *testing.T) {
 
 // importStandardInput checks that no line of standard input is sent before all are valid.
 func importStandardInput(t *testing.T, home string) {
-	const piped = "\uFEFF" + `{"room":"piped","user":"ann","text":"hi","ts":1101000000}` + "\r\n"
+	const piped = "\uFEFF" + `{"room":"piped","access":"open","user":"ann","text":"hi","ts":1101000000}` + "\r\n"
 	invalid := program(t, home, "import", "-")
 	invalid.Stdin = strings.NewReader(piped + "no\r\n")
 	if err := invalid.Run(); err == nil {
 		t.Error("invalid standard input is accepted")
 	}
-	if got := output(t, home, piped, "import", "-"); got != "imported: 1 event in 1 room\n" {
+	if got := output(t, home, piped, "import", "-"); got != "imported: 2 events in 1 room\n" {
 		t.Errorf("import of standard input printed %q", got)
 	}
 }

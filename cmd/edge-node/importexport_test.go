@@ -82,7 +82,7 @@ func TestImportExports(t *testing.T) {
 func checkImportConflicts(t *testing.T, home, export string, do func(...string) string, try func(...string) (string, bool)) {
 	// This public room is old enough to accept the private channel's history.
 	output(t, home, `{"room":"x-board","kind":"create","access":"members","user":"eve","ts":1500000000}`, "import", "-")
-	output(t, home, `{"room":"w-board","user":"eve","text":"hi","ts":1500000000}`, "import", "-")
+	output(t, home, `{"room":"w-board","access":"open","user":"eve","text":"hi","ts":1500000000}`, "import", "-")
 	do("rooms", "delete", "w-board", "--yes")
 	for _, c := range []struct{ flags, want, absent string }{
 		{"--user-id email --room-prefix x-", `room "x-board" exists`, "x-general"},

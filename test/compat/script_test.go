@@ -63,7 +63,7 @@ func (s *scenario) setUp(regions string) {
 	sent := time.Now().Add(-time.Hour) // within the app's retention, or the message could expire between two reads
 	for name, text := range map[string]string{
 		"picture.png":      picture.String(),
-		"history.jsonl":    fmt.Sprintf(`{"room":"imported","user":"ann","text":"hi","ts":%d,"client_msg_id":"m1"}`, sent.UnixMilli()),
+		"history.jsonl":    fmt.Sprintf(`{"room":"imported","access":"open","user":"ann","text":"hi","ts":%d,"client_msg_id":"m1"}`, sent.UnixMilli()),
 		"replay.jsonl":     `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
 		"secret.txt":       "the-secret",
 		"manual.md":        "# Refunds\n\nA refund takes five days.\n",

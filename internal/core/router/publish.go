@@ -34,7 +34,7 @@ func (rt *Router) publish(c room.Command, generation uint64, isPending bool, don
 	}
 	if c.Access == 0 { // already set when a room is created or a guest sends
 		c.Access = room.Members
-		if app.Open {
+		if app.Open && !c.Detail.Imported() { // history without a create may be that of a private room
 			c.Access = room.Open
 		}
 	}

@@ -107,6 +107,7 @@ func TestWhatTriggersFunctions(t *testing.T) {
 		}`, "events")
 		server := w.AsServer()
 		defer server.Close()
+		w.Post(server, client.Message{Room: "one", Kind: client.KindCreate, Access: client.AccessOpen})
 		w.Post(server, client.Message{Room: "one", Content: "imported", Detail: &client.Detail{Sent: time.Now()}})
 		w.Post(alice, client.Message{Room: "one", Content: "hi"})
 		w.ExpectFunctionMessages(alice, "one", "hi a")

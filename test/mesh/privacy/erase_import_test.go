@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // A trial import is undone by an erasure and a deletion, and then repeated with the same old times.
@@ -54,5 +55,23 @@ func TestRestoreKeepsHistoryImportedAfterErasure(t *testing.T) {
 		restore(newest, backup.RestoreOptions{}, "sales", "reused")
 		restore(newest, backup.RestoreOptions{Until: beforeImport})
 		restore(beforeErasure, backup.RestoreOptions{})
+	})
+}
+
+func TestImportCreatesNoRoomBySending(t *testing.T) {
+	simcluster.AtOneNode(t, func(t *testing.T, w *simcluster.World, alice, _ *client.Client) {
+		backend, old := w.AsServer(), &client.Detail{Sent: time.Now().Add(-time.Hour)}
+		defer backend.Close()
+		for _, kind := range []client.Kind{client.KindMessage, client.KindAction, client.KindJoin} {
+			m := client.Message{Room: "board", Kind: kind, ActAs: "mira", Content: "salaries", Detail: old}
+			if _, err := backend.Publish(t.Context(), m); wire.Code(err) != wire.CodeNotFound {
+				t.Errorf("importing a %v into a missing room: %v", kind, err)
+			}
+		}
+		direct := client.DirectRoom("mira", "odo")
+		simcluster.Say(t, backend, client.Message{Room: direct, ActAs: "mira", Content: "hello", Detail: old})
+		if seq := simcluster.Say(t, alice, client.Message{Room: "board", Content: "the app is open"}); seq != 1 {
+			t.Errorf("the room already had %d events", seq-1)
+		}
 	})
 }

@@ -43,6 +43,8 @@ can import the output of "edge-node export --json", or a file like this:
 date. "kind" defaults to "message". An event needs "seq" only if a later event refers to
 it; any string or number that is unique in the room works. Convert the exports of
 other systems, such as Telegram or Discord, to this format: see docs/guide/migration.md.
+A room that does not exist needs "access" on its first line, unless it is a direct
+conversation.
 
 The command validates all lines before it sends any, and warns of unknown keys. Use
 --dry-run to see the warnings first, because an import cannot be corrected afterwards.
@@ -142,12 +144,12 @@ func (a *app) importEvents(ctx context.Context, o *importOptions, src *importer.
 	if err != nil {
 		return fmt.Errorf("nothing was imported: %w", err)
 	}
-	if summary.HasGroups() {
+	if summary.NeedsCheck() {
 		warning, err := checkCluster(ctx, o.dryRun, connect, func(c *client.Client) error {
 			var checked atomic.Value
 			checked.Store(0.0)
 			defer a.ShowProgress("import", func() (string, float64) { return "checking rooms", checked.Load().(float64) })()
-			return summary.CheckGroups(ctx, c, func(share float64) { checked.Store(share) })
+			return summary.CheckRooms(ctx, c, func(share float64) { checked.Store(share) })
 		})
 		if err != nil {
 			return err

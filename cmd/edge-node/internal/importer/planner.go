@@ -50,6 +50,7 @@ type plannedRoom struct {
 	latestLine int
 	hasSeqZero bool
 	isGroup    bool  // the file creates it as one
+	mustExist  bool  // the file writes to it without creating it
 	exists     *bool // the cached result of RoomExists
 }
 
@@ -224,6 +225,9 @@ func (p *planner) assignID(e *event) (duplicate bool, err error) {
 
 // apply numbers an event, or explains why its room would reject it.
 func (p *planner) apply(r *plannedRoom, e *event) error {
+	if private, _ := room.Private(e.Room, ""); !private && r.state.Access == 0 && e.Kind != client.KindCreate {
+		r.mustExist = true
+	}
 	var refusal *room.Refusal
 	e.number, refusal = r.apply(command(p.App, &e.Message))
 	switch {

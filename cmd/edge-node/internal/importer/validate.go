@@ -16,7 +16,8 @@ type Summary struct {
 	Events   int      `json:"events"`
 	Warnings []string `json:"warnings"`
 
-	groups []string // the private rooms that the file creates
+	groups   []string // the private rooms that the file creates
+	existing []string // the rooms to which it writes without creating them
 }
 
 // InvalidError lists the invalid lines of a file.
@@ -61,6 +62,8 @@ func Validate(ctx context.Context, src *Source, opts Options) (Summary, error) {
 	for id, r := range p.rooms {
 		if r.isGroup {
 			summary.groups = append(summary.groups, id)
+		} else if r.mustExist {
+			summary.existing = append(summary.existing, id)
 		}
 	}
 	summary.Rooms, summary.Warnings = len(p.rooms), p.warnings.list(src.name)
