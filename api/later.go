@@ -37,10 +37,14 @@ func (service) ListScheduledMessages(ctx context.Context, r *apiv1.ListScheduled
 			return false
 		}
 		is := messageOf(e.GetDetail().GetConversation().GetRoom(), e)
-		list.Messages = append(list.Messages, &apiv1.ScheduledMessage{Seq: is.Seq, Time: is.Until, Message: &apiv1.SendMessageRequest{
+		m := &apiv1.ScheduledMessage{Seq: is.Seq, Time: is.Until, Message: &apiv1.SendMessageRequest{
 			Room: is.Room, ActAs: is.User, Content: is.Content, Type: is.Type, ReplyTo: is.ReplyTo, Thread: is.Thread, AlsoInRoom: is.AlsoInRoom, Mentions: is.Mentions, Silent: is.Silent, TtlS: is.TtlS,
 			ClientMsgId: is.ClientMsgId, Metadata: is.Metadata, Attachments: is.Attachments,
-		}})
+		}}
+		if d := e.Detail; d.GetUndo() {
+			m.Refusal, m.ScheduledSeq = d.Key, d.TargetSeq
+		}
+		list.Messages = append(list.Messages, m)
 		return true
 	})
 	if totals.stale {

@@ -59,7 +59,7 @@ func (x *roomEffects) add(id room.ID, e *wire.Event) {
 		if e.Kind == wire.Kind_KIND_MESSAGE {
 			x.store.add(e)
 		}
-	case e.Kind == wire.Kind_KIND_LATER:
+	case e.Kind == wire.Kind_KIND_LATER && !e.Detail.GetUndo(): // a refused one is never sent
 		x.scheduled[e.Seq] = true
 	case e.Kind == wire.Kind_KIND_RECALL: // the message was sent or cancelled
 		first := e.Detail.GetTargetSeq()

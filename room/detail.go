@@ -18,7 +18,7 @@ type Detail struct {
 	Role    Role   // the role that Appoint gives to Subject; in a Set, see SettingArchived
 	Until   uint64 // Unix milliseconds: end of a Mute (0 = unmute), send time of a Later, time of a Seen
 	Key     string // a reaction, the name of a setting, or the Command.Signer of a Later
-	Undo    bool   // reverses the command: removes a reaction, a pin or a ban
+	Undo    bool   // reverses the command: removes a reaction, a pin or a ban; in a Later, see Event.Unsent
 
 	Mentions []string // the mentioned users, without duplicates
 	Everyone Role     // also mentions all users with at least this role
@@ -256,7 +256,7 @@ var fieldRules = [...]fieldRule{
 	Set:     {required: bits(fieldKey), optional: bits(fieldVisibility, fieldRole)},
 	News:    {required: bits(fieldConversation), optional: bits(fieldSilent, fieldThreadCounts)},
 	Mark:    {required: bits(fieldConversation, fieldKey), optional: bits(fieldThreadCounts)},
-	Later:   {required: bits(fieldConversation, fieldUntil), optional: messageFields | bits(fieldKey)},
+	Later:   {required: bits(fieldConversation, fieldUntil), optional: messageFields | bits(fieldKey, fieldTarget, fieldUndo)},
 	Enter:   {required: bits(fieldKey, fieldSubject), optional: bits(fieldUndo)},
 	Expire:  {required: bits(fieldTarget, fieldUpto)},
 	Delete:  {},

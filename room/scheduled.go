@@ -13,7 +13,13 @@ const (
 	// LaterKept limits the scheduled messages in one inbox.
 	LaterKept          = 100
 	maxScheduleSeconds = 366 * 24 * 3600 // how far ahead a message can be scheduled
+	// UnsentSeconds is how long an inbox keeps a scheduled message that was refused.
+	UnsentSeconds = 30 * 24 * 3600
 )
+
+// Unsent reports whether e is the copy of a scheduled message that was refused when it was due. Detail.Key
+// has the reason, and Detail.Target the original's seq. It is never sent, and needs feature level 8.
+func (e *Event) Unsent() bool { return e.Kind == Later && e.Detail != nil && e.Detail.Undo }
 
 func appendDueKey(due int64, id ID, seq uint64) []byte {
 	key := binary.BigEndian.AppendUint64([]byte{tableDue}, uint64(due))
@@ -25,6 +31,8 @@ func (e *Event) due() int64 {
 	switch {
 	case e.Detail == nil || e.Removed != "":
 		return 0
+	case e.Unsent():
+		return e.TS + UnsentSeconds*1000
 	case e.Kind == Later:
 		return int64(e.Detail.Until)
 	case e.Detail.TTL > 0:
@@ -42,6 +50,8 @@ func (s *State) schedule(me *actor) *Refusal {
 	r := s.checkRole(me, Later)
 	switch until := int64(me.Detail.Until); {
 	case r != nil:
+	case me.Detail.Undo || me.Detail.Target != 0:
+		return s.keepUnsent(me)
 	case s.Pins >= LaterKept:
 		return refuse(CodeTooMany, "%d messages of %s are scheduled, which is the limit", s.Pins, me.User)
 	case until-me.ts > maxScheduleSeconds*1000:
@@ -52,6 +62,20 @@ func (s *State) schedule(me *actor) *Refusal {
 		s.Pins++
 	}
 	return r
+}
+
+// keepUnsent checks and counts a command of Due.Unsent. It may exceed LaterKept, because the original is
+// deleted next.
+func (s *State) keepUnsent(me *actor) *Refusal {
+	if !me.Detail.Undo || me.Rank < Owner {
+		return refuse(CodeBadRequest, "only a node can mark a scheduled message as not sent")
+	}
+	original, fold := me.facts.Said(me.Detail.Target)
+	if original.Kind != Later || fold.Recalled != 0 { // cancelled or erased meanwhile
+		return refuse(CodeNotFound, "message %d not found in %s", me.Detail.Target, me.ID.Room)
+	}
+	s.Pins++
+	return nil
 }
 
 // Due is a scheduled message (kind Later) that is ready to be sent, or a message whose TTL has
@@ -120,6 +144,25 @@ func (d *Due) Command() Command {
 		c.Detail = &detail
 	}
 	return c
+}
+
+// Unsent returns the command that keeps the scheduled message d in its inbox, with the reason for which it
+// was refused; see [Event.Unsent]. The command of Done must follow.
+func (d *Due) Unsent(reason string) Command {
+	detail := *d.Event.Detail
+	detail.Undo, detail.Target, detail.Key = true, d.Event.Seq, reason
+	return Command{
+		ID: d.ID, User: d.Event.User, ClientMsgID: d.unsentID(), Kind: Later, Rank: Owner,
+		Type: d.Event.Type, Content: d.Event.Content, Detail: &detail,
+	}
+}
+
+func (d *Due) unsentID() string { return "unsent-" + d.Event.MsgID }
+
+// Refused reports whether the inbox has applied the command of Unsent, so that d must not be sent.
+func (d *Due) Refused(r Reader) bool {
+	_, found := r.Get(appendReceiptKey(nil, d.ID, d.Event.User, d.unsentID()))
+	return found
 }
 
 // Done returns the command that deletes d's event: the expired message, or the inbox entry of the

@@ -144,3 +144,33 @@ func TestRefusedConversations(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsentCopyReplacesScheduledMessage(t *testing.T) {
+	s := newFixture()
+	inbox := ID{"acme", InboxID("alice")}
+	for n := range LaterKept {
+		d := &Detail{Until: 20_000, Key: "signer", Conversation: &Conversation{Room: "lobby"}}
+		s.must(t, Command{ID: inbox, User: "alice", ClientMsgID: fmt.Sprint(n), Kind: Later, Content: "text", Detail: d})
+	}
+	list := func(now int64) []Due {
+		due, _ := ListDue(s.store, parseJSON, nil, now, 2*LaterKept, func(ID, uint64) bool { return false })
+		return due
+	}
+	refused, cancelled := list(20_000)[0], list(20_000)[1]
+	s.must(t, refused.Unsent("archived")) // although the inbox is full
+	if !refused.Refused(s.store) || cancelled.Refused(s.store) {
+		t.Error("a new leader cannot tell which message was refused")
+	}
+	s.must(t, refused.Done())
+	s.must(t, cancelled.Done())
+	if s.send(cancelled.Unsent("archived")); cancelled.Refused(s.store) {
+		t.Error("a cancelled message has come back")
+	}
+	if n := len(list(UnsentSeconds * 1000)); n != LaterKept-2 {
+		t.Errorf("%d messages are due before the copy expires, want %d", n, LaterKept-2)
+	}
+	kept := list(2 * UnsentSeconds * 1000)[LaterKept-2].Event
+	if !kept.Unsent() || kept.Content != "text" || kept.Detail.Key != "archived" || kept.Signer() != "" {
+		t.Errorf("the copy is %+v with %+v", kept, kept.Detail)
+	}
+}

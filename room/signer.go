@@ -46,7 +46,7 @@ func (c *Command) hashedDetail() *Detail {
 // Signer returns the Command.Signer with which a message was scheduled. It is empty for other
 // events. An event that has one needs feature level 3.
 func (e *Event) Signer() string {
-	if e.Kind != Later || e.Detail == nil {
+	if e.Kind != Later || e.Detail == nil || e.Unsent() {
 		return ""
 	}
 	return e.Detail.Key

@@ -797,7 +797,8 @@ type MessageServiceClient interface {
 	// Schedules a message. The user's permissions are checked when it is sent. A
 	// user can have up to 100 scheduled messages.
 	ScheduleMessage(context.Context, *ScheduleMessageRequest) (*Ack, error)
-	// Lists a user's scheduled messages. An empty page is not always the last.
+	// Lists a user's scheduled messages, and those that were refused when they
+	// were due. An empty page is not always the last.
 	ListScheduledMessages(context.Context, *ListScheduledMessagesRequest) (*ListScheduledMessagesResponse, error)
 	// Cancels a scheduled message.
 	CancelScheduledMessage(context.Context, *CancelScheduledMessageRequest) (*Ack, error)
@@ -1174,7 +1175,8 @@ type MessageServiceHandler interface {
 	// Schedules a message. The user's permissions are checked when it is sent. A
 	// user can have up to 100 scheduled messages.
 	ScheduleMessage(context.Context, *ScheduleMessageRequest) (*Ack, error)
-	// Lists a user's scheduled messages. An empty page is not always the last.
+	// Lists a user's scheduled messages, and those that were refused when they
+	// were due. An empty page is not always the last.
 	ListScheduledMessages(context.Context, *ListScheduledMessagesRequest) (*ListScheduledMessagesResponse, error)
 	// Cancels a scheduled message.
 	CancelScheduledMessage(context.Context, *CancelScheduledMessageRequest) (*Ack, error)

@@ -27,6 +27,10 @@ func (rt *Router) publish(c room.Command, generation uint64, isPending bool, don
 		done(nil, wire.Errorf(wire.CodeNotFound, "room %s does not exist", c.ID.Room))
 		return
 	}
+	if c.Kind == room.Later && c.Detail != nil && (c.Detail.Undo || c.Detail.Target != 0) { // see room.Event.Unsent
+		done(nil, wire.Errorf(wire.CodeBadRequest, "a scheduled message cannot have undo or target_seq"))
+		return
+	}
 	app, _ := rt.cfg.Cluster.State().App(c.ID.App)
 	if err := rt.cfg.Cluster.CheckSigner(c.ID.App, c.Signer); err != nil { // before a hook sees it
 		done(nil, err)

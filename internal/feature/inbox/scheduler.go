@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"strings"
@@ -35,7 +36,8 @@ const (
 // messages whose TTL has passed. It works on the groups that this node leads.
 //
 // A scheduled message keeps one client_msg_id, so it is sent once even if two
-// leaders try. It is removed from the inbox afterwards.
+// leaders try. It is removed from the inbox afterwards. If it was refused, a copy
+// with the reason takes its place.
 type scheduler struct {
 	cfg *Config
 	wg  sync.WaitGroup
@@ -47,6 +49,8 @@ type scheduler struct {
 	mu       sync.Mutex
 	cursors  map[uint32][]byte    // by group: where the next scan starts
 	deferred map[dueKey]time.Time // messages in progress or awaiting a retry, and until when
+
+	refusals sync.Map // by dueKey: the reason for a refused message whose copy could not be stored yet
 
 	onDue []func(*room.Command, int64) // see Service.OnDue
 }
@@ -125,9 +129,13 @@ func (s *scheduler) process(ctx context.Context, group uint32, d *room.Due) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	var err error
-	if d.Event.Kind == room.Later {
-		err = s.send(ctx, d)
-	} else if d.Event.TS > s.cfg.Cluster.Clock.Cutoff(time.Duration(d.Event.Detail.TTL)*time.Second).UnixMilli() {
+	life := time.Duration(d.Event.Detail.TTL) * time.Second
+	if d.Event.Unsent() {
+		life = room.UnsentSeconds * time.Second
+	}
+	if d.Event.Kind == room.Later && !d.Event.Unsent() {
+		err = s.send(ctx, group, d)
+	} else if d.Event.TS > s.cfg.Cluster.Clock.Cutoff(life).UnixMilli() {
 		return // its timestamp may be too early; poll has deferred it
 	}
 	if err == nil {
@@ -146,14 +154,21 @@ func (s *scheduler) process(ctx context.Context, group uint32, d *room.Due) {
 }
 
 // send publishes a scheduled message. It returns an error only if it is to be retried.
-func (s *scheduler) send(ctx context.Context, d *room.Due) error {
+func (s *scheduler) send(ctx context.Context, group uint32, d *room.Due) error {
+	var refused bool
+	if err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { refused = d.Refused(r) }); err != nil || refused {
+		return err
+	}
 	dec := s.cfg.Keys.Decrypter(d.ID)
 	if d.Event.Reword(dec.Text); dec.Err() != nil {
 		return dec.Err()
 	}
 	rt, c := s.cfg.Router, d.Command()
+	if reason, refused := s.refusals.LoadAndDelete(dueKey{d.ID, d.Event.Seq}); refused {
+		return s.keepUnsent(ctx, d, reason.(string))
+	}
 	if s.cfg.Revocations.Suspended(c.ID.App, c.User) {
-		return nil // it must not appear when the suspension is lifted
+		return s.keepUnsent(ctx, d, wire.ReasonSuspended) // it must not appear when the suspension is lifted
 	}
 	if s.cfg.Cluster.Reserved(c.ID) {
 		c.Access = room.Members // so that the send creates no room
@@ -163,9 +178,30 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 	}
 	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(c, rt.Generation(), done) })
 	late := s.cfg.Cluster.Now().Sub(time.UnixMilli(int64(d.Event.Detail.Until)))
-	if err != nil && (shouldDropScheduled(wire.AsError(err), late) || s.refusesSender(ctx, c.ID, err)) {
-		s.cfg.Log.Info("dropping a scheduled message", "app", d.ID.App, "room", d.Event.Detail.Conversation.Room, "err", err)
+	if err == nil || !shouldDropScheduled(wire.AsError(err), late) && !s.refusesSender(ctx, c.ID, err) {
+		return err
+	}
+	s.cfg.Log.Info("a scheduled message was refused", "app", d.ID.App, "room", c.ID.Room, "err", err)
+	refusal := wire.AsError(err)
+	if refusal.Code == wire.CodeConflict || s.cfg.Cluster.State().Leaked(c.ID.App, d.Event.Signer()) {
+		return nil // it was sent before, or may be a thief's
+	}
+	return s.keepUnsent(ctx, d, cmp.Or(refusal.Reason, refusal.Code))
+}
+
+// keepUnsent leaves a refused message with its author. It returns an error only if it is to be retried.
+func (s *scheduler) keepUnsent(ctx context.Context, d *room.Due, reason string) error {
+	// An unfinished erasure would take the copy for that of the ID's next user.
+	erased := s.cfg.Revocations.ErasedAt(d.ID.App, d.Event.User, 0) >= d.Event.TS
+	if erased || !s.cfg.Cluster.Supports(directory.LevelRelease08) {
 		return nil
+	}
+	_, err := s.cfg.Router.SendWait(ctx, d.Unsent(reason))
+	if code := wire.Code(err); code == wire.CodeNotFound || code == wire.CodeConflict { // cancelled, or already kept
+		return nil
+	}
+	if err != nil { // such as a full disk; the retry must not send the message
+		s.refusals.Store(dueKey{d.ID, d.Event.Seq}, reason)
 	}
 	return err
 }
@@ -208,6 +244,11 @@ func (s *scheduler) endApp(app string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.deferred, func(key dueKey, _ time.Time) bool { return key.room.App == app })
+	for key := range s.refusals.Range {
+		if key.(dueKey).room.App == app {
+			s.refusals.Delete(key)
+		}
+	}
 }
 
 // OnDue registers a function that receives each due message before it is sent, and when it was

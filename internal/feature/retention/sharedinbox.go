@@ -30,7 +30,7 @@ func (e *eraser) isNewUsers(event *room.Event) bool {
 	if event.Kind == room.Record {
 		return event.Content != "" && slices.Contains(ownCollections, event.Detail.Key)
 	}
-	return event.Kind == room.Later && event.Removed == ""
+	return event.Kind == room.Later && event.Removed == "" && !event.Unsent()
 }
 
 // eraseSharedInbox deletes the erased user's records from an inbox if the next user has begun to use it,

@@ -5133,11 +5133,17 @@ func (x *ListScheduledMessagesResponse) GetNextPageToken() string {
 // ScheduledMessage is a message that has not been sent yet.
 type ScheduledMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The seq that ScheduleMessage returned.
+	// The seq that ScheduleMessage returned. A refused message has a new one.
 	Seq uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	// When the message is due.
-	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	Message       *SendMessageRequest    `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	Time    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	Message *SendMessageRequest    `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// Set if the message was refused when it was due: the error's reason, such
+	// as archived, or else its code. The message is never sent. It stays for 30
+	// days, or until it is cancelled.
+	Refusal string `protobuf:"bytes,4,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// With refusal: the seq that ScheduleMessage returned.
+	ScheduledSeq  uint64 `protobuf:"varint,5,opt,name=scheduled_seq,json=scheduledSeq,proto3" json:"scheduled_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5191,6 +5197,20 @@ func (x *ScheduledMessage) GetMessage() *SendMessageRequest {
 		return x.Message
 	}
 	return nil
+}
+
+func (x *ScheduledMessage) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
+func (x *ScheduledMessage) GetScheduledSeq() uint64 {
+	if x != nil {
+		return x.ScheduledSeq
+	}
+	return 0
 }
 
 // CancelScheduledMessageRequest identifies a scheduled message.
@@ -13772,11 +13792,13 @@ const file_api_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\"\x86\x01\n" +
 	"\x1dListScheduledMessagesResponse\x12=\n" +
 	"\bmessages\x18\x01 \x03(\v2!.starling.api.v1.ScheduledMessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x93\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd2\x01\n" +
 	"\x10ScheduledMessage\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12=\n" +
-	"\amessage\x18\x03 \x01(\v2#.starling.api.v1.SendMessageRequestR\amessage\"i\n" +
+	"\amessage\x18\x03 \x01(\v2#.starling.api.v1.SendMessageRequestR\amessage\x12\x18\n" +
+	"\arefusal\x18\x04 \x01(\tR\arefusal\x12#\n" +
+	"\rscheduled_seq\x18\x05 \x01(\x04R\fscheduledSeq\"i\n" +
 	"\x1dCancelScheduledMessageRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\"\n" +

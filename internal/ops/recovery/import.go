@@ -90,6 +90,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(events, func(e room.Event) bool { return e.Unsent() }) {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease08, "restoring refused scheduled messages"); err != nil {
+			return err
+		}
+	}
 	for i := range events {
 		e := &events[i]
 		e.DropSignIn(id) // no backup can know whether it has ended since; see admin.RestoreSignIns

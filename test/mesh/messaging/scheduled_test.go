@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
@@ -43,7 +46,7 @@ func TestSaidLater(t *testing.T) {
 			t.Errorf("after its time there is %q", heard)
 		}
 		page, err := alice.Messages(t.Context(), client.InboxRoom("alice"), client.Range{}, client.Linearizable())
-		if err != nil || len(page.Events) > 0 {
+		if err != nil || len(page.Events) != 1 || page.Events[0].Detail.Key != wire.CodeDeleted {
 			t.Errorf("the inbox has %+v, %v", page.Events, err)
 		}
 		_ = alice.Close()
@@ -148,6 +151,59 @@ func TestRefusedScheduledMessageNeverArrives(t *testing.T) {
 				t.Errorf("%s has %q", room, got)
 			}
 		}
+	})
+}
+
+func TestRefusedScheduledMessageStaysWithItsAuthor(t *testing.T) {
+	simcluster.AtOneNode(t, func(t *testing.T, w *simcluster.World, alice, bob *client.Client) {
+		_, err := alice.Create(t.Context(), "team", client.AccessGroup)
+		ok(t, err)
+		m := client.Later("bob", client.Message{Room: "team", Content: "my speech"}, time.Now().Add(5*time.Second))
+		seq := simcluster.Say(t, bob, m)
+		simcluster.Say(t, bob, m)
+		time.Sleep(10 * time.Second)
+		simcluster.Say(t, alice, invitationTo("team", "bob"))
+		simcluster.Say(t, bob, client.Message{Room: "team", Kind: client.KindJoin})
+		unsent := func(want int) []*apiv1.ScheduledMessage {
+			t.Helper()
+			request := &apiv1.ListScheduledMessagesRequest{User: "bob"}
+			list, err := w.Backend(w.Key, simcluster.Server, 0).ListScheduledMessages(t.Context(), request)
+			if err != nil || len(list.Messages) != want {
+				t.Fatalf("the list is %v, %v; want %d messages", list, err, want)
+			}
+			return list.Messages
+		}
+		for _, got := range unsent(2) {
+			if got.Refusal != wire.CodeNotFound || got.Message.Content != "my speech" || got.ScheduledSeq-seq > 1 {
+				t.Errorf("the list has %v", got)
+			}
+		}
+		deletion := &client.Detail{Target: unsent(2)[0].Seq}
+		simcluster.Say(t, bob, client.Message{Room: client.InboxRoom("bob"), Kind: client.KindRecall, Detail: deletion})
+
+		server := w.AsServer()
+		m.ActAs, m.Detail.Undo, m.Detail.Target = "bob", true, unsent(1)[0].Seq
+		if _, err := server.Publish(t.Context(), m); wire.Code(err) != wire.CodeBadRequest {
+			t.Errorf("a backend marks a message as refused: %v", err)
+		}
+		time.Sleep(2 * time.Minute)
+		if got := simcluster.Texts(t, alice, "team"); strings.Contains(got, "speech") {
+			t.Errorf("the room has %q", got)
+		}
+		simcluster.CloseAll(alice, bob, server)
+		archive := backup.Open(blob.Folder(t.TempDir()), nil)
+		manifest := w.MustBackUp(archive)
+		w.Replace()
+		time.Sleep(15 * time.Second)
+		w.MustRestore(archive, manifest, backup.RestoreOptions{})
+		time.Sleep(time.Minute)
+		unsent(1)
+		w.Stop("iad-1")
+		time.Sleep(30 * simcluster.OneDay)
+		w.Start("iad-1")
+		w.First().Clock().ConfirmSystem()
+		time.Sleep(time.Minute)
+		unsent(0)
 	})
 }
 

@@ -304,6 +304,8 @@ type ExportedConversation struct {
 	Hidden    []uint64 `json:"hidden,omitempty"`
 	Notify    string   `json:"notify,omitempty"`
 	Later     int64    `json:"sent_at_ms,omitempty"` // set only for a scheduled message
+	Refusal   string   `json:"refusal,omitempty"`    // why a scheduled message was not sent
+	Seq       uint64   `json:"seq,omitempty"`        // of a scheduled message
 
 	UnreadReplies int `json:"unread_replies,omitempty"`
 	UnreadThreads int `json:"unread_threads,omitempty"`

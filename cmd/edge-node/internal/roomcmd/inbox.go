@@ -85,6 +85,9 @@ func (a *app) printInbox(events []client.Event) error {
 			is := cli.ExportConversation(c)
 			if e.Kind == client.KindLater {
 				is.User, is.Text, is.Preview, is.Later = e.User, e.Content, e.Preview(), e.Detail.Until.UnixMilli()
+				if is.Seq = e.Seq; e.Detail.Undo {
+					is.Refusal = e.Detail.Key
+				}
 			}
 			if err := json.NewEncoder(a.Stdout).Encode(is); err != nil {
 				return err
@@ -92,7 +95,12 @@ func (a *app) printInbox(events []client.Event) error {
 			continue
 		}
 		if e.Kind == client.KindLater {
-			fmt.Fprintf(w, "%s\t\t\t%s: %s\tscheduled for %s, seq %d\n", cli.Printable(c.Room), cli.Printable(e.User), cli.Printable(e.Preview()), e.Detail.Until.Local().Format("2006-01-02 15:04:05"), e.Seq)
+			state := "scheduled for " + e.Detail.Until.Local().Format(time.DateTime)
+			if e.Detail.Undo {
+				state = fmt.Sprintf("not sent (%s), was %s", cli.Printable(e.Detail.Key), state)
+			}
+			fmt.Fprintf(w, "%s\t\t\t%s: %s\t%s, seq %d\n",
+				cli.Printable(c.Room), cli.Printable(e.User), cli.Printable(e.Preview()), state, e.Seq)
 			continue
 		}
 		last := ""
