@@ -172,7 +172,7 @@ def storage(build: Build, case: Case) -> Figures:
     for name in ("before", "after"):
         with build.cluster.running() as cluster:
             began = time.monotonic()
-            cluster.call("backup", "restore", "--from", folder / name)
+            cluster.call("backup", "restore", "--live", "--from", folder / name)
             seconds.append(time.monotonic() - began)
     growth: Figures = json.loads((folder / "growth.json").read_text())
     return growth | {"restore, s": seconds[1], "restore less that of the population, s": seconds[1] - seconds[0]}

@@ -2,10 +2,15 @@ package backup
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // An erasure skips a room under legal hold, and is not repeated when the hold ends. The erasure log
@@ -17,12 +22,13 @@ type HeldContent struct {
 	App  string `json:"app"`
 	Room string `json:"room"`
 	User string `json:"user"`
-	// Unprotected means that the hold had ended, or not yet begun, at the time to which the room is restored.
+	// Unprotected means that the room is restored without a hold: it has none in the newest backup, and had
+	// none at the restored time.
 	Unprotected bool `json:"unprotected,omitzero"`
 }
 
-// LostHold names a room whose legal hold was set after the restored time.
-type LostHold struct {
+// LaterHold names a room whose legal hold was set after the restored time. The restore sets it again.
+type LaterHold struct {
 	App  string `json:"app"`
 	Room string `json:"room"`
 }
@@ -34,6 +40,8 @@ type legalHold struct {
 	restored holdChange // the last one that is restored
 	deletions
 	kept map[string]bool // the erased users whose content is restored
+	// inCluster means that the cluster has the restored history, and not another room with its ID.
+	inCluster bool
 }
 
 // holdChange is an event that sets or releases a hold.
@@ -41,6 +49,8 @@ type holdChange struct {
 	at  int64 // Unix ms
 	seq uint64
 	set bool
+	// msgID and value are those of the event.
+	msgID, value string
 }
 
 // advance replaces c with next if that is later.
@@ -81,7 +91,7 @@ func (r *restoration) roomsWithHolds() []room.ID {
 func (r *restoration) heldContent() []HeldContent {
 	byProtection := map[bool][]HeldContent{}
 	for _, id := range r.roomsWithHolds() {
-		protected := r.holds[id].restored.set
+		protected := r.holds[id].restored.set || r.holds[id].newest.set
 		for _, user := range slices.Sorted(maps.Keys(r.holds[id].kept)) {
 			byProtection[protected] = append(byProtection[protected], HeldContent{id.App, id.Room, user, !protected})
 		}
@@ -92,11 +102,40 @@ func (r *restoration) heldContent() []HeldContent {
 func (r *restoration) reportHolds() {
 	all := r.heldContent()
 	r.done.Held, r.done.HeldCount = all[:min(len(all), maxFailures)], len(all)
-	var lost []LostHold
+}
+
+// restoreHolds sets the holds that follow the restored time. The apps are still paused, so retention and
+// erasures have not touched their rooms.
+func (r *restoration) restoreHolds(ctx context.Context) error {
 	for _, id := range r.roomsWithHolds() {
-		if h := r.holds[id]; h.newest.set && !h.restored.set {
-			lost = append(lost, LostHold{id.App, id.Room})
+		h := r.holds[id]
+		if !h.inCluster || !h.newest.set || h.restored.set {
+			continue
+		}
+		set, err := r.setHold(ctx, id, h.newest)
+		if err != nil {
+			return fmt.Errorf("cannot restore the legal hold of room %q in app %s: %w", id.Room, id.App, err)
+		}
+		if !set {
+			continue
+		}
+		if r.done.LaterHoldCount++; len(r.done.LaterHolds) < maxFailures {
+			r.done.LaterHolds = append(r.done.LaterHolds, LaterHold{id.App, id.Room})
 		}
 	}
-	r.done.LostHolds, r.done.LostHoldCount = lost[:min(len(lost), maxFailures)], len(lost)
+	return nil
+}
+
+func (r *restoration) setHold(ctx context.Context, id room.ID, c holdChange) (set bool, err error) {
+	if r.DryRun {
+		return true, nil
+	}
+	if r.caller != nil {
+		args := admin.RestoreHoldArgs{App: id.App, Room: id.Room, Seq: c.seq, MsgID: c.msgID, Value: c.value}
+		set, err = call(ctx, r.caller, admin.RestoreHold, args)
+	}
+	if r.caller == nil || wire.Code(err) == wire.CodeNotFound {
+		return false, errors.New("the node's release cannot do that: upgrade it")
+	}
+	return set, err
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -66,7 +67,11 @@ func (r *restoration) noteHold(id room.ID, e *room.Event) {
 		h = &legalHold{deletions: newDeletions(), kept: map[string]bool{}}
 		r.holds[id] = h
 	}
-	change := holdChange{e.CommitTime(), e.Seq, e.Content+e.Removed != ""}
+	_, _, value := room.Unmarked(e.Content)
+	change := holdChange{
+		at: e.CommitTime(), seq: e.Seq, set: e.Content+e.Removed != "",
+		msgID: e.MsgID, value: cmp.Or(value, "restored"), // an erasure may have emptied the event
+	}
 	h.newest.advance(change)
 	if e.Seq <= r.archived[id].state.Head && change.at <= r.until {
 		h.restored.advance(change)

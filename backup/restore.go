@@ -47,6 +47,9 @@ type RestoreOptions struct {
 	// Rehearse turns the cluster's outgoing effects off before it restores anything, until
 	// admin.EndRehearsal. The cluster must have no rooms, or rehearse already.
 	Rehearse bool
+	// RefuseEffects fails with an *EffectsError, before any change, if an app that is new to the cluster has
+	// Effects. It does not apply to a rehearsal or a dry run.
+	RefuseEffects bool
 	// Starting, if not nil, is called once while the apps are still paused, with what the end of the
 	// restore will start. It is not called in a cluster that rehearses.
 	Starting func(Effects)
@@ -75,10 +78,10 @@ type Restored struct {
 	// Held lists the first 1,000 exceptions from erasures, unprotected ones first. HeldCount counts all of them.
 	Held      []HeldContent `json:"held,omitempty"`
 	HeldCount int           `json:"held_count,omitzero"`
-	// LostHolds lists the first 1,000 rooms that have a legal hold in the archive's newest state, but not at
-	// the restored time. LostHoldCount counts all of them.
-	LostHolds     []LostHold `json:"lost_holds,omitempty"`
-	LostHoldCount int        `json:"lost_hold_count,omitzero"`
+	// LaterHolds lists the first 1,000 rooms that get a legal hold which they have in the archive's newest state,
+	// but not at the restored time. LaterHoldCount counts all of them.
+	LaterHolds     []LaterHold `json:"later_holds,omitempty"`
+	LaterHoldCount int         `json:"later_hold_count,omitzero"`
 	// Deleted lists the first 1,000 rooms that are left out because they were deleted. DeletedCount counts all of them.
 	Deleted      []DeletedRoom `json:"deleted,omitempty"`
 	DeletedCount int           `json:"deleted_count,omitzero"`
@@ -110,7 +113,7 @@ const (
 	restoreWorkers = 16
 	// importBatchSize limits the rooms in one import request.
 	importBatchSize = 256
-	// maxFailures limits Restored.Failed, Restored.Deleted, Restored.Held, Restored.LostHolds and Restored.Undecided.
+	// maxFailures limits Restored.Failed, Restored.Deleted, Restored.Held, Restored.LaterHolds and Restored.Undecided.
 	maxFailures = 1000
 )
 
@@ -154,8 +157,8 @@ type restoration struct {
 // Restored.Failed. An error means that the restore stopped early; calling Restore again resumes it.
 //
 // An app that is unchanged since its cluster was created becomes the backup's app. For other existing
-// apps, Restored.Settings lists what they lack. From feature level 3, the apps' bots, functions and
-// scheduled messages wait until a call of Restore returns no error, or until admin.EndRestore.
+// apps, Restored.Settings lists what they lack. From feature level 3, the apps' bots, functions, retention
+// and scheduled messages wait until a call of Restore returns no error, or until admin.EndRestore.
 func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o RestoreOptions) (*Restored, error) {
 	now := time.Now().UnixMilli()
 	r := &restoration{waiting: newBudget(maxQueuedBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
@@ -184,6 +187,9 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 		return &r.done, fmt.Errorf("cannot read the legal holds: %w", err)
 	}
 	if err := r.runInOrder(ctx, a, m); err != nil {
+		return &r.done, err
+	}
+	if err := r.restoreHolds(ctx); err != nil {
 		return &r.done, err
 	}
 	r.reportHolds()

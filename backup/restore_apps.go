@@ -110,6 +110,9 @@ func (r *restoration) restoreApps(ctx context.Context, a *Archive, m *Manifest) 
 		}
 		plans = append(plans, plan)
 	}
+	if err := r.checkEffects(ctx, a, m, plans, existing); err != nil {
+		return err
+	}
 	for _, result := range plans {
 		app := r.apps[result.App]
 		if err := r.mergeStore(ctx, app, true); err != nil {

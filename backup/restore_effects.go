@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
+	"strings"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/ops/recovery/appmerge"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -19,6 +22,93 @@ type Effects struct {
 	Bots              int `json:"bots"`
 	Functions         int `json:"functions"`
 	ScheduledMessages int `json:"scheduled_messages"`
+	EmailRelays       int `json:"email_relays"`
+	// Logins counts the apps with single sign-on, which uses up refresh tokens at the identity provider.
+	Logins int `json:"logins"`
+}
+
+// EffectsError is the refusal of a restore with RestoreOptions.RefuseEffects.
+type EffectsError struct{ Effects Effects }
+
+func (e *EffectsError) Error() string { return "the restore would reach users or other systems" }
+
+// Effects counts what a restore of m into an empty cluster would start. It uses o.App and o.Until.
+func (a *Archive) Effects(ctx context.Context, m *Manifest, o RestoreOptions) (Effects, error) {
+	r := &restoration{RestoreOptions: o}
+	err := r.selectApps(ctx, a, m)
+	if err == nil {
+		r.archived, err = a.rooms(ctx, m)
+	}
+	if err != nil {
+		return Effects{}, err
+	}
+	return r.countEffects(ctx, a, m, r.apps)
+}
+
+// checkEffects precedes the first change. It passes an app that the cluster already runs, because the
+// restore then makes no second sender.
+func (r *restoration) checkEffects(
+	ctx context.Context, a *Archive, m *Manifest, plans []admin.RestoredApp, existing map[string]directory.App,
+) error {
+	if !r.RefuseEffects || r.DryRun || r.done.Rehearsal {
+		return nil
+	}
+	arriving := map[string]*selectedApp{}
+	for _, plan := range plans {
+		app, own := r.apps[plan.App], existing[plan.App]
+		isNew := plan.Action == admin.AppCreated || plan.Action == admin.AppAdopted || own.Restoring != ""
+		if isNew || !appmerge.Same(app.identity(), own) {
+			arriving[plan.App] = app
+		}
+	}
+	effects, err := r.countEffects(ctx, a, m, arriving)
+	if err == nil && effects != (Effects{}) {
+		return &EffectsError{effects}
+	}
+	return err
+}
+
+// countEffects reads the inboxes and stores of some apps.
+func (r *restoration) countEffects(
+	ctx context.Context, a *Archive, m *Manifest, apps map[string]*selectedApp,
+) (effects Effects, _ error) {
+	include := func(id room.ID) bool {
+		return apps[id.App] != nil && (id.Room == room.StoreRoom || strings.HasPrefix(id.Room, room.InboxID("")))
+	}
+	wanted, err := a.objectsOf(ctx, m, include)
+	if err != nil {
+		return effects, err
+	}
+	counter := &restoration{effects: map[room.ID]*roomEffects{}}
+	err = a.scan(ctx, m, wanted, func(p dataObject) error {
+		for _, part := range p.parts {
+			if id := (room.ID{App: part.App, Room: part.Room}); include(id) && r.archived[id].in(p.layer) {
+				counter.noteEffects(id, r.beforeCutoff(id, part.Events))
+			}
+		}
+		if isDamaged(p.err) { // its rooms are not restored
+			return nil
+		}
+		return p.err
+	})
+	effects.addRooms(counter.effects)
+	for _, app := range apps {
+		effects.addHooks(app.Hooks)
+	}
+	return effects, err
+}
+
+// beforeCutoff returns the events of an inbox or a store that are restored.
+func (r *restoration) beforeCutoff(id room.ID, events [][]byte) [][]byte {
+	if r.Until.IsZero() || id.Room == room.StoreRoom {
+		return events
+	}
+	for i, encoded := range events {
+		if e, err := wire.DecodeEvent(encoded); err == nil && new(e.Room()).CommitTime() > r.Until.UnixMilli() {
+			return events[:i]
+		}
+	}
+	return events
 }
 
 // roomEffects is what the events of an inbox or an app's store have set up so far.
@@ -73,26 +163,41 @@ func (x *roomEffects) add(id room.ID, e *wire.Event) {
 	}
 }
 
-// countDefinitions returns the number of bots or functions in a store. The document of each kind has the
-// name of the kind, and lists them under that name too.
-func (s *archivedStore) countDefinitions(kind string) int {
-	for _, v := range s.index.Entries {
-		if v.Name != kind {
+// decode reads a stored document into v. The cluster reports a damaged one.
+func (s *archivedStore) decode(name string, v any) {
+	for _, entry := range s.index.Entries {
+		if entry.Name != name {
 			continue
 		}
-		var document map[string]json.RawMessage
-		var list []struct{}
-		if value, ok := s.value(v); ok && json.Unmarshal(value, &document) == nil {
-			_ = json.Unmarshal(document[kind], &list) // the cluster reports a damaged document
+		if value, ok := s.value(entry); ok {
+			_ = json.Unmarshal(value, v)
 		}
-		return len(list)
 	}
-	return 0
 }
 
 func (e *Effects) addStore(s *archivedStore) {
-	e.Bots += s.countDefinitions("bots")
-	e.Functions += s.countDefinitions("functions")
+	var stored struct {
+		Bots, Functions []struct{}
+		Relays          map[string]struct{}
+		Issuer          string
+	}
+	for _, name := range []string{"bots", "functions", "email/settings", "sso/settings"} {
+		s.decode(name, &stored)
+	}
+	e.Bots += len(stored.Bots)
+	e.Functions += len(stored.Functions)
+	e.EmailRelays += len(stored.Relays)
+	if stored.Issuer != "" {
+		e.Logins++
+	}
+}
+
+func (e *Effects) addRooms(rooms map[room.ID]*roomEffects) {
+	for _, x := range rooms {
+		e.PushDevices += len(x.devices)
+		e.ScheduledMessages += len(x.scheduled)
+		e.addStore(&x.store)
+	}
 }
 
 // addSettings counts what a restore adds to the settings of an app, apart from an imported store.
@@ -100,13 +205,17 @@ func (e *Effects) addSettings(app *selectedApp, action string) {
 	if action == admin.AppKept && !app.resumed {
 		return
 	}
-	for _, h := range app.Hooks {
+	e.addHooks(app.Hooks)
+	if app.store != nil {
+		e.addStore(app.store)
+	}
+}
+
+func (e *Effects) addHooks(hooks []directory.Hook) {
+	for _, h := range hooks {
 		if h.Kind != directory.Filter && !h.Disabled {
 			e.Webhooks++
 		}
-	}
-	if app.store != nil {
-		e.addStore(app.store)
 	}
 }
 
@@ -120,11 +229,7 @@ func (r *restoration) forgetEffects(id room.ID) {
 
 // reportEffects runs after the first pass, which has the inboxes and the stores. The apps are still paused.
 func (r *restoration) reportEffects() {
-	for _, x := range r.effects {
-		r.done.Effects.PushDevices += len(x.devices)
-		r.done.Effects.ScheduledMessages += len(x.scheduled)
-		r.done.Effects.addStore(&x.store)
-	}
+	r.done.Effects.addRooms(r.effects)
 	r.effects = nil
 	if r.Starting != nil && !r.done.Rehearsal {
 		r.Starting(r.done.Effects)

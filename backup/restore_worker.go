@@ -171,6 +171,9 @@ func (l *restoreWorker) handleResult(p, a *wire.Part) bool {
 	}
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
+	if h := l.r.holds[id]; h != nil && p.Whole {
+		h.inCluster = true
+	}
 	if a.Present {
 		l.r.forgetEffects(id)
 	}

@@ -9,7 +9,7 @@ var (
 	// ExportReplica opens a snapshot of a group on its most recent reachable replica.
 	ExportReplica = Define[ExportReplicaArgs, ReplicaExport](Spec{Name: "backup.replica", Permission: OperatorManage, Audit: AuditAllArgs})
 	// RestoreApp restores an app's keys and settings. From feature level 3 it also pauses the app's
-	// bots, functions and scheduled messages until EndRestore.
+	// bots, functions, scheduled messages and retention until EndRestore.
 	RestoreApp = Define[RestoreAppArgs, RestoredApp](Spec{Name: "restore.app", Permission: OperatorManage, Audit: AuditLeadingArgs, Bulk: true})
 	// RestoreRevocations adds session revocations to an app, and returns how many were new.
 	RestoreRevocations = Define[RestoreRevocationsArgs, int](Spec{Name: "restore.revocations", Permission: OperatorManage, Audit: AuditFirstArg})
@@ -18,6 +18,11 @@ var (
 	// RestoreSignIns signs devices in again, and returns how many. It skips those that are known to
 	// have been signed out. It needs feature level 5.
 	RestoreSignIns = Define[RestoreSignInsArgs, int](Spec{Name: "restore.sign-ins", Permission: OperatorManage, Audit: AuditFirstArg})
+	// RestoreHold sets a legal hold that a backup records after the restored time, and reports whether it did.
+	// It leaves a room alone whose own history has that hold, because the cluster knows what became of it.
+	RestoreHold = Define[RestoreHoldArgs, bool](Spec{
+		Name: "restore.hold", Permission: OperatorManage, Audit: AuditLeadingArgs,
+	})
 	// RestoreValue merges a value of a backup's app store into that of an existing app. A large value
 	// takes several calls at the same node.
 	RestoreValue = Define[RestoreValueArgs, RestoredValue](Spec{Name: "restore.value", Permission: OperatorManage, Audit: AuditLeadingArgs, Bulk: true})
@@ -95,6 +100,14 @@ type RestoreAppArgs struct {
 	// App is the app as it is in the backup.
 	App     directory.App     `arg:"json"`
 	Options RestoreAppOptions `arg:"json"`
+}
+
+// RestoreHoldArgs are the arguments of [RestoreHold].
+type RestoreHoldArgs struct {
+	App, Room string
+	// Seq, MsgID and Value are those of the event that set the hold.
+	Seq          uint64
+	MsgID, Value string
 }
 
 // RestoreValueArgs are the arguments of [RestoreValue].

@@ -114,7 +114,7 @@ func checkBackup(t *testing.T, old *scenario, stored []result, before ...string)
 	}
 	archive := fmt.Sprintf(" --from %s --key %s", filepath.Join(old.dir, "backups"), filepath.Join(old.dir, "backup.key"))
 	s.do("backup verify" + archive)
-	s.retry("backup restore" + archive)
+	s.retry("backup restore --live" + archive)
 	s.requireData(stored)
 }
 

@@ -97,7 +97,7 @@ backup:
   resources: {}
   # Runs a Job that restores from the archive. Meanwhile no backups are made, and only the peering addresses admit clients.
   restore: false
-  restoreArgs: [] # for edge-node backup restore, such as --at=NAME
+  restoreArgs: [] # for edge-node backup restore, such as --live or --at=NAME
 
 # The annotations can grant a cloud role for S3, such as eks.amazonaws.com/role-arn.
 serviceAccount:

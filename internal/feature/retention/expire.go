@@ -127,6 +127,9 @@ func (s *Service) lastExpirable(r consensus.Reader, info room.Info, due bool) ui
 	if !ok || id.App == directory.SystemApp || state.Access == room.Inbox || state.Deleted || id.Room == room.ErasedRoom || room.NodesOnly(id.Room) {
 		return 0
 	}
+	if app.Restoring != "" { // the restore may still have to set a legal hold
+		return 0
+	}
 	seconds, messages := uint64(app.KeepS), uint64(app.KeepMessages)
 	if id.Room == audit.Room { // an administrator must not clear it through the app's settings
 		seconds, messages, due = 0, audit.MaxEntries, state.Head-state.Cut > audit.MaxEntries

@@ -82,6 +82,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.ExportReplica, s.exportLocalReplica)
 	query.Handle(reg, admin.RestoreApp, s.restoreApp)
 	query.Handle(reg, admin.RestoreRevocations, s.restoreRevocations)
+	query.Handle(reg, admin.RestoreHold, s.restoreHold)
 	query.Handle(reg, admin.RestoreValue, s.restoreValue)
 	query.Handle(reg, admin.CompareRooms, s.compareRooms)
 	query.Handle(reg, admin.EndRestore, s.endRestore)

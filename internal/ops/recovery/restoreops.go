@@ -31,6 +31,32 @@ func (s *Service) endRestore(ctx context.Context, p relay.Peer, a admin.EndResto
 	return true, s.cfg.Directory.Change(ctx, rand.Text(), p.User, change)
 }
 
+// restoreHold handles admin.RestoreHold.
+func (s *Service) restoreHold(ctx context.Context, _ relay.Peer, a admin.RestoreHoldArgs) (set bool, _ error) {
+	id := room.ID{App: a.App, Room: a.Room}
+	if a.Seq == 0 || a.Value == "" {
+		return false, wire.Errorf(wire.CodeBadRequest, "the hold of room %q needs a seq and a value", a.Room)
+	}
+	if _, exists := s.cfg.Cluster.State().App(a.App); !exists {
+		return false, nil
+	}
+	page, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
+	if err != nil || page.HeadSeq == 0 || page.Deleted { // the command must not create a room
+		return false, err
+	}
+	if page.HeadSeq >= a.Seq {
+		page, err = s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: a.Seq - 1, Limit: 1}, wire.PageBytes)
+		if err != nil || len(page.Events) > 0 && page.Events[0].MsgId == a.MsgID {
+			return false, err
+		}
+	}
+	_, err = s.cfg.Router.SendWait(ctx, room.Command{
+		ID: id, User: directory.SystemApp, Rank: room.Owner, ClientMsgID: "hold-" + a.MsgID,
+		Kind: room.Set, Content: a.Value, Detail: &room.Detail{Key: room.SettingHold},
+	})
+	return err == nil, err
+}
+
 func checkBatch(n int) error {
 	if n > admin.MaxRestoreBatch {
 		return wire.Errorf(wire.CodeTooMany, "the request has %d entries; the limit is %d", n, admin.MaxRestoreBatch)

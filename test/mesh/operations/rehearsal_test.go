@@ -3,6 +3,7 @@ package operations_test
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"net"
 	"net/http"
 	"slices"
@@ -217,7 +218,7 @@ func TestRehearsalHasNoOutgoingEffects(t *testing.T) {
 				t.Error("the effects are announced after their start")
 			}
 		}})
-		want := backup.Effects{PushDevices: 1, Webhooks: 2, Bots: 1, Functions: 1, ScheduledMessages: 1}
+		want := backup.Effects{PushDevices: 1, Webhooks: 2, Bots: 1, Functions: 1, ScheduledMessages: 1, EmailRelays: 1}
 		if !slices.Equal(announced, []backup.Effects{want}) {
 			t.Errorf("the restore announces %+v, want %+v", announced, want)
 		}
@@ -258,5 +259,37 @@ func TestUndeleteSucceedsOrFails(t *testing.T) {
 		w.MustRestore(archive, m, o)
 		time.Sleep(12 * time.Minute)
 		expectRoomTexts(w.World, w.Key, "contracts", "", "signed 1")
+	})
+}
+
+func TestRestoreRefusesUnchosenEffects(t *testing.T) {
+	t.Parallel()
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	synctest.Test(t, func(t *testing.T) {
+		w := startRehearsalWorld(t)
+		defer w.Close()
+		m, _ := w.backUpProduction(archive)
+		o := backup.RestoreOptions{RefuseEffects: true}
+		w.MustRestore(archive, m, o) // the original cluster starts nothing new
+
+		w.Replace()
+		time.Sleep(15 * time.Second)
+		w.outside.take()
+		before, _ := w.First().Directory().App("demo")
+		_, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, o)
+		want := backup.Effects{PushDevices: 1, Webhooks: 2, Bots: 1, Functions: 1, ScheduledMessages: 1, EmailRelays: 1}
+		if refusal, refused := errors.AsType[*backup.EffectsError](err); !refused || refusal.Effects != want {
+			t.Errorf("Restore returns %+v, want a refusal with %+v", refusal, want)
+		}
+		if got, err := archive.Effects(t.Context(), m, o); err != nil || got != want {
+			t.Errorf("Effects = %+v, %v; want %+v", got, err, want)
+		}
+		time.Sleep(5 * time.Minute) // the scheduled message is due
+		w.expectEffects("after the refusal", nil)
+		if after, _ := w.First().Directory().App("demo"); after.Digest() != before.Digest() {
+			t.Errorf("the refused restore has changed the app to %+v", after)
+		}
+		w.MustRestore(archive, m, backup.RestoreOptions{Rehearse: true})
+		w.MustRestore(archive, m, o) // the cluster still rehearses
 	})
 }

@@ -1,14 +1,18 @@
 package privacy_test
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
 )
@@ -20,9 +24,9 @@ func TestRestoreKeepsWhatAHoldKept(t *testing.T) {
 		"hold erase backup":                      {kept: true},
 		"backup hold erase chosen":               {kept: true},
 		"hold backup erase backup":               {kept: true},
-		"backup hold erase backup":               {kept: true, unprotected: true},
-		"backup hold erase full":                 {kept: true, unprotected: true},
-		"until hold erase backup":                {kept: true, unprotected: true},
+		"backup hold erase backup":               {kept: true},
+		"backup hold erase full":                 {kept: true},
+		"until hold erase backup":                {kept: true},
 		"hold erase release backup":              {kept: true, unprotected: true},
 		"hold erase backup release erase backup": {},
 		"backup hold release erase backup":       {},
@@ -71,12 +75,12 @@ func TestRestoreKeepsWhatAHoldKept(t *testing.T) {
 	}
 }
 
-func TestRestoreNamesLostHolds(t *testing.T) {
-	lost := []backup.LostHold{{App: "demo", Room: "dispute"}}
-	for steps, want := range map[string][]backup.LostHold{
-		"backup hold backup":              lost,
-		"backup hold full":                lost,
-		"until hold backup":               lost,
+func TestRestoreSetsLaterHolds(t *testing.T) {
+	later := []backup.LaterHold{{App: "demo", Room: "dispute"}}
+	for steps, want := range map[string][]backup.LaterHold{
+		"backup hold backup":              later,
+		"backup hold full":                later,
+		"until hold backup":               later,
 		"backup hold chosen":              nil,
 		"backup hold release backup":      nil,
 		"hold backup release hold backup": nil,
@@ -91,12 +95,67 @@ func TestRestoreNamesLostHolds(t *testing.T) {
 				w.Replace()
 				time.Sleep(15 * time.Second)
 				done, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, options)
-				if err != nil || !slices.Equal(done.LostHolds, want) || done.LostHoldCount != len(want) {
-					t.Errorf("Restore = %+v, %v; want the lost holds %v", done, err, want)
+				if err != nil || !slices.Equal(done.LaterHolds, want) || done.LaterHoldCount != len(want) {
+					t.Errorf("Restore = %+v, %v; want the later holds %v", done, err, want)
 				}
 			})
 		})
 	}
+}
+
+// The restored message is older than the app's retention, and the restore is interrupted before it sets the hold.
+func TestRetentionWaitsForALaterHold(t *testing.T) {
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	simcluster.AtOneNode(t, func(t *testing.T, w *simcluster.World, alice, bob *client.Client) {
+		time.Sleep(15 * time.Second)
+		for _, name := range []string{"dispute", "lunch"} {
+			simcluster.Say(t, bob, client.Message{Room: name, Content: "evidence"})
+		}
+		simcluster.CloseAll(alice, bob)
+		keep := directory.AppSettings{App: "demo", Settings: directory.Settings{KeepS: 300}}
+		w.MustChange(directory.Change{SetApp: keep})
+		m, options := playHoldSteps(w, archive, "until hold backup")
+		w.Replace()
+		time.Sleep(15 * time.Second)
+		_, err := archive.Restore(t.Context(), withoutHolds{simcluster.Operated{TestNode: w.First()}}, m, options)
+		if err == nil {
+			t.Error("the restore succeeds without the hold")
+		}
+		time.Sleep(30 * time.Minute)
+		w.MustRestore(archive, m, options)
+		time.Sleep(30 * time.Minute)
+		reader := w.Dial("reader", 0)
+		defer reader.Close()
+		for name, want := range map[string]bool{"dispute": true, "lunch": false} {
+			isEvidence := func(e client.Event) bool { return e.Content == "evidence" }
+			if got := slices.ContainsFunc(w.Events(reader, name), isEvidence); got != want {
+				t.Errorf("%s has its message: %v, want %v", name, got, want)
+			}
+		}
+	})
+}
+
+// withoutHolds is a cluster that fails to set a restore's holds.
+type withoutHolds struct{ simcluster.Operated }
+
+func (c withoutHolds) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == admin.RestoreHold.Name {
+		return nil, errors.New("interrupted")
+	}
+	return c.Operated.Query(ctx, what, args...)
+}
+
+func TestRestoreLeavesAReleasedHoldReleased(t *testing.T) {
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	simcluster.AtOneNode(t, func(t *testing.T, w *simcluster.World, _, bob *client.Client) {
+		time.Sleep(15 * time.Second)
+		simcluster.Say(t, bob, client.Message{Room: "dispute", Content: "evidence"})
+		m, options := playHoldSteps(w, archive, "backup hold backup release")
+		done, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, m, options)
+		if events := w.Events(bob, "dispute"); err != nil || done.LaterHoldCount > 0 || len(events) != 3 {
+			t.Errorf("Restore = %+v, %v, and the room has %d events", done, err, len(events))
+		}
+	})
 }
 
 // playHoldSteps returns what to restore after the steps.

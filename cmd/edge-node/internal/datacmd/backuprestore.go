@@ -26,22 +26,23 @@ With a time, the command uses the first backup after that time and skips later m
 
 A missing app is created. An app that has no rooms and is unchanged since setup takes the
 backup's identity, keys and settings, and its own key stays valid. Any other app keeps
-its keys and settings; --merge-settings adds those that it lacks.
+its keys and settings; --merge-settings adds those that it lacks, except retention.
 
 A restore never overwrites data. It lists the settings and rooms that it leaves out,
 restores the rest and exits with status 1. --dry-run shows that list first. If the backup
 is damaged, the command restores the intact rooms.
 
-Bots, functions and scheduled messages wait until the restore is complete, and the command
-counts them before that. If it is interrupted, run it again, or give it up with
-"edge-node backup abandon-restore".
+Bots, functions, scheduled messages and retention wait until the restore is complete.
+If it is interrupted, run it again, or give it up with "edge-node backup abandon-restore".
 
-While the original cluster is in use, pass --rehearse. The new cluster then has no outgoing
-effects until "edge-node backup end-rehearsal": it sends no push and no scheduled message,
-calls no hook, runs no bot, and changes no bucket.
+If an app that is new to the cluster would push, mail or call out, the restore needs --live
+or --rehearse. Pass --live if this cluster replaces the original, and --rehearse while the
+original is in use. A rehearsal has no outgoing effects until "edge-node backup end-rehearsal":
+it sends no push and no scheduled message, calls no hook, runs no bot, and changes no bucket.
 
 Deleted keys, and the messages and files of erased users, are not restored if the cluster
-or a later backup records their deletion. What a legal hold has kept is restored.
+or a later backup records their deletion. What a legal hold has kept is restored, and a
+room that has a hold in the newest backup gets it, whichever backup or time you restore.
 Deleted rooms are left out and listed; --undelete restores one into a cluster that never
 had it, and fails in any other.
 
@@ -58,16 +59,19 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	var f archiveFlags
 	var o backup.RestoreOptions
 	var undelete []string
-	at := ""
+	at, live := "", false
 	cmd := &cobra.Command{
 		Use: "restore", Short: "Restore apps, rooms and files from a backup",
 		Long: restoreLong,
-		Example: `  edge-node backup restore --from backups
-  edge-node backup restore --from s3://bucket/starling --key backup.key --app demo
+		Example: `  edge-node backup restore --from backups --live
+  edge-node backup restore --from s3://bucket/starling --key backup.key --app demo --live
   edge-node backup restore --from backups --rehearse --context spare
-  edge-node backup restore --from backups --at 2026-01-31T12:00:00Z`,
+  edge-node backup restore --from backups --at 2026-01-31T12:00:00Z --live`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := chooseEffects(&o, live); err != nil {
+				return err
+			}
 			o.Undelete = strings.Join(undelete, "\n")
 			archive, m, err := f.findAt(cmd.Context(), at, &o)
 			if err != nil {
@@ -89,6 +93,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	cmd.Flags().StringArrayVar(&undelete, "undelete", nil, "restore this room although it was deleted after the backup; can be repeated")
 	cli.Must(cmd.RegisterFlagCompletionFunc("undelete", cobra.NoFileCompletions))
 	cmd.Flags().BoolVar(&o.Rehearse, "rehearse", false, rehearseHelp)
+	cmd.Flags().BoolVar(&live, "live", false, liveHelp)
 	cmd.Flags().BoolVar(&o.NoFiles, "no-files", false, "leave out attachments; a later restore can add them")
 	cmd.Flags().BoolVar(&o.Anywhere, "anywhere", false, "restore region-restricted rooms even if their placement rules are missing")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "change nothing, and list the settings and rooms that would not be restored")
@@ -112,6 +117,9 @@ func (a *app) restore(ctx context.Context, archive *backup.Archive, m *backup.Ma
 	o.Progress, stop = a.backupProgress("restore", m)
 	done, err := archive.Restore(ctx, mesh, m, o)
 	stop()
+	if refusal, ok := errors.AsType[*backup.EffectsError](err); ok {
+		return nil, needsChoice(refusal.Effects)
+	}
 	switch keyed := withKey(err); {
 	case err == nil || keyed != err:
 		return done, keyed
@@ -160,7 +168,8 @@ func (a *app) backupAbandonCommand() *cobra.Command {
 		Use: "abandon-restore APP", Short: "Resume an app after a restore that will not be finished",
 		Long: `Give up an interrupted restore of an app. Its bots, functions and scheduled messages run
 again, and fully restored rooms stay. The app may then create rooms that the backup
-has, which a later restore must skip. To finish the restore instead, run it again.`,
+has, which a later restore must skip. Retention starts too, also in rooms whose later legal
+hold is not restored yet. To finish the restore instead, run it again.`,
 		Example: "  edge-node backup abandon-restore demo",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -13,6 +13,24 @@ import (
 
 const rehearseHelp = "turn off pushes, hooks, bots, functions and scheduled messages; needs a new cluster"
 
+const liveHelp = "start pushes, mails, hooks, bots, functions and scheduled messages; stop the original cluster first"
+
+// needsChoice refuses a restore that would start effects. Neither flag can be the default: a drill must reach
+// no user, and a recovery must not stay silent.
+func needsChoice(e backup.Effects) error {
+	return cli.Usagef("nothing was restored, because the backup would start %s: pass --rehearse if the original "+
+		"cluster is still in use, or --live if this cluster replaces it", describeEffects(e))
+}
+
+// chooseEffects applies --live to the options.
+func chooseEffects(o *backup.RestoreOptions, live bool) error {
+	if live && o.Rehearse {
+		return cli.Usagef("--live and --rehearse cannot be used together")
+	}
+	o.RefuseEffects = !live && !o.Rehearse
+	return nil
+}
+
 // describeEffects lists the counts that are not zero.
 func describeEffects(e backup.Effects) string {
 	var parts []string
@@ -26,14 +44,15 @@ func describeEffects(e backup.Effects) string {
 	add(e.Bots, "bot")
 	add(e.Functions, "function")
 	add(e.ScheduledMessages, "scheduled message")
+	add(e.EmailRelays, "email relay")
+	add(e.Logins, "single sign-on")
 	return strings.Join(parts, ", ")
 }
 
 // warnStarting says what an ordinary restore starts, while the operator can still interrupt it.
 func (a *app) warnStarting(e backup.Effects) {
 	if list := describeEffects(e); list != "" {
-		a.Warn("the end of this restore starts " + list +
-			"; if the original cluster is still in use, restore into a new cluster with --rehearse instead")
+		a.Warn("the end of this restore starts " + list)
 	}
 }
 

@@ -158,10 +158,11 @@ func (a *app) printOmitted(o backup.RestoreOptions, done *backup.Restored) {
 	}
 }
 
-// printHeld lists the rooms that lose their legal hold, and those in which one has kept an erased user's content.
+// printHeld lists the rooms that get a later legal hold, and those in which one has kept an erased user's content.
 func (a *app) printHeld(done *backup.Restored) {
-	for _, x := range done.LostHolds {
-		fmt.Fprintf(a.Stdout, "legal hold: room %s of app %s got its hold after the restored time: set it again if it still applies\n", cli.Printable(x.Room), cli.Printable(x.App))
+	for _, x := range done.LaterHolds {
+		fmt.Fprintf(a.Stdout, "legal hold: room %s of app %s gets the hold that was set after the restored time\n",
+			cli.Printable(x.Room), cli.Printable(x.App))
 	}
 	for _, x := range done.Held {
 		line := fmt.Sprintf("legal hold: the restore does not erase %s from room %s of app %s", x.User, x.Room, x.App)
@@ -170,7 +171,7 @@ func (a *app) printHeld(done *backup.Restored) {
 		}
 		fmt.Fprintln(a.Stdout, cli.Printable(line))
 	}
-	if more := done.HeldCount - len(done.Held) + done.LostHoldCount - len(done.LostHolds); more > 0 {
+	if more := done.HeldCount - len(done.Held) + done.LaterHoldCount - len(done.LaterHolds); more > 0 {
 		fmt.Fprintf(a.Stdout, "legal hold: %d more are not listed\n", more)
 	}
 }

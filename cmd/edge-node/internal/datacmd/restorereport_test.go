@@ -14,10 +14,10 @@ func TestRestoreReportPutsHoldsBeforeErasures(t *testing.T) {
 	a := &app{&cli.App{Stdout: &out}}
 	a.printRestored(&backup.Manifest{}, backup.RestoreOptions{}, &backup.Restored{
 		UnfinishedErasures: 1,
-		LostHolds:          []backup.LostHold{{App: "demo", Room: "audit"}}, LostHoldCount: 3,
+		LaterHolds:         []backup.LaterHold{{App: "demo", Room: "audit"}}, LaterHoldCount: 3,
 		Held: []backup.HeldContent{{App: "demo", Room: "dispute", User: "bob", Unprotected: true}}, HeldCount: 1,
 	})
-	want := regexp.MustCompile(`room audit.*set it again.*\n.*room dispute.*\n.*2 more.*\n.*repeat those.*only after.*holds`)
+	want := regexp.MustCompile(`room audit.*gets the hold.*\n.*room dispute.*\n.*2 more.*\n.*repeat those.*only after.*holds`)
 	if !want.MatchString(out.String()) {
 		t.Errorf("the report does not match %s:\n%s", want, &out)
 	}

@@ -16,6 +16,7 @@ import (
 type SetupRestore struct {
 	flags archiveFlags
 	at    string
+	live  bool
 
 	archive  *backup.Archive
 	manifest *backup.Manifest
@@ -31,12 +32,13 @@ func (r *SetupRestore) AddFlags(cmd *cobra.Command) {
 	f.StringVar(&r.at, "restore-at", "", "backup name, or a time such as 2026-01-31T12:00:00Z (default: the newest backup)")
 	f.BoolVar(&r.options.KeepSignIns, "keep-sign-ins", false, "with --restore: "+keepSignInsHelp)
 	f.BoolVar(&r.options.Rehearse, "rehearse", false, "with --restore: "+rehearseHelp)
+	f.BoolVar(&r.live, "live", false, "with --restore: "+liveHelp)
 	cli.Must(cmd.MarkFlagDirname("restore"))
 }
 
 // Requested reports whether any of the flags is set.
 func (r *SetupRestore) Requested() bool {
-	hasOptions := r.options.KeepSignIns || r.options.Rehearse
+	hasOptions := r.options.KeepSignIns || r.options.Rehearse || r.live
 	return r.flags != archiveFlags{} || r.at != "" || hasOptions
 }
 
@@ -45,7 +47,10 @@ func (r *SetupRestore) Requested() bool {
 func (r *SetupRestore) Open(ctx context.Context, app string) (apps []directory.App, err error) {
 	if r.flags.at == "" {
 		return nil, cli.Usagef(
-			"--restore-key, --restore-endpoint, --restore-at, --rehearse and --keep-sign-ins need --restore")
+			"--restore-key, --restore-endpoint, --restore-at, --rehearse, --live and --keep-sign-ins need --restore")
+	}
+	if err := chooseEffects(&r.options, r.live); err != nil {
+		return nil, err
 	}
 	if r.archive, r.manifest, err = r.flags.findAt(ctx, r.at, &r.options); err != nil && app != "" {
 		r.options.App = app
@@ -56,6 +61,14 @@ func (r *SetupRestore) Open(ctx context.Context, app string) (apps []directory.A
 	}
 	if apps, err = r.archive.Apps(ctx, r.manifest); withKey(err) != err {
 		return nil, fmt.Errorf("%w: check --restore-key", err)
+	}
+	if err != nil || !r.options.RefuseEffects {
+		return apps, err
+	}
+	r.options.RefuseEffects = false // this check comes first, so that a refusal leaves no data folder
+	effects, err := r.archive.Effects(ctx, r.manifest, r.options)
+	if err == nil && effects != (backup.Effects{}) {
+		err = needsChoice(effects)
 	}
 	return apps, err
 }

@@ -88,7 +88,7 @@ func (a *app) setupCommand() *cobra.Command {
   edge-node setup --domain chat.example.com --public-address fra-1.chat.example.com:443 --app myapp --acme
   edge-node setup --domain localhost --app myapp --chat --data ./node
   edge-node setup --domain chat.example.com --app myapp --cert fullchain.pem --key privkey.pem
-  edge-node setup --domain chat.example.com --acme --restore s3://bucket/starling --restore-key backup.key`,
+  edge-node setup --domain chat.example.com --acme --restore s3://bucket/starling --restore-key backup.key --live`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.setup(cmd, &o) },
 	}
