@@ -27,6 +27,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/ops/regions"
 	"github.com/starling-im/starling/internal/ops/rotation"
+	"github.com/starling-im/starling/internal/ops/sealing"
 	"github.com/starling-im/starling/internal/ops/site"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/ops/timesync"
@@ -232,6 +233,7 @@ func (a *assembly) buildOps() {
 	}))
 	a.buildCatchUp(reconciler)
 	a.buildRotation()
+	add(a, sealing.New(sealing.Config{Cluster: a.cluster, Keys: a.keys, Directory: a.directory, Log: a.log}))
 	a.buildPredict()
 	a.buildHealth(reconciler)
 	status.ServeTraces(a.registry, a.tracer)
@@ -260,10 +262,10 @@ func (a *assembly) buildMoves(reconciler *placement.Reconciler) {
 		Move: a.moves.Move, HomeRegion: a.homes.RegionOf, Streaming: a.streams.Streaming, IsBot: a.bots.Has, Restless: a.hooks.RestlessRooms,
 		Handling: a.consumers.Handling, Directory: a.directory, ShortOfCPU: a.pressure.High,
 	}))
-	confine.Serve(confine.Config{
+	add(a, confine.New(confine.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory,
-		AddGroups: reconciler.AddGroups,
-	})
+		Log: a.log, AddGroups: reconciler.AddGroups, Rules: reconciler,
+	}))
 	add(a, placement.NewBalancer(reconciler))
 	add(a, growth.NewRegions(growth.RegionsConfig{
 		Cluster: a.cluster, Replicas: a.replicas, Log: a.log, AddGroups: reconciler.Grow, GroupsPerRegion: a.cfg.GroupsPerRegion,

@@ -37,6 +37,7 @@ func (service) SetRule(ctx context.Context, r *apiv1.SetRuleRequest) (*apiv1.Lis
 	return rulesOf(ctx, admin.PutRule, admin.PutRuleArgs{
 		ID: rand.Text(), App: r.App, Pattern: is.Pattern, Homes: strings.Join(is.Homes, ","),
 		First: r.First, Transit: is.Transit, Survive: is.Survive, Allow: is.Allow, Forbid: is.Forbid,
+		FewerCopies: r.FewerCopies, Exception: r.Exception,
 	})
 }
 

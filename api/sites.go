@@ -32,7 +32,7 @@ func (service) ListSites(ctx context.Context, r *apiv1.ListSitesRequest) (*apiv1
 func (service) AddSite(ctx context.Context, r *apiv1.AddSiteRequest) (*apiv1.AddSiteResponse, error) {
 	added, err := query(ctx, admin.AddSite, admin.AddSiteArgs{Site: r.Site, Apps: r.Apps, Options: admin.SiteOptions{
 		Nodes: int(r.Nodes), Groups: int(r.Groups), TokenSeconds: int64(r.LifeS), ChatPage: r.ChatPage, Limited: r.Limited,
-		SignerChain: r.SignerChain, SignerKey: r.SignerKey,
+		SignerChain: r.SignerChain, SignerKey: r.SignerKey, Exception: r.Exception,
 	}})
 	return &apiv1.AddSiteResponse{Site: siteOf(added.Site), Tokens: convertAll(added.Tokens, func(t admin.TokenInfo) string { return t.Token })}, err
 }

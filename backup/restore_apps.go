@@ -44,6 +44,7 @@ func (r *restoration) selectApps(ctx context.Context, a *Archive, m *Manifest) e
 			r.done.Settings = append(r.done.Settings, admin.RestoredApp{App: app.Name, Action: admin.AppSkipped})
 		} else if r.App == "" || r.App == app.Name {
 			app.Restoring, app.RevocationLog, app.KeptSignIns, app.BeforeSendFunctions = "", false, false, ""
+			app.Confining = "" // a restore places each room by its rule
 			r.apps[app.Name] = &selectedApp{archivedApp: app, revocations: map[string]directory.Expelled{}, suspensions: map[string]directory.Suspension{}, logged: map[entry.Key]entry.Entry{}}
 			r.apps[app.Name].learn(app)
 		}

@@ -52,6 +52,8 @@ func (c Change) Level() Level {
 	case c.PutHook.Hook.needsLevel8(), slices.ContainsFunc(c.PutApp.Hooks, Hook.needsLevel8),
 		slices.ContainsFunc(c.ReplaceApp.App.Hooks, Hook.needsLevel8):
 		return LevelRelease08
+	case c.SetApp.needsLevel8(), c.PutApp.needsLevel8(), c.ReplaceApp.App.needsLevel8():
+		return LevelRelease08
 	case d.Op == opLendersSet, d.Op == opRehearsal:
 		return LevelRelease07
 	case c.PutRule.Rule.ForHomes, c.SetApp.GuestSearch != "", c.PutApp.needsLevel7(), c.ReplaceApp.App.needsLevel7():
@@ -85,6 +87,8 @@ func (s Settings) needsLevel5() bool {
 func (a App) needsLevel7() bool {
 	return a.GuestSearch != "" || slices.ContainsFunc(a.Rules, func(r Rule) bool { return r.ForHomes })
 }
+
+func (s Settings) needsLevel8() bool { return s.Unsealed || s.Confining != "" }
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.

@@ -218,6 +218,9 @@ const companionPrefix = "dm/10/starling/f/starling/f/"
 // and the group of its room. It does not share that room's exception, which says where a room is.
 func placedAs(room string) string { return strings.TrimPrefix(room, companionPrefix) }
 
+// RuleOf returns the first of the app's rules that matches a room.
+func (a App) RuleOf(room string) (Rule, bool) { return a.rule(room) }
+
 // rule returns the first rule that matches a room.
 func (a App) rule(room string) (Rule, bool) {
 	room = placedAs(room)

@@ -25,6 +25,12 @@ type Settings struct {
 	// Sealed requires encryption at rest: a node without a content key for the app refuses its
 	// messages.
 	Sealed bool `json:"sealed,omitzero"`
+	// Unsealed records that an operator has turned Sealed off. Without it, nodes set Sealed as soon as they
+	// have an active content key for the app. It needs feature level 8.
+	Unsealed bool `json:"unsealed,omitzero"`
+	// Confining makes the cluster move the rooms that break a residency rule, until none is left. Each change
+	// of rules that leaves such rooms sets a new value. It needs feature level 8.
+	Confining string `json:"confining,omitzero"`
 	// Origins lists the web origins from which browsers may connect, separated by commas; "" = all.
 	Origins string `json:"origins,omitzero"`
 	// Quota holds the resource limits that the cluster's operators have set for the app.
@@ -51,8 +57,8 @@ type Settings struct {
 	// IgnoreProfileClaims keeps the name and picture claims of tokens out of profiles, and disregards the
 	// home claims of issuers. Since directory format 7.
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
-	// Restoring names the backup of an unfinished restore. Meanwhile the app's bots, functions and
-	// scheduled messages wait. Since directory format 8.
+	// Restoring names the backup of an unfinished restore. Meanwhile the app's bots, functions,
+	// scheduled messages and retention wait. Since directory format 8.
 	Restoring string `json:"restoring,omitzero"`
 	// LinkPreviews lets nodes fetch the pages that messages link to. It needs feature level 4.
 	LinkPreviews bool `json:"link_previews,omitzero"`

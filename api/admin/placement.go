@@ -21,8 +21,13 @@ var (
 	AddGroups = Define[AddGroupsArgs, []AddedInfo](Spec{Name: "groups.add", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// Rules lists the placement rules of an app.
 	Rules = Define[RulesArgs, []RuleInfo](Spec{Name: "apps.rules", Bulk: true, Permission: OperatorRead})
-	// PutRule adds or replaces a placement rule and returns the app's rules.
+	// PutRule adds or replaces a placement rule and returns the app's rules. After a residency rule, the
+	// cluster moves the app's misplaced rooms.
 	PutRule = Define[PutRuleArgs, []RuleInfo](Spec{Name: "apps.rules.put", Bulk: true, Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// PlanRule says what PutRule would do to older rooms, backups and clients. It changes nothing.
+	PlanRule = Define[PutRuleArgs, ConfinePlan](Spec{
+		Name: "apps.rules.plan", Bulk: true, Permission: OperatorManage, Audit: AuditLeadingArgs,
+	})
 	// DeleteRule deletes a placement rule and returns the app's rules.
 	DeleteRule = Define[DeleteRuleArgs, []RuleInfo](Spec{Name: "apps.rules.delete", Bulk: true, Permission: OperatorManage, Audit: AuditLeadingArgs})
 )
@@ -123,6 +128,10 @@ type PutRuleArgs struct {
 	Pattern string
 	Homes   string // regions, separated by commas
 	First   bool   `arg:"flag=first"` // puts a new rule before all others
+	// FewerCopies accepts that older rooms no longer survive the failure of a node once they have moved.
+	FewerCopies bool `arg:"flag=fewer-copies"`
+	// Exception accepts that one rule lets rooms of another, a residency rule, be stored where that forbids it.
+	Exception bool `arg:"flag=exception"`
 	// The remaining fields are as in RuleInfo.
 	Transit bool     `arg:"flag=transit"`
 	Survive string   `arg:"key=survive"`
@@ -135,6 +144,8 @@ type DeleteRuleArgs struct {
 	ID      string
 	App     string
 	Pattern string
+	// FewerCopies is as in PutRuleArgs, for the rooms to which a residency rule then applies.
+	FewerCopies bool `arg:"flag=fewer-copies"`
 }
 
 // RuleInfo is one row of the result of [Rules]: an app's rules in the order in which

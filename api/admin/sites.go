@@ -89,6 +89,8 @@ type SiteOptions struct {
 	ChatPage bool `json:"chat_page,omitzero"`
 	// Limited restricts a new site to its own rooms and users, for good. It needs feature level 4.
 	Limited bool `json:"limited,omitzero"`
+	// Exception accepts that the rule for the site's rooms overrides a residency rule of an app.
+	Exception bool `json:"exception,omitzero"`
 	// SignerChain and SignerKey are the site's certificate authority in PEM; see
 	// identity.Authority.ForSite. A new or removed site needs them, and a complete one ignores them.
 	SignerChain string `json:"signer_chain,omitzero"`

@@ -2754,10 +2754,12 @@ type AppServiceClient interface {
 	// Lists an app's placement rules in evaluation order. New rooms that match no
 	// rule start in a global group or a home region. Operators only.
 	ListRules(context.Context, *ListRulesRequest) (*ListRulesResponse, error)
-	// Adds a placement rule, or replaces the rule with the same pattern. Existing
-	// rooms do not move. Operators only.
+	// Adds a placement rule, or replaces the rule with the same pattern. With allow
+	// or forbid, the cluster then moves the app's rooms that break a rule.
+	// Operators only.
 	SetRule(context.Context, *SetRuleRequest) (*ListRulesResponse, error)
-	// Deletes a placement rule. Existing rooms do not move. Operators only.
+	// Deletes a placement rule. Existing rooms move only if they then break the
+	// allow or forbid of another rule. Operators only.
 	DeleteRule(context.Context, *DeleteRuleRequest) (*ListRulesResponse, error)
 }
 
@@ -3021,10 +3023,12 @@ type AppServiceHandler interface {
 	// Lists an app's placement rules in evaluation order. New rooms that match no
 	// rule start in a global group or a home region. Operators only.
 	ListRules(context.Context, *ListRulesRequest) (*ListRulesResponse, error)
-	// Adds a placement rule, or replaces the rule with the same pattern. Existing
-	// rooms do not move. Operators only.
+	// Adds a placement rule, or replaces the rule with the same pattern. With allow
+	// or forbid, the cluster then moves the app's rooms that break a rule.
+	// Operators only.
 	SetRule(context.Context, *SetRuleRequest) (*ListRulesResponse, error)
-	// Deletes a placement rule. Existing rooms do not move. Operators only.
+	// Deletes a placement rule. Existing rooms move only if they then break the
+	// allow or forbid of another rule. Operators only.
 	DeleteRule(context.Context, *DeleteRuleRequest) (*ListRulesResponse, error)
 }
 

@@ -27,7 +27,7 @@ func changePlaces(t *testing.T, home string) {
 	if len(alone) != 1 || len(alone[0].Voters) != 1 || alone[0].Survive != "none" {
 		t.Errorf("added %+v", alone)
 	}
-	if got := output(t, home, "", "apps", "rules", "put", cli.DevApp, "log/*", "iad", "--survive", "none", "--forbid", "sin"); !strings.Contains(got, "none forbid=sin") {
+	if got := output(t, home, "", "apps", "rules", "put", cli.DevApp, "log/*", "iad", "--survive", "none", "--forbid", "sin", "--first"); !strings.Contains(got, "none forbid=sin") {
 		t.Errorf("rules are\n%s", got)
 	}
 	output(t, home, "after the change\n", "chat", "lobby", "--as", "carol")

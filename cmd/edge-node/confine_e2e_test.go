@@ -37,8 +37,10 @@ func TestConfineCommand(t *testing.T) {
 	})
 
 	expect("rooms create eu/team --app shop --as alice", "")
-	expect("apps rules put shop eu/* fra --allow fra", "eu/*")
-	expect("apps confine shop --json", `"moved":1`)
+	expect("apps rules put shop eu/* fra --allow fra --dry-run", `["eu/team"]`)
+	expect("apps rules put shop eu/* fra --allow fra", "Their old copies are purged")
+	expect("apps confine shop --json", `"rooms":0`)
+	expect("apps rules put shop eu/jobs fra --first", "!--exception")
 	expect("messages send eu/team hello --app shop --as alice", "seq")
 	expect("backup create --to "+archive, "!set --region")
 

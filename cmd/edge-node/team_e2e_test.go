@@ -56,6 +56,9 @@ func TestTeamCommands(t *testing.T) {
 	prints("rooms create board --access group --app crew")
 	prints("groups add --region fra --allow fra --count 1")
 	prints("apps rules put older * fra --allow fra")
+	expectOutputs(t, c.home, [][2]string{
+		{"sites add plant --apps older --data " + data, `!residency rule "*" of app older`},
+	})
 	for command, want := range map[string]string{
 		"apps set crew --default-rooms general":        "",
 		"apps set crew --default-rooms general,genral": `"genral" does not exist`,
@@ -64,7 +67,7 @@ func TestTeamCommands(t *testing.T) {
 		"path genral --from fra --app crew":            `"genral" does not exist`,
 		"export genral --app crew":                     `"genral" has no events`,
 		"sites add shop --apps crew":                   "",
-		"sites add plant --apps older":                 `residency rule "*" of app older`,
+		"sites add mill --apps older --exception":      "",
 	} {
 		stderr := heard{also: io.Discard}
 		status := run(t.Context(), append(strings.Fields(command), "--home", c.home, "--data", data), strings.NewReader(""), io.Discard, &stderr)

@@ -20,6 +20,8 @@ type CountMisplacedArgs struct {
 	App string `arg:"key=app"`
 	// Homes assumes that App has the rule that allows only its homes.
 	Homes bool `arg:"flag=homes"`
+	// Rules, if set, is the JSON of the rules to assume for App. Releases up to 0.7.0 refuse it.
+	Rules string `arg:"key=rules"`
 }
 
 // MisplacedCount is the result of a check of one replica.

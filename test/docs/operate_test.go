@@ -22,7 +22,7 @@ func measureSize(t *testing.T, page *document) {
 	run("hello").end(t)
 	hot := run("hot")
 	hot.end(t)
-	hot.wait(t, "group 2")
+	hot.wait(t, "Their old copies are purged")
 	mesh.interrupt(t)
 }
 

@@ -91,7 +91,7 @@ func newApp() resource.Resource {
 				"guests":                yes("Allows clients without a token to connect."),
 				"guest_search":          text("Which rooms a guest's search covers: only the `named` ones, or `all` open and live rooms."),
 				"devices":               text("The device limit per user: `any`, one of each `kind`, or `one`."),
-				"sealed":                yes("Requires encryption at rest: nodes without the app's content key reject its messages."),
+				"sealed":                yes("Requires encryption at rest: nodes without the app's content key reject its messages. The app's first active key turns it on."),
 				"origins":               text("The allowed web origins, separated by commas. Empty means all."),
 				"reserved_rooms":        text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas. Direct conversations are exempt."),
 				"chat_page":             yes("Serves the chat page for the app on every node."),

@@ -18,17 +18,22 @@ type rule struct {
 	Allow   []string `tfsdk:"allow" json:"allow"`
 	Forbid  []string `tfsdk:"forbid" json:"forbid"`
 	Transit *bool    `tfsdk:"transit" json:"transit"`
+
+	// These are options of the request, which the cluster does not store.
+	FewerCopies *bool `tfsdk:"fewer_copies" json:"-"`
+	Exception   *bool `tfsdk:"exception" json:"-"`
 }
 
 func newRule() resource.Resource {
 	set := func(ctx context.Context, m *mesh, is *rule) error {
-		return m.call(ctx, "AppService/SetRule", fields{"app": is.App, "rule": is}, &struct{}{})
+		request := fields{"app": is.App, "rule": is, "fewerCopies": is.FewerCopies, "exception": is.Exception}
+		return m.call(ctx, "AppService/SetRule", request, &struct{}{})
 	}
 	return &kind[rule]{
 		name: "rule", ids: []string{"app", "pattern"},
 		defaults: map[string]attr.Value{"allow": noNames, "forbid": noNames, "transit": off},
 		schema: schema.Schema{
-			MarkdownDescription: "A placement rule for an app's new rooms. The first matching rule applies, in creation order. Use `depends_on` to set the order. Existing rooms do not move.",
+			MarkdownDescription: "A placement rule for an app's new rooms. The first matching rule applies, in creation order. Use `depends_on` to set the order. Existing rooms move only if they break `allow` or `forbid`.",
 			Attributes: map[string]schema.Attribute{
 				"app":     required("The app that the rule belongs to."),
 				"pattern": required("A room ID, or an ID prefix followed by `*`."),
@@ -37,6 +42,9 @@ func newRule() resource.Resource {
 				"allow":   names("The only regions that may store the rooms."),
 				"forbid":  names("The regions that must not store the rooms."),
 				"transit": yes("Allows clients to connect through nodes in other regions."),
+
+				"fewer_copies": schema.BoolAttribute{Optional: true, MarkdownDescription: "Accepts that older rooms no longer survive the failure of a node once they have moved."},
+				"exception":    schema.BoolAttribute{Optional: true, MarkdownDescription: "Accepts that a narrower rule lets rooms be stored against the `allow` or `forbid` of a broader one."},
 			},
 		},
 		create: set, read: readRule,
@@ -63,6 +71,7 @@ func readRule(ctx context.Context, m *mesh, is *rule) error {
 			continue
 		}
 		r.App, r.Allow, r.Forbid = is.App, all(r.Allow), all(r.Forbid)
+		r.FewerCopies, r.Exception = is.FewerCopies, is.Exception
 		if r.Transit == nil {
 			r.Transit = new(bool)
 		}

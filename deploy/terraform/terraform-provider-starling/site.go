@@ -20,14 +20,15 @@ import (
 const siteRemovalTimeout = 30 * time.Minute
 
 type site struct {
-	Name     *string    `tfsdk:"name"`
-	Apps     []string   `tfsdk:"apps"`
-	Nodes    *int64     `tfsdk:"nodes"`
-	LifeS    *int64     `tfsdk:"life_s"`
-	ChatPage *bool      `tfsdk:"chat_page"`
-	Limited  *bool      `tfsdk:"limited"`
-	Signer   *string    `tfsdk:"signer"`
-	Tokens   types.List `tfsdk:"tokens"`
+	Name      *string    `tfsdk:"name"`
+	Apps      []string   `tfsdk:"apps"`
+	Nodes     *int64     `tfsdk:"nodes"`
+	LifeS     *int64     `tfsdk:"life_s"`
+	ChatPage  *bool      `tfsdk:"chat_page"`
+	Limited   *bool      `tfsdk:"limited"`
+	Exception *bool      `tfsdk:"exception"`
+	Signer    *string    `tfsdk:"signer"`
+	Tokens    types.List `tfsdk:"tokens"`
 }
 
 func newSite() resource.Resource {
@@ -43,6 +44,7 @@ func newSite() resource.Resource {
 				"life_s":    schema.Int64Attribute{Optional: true, MarkdownDescription: "The lifetime of the tokens in seconds. Defaults to a day. At most a week."},
 				"chat_page": schema.BoolAttribute{Optional: true, MarkdownDescription: "Turns on the chat page of the apps, on all nodes. Other sites may need the page, so only `starling_app` turns it off."},
 				"limited":   schema.BoolAttribute{Optional: true, MarkdownDescription: "Limits a new site to its own rooms and users. It cannot be changed later."},
+				"exception": schema.BoolAttribute{Optional: true, MarkdownDescription: "Exempts the site's rooms from the apps' residency rules. Without it, the site cannot get an app whose residency rule covers them."},
 				"signer":    schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The output of `edge-node sites signer`. Required to create the site. A removed site needs a new one."},
 				"tokens": schema.ListAttribute{Computed: true, Sensitive: true, ElementType: types.StringType,
 					MarkdownDescription: "A value for `edge-node sites join --token` for each node that the site lacked. Changing `nodes` or `life_s` creates new ones."},
@@ -106,7 +108,7 @@ func addSite(ctx context.Context, m *mesh, is *site) error {
 	var added struct{ Tokens []string }
 	err = m.call(ctx, "SiteService/AddSite", fields{
 		"site": is.Name, "apps": is.Apps, "nodes": is.Nodes, "lifeS": is.LifeS, "chatPage": is.ChatPage, "limited": is.Limited,
-		"signerChain": signer["signer_chain"], "signerKey": signer["signer_key"],
+		"signerChain": signer["signer_chain"], "signerKey": signer["signer_key"], "exception": is.Exception,
 	}, &added)
 	tokens := []attr.Value{}
 	for _, token := range added.Tokens {

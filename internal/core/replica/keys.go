@@ -28,6 +28,8 @@ const (
 	keyReloadInterval = time.Minute
 	// keyCommandTimeout bounds the program that prints the keys.
 	keyCommandTimeout = 10 * time.Second
+	// activationSkew is how much later than another node a node may consider a key active.
+	activationSkew = 10 * time.Second
 )
 
 // KeysConfig holds the dependencies and settings of [Keys].
@@ -124,10 +126,13 @@ func (k *Keys) Load(ctx context.Context) (err error) {
 	return nil
 }
 
+// Configured reports whether the node has a source of content keys.
+func (k *Keys) Configured() bool { return k.cfg.File != "" || k.cfg.Command != "" }
+
 // Run reloads the keys periodically until ctx ends.
 func (k *Keys) Run(ctx context.Context) error {
-	if k.cfg.File == "" && k.cfg.Command == "" {
-		return nil // no source is configured
+	if !k.Configured() {
+		return nil
 	}
 	if len(k.Ring().Apps()) == 0 {
 		k.cfg.Log.Error("the content keys are configured but empty; no content is encrypted")
@@ -200,9 +205,18 @@ func (k *Keys) Require(c *room.Command) error {
 		return text
 	})
 	if plain {
-		return seal.Missing(c.ID, "")
+		return k.missing(c.ID)
 	}
 	return nil
+}
+
+// missing returns the error for content that this node must, but cannot, encrypt.
+func (k *Keys) missing(id room.ID) error {
+	if k.Ring().Has(id.App, k.cfg.Cluster.Now().Add(activationSkew)) {
+		err := wire.Errorf(wire.CodeUnavailable, "the content key of app %q is not active on this node yet", id.App)
+		return err.After(cluster.RetryDelay)
+	}
+	return seal.Missing(id, "")
 }
 
 // Decrypt decrypts a command that this node has stored. On error c is unchanged.
@@ -244,7 +258,7 @@ func (k *Keys) Export(id room.ID, events [][]byte) (missing error) {
 func (k *Keys) EncryptData(app, name string, data []byte) ([]byte, error) {
 	ring, now := k.Ring(), k.cfg.Cluster.Now()
 	if a, _ := k.cfg.Cluster.State().App(app); a.Sealed && !ring.Has(app, now) {
-		return nil, seal.Missing(room.ID{App: app}, "")
+		return nil, k.missing(room.ID{App: app})
 	}
 	return ring.SealData(app, name, data, now), nil
 }

@@ -74,6 +74,9 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 		}
 	}
 	settings.GuestSearch = s.guestSearchToStore(ctx, app.Settings, settings)
+	if settings.Sealed != app.Sealed { // below level 8, a node with a key turns it on again
+		settings.Unsealed = app.Sealed && s.cfg.Directory.AwaitLevel(ctx, directory.LevelRelease08)
+	}
 	if settings.ChatPage && a.App == directory.SystemApp {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the system app %q cannot have a chat page", a.App)
 	}

@@ -10306,7 +10306,7 @@ type AppSettings struct {
 	// one.
 	Devices *string `protobuf:"bytes,5,opt,name=devices,proto3,oneof" json:"devices,omitempty"`
 	// Requires encryption at rest: nodes without the app's content key reject its
-	// messages. Operators only.
+	// messages. The app's first active key turns it on. Operators only.
 	Sealed *bool `protobuf:"varint,6,opt,name=sealed,proto3,oneof" json:"sealed,omitempty"`
 	// The allowed web origins, separated by commas, such as
 	// https://app.example.org. Empty means all.
@@ -12036,7 +12036,13 @@ type SetRuleRequest struct {
 	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Rule  *Rule                  `protobuf:"bytes,2,opt,name=rule,proto3" json:"rule,omitempty"`
 	// Evaluates a new rule first instead of last.
-	First         bool `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`
+	First bool `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`
+	// Accepts that older rooms no longer survive the failure of a node once they
+	// have moved. Without it, such a rule is refused.
+	FewerCopies bool `protobuf:"varint,4,opt,name=fewer_copies,json=fewerCopies,proto3" json:"fewer_copies,omitempty"`
+	// Accepts that a narrower rule lets rooms be stored against the allow or
+	// forbid of a broader one. Without it, such a pair of rules is refused.
+	Exception     bool `protobuf:"varint,5,opt,name=exception,proto3" json:"exception,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12088,6 +12094,20 @@ func (x *SetRuleRequest) GetRule() *Rule {
 func (x *SetRuleRequest) GetFirst() bool {
 	if x != nil {
 		return x.First
+	}
+	return false
+}
+
+func (x *SetRuleRequest) GetFewerCopies() bool {
+	if x != nil {
+		return x.FewerCopies
+	}
+	return false
+}
+
+func (x *SetRuleRequest) GetException() bool {
+	if x != nil {
+		return x.Exception
 	}
 	return false
 }
@@ -14366,11 +14386,13 @@ const file_api_proto_rawDesc = "" +
 	"\x10ListRulesRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\"@\n" +
 	"\x11ListRulesResponse\x12+\n" +
-	"\x05rules\x18\x01 \x03(\v2\x15.starling.api.v1.RuleR\x05rules\"c\n" +
+	"\x05rules\x18\x01 \x03(\v2\x15.starling.api.v1.RuleR\x05rules\"\xa4\x01\n" +
 	"\x0eSetRuleRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12)\n" +
 	"\x04rule\x18\x02 \x01(\v2\x15.starling.api.v1.RuleR\x04rule\x12\x14\n" +
-	"\x05first\x18\x03 \x01(\bR\x05first\"?\n" +
+	"\x05first\x18\x03 \x01(\bR\x05first\x12!\n" +
+	"\ffewer_copies\x18\x04 \x01(\bR\vfewerCopies\x12\x1c\n" +
+	"\texception\x18\x05 \x01(\bR\texception\"?\n" +
 	"\x11DeleteRuleRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\"\x10\n" +

@@ -346,7 +346,10 @@ type AddSiteRequest struct {
 	SignerKey string `protobuf:"bytes,8,opt,name=signer_key,json=signerKey,proto3" json:"signer_key,omitempty"`
 	// Limits a new site to its own rooms and users, for good. It needs feature
 	// level 4.
-	Limited       bool `protobuf:"varint,9,opt,name=limited,proto3" json:"limited,omitempty"`
+	Limited bool `protobuf:"varint,9,opt,name=limited,proto3" json:"limited,omitempty"`
+	// Exempts the site's rooms from the apps' residency rules. Without it, the
+	// site cannot get an app whose residency rule covers them.
+	Exception     bool `protobuf:"varint,10,opt,name=exception,proto3" json:"exception,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -440,6 +443,13 @@ func (x *AddSiteRequest) GetSignerKey() string {
 func (x *AddSiteRequest) GetLimited() bool {
 	if x != nil {
 		return x.Limited
+	}
+	return false
+}
+
+func (x *AddSiteRequest) GetException() bool {
+	if x != nil {
+		return x.Exception
 	}
 	return false
 }
@@ -891,7 +901,7 @@ const file_sites_proto_rawDesc = "" +
 	"\x10ListSitesRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\"@\n" +
 	"\x11ListSitesResponse\x12+\n" +
-	"\x05sites\x18\x01 \x03(\v2\x15.starling.api.v1.SiteR\x05sites\"\xf6\x01\n" +
+	"\x05sites\x18\x01 \x03(\v2\x15.starling.api.v1.SiteR\x05sites\"\x94\x02\n" +
 	"\x0eAddSiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x12\n" +
 	"\x04apps\x18\x02 \x03(\tR\x04apps\x12\x14\n" +
@@ -902,7 +912,9 @@ const file_sites_proto_rawDesc = "" +
 	"\fsigner_chain\x18\a \x01(\tR\vsignerChain\x12\x1d\n" +
 	"\n" +
 	"signer_key\x18\b \x01(\tR\tsignerKey\x12\x18\n" +
-	"\alimited\x18\t \x01(\bR\alimited\"T\n" +
+	"\alimited\x18\t \x01(\bR\alimited\x12\x1c\n" +
+	"\texception\x18\n" +
+	" \x01(\bR\texception\"T\n" +
 	"\x0fAddSiteResponse\x12)\n" +
 	"\x04site\x18\x01 \x01(\v2\x15.starling.api.v1.SiteR\x04site\x12\x16\n" +
 	"\x06tokens\x18\x02 \x03(\tR\x06tokens\"s\n" +

@@ -70,7 +70,7 @@ func (k check) misplaced(info room.Info) (pattern string, misplaced bool) {
 	if info.State.Deleted || name == room.StoreRoom || name == room.RevocationsRoom {
 		return "", false
 	}
-	if rule, ruled := k.state.Rule(app, name); ruled {
+	if rule, ruled := k.app.RuleOf(name); ruled {
 		return rule.Pattern, !keeps(k.group, rule)
 	}
 	if k.mode == reportHomes {

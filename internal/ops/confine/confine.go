@@ -1,16 +1,18 @@
 // Package confine finds the rooms that are stored against their app's residency rules or homes, and moves
 // them (docs/adr/0066-no-central-region.md).
 //
-// A rule places only new rooms, so older ones stay in groups without its restrictions. An app's homes are no
-// restriction at all until cluster.HomesRule makes them one. Nothing here happens by itself, because a move
-// can leave a room with fewer copies.
+// A change of rules that misplaces older rooms starts a job, directory.Settings.Confining, which the leader
+// of the directory carries out. The change is refused if it would leave rooms with fewer copies, or if one
+// rule would override a residency rule, unless the operator accepts that. Rules from earlier releases start
+// no job. An app's homes are no restriction at all until cluster.HomesRule makes them one.
 //
-// The package stores nothing. The caller holds the cursor, and a moved room is no longer found, so any node
-// can resume or repeat the work.
+// A job stores no cursor. A moved room is no longer found, so any node can resume or repeat the work.
 package confine
 
 import (
 	"context"
+	"log/slog"
+	"sync"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
@@ -19,6 +21,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -27,31 +30,48 @@ type Router interface {
 	GroupCutOff(group uint32) bool
 }
 
-// Config lists what the operations need.
+// Rules is the part of placement.Reconciler that the package needs.
+type Rules interface {
+	RuleChange(ctx context.Context, a admin.PutRuleArgs) (directory.Change, error)
+	ListRules(ctx context.Context, by relay.Peer, a admin.RulesArgs) ([]admin.RuleInfo, error)
+}
+
+// Config lists what a Service needs.
 type Config struct {
 	Cluster   *cluster.Cluster
 	Registry  *query.Registry
 	Replicas  *replica.Replicas
 	Router    Router
 	Directory *dirsync.Directory
+	Rules     Rules
+	Log       *slog.Logger
 	// AddGroups is placement.Reconciler.AddGroups.
 	AddGroups query.Handler[admin.AddGroupsArgs, []admin.AddedInfo]
 }
 
-type service struct{ Config }
+// Service changes placement rules, and moves the rooms that break them.
+type Service struct {
+	Config
+	// localJobs has, by app, the jobs that the directory cannot store below feature level 8.
+	localJobs sync.Map
+}
 
-// Serve registers the package's operations.
-func Serve(cfg Config) {
-	s := &service{cfg}
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{Config: cfg}
+	query.Handle(cfg.Registry, admin.PlanRule, s.planRule)
+	query.Handle(cfg.Registry, admin.PutRule, s.putRule)
+	query.Handle(cfg.Registry, admin.DeleteRule, s.deleteRule)
 	query.Handle(cfg.Registry, admin.Confine, s.confine)
 	query.Handle(cfg.Registry, admin.ConfineRooms, s.confineRooms)
 	query.Handle(cfg.Registry, peerop.CountMisplaced, s.countMisplaced)
 	query.Handle(cfg.Registry, peerop.ListMisplaced, s.listMisplaced)
 	query.Handle(cfg.Registry, peerop.MisplacedRooms, s.misplacedForOlderNode)
+	return s
 }
 
 // currentApp returns an app from the newest directory.
-func (s *service) currentApp(ctx context.Context, name string) (directory.App, error) {
+func (s *Service) currentApp(ctx context.Context, name string) (directory.App, error) {
 	if s.Cluster.AtSite() {
 		return directory.App{}, wire.Errorf(wire.CodeForbidden,
 			"a site cannot confine rooms: use a node outside the site")

@@ -33,7 +33,7 @@ var errStillMoving = errors.New("the room is still moving")
 
 // confineRooms handles admin.ConfineRooms. Its cursor stays before a room that is still moving, so that the next
 // call joins that move.
-func (s *service) confineRooms(
+func (s *Service) confineRooms(
 	ctx context.Context, _ relay.Peer, a admin.ConfineRoomsArgs,
 ) (progress admin.ConfineProgress, _ error) {
 	if _, err := s.currentApp(ctx, a.App); err != nil {
@@ -72,7 +72,7 @@ func (s *service) confineRooms(
 }
 
 // nextPage asks the group's leader or, if that is at a site, the site's copy.
-func (s *service) nextPage(
+func (s *Service) nextPage(
 	ctx context.Context, g directory.Group, a admin.ConfineRoomsArgs,
 ) (page peerop.MisplacedPage, _ error) {
 	if s.Router.GroupCutOff(g.ID) {
@@ -100,7 +100,7 @@ func errCutOff(g directory.Group) error {
 }
 
 // moveAll returns the outcome for each of the first rooms, which are all that it had time to start.
-func (s *service) moveAll(ctx context.Context, app string, from directory.Group, rooms []string) []error {
+func (s *Service) moveAll(ctx context.Context, app string, from directory.Group, rooms []string) []error {
 	outcomes, started := make([]error, len(rooms)), 0
 	slots, deadline := make(chan struct{}, maxConcurrentMoves), time.Now().Add(startDuration)
 	var moves sync.WaitGroup
@@ -120,7 +120,7 @@ func (s *service) moveAll(ctx context.Context, app string, from directory.Group,
 }
 
 // move names the room's group in its request, which unlike an operator's own move sets no pin.
-func (s *service) move(ctx context.Context, id room.ID, from directory.Group) error {
+func (s *Service) move(ctx context.Context, id room.ID, from directory.Group) error {
 	to, err := s.target(id, from)
 	switch {
 	case err != nil:
@@ -153,7 +153,7 @@ func (s *service) move(ctx context.Context, id room.ID, from directory.Group) er
 
 // target returns the group of its rule to which a room should move. A room that has followed its users stays
 // in their region if it may. Any other goes where a new room of its ID would, and so needs no record of the move.
-func (s *service) target(id room.ID, from directory.Group) (directory.Group, error) {
+func (s *Service) target(id room.ID, from directory.Group) (directory.Group, error) {
 	state := s.Cluster.State()
 	rule, _ := state.Rule(id.App, id.Room)
 	var regions []string

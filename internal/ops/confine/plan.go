@@ -18,8 +18,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+const fewerCopiesAdvice = "add nodes in the permitted regions, or accept that with --fewer-copies"
+
+// plan returns the rooms and groups of a report.
+func (r Report) plan() admin.ConfinePlan {
+	plan := admin.ConfinePlan{Rooms: r.AgainstRules.Rooms, Groups: append([]admin.MisplacedGroup{}, r.groups...)}
+	for _, e := range r.AgainstRules.Examples {
+		plan.Examples = append(plan.Examples, e.Room)
+	}
+	return plan
+}
+
 // confine handles admin.Confine.
-func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArgs) (plan admin.ConfinePlan, _ error) {
+func (s *Service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArgs) (plan admin.ConfinePlan, _ error) {
 	app, err := s.currentApp(ctx, a.App)
 	if err != nil {
 		return plan, err
@@ -46,10 +57,7 @@ func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArg
 	sources := map[string][]directory.Group{}
 	if !a.New {
 		r := survey(ctx, s.Cluster, s.Registry, peerop.CountMisplacedArgs{App: app.Name, Homes: addsRule})[0]
-		plan.Rooms, plan.Groups, sources = r.AgainstRules.Rooms, append(plan.Groups, r.groups...), r.sources
-		for _, e := range r.AgainstRules.Examples {
-			plan.Examples = append(plan.Examples, e.Room)
-		}
+		plan, sources = r.plan(), r.sources
 	}
 	if addsRule || a.New { // new rooms count too, and the retry of a creation repeats the notes
 		sources["*"] = append(sources["*"], homeGroups(s.Cluster.State(), app)...)
@@ -63,8 +71,7 @@ func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArg
 		plan.Notes = notConfined(app, losses)
 		return plan, nil
 	default:
-		advice := admin.RegionNote{Text: "add nodes in the permitted regions, or accept that with --fewer-copies"}
-		plan.Blockers = append(losses, advice)
+		plan.Blockers = append(losses, admin.RegionNote{Text: fewerCopiesAdvice})
 	}
 	if !addsRule || a.DryRun || len(plan.Blockers) > 0 {
 		return plan, nil
@@ -72,14 +79,14 @@ func (s *service) confine(ctx context.Context, by relay.Peer, a admin.ConfineArg
 	return plan, s.addRule(ctx, by, app.Name, rules[len(rules)-1])
 }
 
-func (s *service) mayBorrowOutside(app directory.App) bool {
+func (s *Service) mayBorrowOutside(app directory.App) bool {
 	return slices.ContainsFunc(homeGroups(s.Cluster.State(), app), func(g directory.Group) bool {
 		return len(outside(app, slices.Concat(s.Cluster.Borrowed(g), s.Cluster.PossibleLenders(g)))) > 0
 	})
 }
 
 // copiesOutside names the regions beyond an app's homes in which the cluster's default policy keeps copies.
-func (s *service) copiesOutside(app directory.App) []admin.RegionNote {
+func (s *Service) copiesOutside(app directory.App) []admin.RegionNote {
 	var regions []string
 	for _, g := range homeGroups(s.Cluster.State(), app) {
 		want := placement.Settled(s.Cluster, g)
@@ -106,7 +113,7 @@ func notConfined(app directory.App, losses []admin.RegionNote) []admin.RegionNot
 }
 
 // homesRule returns cluster.HomesRule for the homes that can get a group.
-func (s *service) homesRule(ctx context.Context, app directory.App) (directory.Rule, error) {
+func (s *Service) homesRule(ctx context.Context, app directory.App) (directory.Rule, error) {
 	s.Directory.AwaitLevel(ctx, directory.LevelRelease07)
 	if err := s.Cluster.Require(directory.LevelRelease07, "confining an app to its homes"); err != nil {
 		return directory.Rule{}, err
@@ -140,7 +147,7 @@ func homesNotes(app directory.App) []admin.RegionNote {
 }
 
 // weakenings returns a note for each way in which the rooms of a rule would lose protection in its groups.
-func (s *service) weakenings(rules []directory.Rule, sources map[string][]directory.Group) (notes []admin.RegionNote) {
+func (s *Service) weakenings(rules []directory.Rule, sources map[string][]directory.Group) (notes []admin.RegionNote) {
 	for _, rule := range rules {
 		var losses []string
 		for _, from := range sources[rule.Pattern] {
@@ -157,7 +164,7 @@ func (s *service) weakenings(rules []directory.Rule, sources map[string][]direct
 }
 
 // futureReplicas returns the replicas of each group of a rule, also of those that have yet to be added.
-func (s *service) futureReplicas(rule directory.Rule) (all []directory.Replicas) {
+func (s *Service) futureReplicas(rule directory.Rule) (all []directory.Replicas) {
 	groups := groupsOf(s.Cluster.State(), rule)
 	for _, region := range s.homesWithoutGroups(rule) {
 		// The ID can be any but that of the directory.
@@ -170,7 +177,7 @@ func (s *service) futureReplicas(rule directory.Rule) (all []directory.Replicas)
 	return all
 }
 
-func (s *service) homesWithoutGroups(rule directory.Rule) []string {
+func (s *Service) homesWithoutGroups(rule directory.Rule) []string {
 	groups := groupsOf(s.Cluster.State(), rule)
 	return slices.DeleteFunc(slices.Clone(rule.Homes), func(region string) bool {
 		return slices.ContainsFunc(groups, func(g directory.Group) bool { return g.Pool() == region })
@@ -178,7 +185,7 @@ func (s *service) homesWithoutGroups(rule directory.Rule) []string {
 }
 
 // addRule adds a rule with its groups. Apps with the same homes share those.
-func (s *service) addRule(ctx context.Context, by relay.Peer, app string, rule directory.Rule) error {
+func (s *Service) addRule(ctx context.Context, by relay.Peer, app string, rule directory.Rule) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	for {
@@ -196,7 +203,7 @@ func (s *service) addRule(ctx context.Context, by relay.Peer, app string, rule d
 		directory.Change{PutRule: directory.AppRule{App: app, Rule: rule}})
 }
 
-func (s *service) addGroupsFor(ctx context.Context, by relay.Peer, rule directory.Rule) error {
+func (s *Service) addGroupsFor(ctx context.Context, by relay.Peer, rule directory.Rule) error {
 	for _, region := range s.homesWithoutGroups(rule) {
 		count := geo.GroupsFor(geo.Survive(s.Cluster.DefaultSurvive()), s.nodesIn(region))
 		args := admin.AddGroupsArgs{ID: rand.Text(), Region: region, Count: count, Allow: rule.Allow}
@@ -207,7 +214,7 @@ func (s *service) addGroupsFor(ctx context.Context, by relay.Peer, rule director
 	return nil
 }
 
-func (s *service) nodesIn(region string) int {
+func (s *Service) nodesIn(region string) int {
 	return len(slices.DeleteFunc(slices.Clone(s.Cluster.Nodes()), func(n geo.NodeState) bool {
 		return n.Region != region || n.State != geo.Alive
 	}))

@@ -2,6 +2,7 @@ package confine
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +37,7 @@ const (
 type visitor func(r room.Reader, name, pattern string) bool
 
 // scan visits the misplaced rooms after an ID, in order, until the deadline. It returns the last ID that it checked.
-func (s *service) scan(k check, after string, deadline time.Time, visit visitor) (last string, done bool, err error) {
+func (s *Service) scan(k check, after string, deadline time.Time, visit visitor) (last string, done bool, err error) {
 	for _, prefix := range k.prefixes {
 		for more := true; more; {
 			if time.Now().After(deadline) {
@@ -82,7 +83,7 @@ func nextRooms(r room.Reader, app, prefix, after string) (batch []room.Info, mor
 }
 
 // awaitPlacement returns a directory that has at least the rules of a placement version.
-func (s *service) awaitPlacement(ctx context.Context, placement uint64) (*directory.State, error) {
+func (s *Service) awaitPlacement(ctx context.Context, placement uint64) (*directory.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, placementTimeout)
 	defer cancel()
 	for {
@@ -102,6 +103,10 @@ func (s *service) awaitPlacement(ctx context.Context, placement uint64) (*direct
 // scope returns the apps that a count covers, and how it treats their homes.
 func scope(state *directory.State, a peerop.CountMisplacedArgs) ([]directory.App, homesMode) {
 	app, _ := state.App(a.App)
+	var assumed []directory.Rule
+	if json.Unmarshal([]byte(a.Rules), &assumed) == nil {
+		app.Rules = assumed
+	}
 	switch {
 	case a.App == "":
 		return state.Apps(), reportHomes
@@ -112,7 +117,7 @@ func scope(state *directory.State, a peerop.CountMisplacedArgs) ([]directory.App
 }
 
 // countMisplaced handles peerop.CountMisplaced. It leaves out the replicas that it cannot read.
-func (s *service) countMisplaced(
+func (s *Service) countMisplaced(
 	ctx context.Context, _ relay.Peer, a peerop.CountMisplacedArgs,
 ) ([]peerop.MisplacedCount, error) {
 	state, err := s.awaitPlacement(ctx, a.Placement)
@@ -120,7 +125,7 @@ func (s *service) countMisplaced(
 		return nil, err
 	}
 	apps, mode := scope(state, a)
-	t := counter{service: s, deadline: time.Now().Add(scanDuration), exampleBytes: maxExampleBytes}
+	t := counter{Service: s, deadline: time.Now().Add(scanDuration), exampleBytes: maxExampleBytes}
 	var rows []peerop.MisplacedCount
 	for _, g := range state.Groups() {
 		// A replica that was removed from its group has the rooms of an earlier time.
@@ -138,7 +143,7 @@ func (s *service) countMisplaced(
 
 // A counter has what is left of the limits of one request.
 type counter struct {
-	*service
+	*Service
 	deadline     time.Time
 	exampleBytes int
 }
@@ -171,7 +176,7 @@ func (t *counter) count(k check, row *peerop.MisplacedCount) error {
 }
 
 // listMisplaced handles peerop.ListMisplaced.
-func (s *service) listMisplaced(
+func (s *Service) listMisplaced(
 	ctx context.Context, _ relay.Peer, a peerop.ListMisplacedArgs,
 ) (page peerop.MisplacedPage, _ error) {
 	state, err := s.awaitPlacement(ctx, a.Placement)
@@ -191,7 +196,7 @@ func (s *service) listMisplaced(
 }
 
 // misplacedForOlderNode handles peerop.MisplacedRooms.
-func (s *service) misplacedForOlderNode(
+func (s *Service) misplacedForOlderNode(
 	ctx context.Context, by relay.Peer, _ admin.NoArgs,
 ) (done []peerop.ResidencyCheck, _ error) {
 	rows, err := s.countMisplaced(ctx, by, peerop.CountMisplacedArgs{})

@@ -21,7 +21,7 @@ func brokenResidency(c *snapshot) (findings []admin.Finding) {
 			Evidence: describeMisplaced(r.AgainstRules),
 			Command:  shellcmd.Format("edge-node apps confine %s", r.App),
 			Summary:  fmt.Sprintf("App %s stores %s without the restrictions of its residency rules.", r.App, rooms),
-			Cause: "The rooms were created before their rule, or by a release up to 0.5.0. " +
+			Cause: "Their rule is from a release up to 0.7.0 or from a restore, or their move has not finished. " +
 				"They keep working, and their new messages are not restricted either. Move or delete them.",
 		})
 	}

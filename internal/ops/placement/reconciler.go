@@ -65,9 +65,7 @@ func New(cfg Config) *Reconciler {
 	query.Handle(reg, admin.CancelReplacement, r.cancelReplacement)
 	query.Handle(reg, admin.Reconcile, r.pauseOrResume)
 	query.Handle(reg, admin.AddGroups, r.AddGroups)
-	query.Handle(reg, admin.Rules, r.listRules)
-	query.Handle(reg, admin.PutRule, r.putRule)
-	query.Handle(reg, admin.DeleteRule, r.deleteRule)
+	query.Handle(reg, admin.Rules, r.ListRules)
 	return r
 }
 

@@ -15,7 +15,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-func (r *Reconciler) listRules(_ context.Context, _ relay.Peer, a admin.RulesArgs) ([]admin.RuleInfo, error) {
+// ListRules handles admin.Rules.
+func (r *Reconciler) ListRules(_ context.Context, _ relay.Peer, a admin.RulesArgs) ([]admin.RuleInfo, error) {
 	app, ok := r.cfg.Cluster.State().App(a.App)
 	if !ok {
 		return nil, cluster.NoApp(a.App)
@@ -31,25 +32,23 @@ func (r *Reconciler) listRules(_ context.Context, _ relay.Peer, a admin.RulesArg
 	return append(rules, admin.RuleInfo{App: a.App, Homes: app.Homes, Survive: survive}), nil
 }
 
-func (r *Reconciler) putRule(ctx context.Context, from relay.Peer, a admin.PutRuleArgs) (_ []admin.RuleInfo, err error) {
+// RuleChange validates a rule, and returns the change that adds or replaces it.
+func (r *Reconciler) RuleChange(ctx context.Context, a admin.PutRuleArgs) (change directory.Change, err error) {
 	rule := directory.AppRule{App: a.App, First: a.First, Rule: directory.Rule{Pattern: a.Pattern, Homes: strings.Split(a.Homes, ","), Transit: a.Transit}}
 	if err := rule.Check(); err != nil {
-		return nil, cluster.WireError(err)
+		return change, cluster.WireError(err)
 	}
 	if rule.Rule.Class, err = r.class(a.Survive, a.Allow, a.Forbid); err != nil {
-		return nil, err
+		return change, err
 	}
 	if err := checkReturned(r.cfg.Cluster.State(), rule.Rule.Class); err != nil {
-		return nil, err
+		return change, err
 	}
-	change := directory.Change{PutRule: rule}
+	change.PutRule = rule
 	if app, _ := r.cfg.Cluster.State().App(a.App); followsHomesRule(app, rule) {
-		if change, err = r.beforeLastRule(ctx, change); err != nil {
-			return nil, err
-		}
-		a.ID += "/insert" // a retry finds the rule, and is then an ordinary PutRule
+		return r.beforeLastRule(ctx, change)
 	}
-	return r.changeRules(ctx, from, a.ID, a.App, change)
+	return change, nil
 }
 
 // followsHomesRule reports whether a rule would be appended to the cluster.HomesRule of its app, and so never
@@ -87,18 +86,6 @@ func checkReturned(state *directory.State, class directory.Class) error {
 		}
 	}
 	return nil
-}
-
-func (r *Reconciler) deleteRule(ctx context.Context, from relay.Peer, a admin.DeleteRuleArgs) ([]admin.RuleInfo, error) {
-	rule := directory.AppRule{App: a.App, Rule: directory.Rule{Pattern: a.Pattern}}
-	return r.changeRules(ctx, from, a.ID, a.App, directory.Change{DeleteRule: rule})
-}
-
-func (r *Reconciler) changeRules(ctx context.Context, from relay.Peer, id, app string, change directory.Change) ([]admin.RuleInfo, error) {
-	if err := r.cfg.Directory.Change(ctx, id, from.User, change); err != nil {
-		return nil, err
-	}
-	return r.listRules(ctx, from, admin.RulesArgs{App: app})
 }
 
 func (r *Reconciler) class(survive string, allow, forbid []string) (directory.Class, error) {

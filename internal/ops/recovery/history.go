@@ -39,9 +39,9 @@ type histories struct {
 	unreachable time.Time // when a read last failed without progress
 }
 
-// setupDigest identifies an app's configuration, except for its regions, which follow the cluster's.
+// setupDigest identifies an app's configuration, except for what follows the cluster's regions and keys.
 func setupDigest(app directory.App) string {
-	app.Homes, app.Restoring = nil, ""
+	app.Homes, app.Restoring, app.Sealed = nil, "", false
 	return app.Digest()
 }
 

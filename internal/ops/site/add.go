@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/core/residency"
 	"github.com/starling-im/starling/internal/core/sendcheck"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/relay"
@@ -34,6 +35,9 @@ func (s *Service) add(ctx context.Context, p relay.Peer, a admin.AddSiteArgs) (a
 		return added, err
 	}
 	if err := s.cfg.Cluster.Require(directory.LevelDerivedLists, "a limited site"); err != nil && a.Options.Limited {
+		return added, err
+	}
+	if err := checkResidency(state, a); err != nil {
 		return added, err
 	}
 	if err := s.admitChecks(ctx, p, state, a); err != nil {
@@ -98,6 +102,23 @@ func (s *Service) admitChecks(ctx context.Context, p relay.Peer, state *director
 			if check.BypassedAt(site) {
 				return check.Refusal(name, site)
 			}
+		}
+	}
+	return nil
+}
+
+// checkResidency refuses to give a site an app whose residency rule the site's own rule would override.
+func checkResidency(state *directory.State, a admin.AddSiteArgs) error {
+	was, _ := state.Site(a.Site)
+	for _, app := range a.Apps {
+		if a.Options.Exception || was.HasApp(app) {
+			continue
+		}
+		rules := residency.RulesOf(state, app)
+		if c := residency.CheckRules(residency.WithSite(rules, directory.Site{Name: a.Site}), rules); c != nil {
+			return wire.Errorf(wire.CodeConflict, "the rooms %s/* would be stored at the site and in any region, "+
+				"against the residency rule %q of app %s: accept that with --exception",
+				a.Site, c.Overridden.Pattern, app)
 		}
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 	"github.com/starling-im/starling/wire"
@@ -256,9 +257,21 @@ func (w *World) PlanAt(at string, group uint32, so func(starling.GroupPlan) bool
 	return p
 }
 
+// PutOldRule gives the demo app a rule as release 0.7.0 did, so that older rooms stay where they are.
+func (w *World) PutOldRule(pattern, home string, class directory.Class) {
+	w.T.Helper()
+	rule := directory.Rule{Pattern: pattern, Homes: []string{home}, Class: class}
+	w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: rule}})
+}
+
+// Allow returns the policy that permits only some regions, which must be sorted.
+func Allow(regions ...string) directory.Class { return directory.Class{Allow: regions} }
+
+// Put gives the demo app a rule. It accepts fewer copies, because most regions of tests have one node.
 func (w *World) Put(rule ...string) error {
 	var rules []starling.RuleInfo
-	err := w.Ask("iad-1", "apps.rules.put", &rules, append([]string{fmt.Sprint(time.Now().UnixNano()), "demo"}, rule...)...)
+	args := slices.Concat([]string{fmt.Sprint(time.Now().UnixNano()), "demo"}, rule, []string{"fewer-copies"})
+	err := w.Ask("iad-1", "apps.rules.put", &rules, args...)
 	if i := len(rules) - 2; err == nil && (rules[i].Pattern != rule[0] || rules[i].Survive == "") {
 		w.T.Errorf("the rules are %+v", rules)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -85,7 +86,7 @@ func TestFunctionStateOfRegionalRoomObeysResidency(t *testing.T) {
 		defer w.Close()
 		restrict := func() {
 			w.Add("fra", "allow=fra", "survive=none")
-			ok(t, w.Put("~iad/*", "fra", "allow=fra", "survive=none"))
+			w.PutOldRule("~iad/*", "fra", directory.Class{Allow: []string{"fra"}, Survive: "none"})
 			time.Sleep(10 * time.Second)
 		}
 		wantConfined := func(when string) {

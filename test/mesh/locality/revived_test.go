@@ -111,7 +111,7 @@ func TestRoomLeavesRecoveredGroupForRestrictedGroup(t *testing.T) {
 		simcluster.OperateFirst(w.World, admin.RenewGroups, admin.NoArgs{})
 		time.Sleep(time.Minute)
 		w.Add("fra", "allow=fra")
-		ok(t, w.Put("ward", "fra", "allow=fra"))
+		w.PutOldRule("ward", "fra", simcluster.Allow("fra"))
 		time.Sleep(15 * time.Second)
 		w.MoveDemoRoom("ward", "fra")
 		w.Say(w.connect("odo", "fra-1"), "ward", "moved", 1)

@@ -94,6 +94,10 @@ func TestSealedComesBackUnderOtherKeys(t *testing.T) {
 		list := simcluster.Conversations(t, alice, "alice")
 		a := backup.Open(archive, nil)
 		for _, keys := range []string{seal.NewKey("demo", time.Now()), "# none", seal.NewKey("demo", time.Now())} {
+			if keys == "# none" { // or the restore would need a key
+				_, err := w.First().Operate(t.Context(), "apps.set", "plain", "demo", "sealed=no")
+				ok(t, err)
+			}
 			m, err := a.Create(t.Context(), simcluster.Operated{TestNode: w.First()}, backup.CreateOptions{})
 			ok(t, err)
 			if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 {

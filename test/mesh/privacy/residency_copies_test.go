@@ -33,7 +33,7 @@ func withEUGroup(t *testing.T, test func(w e2eeWorld)) {
 func (w e2eeWorld) restrict(pattern string, flags ...string) {
 	w.T.Helper()
 	var rules []admin.RuleInfo
-	args := append([]string{pattern, "demo", pattern, "fra", "first", "forbid=iad"}, flags...)
+	args := append([]string{pattern, "demo", pattern, "fra", "first", "forbid=iad", "fewer-copies"}, flags...)
 	ok(w.T, w.Ask("iad-1", "apps.rules.put", &rules, args...))
 	time.Sleep(2 * time.Second)
 }

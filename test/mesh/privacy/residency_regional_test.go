@@ -29,10 +29,10 @@ func inTwoRegions(t *testing.T, test func(*testing.T, *simcluster.World)) {
 	})
 }
 
-// restrict gives all rooms a rule with the home fra.
+// restrict gives all rooms a rule with the home fra, and moves none.
 func restrict(w *simcluster.World, class string) {
 	w.Add("fra", class)
-	ok(w.T, w.Put("*", "fra", class))
+	w.PutOldRule("*", "fra", simcluster.Allow(strings.Split(strings.TrimPrefix(class, "allow="), ",")...))
 	time.Sleep(3 * time.Second) // until all nodes have the rule
 }
 

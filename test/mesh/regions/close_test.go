@@ -98,7 +98,7 @@ func TestCloseWithResidency(t *testing.T) {
 		w.expect(call(w, admin.CloseRegion, request), "Applied:false", "edge-node apps rules delete demo 'hr/*'", "-- hr/pay")
 
 		w.Add("fra", "allow=fra")
-		ok(t, w.Put("hr/*", "fra", "allow=fra"))
+		w.PutOldRule("hr/*", "fra", simcluster.Allow("fra"))
 		w.expect(call(w, admin.CloseRegion, request), "Applied:false", "-- hr/pay")
 		time.Sleep(3 * time.Second)
 		w.MoveDemoRoom("hr/pay", "fra")

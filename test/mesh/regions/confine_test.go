@@ -51,7 +51,7 @@ func TestConfineMovesOlderRooms(t *testing.T) {
 		w.MoveDemoRoom("hr/000", "iad")
 		w.Add("fra", "allow=fra")
 		ok(t, w.Put("hr/public", "fra"))
-		ok(t, w.Put("hr/*", "fra", "allow=fra"))
+		w.PutOldRule("hr/*", "fra", simcluster.Allow("fra"))
 		request := admin.ConfineArgs{App: "demo"}
 		w.expect(call(w, admin.Confine, request), "Rooms:121 Examples:[hr/ hr/000 ",
 			"only one copy would remain, on fra-1")
@@ -93,8 +93,8 @@ func TestConfineDuringACut(t *testing.T) {
 		alice := w.connect("alice", "fra-1")
 		w.Say(alice, "~fra/pay", "before the rule", 1)
 		w.Add("fra", "allow=fra")
-		ok(t, w.Put("hr/us/*", "fra", "allow=fra"))
-		ok(t, w.Put("*", "fra", "allow=fra"))
+		w.PutOldRule("hr/us/*", "fra", simcluster.Allow("fra"))
+		w.PutOldRule("*", "fra", simcluster.Allow("fra"))
 		w.Stop("iad-1")
 		time.Sleep(15 * time.Second)
 
@@ -127,7 +127,7 @@ func TestConfineTakesARoomFromASite(t *testing.T) {
 		alice := w.connect("alice", "fra-1")
 		w.Say(alice, "~plant/old", "before the rule", 1)
 		w.Add("fra", "allow=fra")
-		ok(t, w.Put("~plant/*", "fra", "allow=fra"))
+		w.PutOldRule("~plant/*", "fra", simcluster.Allow("fra"))
 		time.Sleep(time.Minute) // until the site's copy has the room
 		if moved := w.moveMisplaced(call(w, admin.Confine, admin.ConfineArgs{App: "demo"})); moved != 1 {
 			t.Errorf("moved %d rooms", moved)

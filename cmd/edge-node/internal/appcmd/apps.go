@@ -23,7 +23,8 @@ filters and room placement rules.`,
 	}
 	rules := &cobra.Command{
 		Use: "rules", Short: "Manage room placement rules",
-		Long: `Manage the rules that choose the region for new rooms. Existing rooms do not move.
+		Long: `Manage the rules that choose the region for new rooms. Existing rooms move only if they
+break the --allow or --forbid of their rule.
 
 A pattern is a room ID, or a prefix followed by *. The first matching rule applies. If
 no rule matches, a room starts in a global group or a home region of the app. A room
@@ -60,15 +61,20 @@ home regions.`,
 }
 
 func (a *app) rulesPutCommand() *cobra.Command {
-	var first, transit bool
+	var first, transit, fewerCopies, exception, dryRun bool
 	var class cli.ClassFlags
 	var keeper *cli.Keeper
 	cmd := &cobra.Command{
 		Use: "put APP PATTERN REGION[,REGION…]", Short: "Add or replace a placement rule",
 		Long: `Add a rule at the end of the list, or replace the rule with the same pattern. The rule
-applies to new rooms almost immediately. Existing rooms keep their group and policy: the command
-names those that break --allow or --forbid, and "edge-node apps confine" moves them. A rule
-change never creates two rooms with the same ID. The rule of "apps confine --homes" stays last.
+applies to new rooms almost immediately. A rule change never creates two rooms with the same
+ID. The rule of "apps confine --homes" stays last.
+
+With --allow or --forbid, the command first prints what the rule does to copies, backups and
+clients. It then moves the app's older rooms that break a rule; if you interrupt it, the cluster
+continues. It changes nothing if those rooms would no longer survive the failure of a node,
+unless you pass --fewer-copies. It also fails if one rule would let rooms of another be stored
+against that rule's --allow or --forbid, unless you pass --exception.
 
 --survive, --allow and --forbid select groups with that placement policy. Each region in the rule needs a group with that policy.
 If a region has none, the command fails and shows the "edge-node groups add" command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
@@ -88,35 +94,39 @@ Nodes in regions that may not store a room refuse its clients with the error "re
 			if err := a.keepRule(cmd.Context(), keeper, args[0], args[1], &class, &transit); err != nil {
 				return err
 			}
-			rules, err := a.rules(cmd.Context(), admin.PutRule.Query(admin.PutRuleArgs{
+			return a.putRule(cmd.Context(), admin.PutRuleArgs{
 				ID: rand.Text(), App: args[0], Pattern: args[1], Homes: args[2],
 				First: first, Transit: transit, Survive: class.Survive, Allow: class.Allow, Forbid: class.Forbid,
-			}))
-			a.warnOfException(args[1], rules)
-			a.warnOfOlderRooms(cmd.Context(), args[0], rules)
-			return err
+				FewerCopies: fewerCopies, Exception: exception,
+			}, dryRun)
 		},
 	}
 	cmd.Flags().BoolVar(&first, "first", false, "insert a new rule at the start of the list")
 	cmd.Flags().BoolVar(&transit, "transit", false, "let nodes in any region serve the rooms without storing them")
+	cmd.Flags().BoolVar(&fewerCopies, "fewer-copies", false, fewerCopiesHelp)
+	cmd.Flags().BoolVar(&exception, "exception", false, "accept that a narrower rule overrides a residency rule")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print what the rule would do")
 	class.AddFlags(cmd)
 	keeper = cli.NewKeeper(cmd, "survive", "allow", "forbid", "transit")
 	return cmd
 }
 
 func (a *app) rulesDeleteCommand() *cobra.Command {
-	return &cobra.Command{
+	var fewerCopies bool
+	cmd := &cobra.Command{
 		Use: "delete APP PATTERN", Short: "Delete a placement rule",
-		Long:    "Delete the placement rule for a pattern. Existing rooms do not move.",
+		Long: `Delete the placement rule for a pattern. Existing rooms move only if they then break the
+--allow or --forbid of another rule. The cluster moves them in the background.`,
 		Example: "  edge-node apps rules delete demo 'eu/*'",
 		Args:    cli.RequireArgs("APP", "PATTERN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request := admin.DeleteRuleArgs{ID: rand.Text(), App: args[0], Pattern: args[1]}
-			rules, err := a.rules(cmd.Context(), admin.DeleteRule.Query(request))
-			a.warnOfOlderRooms(cmd.Context(), args[0], rules) // a later rule may now match the rooms
+			request := admin.DeleteRuleArgs{ID: rand.Text(), App: args[0], Pattern: args[1], FewerCopies: fewerCopies}
+			_, err := a.rules(cmd.Context(), admin.DeleteRule.Query(request))
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&fewerCopies, "fewer-copies", false, fewerCopiesHelp)
+	return cmd
 }
 
 // rules sends a query that returns an app's rules, and prints them.

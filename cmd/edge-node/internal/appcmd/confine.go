@@ -28,6 +28,8 @@ const (
 	maxListedGroups = 10
 )
 
+const fewerCopiesHelp = "accept that rooms no longer survive the failure of a node"
+
 // confineResult is the JSON output of "apps confine". Its plan describes what is left.
 type confineResult struct {
 	admin.ConfinePlan
@@ -39,8 +41,9 @@ func (a *app) appsConfineCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "confine APP", Short: "Move the rooms that break a residency rule",
 		Long: `Move an app's rooms that are older than their residency rule to groups with that rule's
-restrictions. The rooms stay available. With --homes, first add a last rule '*' that
-allows only the app's home regions, and the groups that it needs.
+restrictions. A new rule does that by itself, but one from release 0.7.0 or earlier does not.
+The rooms stay available. With --homes, first add a last rule '*' that allows only the app's
+home regions, and the groups that it needs.
 
 The command prints its plan, and starts without a prompt. If rooms would no longer survive
 the failure of a node, it changes nothing unless you pass --fewer-copies. It fails if
@@ -57,8 +60,7 @@ rooms are left or a group could not be checked. You can interrupt and repeat it.
 		},
 	}
 	cmd.Flags().BoolVar(&request.Homes, "homes", false, "also keep all other rooms in the app's home regions")
-	cmd.Flags().BoolVar(&request.FewerCopies, "fewer-copies", false,
-		"accept that rooms no longer survive the failure of a node")
+	cmd.Flags().BoolVar(&request.FewerCopies, "fewer-copies", false, fewerCopiesHelp)
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "only print the plan")
 	return cmd
 }
@@ -84,10 +86,18 @@ func (a *app) confine(ctx context.Context, request admin.ConfineArgs) (result co
 		a.say(noteLines("Blocked: ", result.Blockers)...)
 		return result, errors.New("the change is blocked, and nothing was changed")
 	}
+	return a.moveMisplaced(ctx, preview, result.ConfinePlan)
+}
+
+// moveMisplaced moves the rooms of a plan. preview is the request that finds what is left.
+func (a *app) moveMisplaced(
+	ctx context.Context, preview admin.ConfineArgs, plan admin.ConfinePlan,
+) (result confineResult, err error) {
+	result.ConfinePlan = plan
 	// A second pass finds the rooms that were created or have moved during the first.
 	for range 2 {
 		for _, g := range result.Groups {
-			result.Moved += a.confineGroup(ctx, request.App, g.Group)
+			result.Moved += a.confineGroup(ctx, preview.App, g.Group)
 		}
 		if result.ConfinePlan, err = cli.CallOp(ctx, a.App, admin.Confine, preview); err != nil {
 			return result, err
@@ -189,36 +199,52 @@ func (a *app) say(lines ...string) {
 	}
 }
 
-// warnOfOlderRooms follows a change of an app's rules. The change has succeeded, so a failure is only a warning.
-func (a *app) warnOfOlderRooms(ctx context.Context, app string, rules []admin.RuleInfo) {
-	if !slices.ContainsFunc(rules, restricts) {
-		return
+// putRule shows the effects of a residency rule before it stores it, and then waits for the older rooms to move.
+func (a *app) putRule(ctx context.Context, request admin.PutRuleArgs, dryRun bool) error {
+	var plan admin.ConfinePlan
+	if restricts := len(request.Allow)+len(request.Forbid) > 0; restricts || dryRun {
+		var err error
+		plan, err = cli.CallOp(ctx, a.App, admin.PlanRule, request)
+		if wire.Code(err) == wire.CodeNotFound && !dryRun { // an earlier release, or else the change fails likewise
+			return a.putRuleUnplanned(ctx, request)
+		}
+		if err != nil {
+			return err
+		}
+		a.say(misplacedLines(plan)...)
+		a.say(noteLines("Note: ", plan.Notes)...)
 	}
-	plan, err := cli.CallOp(ctx, a.App, admin.Confine, admin.ConfineArgs{App: app, DryRun: true})
-	if err != nil {
-		a.Warn("older rooms keep their group, and could not be checked against the rules: " + cli.ErrorLine(err))
-		return
+	if dryRun {
+		a.say(noteLines("Blocked: ", plan.Blockers)...)
+		a.say("This is only a preview. Nothing was changed.")
+		if a.JSON {
+			return a.PrintJSON(plan)
+		}
+		return nil
 	}
-	if len(plan.Groups) == 0 {
-		return
+	if _, err := a.rules(ctx, admin.PutRule.Query(request)); err != nil || len(plan.Groups) == 0 {
+		return err
 	}
-	for _, line := range misplacedLines(plan) {
-		a.Warn(cli.Printable(line))
+	preview := admin.ConfineArgs{App: request.App, FewerCopies: true, DryRun: true}
+	if _, err := a.moveMisplaced(ctx, preview, plan); err != nil {
+		a.Warn("the rule is in force, and the cluster keeps moving its older rooms; to check on them, run " +
+			shellcmd.Format("edge-node apps confine %s --dry-run", request.App))
 	}
-	a.Warn("the rules do not restrict older rooms, or their new messages, until you run " +
-		shellcmd.Format("edge-node apps confine %s", app))
+	return nil
 }
 
-func restricts(r admin.RuleInfo) bool { return len(r.Allow)+len(r.Forbid) > 0 }
-
-// warnOfException says that a rule without restrictions takes its rooms out of a restricted catch-all.
-func (a *app) warnOfException(pattern string, rules []admin.RuleInfo) {
-	own := slices.IndexFunc(rules, func(r admin.RuleInfo) bool { return r.Pattern == pattern })
-	all := slices.IndexFunc(rules, func(r admin.RuleInfo) bool { return r.Pattern == "*" && restricts(r) })
-	if own >= 0 && own < all && !restricts(rules[own]) {
-		a.Warn(fmt.Sprintf("rule %q has no --allow or --forbid, so its rooms can have copies where the rule "+
-			"'*' forbids them", pattern))
+// putRuleUnplanned is putRule for a node of release 0.7.0, which moves no room by itself.
+func (a *app) putRuleUnplanned(ctx context.Context, request admin.PutRuleArgs) error {
+	confine := admin.ConfineArgs{App: request.App, FewerCopies: request.FewerCopies}
+	request.FewerCopies, request.Exception = false, false
+	if _, err := a.rules(ctx, admin.PutRule.Query(request)); err != nil {
+		return err
 	}
+	if _, err := a.confine(ctx, confine); err != nil {
+		return fmt.Errorf("the rule is stored, but older rooms need %s: %w",
+			shellcmd.Format("edge-node apps confine %s", request.App), err)
+	}
+	return nil
 }
 
 // confineNewApp keeps a new app's rooms off the lenders outside its homes, and says what that means. It accepts

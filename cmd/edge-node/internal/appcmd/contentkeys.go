@@ -26,7 +26,7 @@ the file that the content_keys setting names. It does not contact a node.
 
 Nodes encrypt with the newest active key and decrypt with any key. Add the line to the
 key file on every node before the key becomes active (see --in). Nodes reload the file
-every minute.
+every minute. Once the app has an active key, a node without one rejects its messages.
 
 Keep a copy of the key. Without it, the messages cannot be decrypted.`,
 		Example: "  edge-node apps content-key demo >> content-keys\n  edge-node apps content-key demo --in 24h",

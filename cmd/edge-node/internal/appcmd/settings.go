@@ -76,7 +76,8 @@ they see the text as it grows, even if the hook rejects it in the end.
 or "auto", which means users in an open app and the backend in any other.
 
 --sealed requires encryption at rest. A node without a content key for the app rejects
-the app's messages; see "edge-node apps content-key".`
+the app's messages; see "edge-node apps content-key". The app's first active key turns it
+on. With --sealed=false it stays off, and nodes without a key store plain text.`
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var devices, origins, reserved, userSearch, guestSearch, turnURLs, turnSecretFile string

@@ -30,6 +30,8 @@ type createFlags struct {
 	keep    int
 	metrics string
 	region  string
+	// unencrypted accepts a new archive without a key for an app that requires encryption at rest.
+	unencrypted bool
 }
 
 func (a *app) backupCreateCommand() *cobra.Command {
@@ -55,6 +57,9 @@ region. The backup skips rooms that are not allowed there. If that region is not
 the cluster, the backup skips all restricted rooms. The data passes through the node
 that you connect to, so choose a node in an allowed region.
 
+A backup contains decrypted messages. So the first backup of an app that is encrypted at
+rest needs --key, or --unencrypted if the archive's storage is protected in another way.
+
 With --every, the command runs until you stop it and reports failures on standard error.
 --metrics writes the time and size of the last successful backup for the textfile
 collector of the Prometheus node_exporter.`,
@@ -68,6 +73,8 @@ collector of the Prometheus node_exporter.`,
 				return cli.Usagef("--every and --keep must not be negative")
 			case f.metrics != "" && filepath.Ext(f.metrics) != ".prom":
 				return cli.Usagef("invalid --metrics %q: the file name must end in .prom", f.metrics)
+			case f.unencrypted && f.key != "":
+				return cli.Usagef("--unencrypted and --key cannot be used together")
 			case f.every == 0:
 				return a.createBackup(cmd.Context(), &f)
 			}
@@ -79,6 +86,8 @@ collector of the Prometheus node_exporter.`,
 	cmd.Flags().BoolVar(&f.Full, "full", false, "create a full backup that does not depend on earlier backups")
 	cmd.Flags().BoolVar(&f.NoFiles, "no-files", false, "leave out attachments, for example if they are in a replicated bucket")
 	cmd.Flags().BoolVar(&f.AllowCiphertext, "allow-ciphertext", false, "accept messages that a node cannot decrypt; --keep may then delete their last readable backup")
+	cmd.Flags().BoolVar(&f.unencrypted, "unencrypted", false,
+		"start an archive without --key, although an app is encrypted at rest")
 	cmd.Flags().DurationVar(&f.every, "every", 0, "repeat at this interval, such as 1h, until stopped")
 	cmd.Flags().IntVar(&f.keep, "keep", 0, "keep only this many backups and delete older ones (default: keep all)")
 	cmd.Flags().StringVar(&f.region, "region", "", "region of the archive; rooms that are not allowed there are skipped")
@@ -136,6 +145,9 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	}
 	defer mesh.Close()
 	mesh.region = f.region
+	if err := f.checkEncrypted(ctx, archive, mesh); err != nil {
+		return nil, err
+	}
 	o := f.CreateOptions
 	var stop func()
 	o.Progress, stop = a.backupProgress("backup", nil)
@@ -163,6 +175,31 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 		a.recordBackup(ctx, mesh)
 	}
 	return m, err
+}
+
+// checkEncrypted refuses to begin writing the plain text of an app that is encrypted at rest. An archive that
+// has the app already goes on, because a scheduled backup must not stop when an app gets its first key.
+func (f *createFlags) checkEncrypted(ctx context.Context, archive *backup.Archive, mesh backup.Mesh) error {
+	if f.key != "" || f.unencrypted {
+		return nil
+	}
+	apps, err := mesh.Apps(ctx)
+	if err != nil {
+		return err
+	}
+	earlier, _, err := archive.List(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot read the earlier backups: %w", err)
+	}
+	for _, app := range apps {
+		covers := func(only string) bool { return only == "" || only == app.Name }
+		isArchived := slices.ContainsFunc(earlier, func(m *backup.Manifest) bool { return covers(m.App) })
+		if app.Sealed && covers(f.App) && !isArchived {
+			return cli.Usagef(`app %q is encrypted at rest, and its messages would be readable in %s: `+
+				`pass --key with a key from "edge-node backup key", or --unencrypted`, app.Name, f.at)
+		}
+	}
+	return nil
 }
 
 // recordBackup updates the nodes' backup metric. Nodes of 0.3.0 and earlier have none.

@@ -36,7 +36,8 @@ func (a *app) sitesAddCommand() *cobra.Command {
 
 The root CA issues the site's signer, so pass its folder with --offline if you have moved
 it. When the first node joins, the site gets its groups, and each app gets the rule that
-keeps the rooms SITE/* there.
+keeps the rooms SITE/* there. If a residency rule covers those rooms, the command fails
+unless you pass --exception.
 
 Repeat the command to give a site more apps or three nodes, to get a new join token, or
 to bring a removed site back on a new machine. An app cannot be taken from a site.`,
@@ -64,6 +65,7 @@ to bring a removed site back on a new machine. An app cannot be taken from a sit
 	f.IntVar(&site.Options.Groups, "groups", 0, "number of groups of a new site (default 1)")
 	f.BoolVar(&site.Options.ChatPage, "chat-page", true, "turn on the chat page of the apps, on all nodes")
 	f.BoolVar(&site.Options.Limited, "limited", false, "limit a new site to its own rooms and users, and give it none of the apps' secrets")
+	f.BoolVar(&site.Options.Exception, "exception", false, "exempt the rooms SITE/* from the apps' residency rules")
 	f.DurationVar(&life, "ttl", 24*time.Hour, "lifetime of the join tokens (at most one week)")
 	f.StringVar(&offline, "offline", "", offlineUsage)
 	cli.Must(cmd.MarkFlagDirname("offline"))
@@ -86,14 +88,6 @@ func (a *app) addSite(ctx context.Context, site admin.AddSiteArgs, offline strin
 	added, err := cli.CallOp(ctx, a.App, admin.AddSite, site)
 	if err != nil {
 		return err
-	}
-	for _, name := range site.Apps {
-		rules, err := cli.CallOp(ctx, a.App, admin.Rules, admin.RulesArgs{App: name})
-		if err != nil {
-			a.Warn(fmt.Sprintf("cannot check the residency rules of app %s: %s", name, cli.ErrorLine(err)))
-		} else if pattern := overriddenResidency(rules, site.Site); pattern != "" {
-			a.Warn(fmt.Sprintf("the residency rule %q of app %s does not apply to the rooms %s/*, whose copy can be in any region: to limit them, see edge-node apps rules", pattern, name, site.Site))
-		}
 	}
 	for i, t := range added.Tokens {
 		added.Tokens[i].Token = invitation(t.Token, cli.AddrsOf(mesh)[0])
@@ -118,22 +112,6 @@ func (a *app) addSite(ctx context.Context, site admin.AddSiteArgs, offline strin
 			shellcmd.Format("edge-node sites join --data %s --token %s", site.Site, t.Token))
 	}
 	return nil
-}
-
-// overriddenResidency returns the pattern of the residency rule that a site's own rule hides, or "".
-func overriddenResidency(rules []admin.RuleInfo, site string) string {
-	for _, r := range rules {
-		limits := len(r.Allow)+len(r.Forbid) > 0
-		prefix, wildcard := strings.CutSuffix(r.Pattern, "*")
-		broader := wildcard && strings.HasPrefix(site, prefix)
-		switch {
-		case broader && limits:
-			return r.Pattern
-		case broader, limits && r.Pattern == site+"/*":
-			return ""
-		}
-	}
-	return ""
 }
 
 // hasSigner reports whether a site exists and is not locked out.

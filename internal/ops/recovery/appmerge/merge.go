@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/residency"
 )
 
 // Report lists what became of the items of a backup's app. Its methods do not modify their arguments.
@@ -33,6 +34,9 @@ func (r *Report) DropDeletedKeys(app directory.App, deleted []directory.DeletedK
 func (r *Report) Adopt(unused, archived directory.App) directory.App {
 	app := archived
 	app.ChatPage = app.ChatPage || unused.ChatPage
+	if unused.Sealed {
+		app.Sealed, app.Unsealed = true, false
+	}
 	if app.TeamDomain != "" && unused.TeamDomain != "" {
 		app.TeamDomain = unused.TeamDomain
 	}
@@ -95,9 +99,13 @@ func (r *Report) Merge(app, archived directory.App) directory.App {
 		h.Since, h.Disabled = 0, false
 		return h.Kind, h.Name, h
 	}))
+	archived.Rules = r.withoutExceptions(app.Rules, archived.Rules)
 	for _, rule := range missing(r, app.Rules, archived.Rules, func(x directory.Rule) (string, string, any) { return "rule", x.Pattern, x }) {
-		app.Rules = insertRule(app.Rules, rule)
+		app.Rules = residency.Insert(app.Rules, rule)
 	}
+	archived.Settings = r.withoutRetention(app.Settings, archived.Settings)
+	archived.Unsealed, archived.Confining = false, ""
+	archived.Sealed = archived.Sealed && !app.Unsealed
 	archived.StoreVersion, archived.Restoring = "", "" // these are not the operator's settings
 	archived.RevocationLog, archived.KeptSignIns, archived.BeforeSendFunctions = false, false, ""
 	if archived.Guests && !app.Guests { // the operator may have turned them off
@@ -165,16 +173,33 @@ func missing[T any](r *Report, existing, archived []T, describe func(T) (kind, n
 	return added
 }
 
-// insertRule adds a rule before the first one that would hide it.
-func insertRule(rules []directory.Rule, rule directory.Rule) []directory.Rule {
-	i := slices.IndexFunc(rules, func(x directory.Rule) bool {
-		prefix, wildcard := strings.CutSuffix(x.Pattern, "*")
-		return wildcard && strings.HasPrefix(rule.Pattern, prefix)
+// withoutExceptions returns the archived rules, except those that would take rooms out of a residency rule.
+func (r *Report) withoutExceptions(existing, archived []directory.Rule) []directory.Rule {
+	return slices.DeleteFunc(slices.Clone(archived), func(rule directory.Rule) bool {
+		if slices.ContainsFunc(existing, func(x directory.Rule) bool { return x.Pattern == rule.Pattern }) {
+			return false
+		}
+		// The backup's own exceptions were accepted when they were made.
+		err := residency.CheckRules(residency.Insert(existing, rule), existing, archived)
+		if err != nil {
+			r.Add(admin.ItemFailed, "rule", rule.Pattern, err.Error())
+		}
+		return err != nil
 	})
-	if i < 0 {
-		i = len(rules)
+}
+
+// withoutRetention returns the archived settings without their retention. An app that has none keeps all
+// messages on purpose, and a merged limit would delete them.
+func (r *Report) withoutRetention(existing, archived directory.Settings) directory.Settings {
+	compare := func(name string, own, other uint32) {
+		if other != 0 && other != own {
+			r.Add(admin.ItemDiffers, "setting", name, fmt.Sprintf("%d in the backup, %d in the cluster", other, own))
+		}
 	}
-	return slices.Insert(slices.Clone(rules), i, rule)
+	compare("keep_s", existing.KeepS, archived.KeepS)
+	compare("keep_messages", existing.KeepMessages, archived.KeepMessages)
+	archived.KeepS, archived.KeepMessages = 0, 0
+	return archived
 }
 
 // mergeFields fills the zero fields of a struct. Reflection makes it cover future settings.

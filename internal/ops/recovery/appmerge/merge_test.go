@@ -40,7 +40,7 @@ func TestMerge(t *testing.T) {
 		items = append(items, item.Status+" "+item.Name)
 	}
 	if want := []string{
-		"differs open", "note retired", "merged leaked", "merged main", "differs reader", "merged login", "differs crm", "merged eu/*", "differs guests", "differs keep_s", "merged sends",
+		"differs open", "note retired", "merged leaked", "merged main", "differs reader", "merged login", "differs crm", "merged eu/*", "differs keep_s", "differs guests", "merged sends",
 	}; !slices.Equal(items, want) {
 		t.Errorf("got  %q\nwant %q", items, want)
 	}
@@ -82,5 +82,28 @@ func TestMergeNeverWidensGuestSearch(t *testing.T) {
 		if got := merged.EffectiveGuestSearch(); got != c.want {
 			t.Errorf("%+v with the backup's %+v has %q, want %q", c.existing, c.archived, got, c.want)
 		}
+	}
+}
+
+func TestMergeBringsNoRetention(t *testing.T) {
+	var report Report
+	archived := directory.App{Settings: directory.Settings{KeepS: 60, KeepMessages: 10}}
+	if merged := report.Merge(directory.App{}, archived); merged.KeepS != 0 || merged.KeepMessages != 0 {
+		t.Errorf("the app now keeps %d seconds and %d messages", merged.KeepS, merged.KeepMessages)
+	}
+	if len(report) != 2 || report[0].Status != admin.ItemDiffers || report[1].Name != "keep_messages" {
+		t.Errorf("the report is %+v", report)
+	}
+}
+
+func TestMergeLiftsNoRestriction(t *testing.T) {
+	var report Report
+	existing := directory.App{Rules: []directory.Rule{{Pattern: "*", Class: directory.Class{Allow: []string{"fra"}}}}}
+	archived := directory.App{Rules: []directory.Rule{{Pattern: "hr/*"}}, Settings: directory.Settings{Unsealed: true}}
+	if merged := report.Merge(existing, archived); !reflect.DeepEqual(merged, existing) {
+		t.Errorf("the app is now %+v", merged)
+	}
+	if len(report) != 1 || report[0].Status != admin.ItemFailed || report[0].Name != "hr/*" {
+		t.Errorf("the report is %+v", report)
 	}
 }
