@@ -27,66 +27,100 @@ func Run(ctx context.Context, c admin.Caller, node string) (r Result, _ error) {
 	if err != nil || info.Revoked {
 		return r, err
 	}
-	stopped, err := groupsThatNeed(ctx, c, node)
+	links, err := admin.Links.Call(ctx, c, admin.NoArgs{})
+	if err != nil {
+		return r, err
+	}
+	relayed := slices.DeleteFunc(links, func(l admin.LinkInfo) bool { return l.Path != "through "+node })
+	stopped, split, err := groupsThatNeed(ctx, c, node, relayed)
 	if err != nil {
 		return r, err
 	}
 	if r.Files, err = admin.FileStatus.Call(ctx, c, admin.NoArgs{}); wire.Code(err) == wire.CodeNotFound {
 		r.FilesUnknown, err = true, nil
 	}
-	r.Losses = strings.Join(revokeLosses(node, stopped, r.Files), "; ")
+	r.Losses = strings.Join(revokeLosses(node, stopped, split, r.Files), "; ")
 	return r, err
 }
 
-// groupsThatNeed returns the groups that have a quorum only with a node.
-func groupsThatNeed(ctx context.Context, c admin.Caller, node string) (ids []uint32, _ error) {
+// groupsThatNeed returns the groups that have a quorum only with a node's vote, and those that have one only
+// with the links that it relays.
+func groupsThatNeed(
+	ctx context.Context, c admin.Caller, node string, relayed []admin.LinkInfo,
+) (stopped, split []uint32, _ error) {
 	votesIn := map[string][]uint32{} // of the nodes that did not answer
 	for args := (admin.GroupsArgs{}); ; {
 		page, err := admin.Groups.Call(ctx, c, args)
 		if err != nil || len(page) == 0 || args.After != nil && page[0].ID <= *args.After {
-			return ids, err
+			return stopped, split, err
 		}
 		for _, g := range page {
 			for _, id := range g.Missing {
 				if _, known := votesIn[id]; !known {
 					info, err := admin.ShowNode.Call(ctx, c, admin.NodeArgs{Node: id})
 					if err != nil {
-						return nil, err
+						return nil, nil, err
 					}
 					votesIn[id] = info.Voter
 				}
 			}
 			if needsVote(g, node, votesIn) {
-				ids = append(ids, g.ID)
+				stopped = append(stopped, g.ID)
+			} else if needsRelay(g, node, votesIn, relayed) {
+				split = append(split, g.ID)
 			}
 		}
 		args.After = &page[len(page)-1].ID
 	}
 }
 
-// needsVote reports whether the voters that answered are a bare majority that includes node.
-func needsVote(g admin.GroupInfo, node string, votesIn map[string][]uint32) bool {
-	up, down, votes := 0, 0, false
+// votersOf returns the voters of a group that answered, and the size of its quorum.
+func votersOf(g admin.GroupInfo, votesIn map[string][]uint32) (up []string, quorum int) {
 	for _, r := range g.Replicas {
 		if r.Voter {
-			up, votes = up+1, votes || r.Node == node
+			up = append(up, r.Node)
 		}
 	}
+	all := len(up)
 	for _, id := range g.Missing {
 		if slices.Contains(votesIn[id], g.ID) {
-			down++
+			all++
 		}
 	}
-	return votes && up == (up+down)/2+1
+	return up, all/2 + 1
+}
+
+// needsVote reports whether the voters that answered are a bare majority that includes node.
+func needsVote(g admin.GroupInfo, node string, votesIn map[string][]uint32) bool {
+	up, quorum := votersOf(g, votesIn)
+	return slices.Contains(up, node) && len(up) == quorum
+}
+
+// needsRelay reports whether the other voters are a quorum, but none reaches one without the relayed links.
+func needsRelay(g admin.GroupInfo, node string, votesIn map[string][]uint32, relayed []admin.LinkInfo) bool {
+	up, quorum := votersOf(g, votesIn)
+	up = slices.DeleteFunc(up, func(v string) bool { return v == node })
+	couldLead := func(leader string) bool {
+		reached := slices.DeleteFunc(slices.Clone(up), func(v string) bool {
+			return slices.ContainsFunc(relayed, func(l admin.LinkInfo) bool {
+				return l.From == leader && l.To == v || l.From == v && l.To == leader
+			})
+		})
+		return len(reached) >= quorum
+	}
+	return len(up) >= quorum && !slices.ContainsFunc(up, couldLead)
 }
 
 // revokeLosses describes what revoking a node would destroy.
-func revokeLosses(node string, stopped []uint32, files admin.FileStatusInfo) (losses []string) {
+func revokeLosses(node string, stopped, split []uint32, files admin.FileStatusInfo) (losses []string) {
 	groups := func(ids []uint32) string {
 		return fmt.Sprintf("%s (%s)", count(len(ids), "group"), strings.Trim(fmt.Sprint(ids), "[]"))
 	}
 	if len(stopped) > 0 {
 		losses = append(losses, groups(stopped)+" would have no quorum without it")
+	}
+	if len(split) > 0 {
+		losses = append(losses, "it is the relay through which the voters of "+groups(split)+" have a quorum")
 	}
 	if sole := files.SoleReplicaOf[node]; len(sole) > 0 {
 		losses = append(losses, "it has the only replica of "+groups(sole))

@@ -24,6 +24,27 @@ func TestNeedsVote(t *testing.T) {
 	}
 }
 
+func TestNeedsRelay(t *testing.T) {
+	// The voters that answer, and the links that A relays.
+	for cluster, want := range map[string]bool{
+		"ABC": false, "ABC BC": true, "ABC CB": true, "ABC BD": false, "BCD BC": false, "BCD BC BD": false,
+		"BCD BC BD CD": true, "BC BC": true, "AB BC": false,
+	} {
+		words := strings.Fields(cluster)
+		g := admin.GroupInfo{ID: 1}
+		for _, r := range words[0] {
+			g.Replicas = append(g.Replicas, admin.ReplicaInfo{Node: string(r), Voter: true})
+		}
+		var relayed []admin.LinkInfo
+		for _, ends := range words[1:] {
+			relayed = append(relayed, admin.LinkInfo{From: ends[:1], To: ends[1:]})
+		}
+		if got := needsRelay(g, "A", nil, relayed); got != want {
+			t.Errorf("%s: %v", cluster, got)
+		}
+	}
+}
+
 func TestRevokeLosses(t *testing.T) {
 	files := admin.FileStatusInfo{OnlyOn: map[string]int{"a": 2}, SoleReplicaOf: map[string][]uint32{"b": {7}}, Unreachable: 1, Offline: []string{"c"}}
 	for node, want := range map[string]string{
@@ -32,7 +53,7 @@ func TestRevokeLosses(t *testing.T) {
 		"c": "it is offline and may have the only copy of 1 file",
 		"d": "",
 	} {
-		if got := strings.Join(revokeLosses(node, nil, files), "; "); got != want {
+		if got := strings.Join(revokeLosses(node, nil, nil, files), "; "); got != want {
 			t.Errorf("%s: %q, want %q", node, got, want)
 		}
 	}

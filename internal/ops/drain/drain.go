@@ -187,17 +187,16 @@ func (d *Drainer) Progress() admin.DrainInfo {
 
 // start starts the drain. Calling it again has no effect, except that it can force a
 // drain that is in progress.
-func (d *Drainer) start(user string, window time.Duration, force bool) error {
+func (d *Drainer) start(ctx context.Context, user string, window time.Duration, force bool) error {
+	if !force && !d.Draining() {
+		if err := d.checkDrain(ctx); err != nil {
+			return err
+		}
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.forced = d.forced || force; d.stage != admin.StageServing {
 		return nil
-	}
-	if groups := d.dependentGroups(); len(groups) > 0 && !d.forced {
-		if time.Since(d.cluster.Started) < startupGrace {
-			return wire.Errorf(wire.CodeStale, "%s has just started and does not yet know which other voters of groups %v are reachable", d.cluster.Node, groups).After(startupRetryDelay)
-		}
-		return wire.Errorf(wire.CodeConflict, "the rooms of groups %v would be unavailable without %s: the other reachable voters are not a quorum; wait for the missing voters, add a node to the region, or force the drain", groups, d.cluster.Node)
 	}
 	d.log.Warn("audit: draining the node", "by", user, "forced", d.forced)
 	d.stage, d.window = admin.StageLeads, window
@@ -246,13 +245,13 @@ func (d *Drainer) transferLeaderships(ctx context.Context, transferred chan<- st
 // forced. A leader that had not yet heard of the drain may have made this node a voter
 // since it started; that leader will give the vote to another node next.
 func (d *Drainer) awaitQuorums(ctx context.Context) {
-	for logged := false; ctx.Err() == nil; logged = true {
-		groups := d.dependentGroups()
-		if len(groups) == 0 || d.isForced() {
+	for logged := false; ctx.Err() == nil && !d.isForced(); logged = true {
+		err := d.checkDrain(ctx)
+		if err == nil {
 			return
 		}
 		if !logged {
-			d.log.Warn("the drain is waiting because some groups now need this node for their quorum", "groups", groups)
+			d.log.Warn("the drain is waiting because some groups now need this node for their quorum", "err", err)
 		}
 		backoff.Sleep(ctx, pollInterval)
 	}

@@ -69,7 +69,7 @@ func (d *Drainer) drainWhenVacated(ctx context.Context) {
 		}
 		err := d.cfg.HandOffFiles(ctx)
 		if err == nil {
-			err = d.start(directory.SystemApp, 0, false)
+			err = d.start(ctx, directory.SystemApp, 0, false)
 		}
 		if err != nil {
 			d.log.Warn("the node is leaving but cannot drain yet", "err", err)

@@ -43,12 +43,12 @@ func (d *Drainer) drainNode(ctx context.Context, node string, args peerop.DrainA
 	return query.Call(ctx, d.cfg.Registry, node, peerop.Drain, args)
 }
 
-func (d *Drainer) drainSelf(_ context.Context, _ relay.Peer, args peerop.DrainArgs) (admin.DrainInfo, error) {
+func (d *Drainer) drainSelf(ctx context.Context, _ relay.Peer, args peerop.DrainArgs) (admin.DrainInfo, error) {
 	window, err := parseWindow(args.Window)
 	if err != nil {
 		return admin.DrainInfo{}, err
 	}
-	if err := d.start(args.User, window, args.Force); err != nil {
+	if err := d.start(ctx, args.User, window, args.Force); err != nil {
 		return admin.DrainInfo{}, err
 	}
 	return d.Progress(), nil

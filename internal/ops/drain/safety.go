@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
@@ -25,13 +26,42 @@ func (d *Drainer) dependentGroups() (ids []uint32) {
 		localVoters[s.ID] = s.Voters
 	}
 	c := d.cluster
-	available := func(node string) bool { return c.Reachable(node) && !c.Draining(node) && !c.State().IsRevoked(node) }
+	needed := func(voters []string) bool { return neededForQuorum(c.Node, voters, d.isAvailable) }
 	for _, g := range c.AllGroups() {
-		if neededForQuorum(c.Node, g.Replicas().Voters, available) || neededForQuorum(c.Node, localVoters[g.ID], available) {
+		if needed(g.Replicas().Voters) || needed(localVoters[g.ID]) {
 			ids = append(ids, g.ID)
 		}
 	}
 	return ids
+}
+
+func (d *Drainer) isAvailable(node string) bool {
+	c := d.cluster
+	return c.Reachable(node) && !c.Draining(node) && !c.State().IsRevoked(node)
+}
+
+// checkDrain returns an error if a group would lose its quorum without this node's vote or links.
+func (d *Drainer) checkDrain(ctx context.Context) error {
+	c, voters := d.cluster, map[uint32][]string{}
+	for _, g := range c.AllGroups() {
+		voters[g.ID] = g.Replicas().Voters
+	}
+	// The votes come last, because another node may start to drain while the links are gathered.
+	if len(d.dependentGroups()) == 0 {
+		if err := d.checkLinks(ctx, c.Node, voters); err != nil {
+			return err
+		}
+	}
+	groups := d.dependentGroups()
+	switch {
+	case len(groups) == 0:
+		return nil
+	case time.Since(c.Started) < startupGrace:
+		return wire.Errorf(wire.CodeStale, "%s has just started and does not yet know which other voters of groups %v "+
+			"are reachable", c.Node, groups).After(startupRetryDelay)
+	}
+	return wire.Errorf(wire.CodeConflict, "the rooms of groups %v would be unavailable without %s: the other reachable "+
+		"voters are not a quorum; wait for the missing voters, add a node to the region, or force the drain", groups, c.Node)
 }
 
 // neededForQuorum reports whether node is a voter and the other available voters are no quorum.
@@ -56,31 +86,37 @@ func (d *Drainer) checkLeave(ctx context.Context, node directory.Node) error {
 			reasons = append(reasons, fmt.Sprintf("no other node signs certificates for %s: first make another node a signer (edge-node cluster region REGION --again), or let one join (edge-node join-token create --signer)", strings.Join(regions, " and ")))
 		}
 	}
-	ofGroups := d.whyGroupsNeed(node)
+	ofGroups, voters := d.whyGroupsNeed(node)
 	if reasons = append(reasons, ofGroups...); len(ofGroups) > 0 && d.canClose(node.Region) {
 		reasons = append(reasons, "add a node first or, to give up the region, run "+
 			shellcmd.Format("edge-node regions close %s", node.Region))
 	}
-	if len(reasons) == 0 {
+	switch {
+	case len(reasons) > 0:
+		return wire.Errorf(wire.CodeConflict, "%s cannot leave: %s", node.ID, strings.Join(reasons, "; "))
+	case d.cluster.BeyondUplink(node.ID): // it checks its links before it drains
 		return nil
 	}
-	return wire.Errorf(wire.CodeConflict, "%s cannot leave: %s", node.ID, strings.Join(reasons, "; "))
+	return d.checkLinks(ctx, node.ID, voters)
 }
 
-// whyGroupsNeed describes the groups that would keep their replica on a leaving node.
-func (d *Drainer) whyGroupsNeed(node directory.Node) (reasons []string) {
+// whyGroupsNeed describes the groups that would keep their replica on a leaving node. It also returns the
+// voters that each group would have afterwards.
+func (d *Drainer) whyGroupsNeed(node directory.Node) (reasons []string, voters map[uint32][]string) {
 	nodes := d.cluster.Nodes()
 	for i := range nodes {
 		if nodes[i].Node == node.ID {
 			nodes[i].State = geo.Leaving
 		}
 	}
+	voters = map[uint32][]string{}
 	for _, g := range d.cluster.AllGroups() {
-		if reason := d.whyReplicaStays(node.ID, g, nodes); reason != "" {
+		var reason string
+		if voters[g.ID], reason = d.simulateLeave(node.ID, g, nodes); reason != "" {
 			reasons = append(reasons, fmt.Sprintf("group %d: %s", g.ID, reason))
 		}
 	}
-	return reasons
+	return reasons, voters
 }
 
 // canClose reports whether a region is open, and another could take over.
@@ -92,12 +128,12 @@ func (d *Drainer) canClose(region string) bool {
 	return c.Supports(directory.LevelRelease06) && slices.ContainsFunc(c.StoringRegions(), func(other string) bool { return other != region })
 }
 
-// whyReplicaStays simulates the placement of a group and returns why its replica would
-// remain on node, or "" if it would move.
-func (d *Drainer) whyReplicaStays(node string, g directory.Group, nodes []geo.NodeState) string {
+// simulateLeave simulates the placement of a group. It returns the final voters, and why the group's
+// replica would remain on node, or "" if it would move.
+func (d *Drainer) simulateLeave(node string, g directory.Group, nodes []geo.NodeState) (voters []string, why string) {
 	r := g.Replicas()
 	if !hasReplica(node, r.Voters, r.Learners) {
-		return ""
+		return r.Voters, ""
 	}
 	now := geo.Config{Voters: r.Voters, Learners: r.Learners}
 	for _, n := range nodes {
@@ -110,9 +146,9 @@ func (d *Drainer) whyReplicaStays(node string, g directory.Group, nodes []geo.No
 	}
 	final, reason := geo.Outcome(now, func(c geo.Config) geo.Placement { return d.cfg.Wanted(g, nodes, c) })
 	if hasReplica(node, final.Voters, final.Learners) {
-		return reason
+		return final.Voters, reason
 	}
-	return ""
+	return final.Voters, ""
 }
 
 // UnsignedRegions returns the regions whose certificates nobody would renew without the departing nodes.
