@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,7 @@ func TestConsole(t *testing.T) {
 	c.step("support", console.supportsUser)
 	c.step("drain", console.drainsNode)
 	c.step("app administrator", console.limitsAdministrator)
+	c.step("replaced session", console.noticesReplacedSession)
 	c.step("end of session", console.endsSession)
 }
 
@@ -123,7 +125,7 @@ func (c console) limitsAdministrator() {
 		c.visit(path, "Page not found")
 	}
 	for method, request := range map[string]object{"NodeService/ListNodes": {}, "AppService/ListApps": {}, "AppService/ListKeys": {"app": "myapp"}} {
-		if response := c.try("", method, request); response["code"] != "permission_denied" && response["code"] != "not_found" {
+		if response := c.try("shop", method, request); response["code"] != "permission_denied" && response["code"] != "not_found" {
 			c.t.Errorf("%s answers the administrator of shop with %v", method, response)
 		}
 	}
@@ -136,6 +138,25 @@ func (c console) limitsAdministrator() {
 	c.inspect("chinese")
 	c.switchTo("English", "en")
 	c.sees("App administrator")
+}
+
+// noticesReplacedSession replaces the cookie behind the page's back, as a sign-in in another tab does.
+func (c console) noticesReplacedSession() {
+	c.visit("apps/shop/users/twin")
+	c.push("Suspend")
+	_, code, _ := strings.Cut(c.link("--app", "myapp", "--name", "maria"), "#code=")
+	code, _ = url.QueryUnescape(code)
+	c.do("signs in to another app", chromedp.Evaluate[chromedp.Void](`fetch('session', {
+		method: 'POST', headers: {'Starling-Console': '1'}, body: JSON.stringify({code: `+quote(code)+`}),
+	}).then(() => {})`, chromedp.EvalAwaitPromise))
+	c.script("confirms, unless the page has noticed", `document.querySelector('dialog[open] form')?.requestSubmit()`)
+	c.sees("Another tab has signed in")
+	if got := c.call("myapp", "ModerationService/GetSuspensions", object{"users": []string{"twin"}}); len(got) > 0 {
+		c.t.Errorf("the page of shop has suspended a user of myapp: %v", got)
+	}
+	c.follow(c.link("--app", "shop", "--name", "maria"))
+	c.misses("Another tab has signed in")
+	c.visit("apps/shop/rooms/support", "support")
 }
 
 // switchTo chooses a language and waits for the reload, during which scripts fail.

@@ -19,14 +19,14 @@ import (
 // identity returns the rights with which a session acts in an app, or in the cluster if app is empty.
 // Inside an app, operators and its administrators have the rights of its backend.
 func (c *Console) identity(s session, app string) (edge.Identity, error) {
-	id := edge.Identity{App: cmp.Or(app, s.App), User: userOf(s.Name), Lacks: grant.Scope(s.Lacks), Signer: s.Signer}
+	id := edge.Identity{App: app, User: userOf(s.Name), Lacks: grant.Scope(s.Lacks), Signer: s.Signer}
 	id.ActAs = id.Lacks&grant.ActAs == 0
 	switch {
-	case id.App == "":
+	case s.App != "" && app != s.App:
+		return id, cluster.NoApp(app) // the same answer whether or not it exists
+	case app == "":
 		id.App, id.ActAs, id.Operator = directory.SystemApp, false, true
 		return id, nil
-	case s.App != "" && id.App != s.App:
-		return id, cluster.NoApp(app) // the same answer whether or not it exists
 	}
 	return id, c.checkApp(id.App)
 }
@@ -54,6 +54,16 @@ func (c *Console) callerOf(token string) (api.Caller, error) {
 	}), nil
 }
 
+// checkNamedApp refuses a call of an app's session unless it names that app. A browser's tabs share one
+// cookie, so a later sign-in may have replaced the session that the calling page shows.
+func checkNamedApp(s session, escapedApp string) error {
+	if app, _ := url.PathUnescape(escapedApp); s.App == "" || app == s.App {
+		return nil
+	}
+	return wire.Errorf(wire.CodeConflict,
+		"this browser is signed in to the app %q, which the call does not name: reload the page", s.App)
+}
+
 // call passes a request to the API if the role allows it, and audits it unless it only reads.
 func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 	s, err := c.authenticate(w, r)
@@ -66,7 +76,7 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 	}
 	method, app := r.PathValue("method"), r.Header.Get(appHeader)
 	fields := fieldsOf(body)
-	if err := authorize(s, r.PathValue("service"), method, fields); err != nil {
+	if err := cmp.Or(checkNamedApp(s, app), authorize(s, r.PathValue("service"), method, fields)); err != nil {
 		c.audit(s, app, method, fields, err)
 		return err
 	}

@@ -31,7 +31,7 @@ const (
 	// pageHeader must be on every request but those for the page's files. A page of another origin
 	// cannot send it without a CORS preflight, which the console never allows.
 	pageHeader = "Starling-Console"
-	// appHeader names the app in which a call acts, percent-encoded.
+	// appHeader names the app in which a call acts, percent-encoded. Only operators may omit it.
 	appHeader = "Starling-App"
 )
 
@@ -123,6 +123,8 @@ func writeError(w http.ResponseWriter, err error) {
 		code, status = "not_found", http.StatusNotFound
 	case wire.CodeBadRequest:
 		code, status = "invalid_argument", http.StatusBadRequest
+	case wire.CodeConflict:
+		code, status = "aborted", http.StatusConflict
 	case wire.CodeTooLarge:
 		code, status = "resource_exhausted", http.StatusTooManyRequests
 	}

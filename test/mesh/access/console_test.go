@@ -50,6 +50,11 @@ func (c *consoleTab) do(method, path, body string) (int, string) {
 			c.t.Errorf("unprotected cookie: %v", c.cookie)
 		}
 	}
+	if path == "session" && response.StatusCode == http.StatusOK { // as the page does
+		var session struct{ App string }
+		ok(c.t, json.Unmarshal(answer, &session))
+		c.header.Set("Starling-App", session.App)
+	}
 	return response.StatusCode, string(answer)
 }
 
@@ -203,7 +208,7 @@ func TestConsoleRefusesEveryCallOfStrangers(t *testing.T) {
 			body, _ := json.Marshal(request)
 			nobody.call(401, method, string(body))
 			forger.call(401, method, string(body))
-			other.call(404, method, string(body))
+			other.call(409, method, string(body))
 			service, _, _ := strings.Cut(method, "/")
 			if request["app"] != nil || slices.Contains(strings.Fields("MeshService NodeService GroupService ForecastService HealthService"), service) {
 				if status, answer := direct.do("POST", "api/starling.api.v1."+method, string(body)); status != 400 && status != 403 && status != 404 {
@@ -213,6 +218,31 @@ func TestConsoleRefusesEveryCallOfStrangers(t *testing.T) {
 		}
 		if apps := direct.call(200, "AppService/GetApp", "{}"); len(methods) < 100 || !strings.Contains(apps, `"other"`) {
 			t.Errorf("tried %d methods; the administrator's own app is %s", len(methods), apps)
+		}
+	})
+}
+
+// A browser's tabs share one cookie, which a sign-in replaces.
+func TestConsoleActsOnlyOnTheNamedApp(t *testing.T) {
+	inConsole(t, []string{"fra"}, func(t *testing.T, w *simcluster.World, _ *simcluster.Words) {
+		const suspend, check = "ModerationService/SuspendUser", "ModerationService/GetSuspensions"
+		isSuspended := func(app string) bool {
+			return strings.Contains(signedIn(w, 0, "vi", app).call(200, check, `{"users":["bob"]}`), `"bob"`)
+		}
+		demo, cluster, latest := signedIn(w, 0, "ana", "demo"), signedIn(w, 0, "ana"), signedIn(w, 0, "ana", "other")
+		operator := cluster.cookie
+		for _, stale := range []*consoleTab{demo, cluster} {
+			stale.cookie = latest.cookie
+			stale.call(409, suspend, `{"user":"bob"}`)
+			stale.call(409, "RoomService/ListRooms", "{}")
+		}
+		if isSuspended("demo") || isSuspended("other") {
+			t.Error("a tab with a replaced session has suspended a user")
+		}
+		demo.cookie = operator
+		demo.call(200, suspend, `{"user":"bob"}`)
+		if !isSuspended("demo") || isSuspended("other") {
+			t.Error("with an operator's cookie, the tab has not acted on its own app alone")
 		}
 	})
 }

@@ -92,6 +92,7 @@ func (w *ssoWorld) fetch(node, status int, address, body string) string {
 	ok(w.T, err)
 	if r.Header.Set("Starling-Console", "1"); body != "" {
 		r.Method = "POST"
+		r.Header.Set("Starling-App", "demo")
 	}
 	browser := http.Client{Transport: w.routes[node], Jar: w.jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	response, err := browser.Do(r)

@@ -54,14 +54,20 @@ async function request<T>(method: string, url: string, body?: object, headers: R
   throw new ApiError(response.status, json?.code ?? '', json?.message ?? t('The server sent an unexpected response (HTTP {0}).', response.status))
 }
 
-/** Calls an API method. With inApp, an operator calls it as that app's backend would. */
+/**
+ * Calls an API method. With inApp, an operator calls it as that app's backend would.
+ *
+ * Tabs share one cookie, so each call names the app that this tab shows, and the node refuses it for another.
+ */
 export async function call<M extends keyof Methods>(method: M, args: Methods[M]['request'], inApp?: string): Promise<Methods[M]['response']> {
   const caller = session.peek()
-  const headers = inApp && caller?.role === 'operator' ? { 'Starling-App': encodeURIComponent(inApp) } : undefined
+  const app = inApp || caller?.app
   try {
-    return await request('POST', `api/starling.api.v1.${method}`, args, headers)
+    return await request('POST', `api/starling.api.v1.${method}`, args, app ? { 'Starling-App': encodeURIComponent(app) } : undefined)
   } catch (error) {
-    if ((error as ApiError).status === 401 && session.peek() === caller) endSession(t('Your session has ended. Sign in again.'))
+    const { status } = error as ApiError
+    if (status === 401 && session.peek() === caller) endSession(t('Your session has ended. Sign in again.'))
+    if (status === 409 && session.peek() === caller) await resume() // it is the answer to a call for another app
     throw error
   }
 }
@@ -101,7 +107,9 @@ export async function resume() {
   const before = session.peek()
   try {
     const now = await request<Session>('GET', 'session')
-    startSession(before?.name === now.name && before.access === now.access && before.expires === now.expires ? before : now)
+    const isSame = JSON.stringify(before) === JSON.stringify(now)
+    startSession(before && isSame ? before : now)
+    if (before && before.app !== now.app) signInProblem.value = t('Another tab has signed in, which replaced the session of this tab.')
   } catch (error) {
     const { status, message } = error as ApiError
     if (status === 401) endSession(before ? t('Your session has ended. Sign in again.') : '')

@@ -2,6 +2,7 @@
 export const common = {
   'The node does not respond. Check your connection, or open the console of another node.': '节点没有响应。请检查网络连接，或打开另一个节点的控制台。',
   'The server sent an unexpected response (HTTP {0}).': '服务器返回了意外的响应（HTTP {0}）。',
+  'Another tab has signed in, which replaced the session of this tab.': '另一个标签页已登录，取代了此标签页的会话。',
   'Your session has ended. Sign in again.': '会话已结束，请重新登录。',
   'This sign-in link has expired or was already used. Create a new one.': '此登录链接已过期或已被使用，请重新生成。',
   'Signing out was not confirmed: {0}': '未能确认退出登录：{0}',
