@@ -7,6 +7,12 @@ var (
 	MailInvitation = Define[MailInvitationArgs, MailedInvitation](Spec{
 		Name: "signins.mail", Permission: AppManage, Audit: AuditLeadingArgs,
 	})
+	// ImportAddress records the unverified address of an imported user, so that inviting the address mails
+	// that user's invitation instead of creating another user. It sends nothing. It skips whom
+	// [MailInvitationArgs.NewOnly] skips, and then returns the reason.
+	ImportAddress = Define[ImportAddressArgs, string](Spec{
+		Name: "signins.address.import", Permission: AppManage, Audit: AuditFirstArg,
+	})
 	// SignIns returns a user's devices and open invitations, oldest first.
 	SignIns = Define[SignInsArgs, []SignIn](Spec{Name: "signins", Permission: RoomRead})
 	// EndSignIn signs a device out or cancels an invitation, and reports whether it existed.
@@ -50,6 +56,12 @@ type MailedInvitation struct {
 	Expires int64  `json:"expires_ms,omitzero"`
 	// Skipped says why NewOnly has prevented the mail.
 	Skipped string `json:"skipped,omitzero"`
+}
+
+// ImportAddressArgs are the arguments of [ImportAddress].
+type ImportAddressArgs struct {
+	App           string `arg:"app"`
+	User, Address string
 }
 
 // SignInsArgs are the arguments of [SignIns].

@@ -11,7 +11,7 @@ const pastedSheet = "\ufeffEmail\tLast name\tFirst name\r\n" +
 	"emile@example.com\tZola\tÉmile\r\n" +
 	"\tSUM(A1)\t=\r\n" +
 	"not an address\tTypo\tTom\r\n" +
-	"ZOE@example.com\tAgain\tZoë\r\n"
+	"ZOE@example.com\tAdams\tZoë\r\n"
 
 var invitationLink = regexp.MustCompile(`https://\S+#invite=\S+`)
 
@@ -52,6 +52,32 @@ func TestInviteListAndAppoint(t *testing.T) {
 
 	retryInvitation(alice)
 	swapAdministrators(alice, zoe)
+}
+
+func TestInviteListByChosenColumns(t *testing.T) {
+	t.Parallel()
+	n := setUp(t)
+	alice := browse(t, "alice", n.readmeInvitations(t, "import")[0])
+	alice.resize(1280, 800, 1)
+	alice.click("Accept invitation")
+	alice.click("Invite a colleague")
+	alice.click("Use email or a list")
+	alice.fill("Names and email addresses", "Name,Manager Email,Mailbox,Status\n"+
+		"Ida Moss,lead@example.com,ida@example.com,Member\nJon Beck,lead@example.com,jon@example.com,Deactivated")
+	alice.click("Check the list")
+	ticks := func(want string) {
+		alice.until("sees only the ticks "+want, `(want) =>
+			[...document.querySelectorAll('.invitees li:has(:checked) bdi')].map((e) => e.innerText).join() === want`, want)
+	}
+	alice.adminView("list-without-address", "Choose the column with each person’s own address")
+	ticks("")
+	alice.script("chooses the third column", `{
+		const select = document.querySelector('dialog select[name=email]')
+		select.value = '3'
+		select.dispatchEvent(new Event('change', {bubbles: true}))
+	}`)
+	ticks("Ida Moss,ida@example.com")
+	alice.adminView("list-columns", "The list says “Deactivated”.")
 }
 
 // retryInvitation invites again while the page cannot reach the node.

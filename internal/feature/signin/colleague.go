@@ -37,6 +37,7 @@ const (
 	statusExists       = "exists"
 	statusDeactivated  = "deactivated"
 	statusNotRenewable = "not_renewable"
+	statusImported     = "imported" // and cannot be mailed
 )
 
 var (
@@ -237,6 +238,8 @@ func (s *Service) deliver(ctx context.Context, device record, v invitee, languag
 		result.Status = statusDeactivated
 	case !v.isPending() || v.wasOnline:
 		result.Status = statusExists
+	case way == undeliverable && v.Imported:
+		result.Status = statusImported
 	case way == undeliverable:
 		result.Status = statusNotRenewable
 	case way == byLink:
@@ -255,7 +258,10 @@ func (s *Service) deliver(ctx context.Context, device record, v invitee, languag
 
 // serveList serves the action read-list, which shows an administrator how a pasted list is understood.
 func (s *Service) serveList(w http.ResponseWriter, r *http.Request) error {
-	var body struct{ Secret, Text string }
+	var body struct {
+		Secret, Text string
+		Columns      *peoplelist.Choice
+	}
 	if json.NewDecoder(http.MaxBytesReader(w, r.Body, maxListRequestBytes)).Decode(&body) != nil {
 		return errBadList
 	}
@@ -275,5 +281,5 @@ func (s *Service) serveList(w http.ResponseWriter, r *http.Request) error {
 		peoplelist.List
 		Email bool `json:"email"`
 	}
-	return respond(w, answer{peoplelist.Parse(body.Text), s.cfg.Email.Enabled(ctx, c.app)}, nil)
+	return respond(w, answer{peoplelist.Parse(body.Text, body.Columns), s.cfg.Email.Enabled(ctx, c.app)}, nil)
 }

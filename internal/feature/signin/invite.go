@@ -51,6 +51,7 @@ type Invitation struct {
 	channels []string
 	first    bool   // see record.First
 	address  string // see record.Address
+	imported bool   // see invitee.Imported
 }
 
 // Invite stores an invitation, and returns its secret code.

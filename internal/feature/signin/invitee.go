@@ -48,6 +48,9 @@ type invitee struct {
 	LinkHolder string `json:"link_holder,omitzero"`
 	// ByOperator means that an operator or the backend has chosen the address.
 	ByOperator bool `json:"by_operator,omitzero"`
+	// Imported means that an import has recorded the address, and nobody has been mailed at it. It needs
+	// feature level 8.
+	Imported bool `json:"imported,omitzero"`
 	// Mailed is when the relay last took an invitation, in Unix milliseconds.
 	Mailed int64 `json:"mailed,omitzero"`
 	// Epoch is that of the inbox. A recovery with data loss ends the LinkHolder's right to a new link,
@@ -201,7 +204,9 @@ func (s *Service) invitationState(ctx context.Context, app, user, by string) (st
 		return state, err
 	case v.hasSignedIn(records):
 		return admin.InvitationState{State: admin.InvitationAccepted}, nil
-	case v.isPending() && v.LinkHolder == "" && v.Mailed == 0:
+	case v.Imported && len(records) == 0:
+		state.State = admin.InvitationNone
+	case v.isPending() && v.LinkHolder == "" && v.Mailed == 0 && !v.hasLinkOnly(records):
 		state.State = admin.InvitationUnsent
 	case slices.ContainsFunc(records, func(rec record) bool { return s.isOpen(v, rec) }):
 		state.State = admin.InvitationOpen
@@ -217,6 +222,11 @@ func (s *Service) invitationState(ctx context.Context, app, user, by string) (st
 func (v invitee) hasSignedIn(records []record) bool {
 	isDevice := func(rec record) bool { return rec.Used != 0 }
 	return v.Accepted != "" || v.wasOnline || slices.ContainsFunc(records, isDevice)
+}
+
+// hasLinkOnly reports whether an operator has invited an imported user by link, and nobody by mail.
+func (v invitee) hasLinkOnly(records []record) bool {
+	return v.Imported && !slices.ContainsFunc(records, func(rec record) bool { return rec.Address != "" })
 }
 
 func (s *Service) isOpen(v invitee, rec record) bool {

@@ -69,7 +69,7 @@ func (s *Service) recordMail(ctx context.Context, i Invitation) {
 		if err != nil || !v.isPending() || v.Address != i.address {
 			return err
 		}
-		v.Mailed, v.LinkHolder = s.cfg.Cluster.Now().UnixMilli(), ""
+		v.Mailed, v.LinkHolder, v.Imported = s.cfg.Cluster.Now().UnixMilli(), "", false
 		return s.writeInvitee(ctx, &v)
 	})
 }
@@ -158,6 +158,33 @@ func (s *Service) mailInvitation(
 	return result, sent.failure
 }
 
+// importAddress handles admin.ImportAddress.
+func (s *Service) importAddress(
+	ctx context.Context, p relay.Peer, a admin.ImportAddressArgs,
+) (skipped string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if p.Lacks != 0 || p.Rooms != "" { // an administrator can have an invitation mailed to the address
+		return "", errNarrowToken
+	}
+	i := Invitation{App: a.App, User: a.User, Signer: p.Signer, imported: true}
+	err = cmp.Or(s.cfg.Cluster.Require(directory.LevelRelease08, "importing addresses"), s.checkInvitation(i))
+	if err != nil {
+		return "", err
+	}
+	if i.address, err = email.ParseAddress(a.Address); err != nil {
+		return "", err
+	}
+	err = retries.Do(ctx, func() error {
+		v, err := s.readInvitee(ctx, i.App, i.User, true)
+		if err == nil && v.AddressHash != hashAddress(i.address) {
+			skipped, err = s.bindAddress(ctx, &i, true)
+		}
+		return err
+	})
+	return skipped, err
+}
+
 func (s *Service) checkMailing(ctx context.Context, p relay.Peer, i Invitation) error {
 	switch app, exists := s.cfg.Cluster.State().App(i.App); {
 	case p.Lacks != 0 || p.Rooms != "":
@@ -204,6 +231,7 @@ func (s *Service) bindAddress(ctx context.Context, i *Invitation, newOnly bool) 
 	i.first = !old.hasSignedIn(records)
 	if i.first {
 		v.Address, v.ByOperator, v.Stamp = i.address, true, s.cfg.Access.Stamp(i.App, i.User, i.Signer)
+		v.Imported = i.imported
 	} else {
 		v.Accepted = cmp.Or(old.Accepted, acceptedEarlier)
 	}
@@ -226,7 +254,7 @@ func (s *Service) whyNotNew(ctx context.Context, v invitee, records []record, ad
 		return "", err
 	case v.hasSignedIn(records) || usesLogin:
 		return "has signed in before", nil
-	case v.isPending() && v.Address != address, slices.ContainsFunc(records, isOtherLink):
+	case v.isPending() && !v.Imported && v.Address != address, slices.ContainsFunc(records, isOtherLink):
 		return "has another invitation", nil
 	case s.hasOpenMail(ctx, v):
 		return "was mailed an invitation that is still valid", nil

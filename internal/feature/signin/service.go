@@ -117,6 +117,7 @@ func New(cfg Config) *Service {
 	s.untilLeak, s.leak = context.WithCancel(context.Background())
 	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
 	query.Handle(cfg.Registry, admin.MailInvitation, s.mailInvitation)
+	query.Handle(cfg.Registry, admin.ImportAddress, s.importAddress)
 	cfg.Team.ReadInvitationsWith(s.invitationState)
 	query.Handle(cfg.Registry, admin.SignIns, s.list)
 	query.Handle(cfg.Registry, admin.EndSignIn, s.end)

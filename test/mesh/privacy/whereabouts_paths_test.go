@@ -64,7 +64,7 @@ var roomlessOperations = strings.Fields(`apps.admins apps.admins.add apps.admins
 	push.register push.results push.test push.unregister reports reports.close rooms rooms.find rooms.involving
 	rooms.missing rooms.reach signins signins.end signins.invite team.suspend team.users users.avatar.set users.block
 	users.blocks users.disconnect users.forget users.home users.home.set users.list users.online users.profiles
-	signins.mail team.admins.add team.admins.remove team.invitations
+	signins.address.import signins.mail team.admins.add team.admins.remove team.invitations
 	team.external team.external.set users.external users.external.import users.external.set
 	users.set users.suspend users.suspended users.unblock`)
 

@@ -21,6 +21,19 @@ export interface ListedPerson extends Invitee {
   line: number
   guessed?: boolean
   maybe_title?: boolean
+  doubtful_address?: boolean
+  /** Set if the list says that this is no active member. */
+  status?: string
+}
+
+/** The numbers of the columns to take, from 1. */
+export type Columns = Partial<Record<'name' | 'first_name' | 'last_name' | 'email' | 'status', number>>
+
+export interface Table {
+  columns: { heading?: string; example?: string }[]
+  taken: Columns
+  /** The table has addresses, but does not say which are the people's own. */
+  needs_email?: boolean
 }
 
 export interface Skipped {
@@ -32,6 +45,7 @@ export interface Skipped {
 export interface ParsedList {
   people: ListedPerson[]
   skipped: Skipped[]
+  table?: Table
   /** Whether the app sends mail. */
   email: boolean
 }
@@ -84,7 +98,7 @@ async function request<T>(action: 'invite' | 'read-list', body: object, invalid:
   }
 }
 
-export const readList = (text: string) => request<ParsedList>('read-list', { text }, 'This list is too long. Paste it in parts.')
+export const readList = (text: string, columns?: Columns) => request<ParsedList>('read-list', { text, columns }, 'This list is too long. Paste it in parts.')
 
 let batch: Batch | undefined
 const listeners = new Set<() => void>()

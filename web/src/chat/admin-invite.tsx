@@ -1,9 +1,9 @@
 // An administrator pastes a list of people, checks how it was understood, and invites them all.
 import { Dialog, Problem, copyText, useAction } from '@starling-im/react'
-import { type ReactNode, useState } from 'react'
+import { type ReactNode, useRef, useState } from 'react'
 import { fold } from '../../../sdk/react/src/core/names'
 import { printable } from '../../../sdk/react/src/core/text'
-import type { Batch, ListedPerson, ParsedList, Row, Skipped } from './admin-batch'
+import type { Batch, Columns, ListedPerson, ParsedList, Row, Skipped, Table } from './admin-batch'
 import { endBatch, hasFailed, inviteAll, linksAsTable, readList, retryFailed, useBatch } from './admin-batch'
 import { ChannelPicker, type Choice } from './admin-external'
 import { type Open, useCall } from './admin-parts'
@@ -32,6 +32,15 @@ const statuses: Record<string, string> = {
   deactivated: 'Is deactivated',
   other_kind: 'Already invited with other rights. Change them in the list of people.',
   not_renewable: 'Already invited. Only the first inviter or the operator can invite them again.',
+  imported: 'Has an imported account, and cannot be mailed. Ask the operator for an invitation.',
+}
+
+const columnLabels: Record<keyof Columns, string> = {
+  email: 'Email address',
+  status: 'Status',
+  name: 'Full name',
+  first_name: 'First name',
+  last_name: 'Last name',
 }
 
 interface Checked extends ParsedList {
@@ -53,7 +62,7 @@ export function InviteList({ open }: { open: Open }): ReactNode {
         {batch ? (
           <Results batch={batch} onDone={done} />
         ) : list ? (
-          <Preview list={list} onBack={() => setList(undefined)} />
+          <Preview text={text} first={list} onBack={() => setList(undefined)} />
         ) : (
           <Paste text={text} onChange={setText} onRead={setList} onCancel={() => open()} />
         )}
@@ -104,10 +113,23 @@ function Paste({ text, onChange, onRead, onCancel }: PasteProps): ReactNode {
   )
 }
 
-function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode {
-  const hasNamesake = ({ name }: ListedPerson) => list.known.has(fold(name))
+function Preview({ text, first, onBack }: { text: string; first: Checked; onBack(): void }): ReactNode {
+  const hasNamesake = ({ name }: ListedPerson) => first.known.has(fold(name))
   // Without an address, only the name shows that a person was invited before.
-  const [chosen, setChosen] = useState(() => list.people.filter((person) => person.email || !(hasNamesake(person) || person.maybe_title)))
+  const isClear = (person: ListedPerson) => !person.status && !person.doubtful_address && (person.email || !(hasNamesake(person) || person.maybe_title))
+  const tickedIn = ({ people, table }: ParsedList) => (table?.needs_email ? [] : people.filter(isClear))
+  const [list, setList] = useState<ParsedList>(first)
+  const [chosen, setChosen] = useState(() => tickedIn(first))
+  const [run, error, busy] = useAction()
+  const latest = useRef<Columns>(undefined)
+  const readAgain = (columns: Columns) =>
+    run(async () => {
+      latest.current = columns
+      const next = await readList(text, columns)
+      if (latest.current !== columns) return
+      setList(next)
+      setChosen(tickedIn(next))
+    })
   const toggle = (person: ListedPerson) => setChosen(list.people.filter((other) => chosen.includes(other) !== (other === person)))
   const mails = list.email ? chosen.filter(({ email }) => email).length : 0
   const [channels, setChannels] = useState<Choice[]>() // set for external users
@@ -121,6 +143,8 @@ function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode
     <>
       <p role="status">{say('By mail: {}. With a link for you to pass on: {}.', mails, chosen.length - mails)}</p>
       {!list.email && <p className="starling-hint">{say('This server sends no mail. Its operator can set that up.')}</p>}
+      {list.table && <ColumnPicker table={list.table} onChange={readAgain} />}
+      <Problem error={error} />
       <SkippedLines skipped={list.skipped} />
       <ul className="starling-channels short invitees">
         {list.people.map((person, index) => (
@@ -129,6 +153,8 @@ function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode
               <input type="checkbox" checked={chosen.includes(person)} onChange={() => toggle(person)} />
               <Lines title={person.name} text={person.email ?? say('No address')}>
                 {person.guessed && <b>{say('Check the name. A header row tells which columns to use.')}</b>}
+                {person.status && <b>{say('The list says “{}”.', printable(person.status))}</b>}
+                {person.doubtful_address && <b>{say('This may be someone else’s address. Tick it if it is theirs.')}</b>}
                 {person.maybe_title && <b>{say('This may be a title. Tick it if it is a person.')}</b>}
                 {hasNamesake(person) && <b>{say('Someone with this name is already here.')}</b>}
               </Lines>
@@ -145,11 +171,34 @@ function Preview({ list, onBack }: { list: Checked; onBack(): void }): ReactNode
         <button className="starling-button" data-variant="quiet" autoFocus onClick={onBack}>
           {say('Back')}
         </button>
-        <button className="starling-button" disabled={chosen.length === 0 || channels?.length === 0} onClick={start}>
+        <button className="starling-button" disabled={busy || chosen.length === 0 || channels?.length === 0} onClick={start}>
           {say('Invite {}', chosen.length)}
         </button>
       </div>
     </>
+  )
+}
+
+function ColumnPicker({ table, onChange }: { table: Table; onChange(columns: Columns): void }): ReactNode {
+  const choose = (kind: keyof Columns, number: number) => onChange({ ...table.taken, [kind]: number })
+  return (
+    <fieldset className="admin-columns">
+      <legend>{say('Columns')}</legend>
+      {table.needs_email && <b role="alert">{say('Choose the column with each person’s own address. Whoever gets the mail gets the account.')}</b>}
+      {(Object.keys(columnLabels) as (keyof Columns)[]).map((kind) => (
+        <label key={kind} className="starling-labelled">
+          {say(columnLabels[kind])}
+          <select className="starling-input" name={kind} value={table.taken[kind] ?? 0} onChange={(event) => choose(kind, Number(event.target.value))}>
+            <option value={0}>{say('None')}</option>
+            {table.columns.map(({ heading, example }, index) => (
+              <option key={index} value={index + 1}>
+                {printable(heading ?? say('Column {}: {}', index + 1, example ?? ''))}
+              </option>
+            ))}
+          </select>
+        </label>
+      ))}
+    </fieldset>
   )
 }
 

@@ -26,6 +26,11 @@ const style = `
 .admin-lines { display: flex; flex: 1; flex-direction: column; align-items: start; min-width: 0; padding-block: 4px }
 .admin-lines > :not(:first-child), .admin .skipped { font-size: 0.9em }
 .admin-lines > * { max-width: 100% }
+.admin-columns { display: flex; flex-wrap: wrap; gap: 4px 8px; min-width: 0; margin: 0; padding: 0; border: 0; font-size: 0.9em }
+.admin-columns legend { padding: 0; font-weight: 600 }
+.admin-columns > b { flex: 100% }
+.admin-columns label { flex: 1 1 28%; min-width: 0 }
+.admin-columns label:nth-of-type(-n + 2) { flex-basis: 45% }
 .admin .invitees label { align-items: center }
 .admin .skipped { max-height: 16dvh; overflow-y: auto }
 .admin .skipped li { min-height: 0 }

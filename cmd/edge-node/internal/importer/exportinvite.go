@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -59,6 +60,35 @@ func (x *Export) PlanInvitations() (all []Invitation) {
 		all = append(all, i)
 	}
 	return all
+}
+
+// sendAddresses records the addresses of those who may be invited, so that an administrator who pastes
+// one creates no second account.
+func (x *Export) sendAddresses(ctx context.Context, c admin.Caller) error {
+	members := slices.DeleteFunc(x.PlanInvitations(), func(i Invitation) bool { return i.Skipped != "" })
+	own, err := admin.OwnPermissions.Call(ctx, c, admin.OwnPermissionsArgs{})
+	if err != nil {
+		return fmt.Errorf("cannot check whether the cluster records addresses: %w", err)
+	}
+	x.begin("recording addresses")
+	return forEach(ctx, members, func(ctx context.Context, i Invitation) error {
+		defer x.advance(1, int64(len(members)))
+		if own.FeatureLevel < uint32(directory.LevelRelease08) {
+			x.leaveOut("email addresses, which need feature level 8")
+			return nil
+		}
+		request := admin.ImportAddressArgs{App: x.opts.App, User: i.User, Address: i.Email}
+		skipped, err := admin.ImportAddress.Call(ctx, c, request)
+		switch code := wire.Code(err); {
+		case skipped != "":
+			x.leaveOut("email addresses that are another user's, or of accounts that are in use or invited")
+		case code == wire.CodeBadRequest, code == wire.CodeForbidden:
+			x.leaveOut("email addresses that were refused: " + wire.AsError(err).Message)
+		case err != nil:
+			return fmt.Errorf("cannot record the address of %q: %w", i.User, err)
+		}
+		return nil
+	})
 }
 
 // Invite mails the invitations that are not skipped, and records their outcomes. The node skips every

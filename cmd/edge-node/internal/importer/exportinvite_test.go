@@ -3,10 +3,14 @@ package importer
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"testing"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/importer/workspace"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -65,6 +69,41 @@ func TestExportInvitesItsActiveMembers(t *testing.T) {
 	} {
 		if !slices.Contains(invitations, want) {
 			t.Errorf("%+v lacks %+v", invitations, want)
+		}
+	}
+}
+
+// addressBook answers admin.ImportAddress at a feature level, and records the addresses by user.
+type addressBook struct {
+	level     directory.Level
+	mu        sync.Mutex
+	addresses map[string]string
+}
+
+func (b *addressBook) Query(_ context.Context, what string, args ...string) ([]byte, error) {
+	if what == admin.OwnPermissions.Name {
+		return fmt.Appendf(nil, `{"feature_level":%d}`, b.level), nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.addresses[args[1]] = args[2]
+	return []byte(`""`), nil
+}
+
+func TestExportRecordsTheAddressesOfItsActiveMembers(t *testing.T) {
+	for level, want := range map[directory.Level]map[string]string{
+		directory.LevelRelease07: {},
+		directory.LevelRelease08: {"ann": "Ann@example.org", "bob": "bob@example.org", "cy": "cy@example.org"},
+	} {
+		x, plan, err := planOf(t, packed(t, "slack"), ExportOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		book := &addressBook{level: level, addresses: map[string]string{}}
+		err = x.sendAddresses(t.Context(), book)
+		leftOut := plan.LeftOut["email addresses, which need feature level 8"]
+		if err != nil || !maps.Equal(book.addresses, want) || leftOut != 3-len(want) {
+			t.Errorf("level %d: recorded %v and left out %d, %v", level, book.addresses, leftOut, err)
 		}
 	}
 }

@@ -50,6 +50,9 @@ func (x *Export) Send(ctx context.Context, c *client.Client) (Result, error) {
 	if err := s.sendProfiles(ctx); err != nil {
 		return Result{}, err
 	}
+	if err := x.sendAddresses(ctx, c); err != nil {
+		return Result{}, err
+	}
 	x.begin("importing")
 	largestFirst := slices.SortedStableFunc(slices.Values(x.rooms), func(a, b *Room) int { return cmp.Compare(b.Messages, a.Messages) })
 	err := forEach(ctx, largestFirst, s.sendRoom)

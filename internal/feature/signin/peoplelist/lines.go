@@ -57,24 +57,27 @@ func mailboxOf(text string) (who Person) {
 // readLines reads a list without a header.
 func (p *parser) readLines(lines []line) {
 	lines = unfold(lines)
+	pairs := findPairs(lines)
 	for i := 0; i < len(lines) && !p.full; i++ {
 		l := lines[i]
+		if who, isPair := pairs[i]; isPair {
+			i++
+			p.add(line{l.number, l.text + " " + lines[i].text}, who)
+			continue
+		}
 		l.text = fieldName.ReplaceAllString(l.text, "")
-		isRow := strings.Contains(strings.TrimSpace(l.text), "\t")
-		if bracketed.MatchString(l.text) && !isRow {
+		if hasRecipients(l.text) {
 			p.readRecipients(l)
 			continue
 		}
 		cells, used := readRow(append([]line{l}, lines[i+1:min(len(lines), i+maxRowLines)]...), separatorOf(l.text))
-		cells = filter(cells, func(cell string) bool { return cell != "" })
-		aboveAddress := i == 0 && len(lines) > 1 && hasAt(lines[1].text)
-		if aboveAddress && len(cells) > 1 && !hasAt(l.text) && !addressWithoutAt.MatchString(l.text) {
-			p.skip(l, Heading) // in a language that headings lacks
-		} else {
-			p.readCells(l, cells)
-		}
+		p.readCells(l, filter(cells, func(cell string) bool { return cell != "" }))
 		i += used - 1
 	}
+}
+
+func hasRecipients(text string) bool {
+	return bracketed.MatchString(text) && !strings.Contains(strings.TrimSpace(text), "\t")
 }
 
 // markTitles marks what may be the title or the footer of a sheet, which looks like a name.
@@ -125,10 +128,17 @@ func separatorOf(text string) rune {
 	return ','
 }
 
+// isText reports whether a cell may be a name.
+func isText(cell string) bool { return hasLetter(cell) && !hasAt(cell) }
+
 // readCells reads a row whose columns are unknown.
 func (p *parser) readCells(l line, cells []string) {
 	withAddress := filter(cells, hasAt)
-	texts := filter(cells, func(cell string) bool { return !hasAt(cell) && hasLetter(cell) })
+	texts, status := filter(cells, isText), ""
+	if i := slices.IndexFunc(texts, isInactive); i > 0 {
+		status = texts[i]
+		texts = slices.Delete(texts, i, i+1)
+	}
 	switch addresses := addressesIn(strings.Join(withAddress, " ")); {
 	case len(addresses) > 1 && len(texts) > 0:
 		p.skip(l, SeveralAddresses)
@@ -138,6 +148,7 @@ func (p *parser) readCells(l line, cells []string) {
 		p.skip(l, BadAddress)
 	case len(addresses) == 1:
 		who := mailboxOf(withAddress[0])
+		who.Status = status
 		if who.Name == "" {
 			who.Name, who.Guessed = guessName(texts)
 		} else if len(texts) > 0 {
@@ -150,7 +161,7 @@ func (p *parser) readCells(l line, cells []string) {
 		p.skip(l, Unclear) // several people, or one with further columns
 	default:
 		name, guessed := guessName(texts)
-		p.add(l, Person{Name: name, Guessed: guessed})
+		p.add(l, Person{Name: name, Guessed: guessed, Status: status})
 	}
 }
 

@@ -1,7 +1,8 @@
 // Package peoplelist reads a list of people that was pasted from a spreadsheet or a mail program.
 //
 // Every line that has any text yields people or an entry in [List.Skipped], so that the inviter can be
-// shown what became of it.
+// shown what became of it. Whoever gets an invitation gets the account, so an address goes to a person
+// only if the list says that it is theirs, or the inviter has chosen its column.
 package peoplelist
 
 import (
@@ -17,8 +18,8 @@ import (
 const (
 	// maxPeople limits the people of one list, and maxLines its lines with any text.
 	maxPeople, maxLines = 500, 2000
-	// maxQuotedRunes limits Skipped.Text.
-	maxQuotedRunes = 200
+	// maxQuotedRunes limits Skipped.Text, and maxCellRunes the other quoted cells.
+	maxQuotedRunes, maxCellRunes = 200, 40
 )
 
 // A Reason says why a text is not a person.
@@ -40,6 +41,31 @@ const (
 type List struct {
 	People  []Person  `json:"people"`
 	Skipped []Skipped `json:"skipped"`
+	// Table is nil unless the text was read by columns.
+	Table *Table `json:"table,omitzero"`
+}
+
+// Table says which columns a list has, and which of them were taken.
+type Table struct {
+	Columns []Column `json:"columns"`
+	Taken   Choice   `json:"taken"`
+	// NeedsEmail means that the table has addresses, but does not say which are the people's own.
+	NeedsEmail bool `json:"needs_email,omitzero"`
+}
+
+// Column describes a column by its heading, if there is a header, and its first cell with any text.
+type Column struct {
+	Heading string `json:"heading,omitzero"`
+	Example string `json:"example,omitzero"`
+}
+
+// Choice has the numbers of the columns to take, from 1; 0 = none.
+type Choice struct {
+	Name      int `json:"name,omitzero"`
+	FirstName int `json:"first_name,omitzero"`
+	LastName  int `json:"last_name,omitzero"`
+	Email     int `json:"email,omitzero"`
+	Status    int `json:"status,omitzero"`
 }
 
 // Person always has a name. Without one in the list, it is the part of the address before the @.
@@ -51,6 +77,10 @@ type Person struct {
 	Guessed bool `json:"guessed,omitzero"`
 	// MaybeTitle marks a name above or below all addresses of a list without a header.
 	MaybeTitle bool `json:"maybe_title,omitzero"`
+	// DoubtfulAddress means that the address may be somebody else's.
+	DoubtfulAddress bool `json:"doubtful_address,omitzero"`
+	// Status is set if the list says that this is no active member, such as "Deactivated".
+	Status string `json:"status,omitzero"`
 }
 
 // Skipped is a line, or one recipient in it, that yields no person.
@@ -67,7 +97,7 @@ type line struct {
 
 type parser struct {
 	List
-	addresses map[string]bool
+	addresses map[string]int // the index in People
 	full      bool
 }
 
@@ -79,18 +109,19 @@ var plain = strings.NewReplacer(
 	"，", ",", "；", ";", "、", ";", "＜", "<", "＞", ">", "＠", "@", "（", "(", "）", ")", "“", `"`, "”", `"`,
 )
 
-// Parse reads a table with or without a header, the recipients of a mail, or one person per line.
-func Parse(text string) List {
+// Parse reads a table with or without a header, the recipients of a mail, or one person per line. A
+// choice, which may be nil, replaces the columns that it would take from a table.
+func Parse(text string, choice *Choice) List {
 	var lines []line
 	for i, text := range strings.Split(plain.Replace(text), "\n") {
 		if strings.Trim(text, " \t,;|\"") != "" {
 			lines = append(lines, line{i + 1, text})
 		}
 	}
-	p := &parser{List: List{People: []Person{}, Skipped: []Skipped{}}, addresses: map[string]bool{}}
+	p := &parser{List: List{People: []Person{}, Skipped: []Skipped{}}, addresses: map[string]int{}}
 	read := lines[:min(len(lines), maxLines)]
-	if h, at, found := findHeader(read); found {
-		p.readTable(h, read[:at+1], read[at+1:])
+	if t, found := findTable(read); found {
+		p.readTable(t, choice)
 	} else {
 		p.readLines(read)
 		p.markTitles()
@@ -105,11 +136,7 @@ func (p *parser) skip(l line, why Reason) {
 	if p.full {
 		return
 	}
-	text := []rune(oneLine(l.text))
-	if len(text) > maxQuotedRunes {
-		text = append(text[:maxQuotedRunes], '…')
-	}
-	p.Skipped = append(p.Skipped, Skipped{l.number, string(text), why})
+	p.Skipped = append(p.Skipped, Skipped{l.number, shorten(l.text, maxQuotedRunes), why})
 	p.full = why == TooMany
 	if len(p.Skipped) == maxLines { // one line can have many recipients
 		p.skip(l, TooMany)
@@ -118,6 +145,7 @@ func (p *parser) skip(l line, why Reason) {
 
 // add checks a person who was found in l.
 func (p *parser) add(l line, who Person) {
+	isNamed := who.Name != "" && !strings.EqualFold(who.Name, who.Address)
 	if who.Address != "" {
 		address, err := email.ParseAddress(who.Address)
 		if err != nil {
@@ -125,26 +153,39 @@ func (p *parser) add(l line, who Person) {
 			return
 		}
 		localPart, _, _ := strings.Cut(who.Address, "@")
-		if strings.EqualFold(who.Name, who.Address) {
+		if !isNamed {
 			who.Name = ""
 		}
 		who.Name, who.Address = cmp.Or(who.Name, localPart), address
 	}
 	who.Line, who.Name = l.number, oneLine(who.Name)
+	earlier, isListed := p.addresses[who.Address]
 	switch {
 	case p.full:
 	case strings.Contains(who.Name, "@"), len(who.Name) > admin.MaxProfileNameBytes:
 		p.skip(l, BadName)
 	case who.Address == "" && !hasLetter(who.Name), who.Name == "":
 		p.skip(l, Unclear)
-	case p.addresses[who.Address]:
+	case isListed && who.Address != "": // two people can have one name
+		first := &p.People[earlier]
+		if isNamed && !strings.EqualFold(first.Name, who.Name) && !spells(first.Address, first.Name) {
+			first.DoubtfulAddress = true // such as a manager's, for those without a mailbox
+		}
+		first.Status = cmp.Or(first.Status, who.Status)
 		p.skip(l, Duplicate)
 	case len(p.People) == maxPeople:
 		p.skip(l, TooMany)
 	default:
+		p.addresses[who.Address] = len(p.People)
 		p.People = append(p.People, who)
-		p.addresses[who.Address] = who.Address != "" // two people can have one name
 	}
+}
+
+func shorten(text string, maxRunes int) string {
+	if runes := []rune(oneLine(text)); len(runes) > maxRunes {
+		return string(runes[:maxRunes]) + "…"
+	}
+	return oneLine(text)
 }
 
 func oneLine(text string) string {
@@ -156,10 +197,11 @@ func hasLetter(text string) bool { return strings.ContainsFunc(text, unicode.IsL
 
 func hasAt(text string) bool { return strings.Contains(text, "@") }
 
+func isHan(r rune) bool { return unicode.Is(unicode.Han, r) }
+
 // fullName puts the family name first, without a space, if both parts are Chinese.
 func fullName(first, last string) string {
-	isNotHan := func(r rune) bool { return !unicode.Is(unicode.Han, r) }
-	if !strings.ContainsFunc(first+last, isNotHan) {
+	if strings.TrimFunc(first+last, isHan) == "" {
 		return last + first
 	}
 	return strings.TrimSpace(first + " " + last)

@@ -5,7 +5,6 @@ import (
 	"encoding/csv"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 const (
@@ -13,82 +12,54 @@ const (
 	separators = "\t;,|"
 	// maxTitleLines limits the lines above the header, and maxRowLines those of a row with line breaks in a cell.
 	maxTitleLines, maxRowLines = 20, 20
+	// maxColumns limits the columns that an inviter can choose from.
+	maxColumns = 200
 )
 
-type column int
-
-const (
-	otherColumn column = iota
-	addressColumn
-	nameColumn
-	firstNameColumn
-	lastNameColumn
-)
-
-// headings are in lower case, and have only letters. A heading such as "Manager's email" must match none.
-var headings = map[column][]string{
-	addressColumn: strings.Fields(`email emails mail emailaddress emailaddresses mailaddress emailid workemail
-		businessemail primaryemail emailvalue emailaddressrequired emailadresse mailadresse courriel adresseemail correo
-		correoelectrónico 邮箱 电子邮箱 邮箱地址 工作邮箱 企业邮箱 邮件 电子邮件 邮件地址 电子邮件地址`),
-	nameColumn:      strings.Fields(`name names fullname displayname realname employeename nom nombre 姓名 名字 员工姓名`),
-	firstNameColumn: strings.Fields(`first firstname firstnamerequired givenname forename vorname prénom prenom 名`),
-	lastNameColumn: strings.Fields(`last lastname lastnamerequired familyname surname nachname apellido apellidos
-		姓 姓氏`),
+type row struct {
+	line
+	cells []string
 }
 
-func columnOf(heading string) column {
-	letters := strings.Map(func(r rune) rune {
-		if !unicode.IsLetter(r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}, heading)
-	for c, names := range headings {
-		if slices.Contains(names, letters) {
-			return c
-		}
-	}
-	return otherColumn
+type table struct {
+	head     []row    // the header, and the lines above it
+	headings []string // nil without a header
+	rows     []row
+	width    int
+	taken    Choice
+
+	hasLaterAddresses bool // in a column after taken.Email
 }
 
-type header struct {
-	separator rune
-	columns   []column
-	known     int // columns other than otherColumn
-}
-
-func headerOf(cells []string, separator rune) header {
-	h := header{separator: separator}
-	for _, cell := range cells {
-		c := columnOf(cell)
-		if c != otherColumn {
-			h.known++
-		}
-		h.columns = append(h.columns, c)
-	}
-	if slices.ContainsFunc(cells, hasAt) {
-		h.known = 0
-	}
-	return h
-}
-
-// findHeader returns the first line that has a known heading, and its index. A person can be called "Nom",
-// so one heading alone counts only above all addresses.
-func findHeader(lines []line) (best header, at int, found bool) {
+// findTable looks for the first line that has a known heading. A person can be called "Nom", so one
+// heading alone counts only above all addresses.
+func findTable(lines []line) (t table, found bool) {
 	belowAddress := false
 	for i := range lines[:min(len(lines), maxTitleLines+1)] {
-		for _, separator := range separators {
-			cells, _ := readRow(lines[i:i+1], separator)
-			if h := headerOf(cells, separator); h.known > best.known {
-				best = h
+		known, separator := 0, rune(0)
+		for _, candidate := range separators {
+			if cells, _ := readRow(lines[i:i+1], candidate); knownHeadings(cells) > known {
+				known, separator, t.headings = knownHeadings(cells), candidate, cells
 			}
 		}
-		if best.known > 1 || best.known == 1 && !belowAddress {
-			return best, i, true
+		if known > 1 || known == 1 && !belowAddress {
+			for _, l := range lines[:i+1] {
+				t.head = append(t.head, row{line: l})
+			}
+			t.rows, t.width, t.taken = splitRows(lines[i+1:], separator), len(t.headings), choiceOf(t.headings)
+			return t, true
 		}
-		best, belowAddress = header{}, belowAddress || hasAt(lines[i].text)
+		belowAddress = belowAddress || hasAt(lines[i].text)
 	}
-	return best, 0, false
+	return findHeadlessTable(lines)
+}
+
+func splitRows(lines []line, separator rune) (rows []row) {
+	for len(lines) > 0 {
+		cells, used := readRow(lines, separator)
+		rows, lines = append(rows, row{lines[0], cells}), lines[used:]
+	}
+	return rows
 }
 
 // readRow returns the cells of the row that begins the lines, and how many lines it takes. A stray quote
@@ -116,90 +87,91 @@ func readRow(lines []line, separator rune) (cells []string, used int) {
 	return cells, used
 }
 
-func (p *parser) readTable(h header, head, rows []line) {
-	for _, l := range head {
-		p.skip(l, Heading)
+func (p *parser) readTable(t table, choice *Choice) {
+	for _, r := range t.head {
+		p.skip(r.line, Heading)
 	}
-	if len(h.columns) == 1 {
-		p.readLines(rows)
+	if t.width == 1 {
+		var lines []line
+		for _, r := range t.rows {
+			lines = append(lines, r.line)
+		}
+		p.readLines(lines)
 		return
 	}
-	for len(rows) > 0 && !p.full {
-		cells, used := readRow(rows, h.separator)
-		if who, why := h.personOf(cells); why != "" {
-			p.skip(rows[0], why)
+	isGuess := false
+	if choice != nil {
+		t.taken = *choice
+	} else if t.taken.Name+t.taken.FirstName+t.taken.LastName == 0 {
+		isGuess = t.guessNames()
+	}
+	withAddresses := addressColumns(t.rows)
+	t.hasLaterAddresses = slices.ContainsFunc(withAddresses, func(n int) bool { return n > t.taken.Email })
+	p.Table = &Table{Taken: t.taken, NeedsEmail: choice == nil && t.taken.Email == 0 && len(withAddresses) > 0}
+	for n := 1; n <= min(t.width, maxColumns); n++ {
+		heading, example := cellAt(t.headings, n), cmp.Or(t.cellsOf(n)...)
+		p.Table.Columns = append(p.Table.Columns, Column{shorten(heading, maxCellRunes), shorten(example, maxCellRunes)})
+	}
+	for _, r := range t.rows {
+		if who, why := t.personOf(r.cells); why != "" {
+			p.skip(r.line, why)
 		} else {
-			p.add(rows[0], who)
+			who.Guessed = isGuess
+			p.add(r.line, who)
 		}
-		rows = rows[used:]
 	}
 }
 
-// cellsOf returns the cells of a kind of column that are not empty.
-func (h header) cellsOf(row []string, kind column) (cells []string) {
-	for i, cell := range row[:min(len(row), len(h.columns))] {
-		if h.columns[i] == kind && cell != "" {
+// cellAt returns "" if a row has no column with that number.
+func cellAt(cells []string, number int) string {
+	if number < 1 || number > len(cells) {
+		return ""
+	}
+	return cells[number-1]
+}
+
+// cellsOf returns the cells of a column that are not empty.
+func (t table) cellsOf(number int) (cells []string) {
+	for _, r := range t.rows {
+		if cell := cellAt(r.cells, number); cell != "" {
 			cells = append(cells, cell)
 		}
 	}
 	return cells
 }
 
-func (h header) personOf(row []string) (who Person, _ Reason) {
-	switch {
-	case headerOf(row, h.separator).known >= max(h.known, 1):
+func (t table) personOf(cells []string) (who Person, _ Reason) {
+	cell := cellAt(cells, t.taken.Email)
+	switch addresses := addressesIn(cell); {
+	case knownHeadings(cells) >= max(knownHeadings(t.headings), 1):
 		return who, Heading // of a further page
-	case strings.Join(row[min(len(row), len(h.columns)):], "") != "":
+	case strings.Join(cells[min(len(cells), t.width):], "") != "":
 		return who, WrongColumns
-	}
-	cells := h.cellsOf(row, addressColumn)
-	if !slices.Contains(h.columns, addressColumn) {
-		cells = filter(row, hasAt)
-	}
-	addresses := addressesIn(strings.Join(cells, " "))
-	switch {
 	case len(addresses) > 1:
 		return who, SeveralAddresses
-	case len(addresses) == 0 && len(cells) > 0:
+	case cell != "" && (len(addresses) == 0 || splitAddress.MatchString(cell)):
 		return who, BadAddress
-	case len(row) < len(h.columns) && len(addresses) == 0 && slices.ContainsFunc(row, hasAt):
+	case cell == "" && len(cells) < t.taken.Email && slices.ContainsFunc(cells, hasAt):
 		return who, WrongColumns
-	case len(addresses) == 1:
-		who = mailboxOf(cells[0])
-		who.Address = addresses[0]
 	}
-	name, guessed := h.nameOf(row)
-	who.Name, who.Guessed = cmp.Or(name, who.Name), guessed
+	who = mailboxOf(cell)
+	who.Name = cmp.Or(t.nameOf(cells), who.Name)
+	who.Status = inactiveStatus(cellAt(t.headings, t.taken.Status), cellAt(cells, t.taken.Status))
+	// A row that lacks cells may have moved a later column's address into this one.
+	who.DoubtfulAddress = t.hasLaterAddresses && len(cells) < t.width && cell != "" && !spells(who.Address, who.Name)
 	return who, ""
 }
 
-func (h header) nameOf(row []string) (name string, guessed bool) {
-	cell := func(kind column) string { return cmp.Or(h.cellsOf(row, kind)...) }
-	first, last := cell(firstNameColumn), cell(lastNameColumn)
-	name = cell(nameColumn)
+func (t table) nameOf(cells []string) string {
+	name, first, last := cellAt(cells, t.taken.Name), cellAt(cells, t.taken.FirstName), cellAt(cells, t.taken.LastName)
 	if hasAt(name) {
 		name = mailboxOf(name).Name
 	}
-	hasFirst, hasLast := slices.Contains(h.columns, firstNameColumn), slices.Contains(h.columns, lastNameColumn)
 	switch {
 	case first != "" && last != "":
-		return fullName(first, last), false
-	case hasFirst != hasLast && !strings.Contains(name, first+last): // "Name" is the other part, as in "Vorname;Name"
-		return fullName(cmp.Or(first, name), cmp.Or(last, name)), false
-	case hasFirst || hasLast || slices.Contains(h.columns, nameColumn):
-		return cmp.Or(name, first, last), false
+		return fullName(first, last)
+	case (t.taken.FirstName == 0) != (t.taken.LastName == 0) && !strings.Contains(name, first+last):
+		return fullName(cmp.Or(first, name), cmp.Or(last, name)) // "Name" is the other part, as in "Vorname;Name"
 	}
-	return guessName(h.cellsOf(row, otherColumn))
-}
-
-// guessName takes the first cell if it has several words, and else the first two.
-func guessName(cells []string) (name string, guessed bool) {
-	words := filter(cells, func(cell string) bool { return hasLetter(cell) && !hasAt(cell) })
-	switch {
-	case len(words) < 2:
-		return strings.Join(words, ""), false
-	case strings.Contains(words[0], " "), unicode.Is(unicode.Han, []rune(words[0])[0]):
-		return words[0], true
-	}
-	return words[0] + " " + words[1], len(words) > 2
+	return cmp.Or(name, first, last)
 }
