@@ -86,5 +86,6 @@ func (service) GetUsage(ctx context.Context, r *apiv1.GetUsageRequest) (*apiv1.U
 		ApiCalls: i.APICalls, HookCalls: i.HookCalls, StoredEvents: i.StoredEvents, StoredBytes: i.StoredBytes, FileBytes: i.FileBytes,
 		InputTokens: i.InputTokens, OutputTokens: i.OutputTokens, FunctionCalls: i.FunctionCalls, FunctionSteps: i.FunctionSteps, FunctionMibMs: i.FunctionMiBMs,
 		CallBytes: i.CallBytes, UnreachableNodes: uint32(i.UnreachableNodes),
+		OtherEvents: i.OtherEvents, StoredUnknown: i.StoredUnknown, FilesUnknown: i.FilesUnknown,
 	}, nil
 }

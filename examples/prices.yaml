@@ -3,6 +3,7 @@ currency: USD
 decimals: 6
 
 messages: 1.00 per million
+other_events: 0
 deliveries: 0.05 per million
 egress: 0.09 per GB
 call_media: 0.09 per GB

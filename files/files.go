@@ -158,6 +158,8 @@ type Files struct {
 	counted map[string]bool      // by folder; see Count
 	written map[string]time.Time // by folder; see noteWrite
 
+	measured bool // guarded by mu; see IsMeasured
+
 	damaged   sync.Map // the folders that have failed Verify
 	copySlots chan struct{}
 }
@@ -364,12 +366,20 @@ func (f *Files) Stored() map[string]int64 {
 	return maps.Clone(f.stored)
 }
 
+// IsMeasured reports whether Stored is complete, which takes one pass over the store.
+func (f *Files) IsMeasured() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.measured
+}
+
 // Forget resets the usage counters that Stored returns. Call it when another node accounts for a
 // shared store. It deletes no files.
 func (f *Files) Forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.stored)
+	f.measured = false
 	clear(f.written)
 }
 

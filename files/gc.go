@@ -216,7 +216,7 @@ func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []
 	f.forgetFolders(all)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.stored = stored
+	f.stored, f.measured = stored, true
 	return unused
 }
 

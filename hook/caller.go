@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -58,7 +59,7 @@ var errResponded = errors.New("the endpoint responded")
 // rule.
 //
 // A non-nil transport replaces the network and these checks, for tests. now supplies the timestamps
-// of signatures, and called is invoked with the app's name before each request.
+// of signatures, and called is invoked with the app's name after each request that was sent.
 func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() time.Time, called func(app string)) *Caller {
 	rules := rulesFor(networks, transport)
 	if rules == nil {
@@ -108,8 +109,11 @@ var errInvalidResponse = errors.New("invalid response")
 func (c *Caller) callAndParse(
 	ctx context.Context, app string, h directory.Hook, id string, body []byte, parse func([]byte) error,
 ) (answer []byte, err error) {
-	c.called(app)
-	if answer, err = c.call(ctx, h, id, body); err == nil {
+	answer, err = c.call(ctx, h, id, body)
+	if wasSent(err) {
+		c.called(app)
+	}
+	if err == nil {
 		if err = parse(answer); err != nil {
 			err = fmt.Errorf("%w: %w", errInvalidResponse, err)
 		}
@@ -124,6 +128,14 @@ func (c *Caller) callAndParse(
 		c.observe(app, h.Name, classify(err))
 	}
 	return answer, err
+}
+
+// wasSent reports whether a call with this outcome got as far as a connection to the endpoint.
+func wasSent(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return (op == nil || op.Op != "dial") && !isUntrusted && !errors.Is(err, ErrNotAllowed) &&
+		!errors.Is(err, outgoing.ErrRehearsal)
 }
 
 // Calls returns the numbers of successful and failed calls so far.

@@ -32,6 +32,29 @@ func call(t *testing.T, c *Caller, url string, within time.Duration) (answer []b
 	return c.Call(ctx, "a", directory.Hook{URL: url, Secrets: [][]byte{[]byte("secret")}}, "1", []byte("{}"))
 }
 
+func TestOnlySentRequestsAreCounted(t *testing.T) {
+	failing := httptest.NewServer(http.NotFoundHandler())
+	defer failing.Close()
+	closed := httptest.NewServer(http.NotFoundHandler())
+	closed.Close()
+	for _, c := range []struct {
+		name, url string
+		networks  []netip.Prefix
+		want      int
+	}{
+		{"an error response", failing.URL, []netip.Prefix{allowedNetwork}, 1},
+		{"an address that is not allowed", failing.URL, nil, 0},
+		{"a closed port", closed.URL, []netip.Prefix{allowedNetwork}, 0},
+	} {
+		counted := 0
+		caller := NewCaller(c.networks, nil, time.Now, func(string) { counted++ })
+		if _, err := call(t, caller, c.url, time.Minute); err == nil || counted != c.want {
+			t.Errorf("%s: %v, counted %d times, want %d", c.name, err, counted, c.want)
+		}
+		caller.Close()
+	}
+}
+
 // A node never connects to a forbidden network, whether by address, DNS name or redirect.
 func TestPrivateNetworksAreNotReached(t *testing.T) {
 	var hits atomic.Int32

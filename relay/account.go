@@ -17,7 +17,7 @@ type Account struct {
 	// Users may be nil. Set it before the first use.
 	Users UserShares
 
-	attempted, sends, deliveries, bytes atomic.Uint64
+	attempted, messages, others, deliveries, bytes atomic.Uint64
 
 	rate   atomic.Pointer[rate.Limiter] // limits sends; nil means unlimited
 	closed atomic.Pointer[wire.Error]   // if set, sends are rejected with this error
@@ -25,8 +25,9 @@ type Account struct {
 
 // Used holds an app's usage counters, as returned by Account.Take.
 type Used struct {
-	// Wanted counts attempted sends. Sends counts those that succeeded, without duplicates.
-	Wanted, Sends uint64
+	// Wanted counts attempted sends. Sends counts those that succeeded, without duplicates, and
+	// Messages those among them that are messages, as opposed to read marks, reactions and the like.
+	Wanted, Sends, Messages uint64
 	// Deliveries counts the events written to clients. Bytes is the size, before TLS, of those
 	// events and of replies.
 	Deliveries, Bytes uint64
@@ -34,7 +35,11 @@ type Used struct {
 
 // Take returns the usage since the previous call and resets the counters.
 func (a *Account) Take() Used {
-	return Used{a.attempted.Swap(0), a.sends.Swap(0), a.deliveries.Swap(0), a.bytes.Swap(0)}
+	messages := a.messages.Swap(0)
+	return Used{
+		Wanted: a.attempted.Swap(0), Sends: messages + a.others.Swap(0), Messages: messages,
+		Deliveries: a.deliveries.Swap(0), Bytes: a.bytes.Swap(0),
+	}
 }
 
 // Bound limits the app to perSecond sends per second on this node; 0 means unlimited. If closed is
@@ -112,10 +117,19 @@ func OverQuota(code, quota string, limit uint64, format string, args ...any) *wi
 	return e
 }
 
+// countsAsMessage reports whether a command of this kind writes or schedules a message.
+func countsAsMessage(k room.Kind) bool {
+	return k == room.Message || k == room.Action || k == room.Later
+}
+
 // countCommitted counts a successful send.
-func (a *Account) countCommitted() {
-	if a != nil {
-		a.sends.Add(1)
+func (a *Account) countCommitted(isMessage bool) {
+	switch {
+	case a == nil:
+	case isMessage:
+		a.messages.Add(1)
+	default:
+		a.others.Add(1)
 	}
 }
 

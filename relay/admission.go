@@ -206,6 +206,15 @@ func (a *Admission) sheds(app string) bool {
 // Admit applies the account's quota and the node's limits to a send that does not come from a
 // session. If it returns no error, the caller must call settle once with the send's result.
 func (a *Admission) Admit(account *Account, id room.ID, user string) (settle func(error), err error) {
+	return a.admitOutside(account, id, user, false)
+}
+
+// AdmitMessage is Admit for a send that counts as a message; see [Used].
+func (a *Admission) AdmitMessage(account *Account, id room.ID, user string) (settle func(error), err error) {
+	return a.admitOutside(account, id, user, true)
+}
+
+func (a *Admission) admitOutside(account *Account, id room.ID, user string, isMessage bool) (_ func(error), err error) {
 	now := time.Now()
 	if err = account.admit(user, now, false); err == nil {
 		err = a.admit(id, user, now)
@@ -216,7 +225,7 @@ func (a *Admission) Admit(account *Account, id room.ID, user string) (settle fun
 	}
 	return func(err error) {
 		if err == nil {
-			account.countCommitted()
+			account.countCommitted(isMessage)
 		}
 		a.complete(id.App, now, err)
 	}, nil

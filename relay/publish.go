@@ -144,7 +144,7 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 	c.Trace = s.cfg.Admission.trace(&c, !s.cfg.Peer.Operator)
 	end := func(ack *wire.Ack, err error) {
 		if err == nil && !ack.GetDuplicate() {
-			s.cfg.Account.countCommitted()
+			s.cfg.Account.countCommitted(countsAsMessage(c.Kind))
 		}
 		if s.cfg.Peer.ActAs && c.Rank == 0 && c.Kind != room.Create {
 			err = explainNotFound(err, c.User)

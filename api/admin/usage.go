@@ -15,9 +15,13 @@ type UsageInfo struct {
 	App   string `json:"app"`
 	Since string `json:"since"` // a UTC day
 	Until string `json:"until"` // the last UTC day that is included
-	// Messages counts sends that a room accepted, Deliveries events written to
-	// clients, and BytesOut all bytes written to clients, before TLS.
-	Messages   uint64 `json:"messages"`
+	// FirstDay is the day of the app's first use, if that is after Since. It may be after Until.
+	FirstDay string `json:"first_day,omitzero"`
+	// Messages counts the messages that were sent or scheduled, and OtherEvents all other accepted
+	// writes, such as read marks, reactions, edits, joins and profiles.
+	Messages    uint64 `json:"messages"`
+	OtherEvents uint64 `json:"other_events"`
+	// Deliveries counts events written to clients, and BytesOut all bytes written to clients, before TLS.
 	Deliveries uint64 `json:"deliveries"`
 	BytesOut   uint64 `json:"bytes_out"`
 	// PeakConnections is the most connections that were open at once, and
@@ -27,11 +31,15 @@ type UsageInfo struct {
 	APICalls        uint64  `json:"api_calls"`
 	HookCalls       uint64  `json:"hook_calls"`
 	// StoredEvents and StoredBytes are the current size of the app's rooms. The
-	// bytes are those on the disk of one replica.
+	// bytes are those of one copy, before compression.
 	StoredEvents uint64 `json:"stored_events"`
 	StoredBytes  uint64 `json:"stored_bytes"`
 	// FileBytes is the current size of the app's attachments.
 	FileBytes uint64 `json:"file_bytes"`
+	// StoredUnknown means that StoredEvents and StoredBytes lack a part that no node has measured, and
+	// FilesUnknown the same for FileBytes.
+	StoredUnknown bool `json:"stored_unknown,omitzero"`
+	FilesUnknown  bool `json:"files_unknown,omitzero"`
 	// InputTokens and OutputTokens count the tokens sent to and received from models.
 	InputTokens  uint64 `json:"input_tokens"`
 	OutputTokens uint64 `json:"output_tokens"`

@@ -26,6 +26,8 @@ const (
 	UsageFunctionSteps
 	UsageFunctionMiBMs
 	UsageCallBytes
+	UsageOtherEvents
+	UsageStoring // 1 if the node has measured rooms of the app on this day
 	usageCounters
 )
 
@@ -33,6 +35,14 @@ const (
 type UsageRecord struct {
 	UsageKey
 	Counters UsageCounters `json:"uses"`
+	// Measured is set in the records without an app, which only an answer to Usage has.
+	Measured *MeasuredStorage `json:"measured,omitzero"`
+}
+
+// MeasuredStorage says what the stored sizes in a node's answer include.
+type MeasuredStorage struct {
+	Groups []uint32 `json:"groups,omitempty"`
+	Files  bool     `json:"files,omitzero"` // all that the node accounts for
 }
 
 // UsageArgs are the arguments of Usage.

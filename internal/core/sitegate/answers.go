@@ -9,6 +9,11 @@ import (
 
 func (s scope) hasUsage(r peerop.UsageRecord) bool { return s.hasApp(r.App) && s.hasNode(r.Node) }
 
+// mayReportUsage also allows the record without an app, which says what a node has measured.
+func (s scope) mayReportUsage(r peerop.UsageRecord) bool {
+	return s.hasUsage(r) || r.App == "" && s.hasNode(r.Node)
+}
+
 // trimDisplaced keeps a site from causing redirects for the rooms of other apps.
 func trimDisplaced(s scope, page *peerop.DisplacedPage) {
 	rows(func(s scope, r peerop.DisplacedRoom) bool { return s.reaches(r.App, r.Group) })(s, &page.Rooms)

@@ -26,6 +26,7 @@ func TestAnswersAreTrimmed(t *testing.T) {
 	s := plantScope(t)
 	for _, c := range []struct{ op, answer, kept, dropped string }{
 		{"apps.usage.here", `[{"app":"demo","node":"box"},{"app":"bank","node":"box"}]`, "demo", "bank"},
+		{"apps.usage.here", `[{"node":"box","measured":{}},{"node":"cloud","measured":{}}]`, "box", "cloud"},
 		{"apps.deletions.here", `[{"node":"box","replicas":[{"group":1,"removed":77},{"group":2,"removed":55}]}]`, "55", "77"},
 		{"apps.deletions.here", `[{"node":"box","unpurged":[2,77]}]`, "2", "77"},
 		{"rooms.arrived.here", `{"rooms":[{"app":"bank","group":1},{"app":"demo","group":1}]}`, "demo", "bank"},

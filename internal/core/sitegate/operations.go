@@ -111,7 +111,7 @@ var usageRules = []rule{
 	allow(peerop.StoreUsage, fromSite, func(s scope, a peerop.StoreUsageArgs, _ direction) bool { return every(a.Records, s.hasUsage) }),
 	allow(peerop.Usage, bothWays, func(s scope, a peerop.UsageArgs, d direction) bool {
 		return s.hasApp(a.App) || a.App == "" && d == toSite
-	}, rows(scope.hasUsage)),
+	}, rows(scope.mayReportUsage)),
 	ofRegion(peerop.AppendLoad, bothWays),
 	ofRegion(peerop.LoadChecksums, bothWays),
 	ofRegion(peerop.ExchangeLoad, bothWays),

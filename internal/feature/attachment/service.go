@@ -173,7 +173,8 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	for _, st := range s.stores {
-		cfg.Usage.AddFileStore(st.files.Stored)
+		isMeasured := func() bool { return st.files.IsMeasured() || !s.tends(st) }
+		cfg.Usage.AddFileStore(usage.FileStore{Stored: st.files.Stored, IsMeasured: isMeasured})
 	}
 	s.registerCopies()
 	cfg.Space.OnChange(s.adaptToSpace)

@@ -130,7 +130,7 @@ func (l *lane) send(ctx context.Context, m journal.Message, maybeSent bool) erro
 			return err
 		}
 	}
-	settle, err := cfg.Usage.AdmitSend(c.ID, c.User)
+	settle, err := cfg.Usage.AdmitMessage(c.ID, c.User)
 	if err != nil {
 		return err
 	}

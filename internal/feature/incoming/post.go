@@ -199,7 +199,7 @@ func (s *Service) send(ctx context.Context, h webhook, c room.Command) error {
 	if s.hasEnded(c.ID.App, h) {
 		return wire.Errorf(wire.CodeUnauthenticated, "the webhook was revoked during its request")
 	}
-	settle, err := s.cfg.Usage.AdmitSend(c.ID, c.User)
+	settle, err := s.cfg.Usage.AdmitMessage(c.ID, c.User)
 	if err != nil {
 		return err
 	}

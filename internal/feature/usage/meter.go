@@ -56,7 +56,7 @@ type Config struct {
 
 // Meter counts the usage of apps on this node and enforces their quotas.
 type Meter struct {
-	fileStores []func() map[string]int64 // see AddFileStore
+	fileStores []FileStore
 
 	cfg      Config
 	quotas   quotaState
@@ -93,6 +93,7 @@ type account struct {
 // New returns a Meter and registers its operations.
 func New(cfg Config) *Meter {
 	m := &Meter{cfg: cfg, saving: make(chan struct{}, 1), accounts: map[string]*account{}, replicated: map[string]uint64{}}
+	m.groupSizes = map[uint32]map[string]storedSize{}
 	m.users = newUsers(m)
 	m.fileOwners = map[string]map[string]peerop.UserRates{}
 	query.Handle(cfg.Registry, peerop.ReportUserUse, m.users.receive)
@@ -119,6 +120,11 @@ func (m *Meter) AdmitSend(id room.ID, user string) (done func(error), err error)
 	return m.cfg.Admission.Admit(m.Account(id.App), id, user)
 }
 
+// AdmitMessage is AdmitSend for a write that is billed as a message.
+func (m *Meter) AdmitMessage(id room.ID, user string) (done func(error), err error) {
+	return m.cfg.Admission.AdmitMessage(m.Account(id.App), id, user)
+}
+
 // CountFanOut attributes the deliveries of an event to its author. It is relay.HubConfig.Queued.
 // Ephemeral messages and streamed text are not events, so they are not attributed to their author.
 func (m *Meter) CountFanOut(id room.ID, event []byte, clients int) {
@@ -133,7 +139,7 @@ func (m *Meter) CountFanOut(id room.ID, event []byte, clients int) {
 // CountAPICall counts one call of the HTTP API.
 func (m *Meter) CountAPICall(app string) { m.account(app).apiCalls.Add(1) }
 
-// CountHookCall counts one request to a hook of an app.
+// CountHookCall counts one request that was sent to a hook of an app.
 func (m *Meter) CountHookCall(app string) { m.account(app).hookCalls.Add(1) }
 
 // ThrottleChange counts a directory change by an app's server, and refuses it if
@@ -209,7 +215,8 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 		demand[app] = d
 		if used != (relay.Used{}) || open+apiCalls+hookCalls > 0 {
 			m.days.add(m.today(app), peerop.UsageCounters{
-				peerop.UsageMessages:    used.Sends,
+				peerop.UsageMessages:    used.Messages,
+				peerop.UsageOtherEvents: used.Sends - used.Messages,
 				peerop.UsageDeliveries:  used.Deliveries,
 				peerop.UsageBytes:       used.Bytes,
 				peerop.UsageAPICalls:    apiCalls,
@@ -219,7 +226,7 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 			})
 		}
 	}
-	for app, size := range m.storedLocked() {
+	for app, size := range m.storedLocked(m.cfg.Replicas.Led()) {
 		d := demand[app]
 		d.Stored, d.Files = size.events, size.fileBytes
 		d.EventOwners, d.FileOwners = m.ownersLocked(app, size)

@@ -39,8 +39,8 @@ func (m *Meter) groupsWithoutQuorum() map[uint32]bool {
 }
 
 // dropLedGroups removes the records of groups whose quorum has answered, because the leader reports them.
-func (m *Meter) dropLedGroups(records map[peerop.UsageKey]peerop.UsageCounters, answered map[string]bool) {
-	maps.DeleteFunc(records, func(k peerop.UsageKey, _ peerop.UsageCounters) bool {
+func (m *Meter) dropLedGroups(records usageRecords, answered map[string]bool) {
+	maps.DeleteFunc(records, func(k peerop.UsageKey, _ peerop.UsageRecord) bool {
 		id, ok := strings.CutPrefix(k.Node, groupPrefix)
 		if !ok {
 			return false

@@ -90,28 +90,41 @@ func (m *Meter) sampleAuthors(ctx context.Context, group uint32, app string, eve
 		}
 	}
 	// The scan fails only if the replica is gone or the node stops.
-	_ = m.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(page []room.Info) (bool, error) {
+	_ = m.visitSample(ctx, group, app, func(r room.Info) []uint64 { return sampledSeqs(r, stride) }, count)
+	return authors
+}
+
+// visitSample visits the events that pick chooses from each of an app's rooms in a group.
+func (m *Meter) visitSample(
+	ctx context.Context, group uint32, app string, pick func(room.Info) []uint64, visit func(event []byte),
+) error {
+	return m.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(page []room.Info) (bool, error) {
 		for _, r := range page {
-			for _, seq := range sampledSeqs(r, stride) {
-				if err := m.cfg.Replicas.Read(group, func(store consensus.Reader) { room.Visit(store, r.ID, seq-1, 1, count) }); err != nil {
+			for _, seq := range pick(r) {
+				read := func(store consensus.Reader) { room.Visit(store, r.ID, seq-1, 1, visit) }
+				if err := m.cfg.Replicas.Read(group, read); err != nil {
 					return false, err
 				}
 			}
 		}
 		return true, nil
 	})
-	return authors
 }
 
 // sampleSeed keeps users from predicting the sample.
 var sampleSeed = maphash.MakeSeed()
 
-// sampledSeqs picks one of every stride events of a room. A process always picks the same ones, so an
-// estimate changes only with the data.
-func sampledSeqs(r room.Info, stride uint64) (seqs []uint64) {
+// sampledSeqs is everyNth for the rooms whose events count.
+func sampledSeqs(r room.Info, stride uint64) []uint64 {
 	if countedEvents(r) == 0 {
 		return nil
 	}
+	return everyNth(r, stride)
+}
+
+// everyNth picks one of every stride events of a room. A process always picks the same ones, so an
+// estimate changes only with the data.
+func everyNth(r room.Info, stride uint64) (seqs []uint64) {
 	type block struct {
 		room.ID
 		after uint64

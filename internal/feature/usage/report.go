@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/usage/usagereport"
 	"github.com/starling-im/starling/internal/peerop"
@@ -27,7 +28,10 @@ const (
 	storedEvents = iota
 	storedBytes
 	storedFileBytes
+	storedUsedEarlier // 1 if the node has counters from before the period
 )
+
+type usageRecords = map[peerop.UsageKey]peerop.UsageRecord
 
 // compareKeys orders records by day, app and node.
 func compareKeys(a, b peerop.UsageKey) int {
@@ -45,27 +49,50 @@ func (m *Meter) localUsage(_ context.Context, _ relay.Peer, a peerop.UsageArgs) 
 	withoutQuorum := m.groupsWithoutQuorum()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	records := []peerop.UsageRecord{}
-	add := func(k peerop.UsageKey, c peerop.UsageCounters) {
-		if k.Day >= a.Since && (a.App == "" || k.App == a.App) && compareKeys(k, last.UsageKey) > 0 {
-			records = append(records, peerop.UsageRecord{UsageKey: k, Counters: c})
-		}
-	}
+	records := m.sizeRecordsLocked(a.Since, withoutQuorum)
 	for k, d := range m.days.records {
-		add(k, d.counters)
-	}
-	for app, s := range m.storedLocked() {
-		k := peerop.UsageKey{Day: storedDay, App: app, Node: m.cfg.Cluster.Node}
-		add(k, peerop.UsageCounters{storedEvents: s.events, storedBytes: s.bytes, storedFileBytes: s.fileBytes})
-	}
-	for group := range withoutQuorum {
-		for app, s := range m.groupSizes[group] {
-			k := peerop.UsageKey{Day: storedDay, App: app, Node: fmt.Sprint(groupPrefix, group)}
-			add(k, peerop.UsageCounters{storedEvents: s.events, storedBytes: s.bytes})
+		if k.Day >= a.Since && (a.App == "" || k.App == a.App) {
+			records = append(records, peerop.UsageRecord{UsageKey: k, Counters: d.counters})
 		}
 	}
+	records = slices.DeleteFunc(records, func(r peerop.UsageRecord) bool {
+		return a.App != "" && r.App != "" && r.App != a.App || compareKeys(r.UsageKey, last.UsageKey) <= 0
+	})
 	slices.SortFunc(records, func(x, y peerop.UsageRecord) int { return compareKeys(x.UsageKey, y.UsageKey) })
 	return query.Fit(records), nil
+}
+
+// sizeRecordsLocked returns the storedDay records of all apps. The caller holds m.mu.
+func (m *Meter) sizeRecordsLocked(since string, withoutQuorum map[uint32]bool) (records []peerop.UsageRecord) {
+	add := func(node string, measured peerop.MeasuredStorage, sizes map[string]storedSize, earlier map[string]uint64) {
+		k := peerop.UsageKey{Day: storedDay, Node: node}
+		records = append(records, peerop.UsageRecord{UsageKey: k, Measured: &measured})
+		for app, s := range sizes {
+			k.App = app
+			records = append(records, peerop.UsageRecord{UsageKey: k, Counters: peerop.UsageCounters{
+				storedEvents: s.events, storedBytes: s.bytes, storedFileBytes: s.fileBytes, storedUsedEarlier: earlier[app],
+			}})
+		}
+	}
+	led := m.cfg.Replicas.Led()
+	isUnmeasured := func(s FileStore) bool { return !s.IsMeasured() }
+	own := peerop.MeasuredStorage{Files: !slices.ContainsFunc(m.fileStores, isUnmeasured)}
+	for group, sizes := range m.groupSizes {
+		if _, leads := led[group]; leads {
+			own.Groups = append(own.Groups, group)
+		} else if withoutQuorum[group] {
+			add(fmt.Sprint(groupPrefix, group), peerop.MeasuredStorage{Groups: []uint32{group}}, sizes, nil)
+		}
+	}
+	sizes, earlier := m.storedLocked(led), map[string]uint64{}
+	for k := range m.days.records {
+		if k.Day < since {
+			size := sizes[k.App] // the app needs a record even if other nodes have its data
+			sizes[k.App], earlier[k.App] = size, 1
+		}
+	}
+	add(m.cfg.Cluster.Node, own, sizes, earlier)
+	return records
 }
 
 // clusterUsage handles admin.Usage. The counters of offline nodes come from their
@@ -85,7 +112,7 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 		mu       sync.Mutex
 		firstErr error
 		answered = map[string]bool{}
-		merged   = map[peerop.UsageKey]peerop.UsageCounters{}
+		merged   = usageRecords{}
 	)
 	for _, node := range m.cfg.Cluster.Alive() {
 		wg.Go(func() {
@@ -94,9 +121,8 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 			defer mu.Unlock()
 			firstErr, answered[node] = cmp.Or(firstErr, err), records != nil
 			for _, r := range records {
-				if a.Until == "" || r.Day <= a.Until || r.Day == storedDay {
-					merged[r.UsageKey] = newest(merged[r.UsageKey], r.Counters)
-				}
+				r.Counters = newest(merged[r.UsageKey].Counters, r.Counters)
+				merged[r.UsageKey] = r
 			}
 		})
 	}
@@ -107,11 +133,59 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 	m.dropLedGroups(merged, answered)
 	c, rows := m.cfg.Cluster, []usagereport.Row{}
 	silent := slices.DeleteFunc(c.NodeNames(), func(node string) bool { return answered[node] || c.State().IsRevoked(node) })
-	for _, info := range sumByApp(merged, a.Since, a.After) {
+	sums := sumByApp(merged, a)
+	m.markUnknown(sums, a, coverageOf(merged, answered))
+	for _, app := range slices.Sorted(maps.Keys(sums)) {
+		info := *sums[app]
 		info.Until = min(cmp.Or(a.Until, today), today)
-		rows = append(rows, usagereport.Row{UsageInfo: info, UnreachableNodes: len(c.Serving(silent, info.App))})
+		rows = append(rows, usagereport.Row{UsageInfo: info, UnreachableNodes: len(c.Serving(silent, app))})
 	}
 	return query.Fit(rows), nil
+}
+
+// coverage says what the stored sizes of a query include.
+type coverage struct {
+	reports      map[uint32]int // by group; while its leader changes, it can have none or two
+	withoutFiles []string       // the nodes that answered before they had measured their files
+}
+
+func coverageOf(records usageRecords, answered map[string]bool) coverage {
+	c := coverage{reports: map[uint32]int{}}
+	for _, r := range records {
+		if r.Measured != nil {
+			for _, group := range r.Measured.Groups {
+				c.reports[group]++
+			}
+		}
+	}
+	for node, hasAnswered := range answered {
+		measured := records[peerop.UsageKey{Day: storedDay, Node: node}].Measured
+		if hasAnswered && (measured == nil || !measured.Files) {
+			c.withoutFiles = append(c.withoutFiles, node)
+		}
+	}
+	return c
+}
+
+// markUnknown marks the sums whose stored sizes are incomplete. It adds such apps if they have no sum,
+// because a missing app counts as unused.
+func (m *Meter) markUnknown(sums map[string]*admin.UsageInfo, a admin.UsageArgs, have coverage) {
+	c, state := m.cfg.Cluster, m.cfg.Cluster.State()
+	missing := slices.DeleteFunc(state.Groups(), func(g directory.Group) bool {
+		return g.ID == 0 || have.reports[g.ID] == 1 // the directory has no app's rooms
+	})
+	for _, app := range state.Apps() {
+		name := app.Name
+		if name <= a.After || a.App != "" && name != a.App || name == directory.SystemApp && sums[name] == nil {
+			continue
+		}
+		stored := slices.ContainsFunc(missing, func(g directory.Group) bool { return state.GroupHolds(g.ID, name) })
+		files := len(c.Serving(have.withoutFiles, name)) > 0
+		if stored || files {
+			sums[name] = cmp.Or(sums[name], &admin.UsageInfo{App: name, Since: a.Since})
+			sums[name].StoredUnknown, sums[name].FilesUnknown = stored, files
+		}
+	}
 }
 
 // fetch returns all pages of a node's records. A node that does not answer at all
@@ -137,25 +211,33 @@ func (m *Meter) fetch(ctx context.Context, node string, a peerop.UsageArgs) ([]p
 	}
 }
 
-// sumByApp sums the records of the apps whose names sort after the given one.
-func sumByApp(records map[peerop.UsageKey]peerop.UsageCounters, since, after string) []admin.UsageInfo {
+// sumByApp sums the records of the apps whose names sort after a.After.
+func sumByApp(records usageRecords, a admin.UsageArgs) map[string]*admin.UsageInfo {
 	sums := map[string]*admin.UsageInfo{}
-	for k, c := range records {
-		if k.App <= after {
+	for k, r := range records {
+		if k.App <= a.After {
 			continue
 		}
-		sum := sums[k.App]
+		sum, c := sums[k.App], r.Counters
 		if sum == nil {
-			sum = &admin.UsageInfo{App: k.App, Since: since}
+			sum = &admin.UsageInfo{App: k.App, Since: a.Since}
 			sums[k.App] = sum
 		}
 		if k.Day == storedDay {
 			sum.StoredEvents += c[storedEvents]
 			sum.StoredBytes += c[storedBytes]
 			sum.FileBytes += c[storedFileBytes]
+			if c[storedUsedEarlier] > 0 {
+				sum.FirstDay = a.Since
+			}
+			continue
+		}
+		sum.FirstDay = min(cmp.Or(sum.FirstDay, k.Day), k.Day)
+		if a.Until != "" && k.Day > a.Until {
 			continue
 		}
 		sum.Messages += c[peerop.UsageMessages]
+		sum.OtherEvents += c[peerop.UsageOtherEvents]
 		sum.Deliveries += c[peerop.UsageDeliveries]
 		sum.BytesOut += c[peerop.UsageBytes]
 		sum.APICalls += c[peerop.UsageAPICalls]
@@ -169,9 +251,10 @@ func sumByApp(records map[peerop.UsageKey]peerop.UsageCounters, since, after str
 		sum.ConnectionHours += time.Duration(c[peerop.UsageConnectedMs] * uint64(time.Millisecond)).Hours()
 		sum.PeakConnections = max(sum.PeakConnections, c[peerop.UsagePeak])
 	}
-	infos := []admin.UsageInfo{}
-	for _, app := range slices.Sorted(maps.Keys(sums)) {
-		infos = append(infos, *sums[app])
+	for _, sum := range sums {
+		if sum.FirstDay == a.Since {
+			sum.FirstDay = ""
+		}
 	}
-	return infos
+	return sums
 }

@@ -15,7 +15,7 @@ func TestTokensExtendAnOlderRecord(t *testing.T) {
 	for range 2 {
 		d.add(k, peerop.UsageCounters{peerop.UsageInputTokens: 10, peerop.UsageOutputTokens: 3})
 	}
-	if notes := d.unsaved(); len(notes) != 1 || string(notes[0].Value) != "[5,0,0,0,0,0,9,20,6,0,0,0,0]" {
+	if notes := d.unsaved(); len(notes) != 1 || string(notes[0].Value) != "[5,0,0,0,0,0,9,20,6,0,0,0,0,0,0]" {
 		t.Errorf("stored %q", notes)
 	}
 }

@@ -49,16 +49,37 @@ func TestHoldersFollowTheNodeInTheRing(t *testing.T) {
 	}
 }
 
+func recordsOf(counters map[peerop.UsageKey]peerop.UsageCounters) usageRecords {
+	records := usageRecords{}
+	for k, c := range counters {
+		records[k] = peerop.UsageRecord{UsageKey: k, Counters: c}
+	}
+	return records
+}
+
 func TestSumsAddCountersAndTakeTheHighestPeak(t *testing.T) {
-	got := sumByApp(map[peerop.UsageKey]peerop.UsageCounters{
+	got := sumByApp(recordsOf(map[peerop.UsageKey]peerop.UsageCounters{
 		{Day: "2026-01-01", App: "a", Node: "x"}: {peerop.UsageMessages: 100},
 		{Day: "2026-01-01", App: "b", Node: "x"}: {peerop.UsageMessages: 1, peerop.UsagePeak: 7, peerop.UsageConnectedMs: 1_800_000},
 		{Day: "2026-01-02", App: "b", Node: "y"}: {peerop.UsageMessages: 2, peerop.UsagePeak: 5},
+		{Day: "2026-01-03", App: "b", Node: "y"}: {peerop.UsageMessages: 100},
 		{Day: storedDay, App: "b", Node: "x"}:    {10, 20, 30},
-	}, "2026-01-01", "a")
+	}), admin.UsageArgs{Since: "2026-01-01", Until: "2026-01-02", After: "a"})
 	want := admin.UsageInfo{App: "b", Since: "2026-01-01", Messages: 3, PeakConnections: 7, ConnectionHours: 0.5, StoredEvents: 10, StoredBytes: 20, FileBytes: 30}
-	if len(got) != 1 || got[0] != want {
-		t.Errorf("got %+v, want %+v", got, want)
+	if len(got) != 1 || *got["b"] != want {
+		t.Errorf("got %+v of %d sums, want %+v", got["b"], len(got), want)
+	}
+}
+
+func TestFirstDayIsTheEarliestWithCounters(t *testing.T) {
+	got := sumByApp(recordsOf(map[peerop.UsageKey]peerop.UsageCounters{
+		{Day: "2026-02-03", App: "new", Node: "x"}: {peerop.UsageStoring: 1},
+		{Day: "2026-02-02", App: "new", Node: "y"}: {peerop.UsageMessages: 1},
+		{Day: "2026-01-20", App: "old", Node: "x"}: {peerop.UsageMessages: 1},
+		{Day: storedDay, App: "old", Node: "y"}:    {storedUsedEarlier: 1},
+	}), admin.UsageArgs{Since: "2026-01-01", Until: "2026-01-31"})
+	if got["new"].FirstDay != "2026-02-02" || got["old"].FirstDay != "" {
+		t.Errorf("got %+v and %+v", got["new"], got["old"])
 	}
 }
 

@@ -10942,7 +10942,7 @@ func (x *GetUsageRequest) GetUntil() *timestamppb.Timestamp {
 // Usage is an app's resource use.
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Sends that rooms accepted.
+	// Messages that were sent or scheduled.
 	Messages uint64 `protobuf:"varint,1,opt,name=messages,proto3" json:"messages,omitempty"`
 	// Events delivered to clients. bytes_out counts all bytes sent to clients.
 	Deliveries uint64 `protobuf:"varint,2,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
@@ -10956,9 +10956,9 @@ type Usage struct {
 	ApiCalls uint64 `protobuf:"varint,6,opt,name=api_calls,json=apiCalls,proto3" json:"api_calls,omitempty"`
 	// Requests that nodes made to the app's hooks.
 	HookCalls uint64 `protobuf:"varint,7,opt,name=hook_calls,json=hookCalls,proto3" json:"hook_calls,omitempty"`
-	// Events currently stored. stored_bytes is their size on one replica's disk.
+	// Events currently stored.
 	StoredEvents uint64 `protobuf:"varint,8,opt,name=stored_events,json=storedEvents,proto3" json:"stored_events,omitempty"`
-	// The size of the stored events on one replica's disk.
+	// The estimated size of one copy of the stored events, before compression.
 	StoredBytes uint64 `protobuf:"varint,9,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
 	// The total size of attachments.
 	FileBytes uint64 `protobuf:"varint,10,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
@@ -10977,8 +10977,16 @@ type Usage struct {
 	// The app's nodes that did not answer. If there are any, the stored sizes may
 	// be too low.
 	UnreachableNodes uint32 `protobuf:"varint,17,opt,name=unreachable_nodes,json=unreachableNodes,proto3" json:"unreachable_nodes,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Accepted writes that are not messages, such as read marks, reactions, edits,
+	// joins and profiles.
+	OtherEvents uint64 `protobuf:"varint,18,opt,name=other_events,json=otherEvents,proto3" json:"other_events,omitempty"`
+	// stored_events and stored_bytes lack a part that no node has measured, as
+	// just after a restart or a change of leader.
+	StoredUnknown bool `protobuf:"varint,19,opt,name=stored_unknown,json=storedUnknown,proto3" json:"stored_unknown,omitempty"`
+	// file_bytes lacks a part that a node has yet to measure.
+	FilesUnknown  bool `protobuf:"varint,20,opt,name=files_unknown,json=filesUnknown,proto3" json:"files_unknown,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Usage) Reset() {
@@ -11128,6 +11136,27 @@ func (x *Usage) GetUnreachableNodes() uint32 {
 		return x.UnreachableNodes
 	}
 	return 0
+}
+
+func (x *Usage) GetOtherEvents() uint64 {
+	if x != nil {
+		return x.OtherEvents
+	}
+	return 0
+}
+
+func (x *Usage) GetStoredUnknown() bool {
+	if x != nil {
+		return x.StoredUnknown
+	}
+	return false
+}
+
+func (x *Usage) GetFilesUnknown() bool {
+	if x != nil {
+		return x.FilesUnknown
+	}
+	return false
 }
 
 // ListAppsRequest requests a page of apps.
@@ -14309,7 +14338,7 @@ const file_api_proto_rawDesc = "" +
 	"\x0fGetUsageRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x120\n" +
 	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
-	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xdb\x04\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xca\x05\n" +
 	"\x05Usage\x12\x1a\n" +
 	"\bmessages\x18\x01 \x01(\x04R\bmessages\x12\x1e\n" +
 	"\n" +
@@ -14333,7 +14362,10 @@ const file_api_proto_rawDesc = "" +
 	"\x0ffunction_mib_ms\x18\x0f \x01(\x04R\rfunctionMibMs\x12\x1d\n" +
 	"\n" +
 	"call_bytes\x18\x10 \x01(\x04R\tcallBytes\x12+\n" +
-	"\x11unreachable_nodes\x18\x11 \x01(\rR\x10unreachableNodes\"0\n" +
+	"\x11unreachable_nodes\x18\x11 \x01(\rR\x10unreachableNodes\x12!\n" +
+	"\fother_events\x18\x12 \x01(\x04R\votherEvents\x12%\n" +
+	"\x0estored_unknown\x18\x13 \x01(\bR\rstoredUnknown\x12#\n" +
+	"\rfiles_unknown\x18\x14 \x01(\bR\ffilesUnknown\"0\n" +
 	"\x0fListAppsRequest\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x01 \x01(\tR\tpageToken\"d\n" +

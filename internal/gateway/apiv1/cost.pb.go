@@ -171,7 +171,7 @@ type Cost struct {
 	Currency string `protobuf:"bytes,4,opt,name=currency,proto3" json:"currency,omitempty"`
 	// One line for each item that has a price.
 	Lines []*CostLine `protobuf:"bytes,5,rep,name=lines,proto3" json:"lines,omitempty"`
-	// The sum of the lines' amounts.
+	// The sum of the lines' amounts. It is empty if one of them is.
 	Total string `protobuf:"bytes,6,opt,name=total,proto3" json:"total,omitempty"`
 	// The items that the app used and that have no price.
 	Unpriced []string `protobuf:"bytes,7,rep,name=unpriced,proto3" json:"unpriced,omitempty"`
@@ -273,13 +273,15 @@ type CostLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name in the price file, such as egress.
 	Item string `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
-	// The usage in units, such as 1.5 if the unit is GB.
+	// The usage in units, such as 1.5 if the unit is GB. It is empty for a stored
+	// size that is not known yet.
 	Quantity string `protobuf:"bytes,2,opt,name=quantity,proto3" json:"quantity,omitempty"`
 	// What the price is for, such as GB.
 	Unit string `protobuf:"bytes,3,opt,name=unit,proto3" json:"unit,omitempty"`
 	// The price of one unit.
 	Price string `protobuf:"bytes,4,opt,name=price,proto3" json:"price,omitempty"`
-	// The exact quantity multiplied by the price, and then rounded.
+	// The exact quantity multiplied by the price, and then rounded. It is empty
+	// if the quantity is, unless the item is free.
 	Amount        string `protobuf:"bytes,5,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1,6 +1,7 @@
 package appcmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,7 +22,10 @@ import (
 )
 
 const usageColumns = "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES INPUT_TOKENS OUTPUT_TOKENS " +
-	"FUNCTION_CALLS FUNCTION_STEPS FUNCTION_MIB_MS CALL_BYTES"
+	"FUNCTION_CALLS FUNCTION_STEPS FUNCTION_MIB_MS CALL_BYTES OTHER_EVENTS"
+
+// unknown replaces a stored size that no node has measured, and what is computed from it.
+const unknown = "unknown"
 
 func (a *app) appsUsageCommand() *cobra.Command {
 	var (
@@ -34,7 +38,11 @@ func (a *app) appsUsageCommand() *cobra.Command {
 --since and --until select other days in the last three months. Days are in UTC.
 
 --prices shows the cost instead. Each line of the price file names an item, a price and a
-unit, as in "egress: 0.09 per GB". Storage is priced at its current size for the whole period.
+unit, as in "egress: 0.09 per GB". Storage is priced at its current size, from the first day
+on which the app was used.
+
+MESSAGES counts messages, and OTHER_EVENTS read marks, reactions, edits and other writes.
+A stored size and its cost are "unknown" until the nodes have measured it.
 
 Nodes share their counters within a minute, so the totals include offline nodes. A node
 that crashes loses its last 5 seconds of usage data.`,
@@ -85,9 +93,16 @@ func readPrices(path string) (*pricing.Prices, error) {
 
 func usageRow(u usagereport.Row) []any {
 	hours := strconv.FormatFloat(math.Round(u.ConnectionHours*100)/100, 'f', -1, 64)
+	size := func(n uint64, isUnknown bool) any {
+		if isUnknown {
+			return unknown
+		}
+		return n
+	}
 	return []any{
-		u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, hours, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes,
-		u.InputTokens, u.OutputTokens, u.FunctionCalls, u.FunctionSteps, u.FunctionMiBMs, u.CallBytes,
+		u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, hours, u.APICalls, u.HookCalls,
+		size(u.StoredEvents, u.StoredUnknown), size(u.StoredBytes, u.StoredUnknown), size(u.FileBytes, u.FilesUnknown),
+		u.InputTokens, u.OutputTokens, u.FunctionCalls, u.FunctionSteps, u.FunctionMiBMs, u.CallBytes, u.OtherEvents,
 	}
 }
 
@@ -117,6 +132,9 @@ func (a *app) showUsage(answer []byte, prices *pricing.Prices, asCSV bool) error
 	if slices.Sort(unpriced); len(unpriced) > 0 {
 		a.Warn(fmt.Sprintf("the totals leave out usage without a price: %s; write \"%s: 0\" for what is free", strings.Join(slices.Compact(unpriced), ", "), unpriced[0]))
 	}
+	if slices.ContainsFunc(costs, func(c pricing.Cost) bool { return c.Total == "" }) {
+		a.Warn("a total is unknown, because a stored size is not measured yet: try again, or see edge-node doctor")
+	}
 	if slices.ContainsFunc(costs, chargesPastStorage) {
 		a.Warn("storage is priced at today's size, which may differ from its size in this period")
 	}
@@ -127,9 +145,9 @@ func (a *app) showUsage(answer []byte, prices *pricing.Prices, asCSV bool) error
 		return writeCSV(a.Stdout, slices.Concat([]string{"app", "since", "until", "currency"}, prices.Items(), []string{"total"}), costs, func(c pricing.Cost) []any {
 			row := []any{c.App, c.Since, c.Until, c.Currency}
 			for _, l := range c.Lines {
-				row = append(row, l.Amount)
+				row = append(row, cmp.Or(l.Amount, unknown))
 			}
-			return append(row, c.Total)
+			return append(row, cmp.Or(c.Total, unknown))
 		})
 	}
 	return a.printCosts(costs)
@@ -150,10 +168,14 @@ func (a *app) printCosts(costs []pricing.Cost) error {
 	for _, c := range costs {
 		for _, l := range c.Lines {
 			if l.Quantity != "0" {
-				rows = append(rows, []any{c.App, l.Item, l.Quantity, l.Unit, l.Price, l.Amount})
+				rows = append(rows, []any{c.App, l.Item, cmp.Or(l.Quantity, unknown), l.Unit, l.Price, cmp.Or(l.Amount, unknown)})
 			}
 		}
-		rows = append(rows, []any{c.App, "total", "", "", "", strings.TrimSpace(c.Total + " " + c.Currency)})
+		total := unknown
+		if c.Total != "" {
+			total = strings.TrimSpace(c.Total + " " + c.Currency)
+		}
+		rows = append(rows, []any{c.App, "total", "", "", "", total})
 	}
 	return cli.PrintTable(a.App, rows, "APP ITEM QUANTITY UNIT PRICE AMOUNT", func(row []any) []any { return row })
 }

@@ -54,6 +54,30 @@ func TestIncompleteUsageWarns(t *testing.T) {
 	}
 }
 
+func TestUnknownSizeIsNotZero(t *testing.T) {
+	prices, err := pricing.Parse("prices.yaml", "currency: USD\nstorage: 1 per GB-month")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const usage = `[{"app":"a","since":"2026-11-01","until":"2026-11-30","file_bytes":7,"stored_unknown":true}]`
+	for _, c := range []struct {
+		prices *pricing.Prices
+		asCSV  bool
+		want   string
+	}{
+		{nil, false, "0 unknown unknown 7 0"},
+		{nil, true, "0,unknown,unknown,7,0"},
+		{prices, false, "a storage unknown GB-month 1 unknown a total unknown"},
+		{prices, true, "USD,unknown,unknown"},
+	} {
+		var out, warnings strings.Builder
+		err := (&app{&cli.App{Stdout: &out, Stderr: &warnings}}).showUsage([]byte(usage), c.prices, c.asCSV)
+		if got := strings.Join(strings.Fields(out.String()), " "); err != nil || !strings.Contains(got, c.want) {
+			t.Errorf("got %s, %v; want %s", got, err, c.want)
+		}
+	}
+}
+
 func TestPastStorageCostWarns(t *testing.T) {
 	for _, c := range []struct {
 		price, month string

@@ -49,22 +49,23 @@ type usage = admin.UsageInfo
 type item struct {
 	name string
 	dimension
-	// used returns the quantity in bytes, milliseconds, months, or their products.
+	// used returns the quantity in bytes, milliseconds, months, or their products; nil = unknown.
 	used func(usage) *big.Rat
 }
 
 // items lists everything that is metered, in the order of a bill.
 var items = []item{
 	{"messages", count, func(u usage) *big.Rat { return whole(u.Messages) }},
+	{"other_events", count, func(u usage) *big.Rat { return whole(u.OtherEvents) }},
 	{"deliveries", count, func(u usage) *big.Rat { return whole(u.Deliveries) }},
 	{"egress", volume, func(u usage) *big.Rat { return whole(u.BytesOut) }},
 	{"peak_connections", count, func(u usage) *big.Rat { return whole(u.PeakConnections) }},
 	{"connection_time", duration, func(u usage) *big.Rat { return whole(uint64(math.Round(u.ConnectionHours * 3600e3))) }},
 	{"api_calls", count, func(u usage) *big.Rat { return whole(u.APICalls) }},
 	{"hook_calls", count, func(u usage) *big.Rat { return whole(u.HookCalls) }},
-	{"stored_events", eventMonths, func(u usage) *big.Rat { return times(whole(u.StoredEvents), months(u)) }},
-	{"storage", volumeMonths, func(u usage) *big.Rat { return times(whole(u.StoredBytes), months(u)) }},
-	{"file_storage", volumeMonths, func(u usage) *big.Rat { return times(whole(u.FileBytes), months(u)) }},
+	{"stored_events", eventMonths, func(u usage) *big.Rat { return kept(u, u.StoredEvents, u.StoredUnknown) }},
+	{"storage", volumeMonths, func(u usage) *big.Rat { return kept(u, u.StoredBytes, u.StoredUnknown) }},
+	{"file_storage", volumeMonths, func(u usage) *big.Rat { return kept(u, u.FileBytes, u.FilesUnknown) }},
 	{"input_tokens", count, func(u usage) *big.Rat { return whole(u.InputTokens) }},
 	{"output_tokens", count, func(u usage) *big.Rat { return whole(u.OutputTokens) }},
 	{"function_calls", count, func(u usage) *big.Rat { return whole(u.FunctionCalls) }},
@@ -77,10 +78,19 @@ func whole(n uint64) *big.Rat { return new(big.Rat).SetUint64(n) }
 
 func times(a, b *big.Rat) *big.Rat { return new(big.Rat).Mul(a, b) }
 
-// months returns the length of the period. Each day counts as a fraction of its own
-// month, so every calendar month is exactly 1.
+// kept multiplies a stored size by the time for which it is billed.
+func kept(u usage, size uint64, isUnknown bool) *big.Rat {
+	period := months(u)
+	if isUnknown && period.Sign() > 0 {
+		return nil
+	}
+	return times(whole(size), period)
+}
+
+// months returns the length of the period, from the app's first day on. Each day counts as a
+// fraction of its own month, so every calendar month is exactly 1.
 func months(u usage) *big.Rat {
-	since, err := time.Parse(time.DateOnly, u.Since)
+	since, err := time.Parse(time.DateOnly, max(u.Since, u.FirstDay))
 	until, untilErr := time.Parse(time.DateOnly, u.Until)
 	if err != nil || untilErr != nil || until.Before(since) {
 		return new(big.Rat)

@@ -58,6 +58,30 @@ func TestTotalIsTheSumOfRoundedLines(t *testing.T) {
 	}
 }
 
+func TestStorageIsBilledOnlyAsFarAsItIsKnown(t *testing.T) {
+	p := parse(t, "decimals: 2\nmessages: 1 per 1\nstorage: 3 per GB-month\nfile_storage: 0")
+	for _, c := range []struct {
+		firstDay                    string
+		storedUnknown, filesUnknown bool
+		total                       string
+	}{
+		{total: "4.00"},
+		{firstDay: "2026-11-21", total: "2.00"},
+		{firstDay: "2026-12-01", total: "1.00"},
+		{firstDay: "2026-12-01", storedUnknown: true, total: "1.00"},
+		{storedUnknown: true, total: ""},
+		{filesUnknown: true, total: "4.00"},
+	} {
+		got := p.Cost(usage{
+			Since: "2026-11-01", Until: "2026-11-30", Messages: 1, StoredBytes: 1e9,
+			FirstDay: c.firstDay, StoredUnknown: c.storedUnknown, FilesUnknown: c.filesUnknown,
+		})
+		if got.Total != c.total {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
 // A new counter needs an item, and a line in the example.
 func TestExamplePricesEveryCounter(t *testing.T) {
 	text, err := os.ReadFile("../../../../examples/prices.yaml")

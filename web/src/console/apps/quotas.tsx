@@ -9,8 +9,8 @@ import { Card, Page } from '../ui/page'
 import { Table } from '../ui/table'
 import { type Text, t } from '../words'
 
-/** used gives the amount that counts against the quota, from today's usage, where the API reports it. */
-type Kind = [title: Text, format: (n: Numeric) => string, used?: (today: Usage) => Numeric]
+/** used gives the amount that counts against the quota, from today's usage, where the API reports it; null = not known yet. */
+type Kind = [title: Text, format: (n: Numeric) => string, used?: (today: Usage) => Numeric | null]
 
 /** The limits of users and guests have defaults instead of being unlimited, so this page leaves them as they are. */
 type Name = Exclude<keyof Quota, `user${string}` | `guest${string}`>
@@ -19,8 +19,8 @@ const kinds: Record<Name, Kind> = {
   connections: ['Concurrent connections', number],
   sends: ['Sends per second', number],
   egress: ['Bytes per second to clients', bytes],
-  stored: ['Stored events', number, (u) => u.storedEvents],
-  files: ['Bytes of all files', bytes, (u) => u.fileBytes],
+  stored: ['Stored events', number, (u) => (u.storedUnknown ? null : u.storedEvents)],
+  files: ['Bytes of all files', bytes, (u) => (u.filesUnknown ? null : u.fileBytes)],
   fileSize: ['Bytes of one file', bytes],
   tokens: ['Model tokens per day', number, (u) => num(u.inputTokens) + num(u.outputTokens)],
   functionCalls: ['Function calls per day', number, (u) => u.functionCalls],
@@ -38,7 +38,7 @@ export function Quotas({ app }: Place) {
       title,
       format,
       limit: num(limits[name]),
-      used: today && used && num(used(today)),
+      used: today && used && used(today) !== null ? num(used(today)!) : undefined,
     })),
   )
   return (

@@ -38,7 +38,7 @@ export function Usage({ app }: Place) {
   return (
     <Page
       title="Usage and cost"
-      about="Totals over all nodes, in UTC days. They can lag by a minute."
+      about="Totals over all nodes, in UTC days. They can lag by a minute. Read marks, reactions and edits are other events, not messages."
       actions={<Switch label="Month" options={months} value={monthsAgo} onChange={setMonthsAgo} />}
     >
       <Loaded query={usage}>{(data) => <Totals of={data} />}</Loaded>
@@ -48,6 +48,7 @@ export function Usage({ app }: Place) {
 }
 
 function Totals({ of }: { of: UsageInfo }) {
+  const size = (text: string, isUnknown?: boolean) => (isUnknown ? t('Not known yet') : text)
   return (
     <>
       {!!of.unreachableNodes && <Notice>{t('Some nodes did not answer, so stored sizes and their cost may be too low.')}</Notice>}
@@ -64,6 +65,7 @@ function Totals({ of }: { of: UsageInfo }) {
         <Card title="Activity">
           <Facts
             of={[
+              ['Other events', number(of.otherEvents)],
               ['Connection hours', number(num(of.connectionS) / 3600)],
               ['API calls', number(of.apiCalls)],
               ['Hook calls', number(of.hookCalls)],
@@ -73,9 +75,9 @@ function Totals({ of }: { of: UsageInfo }) {
         <Card title="Stored now">
           <Facts
             of={[
-              ['Events', number(of.storedEvents)],
-              ['Size of events', bytes(of.storedBytes)],
-              ['Files', bytes(of.fileBytes)],
+              ['Events', size(number(of.storedEvents), of.storedUnknown)],
+              ['Size of events', size(bytes(of.storedBytes), of.storedUnknown)],
+              ['Files', size(bytes(of.fileBytes), of.filesUnknown)],
             ]}
           />
         </Card>
@@ -142,14 +144,14 @@ function Bill({ of }: { of: Cost }) {
         empty="The app has no usage in this month."
         columns={[
           ['Item', (line) => line.item],
-          ['Quantity', (line) => line.quantity, 'number'],
+          ['Quantity', (line) => line.quantity ?? t('Not known yet'), 'number'],
           ['Price', (line) => `${line.price} / ${line.unit}`, 'number'],
-          ['Amount', (line) => line.amount, 'number'],
+          ['Amount', (line) => line.amount ?? t('Not known yet'), 'number'],
         ]}
       />
-      {of.total && (
+      {of.lines && (
         <p class="total">
-          {t('Total')} <b>{`${of.total} ${of.currency ?? ''}`}</b>
+          {t('Total')} <b>{of.total ? `${of.total} ${of.currency ?? ''}` : t('Not known yet')}</b>
         </p>
       )}
     </>

@@ -159,7 +159,10 @@ export const apps = {
   'Shorten the retention of {0}?': '缩短 {0} 的消息保留期？',
   'Messages beyond the new limit are deleted permanently.': '超出新限制的消息将被永久删除。',
   'Saved.': '已保存。',
-  'Totals over all nodes, in UTC days. They can lag by a minute.': '所有节点的合计，日期按 UTC 计算，可能延迟一分钟。',
+  'Totals over all nodes, in UTC days. They can lag by a minute. Read marks, reactions and edits are other events, not messages.':
+    '所有节点的合计，日期按 UTC 计算，可能延迟一分钟。已读标记、表情回应和编辑计为其他事件，不计为消息。',
+  'Other events': '其他事件',
+  'Not known yet': '尚未测得',
   Month: '月份',
   Deliveries: '投递次数',
   'Peak connections': '连接数峰值',
