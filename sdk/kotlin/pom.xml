@@ -245,7 +245,6 @@
           <!-- The only way to add files outside the project's source roots. -->
           <scriptsIncludes>
             <include>consumer/src/*.kt</include>
-            <include>android/*.kt</include>
           </scriptsIncludes>
         </configuration>
       </plugin>

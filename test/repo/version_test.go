@@ -25,7 +25,6 @@ var versionCopies = map[string]string{
 	"examples/webapp/package-lock.json":  npmDependency,
 	"sdk/dart/pubspec.yaml":              `(?m)^version: (\S+)`,
 	"sdk/kotlin/README.md":               "starling-client:([^`]+)`",
-	"sdk/kotlin/android/pom.xml":         mavenVersion,
 	"sdk/kotlin/consumer/pom.xml":        mavenVersion,
 	"sdk/kotlin/pom.xml":                 mavenVersion,
 	"sdk/python/pyproject.toml":          `(?m)^version = "([^"]+)"`,

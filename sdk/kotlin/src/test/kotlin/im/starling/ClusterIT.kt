@@ -21,11 +21,13 @@ import kotlinx.serialization.json.jsonPrimitive
 import kotlinx.serialization.json.put
 import okhttp3.OkHttpClient
 import okhttp3.Request
+import org.junit.jupiter.api.io.TempDir
 import java.awt.image.BufferedImage
 import java.io.ByteArrayOutputStream
 import java.io.File
 import java.io.IOException
 import java.util.UUID
+import java.util.concurrent.atomic.AtomicBoolean
 import java.util.concurrent.atomic.AtomicInteger
 import javax.imageio.ImageIO
 import javax.net.ssl.SSLException
@@ -220,6 +222,49 @@ class ClusterIT {
         val long = room.openStream()
         long.append("é".repeat(20_000))
         assertEquals(StreamState.TOO_LONG, long.end())
+    }
+
+    /** Makes the calls of the README's lifecycle observer, over two runs of an app. */
+    @Test
+    fun `a message sent in the background survives a restart without a network`(@TempDir folder: File) = test {
+        val (user, room) = unique("user") to unique("support")
+        val token = edgeNode("token", user)
+        val online = AtomicBoolean(true)
+        val texts = { cached: CachedRoom -> cached.messages.map { it.content }.filter { it.endsWith("ground") } }
+        suspend fun launchApp(): Pair<StarlingClient, MessageCache> {
+            val storage = FileStorage(folder)
+            val options = ClientOptions(servers, http, storage) { if (online.get()) token else throw IOException("offline") }
+            val client = StarlingClient.open(options, context.text("app"), user).also { clients += it }
+            client.resume()
+            return client to MessageCache.open(client, storage, CacheOptions("test"))
+        }
+
+        val (first, firstCache) = launchApp()
+        first.room(room).create(Access.GROUP)
+        first.room(room).send("foreground").await()
+        poll({ first.room(room).info() }) { it.members.isNotEmpty() }
+        firstCache.room(room).first { texts(it).isNotEmpty() }
+        first.suspend()
+        first.state.first { it == ConnectionState.Suspended }
+        first.room(room).send("background")
+        first.close()
+        first.flush()
+        firstCache.flush()
+
+        online.set(false)
+        val (client, cache) = launchApp()
+        val stored = cache.room(room).first()
+        assertFalse(stored.current)
+        assertEquals(listOf("foreground"), texts(stored))
+        val unsent = client.outbox.value.single()
+
+        client.suspend()
+        online.set(true)
+        client.resume()
+        val seq = unsent.await().seq
+        assertEquals(listOf("foreground", "background"), texts(cache.room(room).first { it.current && it.cursor.seq >= seq }))
+        cache.clear()
+        assertEquals(emptyList(), folder.walk().filter { it.isFile }.toList())
     }
 
     /** Repeats a read that a lagging replica may answer. The pause keeps it within the node's rate limits. */
