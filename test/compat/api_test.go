@@ -3,8 +3,8 @@
 package compat
 
 import (
-	"fmt"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,36 +12,43 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// raisedLevel is what that constant is for: it names the highest level of each release.
-var raisedLevel = fmt.Sprintf("./directory.MaxLevel: value changed from %d to %d", baseline.level, baseline.level+1)
-
-// TestGoAPI compares the exported API of the main module. The other modules of the
+// TestGoAPI compares the public API of the main module. The other modules of the
 // repository contain only commands and tests.
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
 	oldTree, newTree := released(t).source, current(t).source
 	old, now := loadPackages(t, oldTree), loadPackages(t, newTree)
+	public := findPublic(old, documentedAPI)
 
-	verified, checked := map[string]bool{}, 0
+	verified, private, checked := map[string]bool{}, map[string]bool{}, 0
 	for path, pkg := range old {
-		if !isPublic(pkg) {
+		if !inModule(pkg) || !isImportable(pkg) {
+			continue
+		}
+		var objects []types.Object
+		for _, obj := range exported(pkg) {
+			if public.has(obj) {
+				objects = append(objects, obj)
+			} else {
+				private[apidiffName(path, obj.Name())] = true
+			}
+		}
+		if len(objects) == 0 {
 			continue
 		}
 		if now[path] == nil {
 			t.Errorf("package %s: removed", path)
 			continue
 		}
-		u := generateUses(pkg)
-		if path == module+"/directory" { // apidiff still checks the value; see raisedLevel
-			u.lines = slices.DeleteFunc(u.lines, func(l use) bool { return l.name == "MaxLevel (value)" })
-		}
-		for _, problem := range slices.Concat(u.compile(now), compareShapes(pkg, now[path])) {
+		u := generateUses(objects)
+		for _, problem := range slices.Concat(u.compile(now), compareShapes(objects, now[path])) {
 			t.Errorf("%s: %s", path, problem)
 		}
 		for name := range u.exact {
 			verified[apidiffName(path, name)] = true
 		}
 		checked += len(u.lines)
+		t.Logf("%s: %d public declarations", path, len(objects))
 	}
 	if checked < 1000 {
 		t.Errorf("generated %d uses of the released API, want at least 1000", checked)
@@ -51,10 +58,8 @@ func TestGoAPI(t *testing.T) {
 	export, err := baseline.artifact("go-api")
 	must(t, err)
 	report := run(t, newTree, "apidiff", "-m", "-incompatible", export, module)
-	for _, change := range unexplained(report, verified) {
-		if change != raisedLevel {
-			t.Errorf("apidiff: %s", change)
-		}
+	for _, change := range unexplained(report, verified, private) {
+		t.Errorf("apidiff: %s", change)
 	}
 }
 
@@ -83,14 +88,6 @@ func loadPackages(t *testing.T, dir string) map[string]*types.Package {
 	return all
 }
 
-// isPublic reports whether pkg is part of this module's API.
-func isPublic(pkg *types.Package) bool {
-	inModule := strings.HasPrefix(pkg.Path()+"/", module+"/")
-	return inModule && isImportable(pkg) && slices.ContainsFunc(pkg.Scope().Names(), func(name string) bool {
-		return pkg.Scope().Lookup(name).Exported()
-	})
-}
-
 func isImportable(pkg *types.Package) bool {
 	return pkg.Name() != "main" && !slices.Contains(strings.Split(pkg.Path(), "/"), "internal")
 }
@@ -104,20 +101,27 @@ func apidiffName(path, name string) string {
 	return "." + strings.TrimPrefix(path, module) + "." + name
 }
 
-// unexplained returns the changes in an apidiff report that are real. apidiff reports a type
+// unexplained returns the changes in an apidiff report that break the public API. apidiff reports a type
 // that moved behind an alias as changed, and likewise every declaration that mentions it.
 // Such a report is dropped if a generated use verifies that declaration exactly.
-func unexplained(report string, verified map[string]bool) (changes []string) {
+func unexplained(report string, verified, private map[string]bool) (changes []string) {
 	receiver := strings.NewReplacer("(*", "", ")", "")
 	for _, line := range strings.Split(report, "\n") {
 		change := strings.TrimPrefix(line, "- ")
-		name, _, retyped := strings.Cut(change, ": changed from ")
-		if change != "" && !(retyped && verified[receiver.Replace(name)]) {
+		name, what, _ := strings.Cut(receiver.Replace(change), ": ")
+		switch {
+		case change == "", private[topLevelName.FindString(name)]:
+		case strings.HasPrefix(name, "package "): // TestGoAPI reports the removal of one with public declarations
+		case strings.HasPrefix(what, "changed from ") && verified[name]:
+		default:
 			changes = append(changes, change)
 		}
 	}
 	return changes
 }
+
+// topLevelName matches "./room.State" in "./room.State.Apply".
+var topLevelName = regexp.MustCompile(`^(\./[\w/]+\.)?\w+`)
 
 func TestUnexplained(t *testing.T) {
 	verified := map[string]bool{"Web": true, "Node.Groups": true, apidiffName(module+"/room", "Event.Seq"): true}
@@ -126,9 +130,15 @@ func TestUnexplained(t *testing.T) {
 - ./room.Event.Seq: changed from Seq to example.com/x.Seq
 - Web: old is comparable, new is not
 - Map: changed from func[T any](T) to func[T comparable](T)
+- ./room.(*State).Apply: removed
+- ./room.Event.Kind: removed
+- package example.com/geo: removed
 `
-	want := []string{"Web: old is comparable, new is not", "Map: changed from func[T any](T) to func[T comparable](T)"}
-	if got := unexplained(report, verified); !slices.Equal(got, want) {
+	want := []string{
+		"Web: old is comparable, new is not", "Map: changed from func[T any](T) to func[T comparable](T)",
+		"./room.Event.Kind: removed",
+	}
+	if got := unexplained(report, verified, map[string]bool{"./room.State": true}); !slices.Equal(got, want) {
 		t.Errorf("unexplained = %q, want %q", got, want)
 	}
 }

@@ -5,6 +5,7 @@
 #   test/compat/artifact.sh KIND [COMMIT]
 #
 #   source       the source tree
+#   documented   the names in the code of the user docs and examples, one per line
 #   edge-node    the binary
 #   go-api       the exported Go API, as written by apidiff
 #   actions      the actions of the permission table
@@ -40,6 +41,15 @@ make_source() {
   git add --all --force
   git -c user.name=ci -c user.email=ci@localhost -c maintenance.auto=false commit --quiet --message "$commit"
   git tag "v0.0.0-g${commit:0:7}"
+}
+
+make_documented() {
+  {
+    # Code blocks, and code spans in other lines.
+    git ls-files README.md docs/quickstart.md docs/guide docs/reference client/README.md 'sdk/*.md' ':!sdk/conformance' |
+      grep '\.md$' | xargs awk -F '`' '/^ *```/ { code = !code; next } code { print; next } { for (i = 2; i < NF; i += 2) print $i }'
+    git grep -hI '' -- examples ':!*lock*'
+  } | grep -oE '[A-Za-z][A-Za-z0-9_-]*' | sort -u >"$1"
 }
 
 make_edge-node() { go build -buildvcs=true -o "$1" ./cmd/edge-node; }
@@ -82,7 +92,7 @@ make_swift() {
 
 dir=$cache/commits/$commit
 case $kind in
-source | actions | kotlin | swift) ;;
+source | documented | actions | kotlin | swift) ;;
 dart) dir+=/dart-$dart_version ;; # the API includes what it inherits from Dart's libraries
 edge-node | go-api | go-adapter) dir+=/$(go env GOVERSION GOOS GOARCH | paste -sd- -) ;;
 *) echo "unknown artifact $kind: see $0" >&2 && exit 2 ;;

@@ -48,7 +48,7 @@ func List() []Info { return nil }`
 		{"interface method removed", "Get() Info", "", "Store.Get: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			old := typeCheck(t, importer{}, "m", exampleAPI+"func List() []Info { return nil }")
+			old := exported(typeCheck(t, importer{}, "m", exampleAPI+"func List() []Info { return nil }"))
 			pkgs := importer{}
 			typeCheck(t, pkgs, "m/internal/moved", strings.Replace(exampleAPI, c.from, c.to, 1))
 			now := typeCheck(t, pkgs, "m", aliases)

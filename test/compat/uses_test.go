@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// uses is generated Go code that depends on every exported declaration of one package.
+// uses is generated Go code that depends on the public declarations of one package.
 // It compiles against a later version only if each declaration still has the same type,
 // wherever that type is now defined.
 type uses struct {
@@ -26,14 +26,11 @@ type uses struct {
 // A use is one line of code and the declaration it depends on, such as "Config.Web".
 type use struct{ name, code string }
 
-func generateUses(pkg *types.Package) *uses {
+func generateUses(objects []types.Object) *uses {
 	u := &uses{exact: map[string]bool{}}
-	for _, name := range pkg.Scope().Names() {
-		obj := pkg.Scope().Lookup(name)
-		if !obj.Exported() {
-			continue
-		}
-		ref := u.qualifier(pkg) + "." + name
+	for _, obj := range objects {
+		name := obj.Name()
+		ref := u.qualifier(obj.Pkg()) + "." + name
 		switch obj := obj.(type) {
 		case *types.Const:
 			u.useConst(obj, ref)
@@ -186,11 +183,12 @@ func (u *uses) compile(pkgs importer) (problems []string) {
 
 // compareShapes checks what no use can express while adding fields stays allowed:
 // field order, struct tags and the size of interfaces.
-func compareShapes(old, now *types.Package) (problems []string) {
-	for _, name := range old.Scope().Names() {
-		was, isType := old.Scope().Lookup(name).(*types.TypeName)
+func compareShapes(old []types.Object, now *types.Package) (problems []string) {
+	for _, obj := range old {
+		name := obj.Name()
+		was, isType := obj.(*types.TypeName)
 		is := now.Scope().Lookup(name)
-		if !isType || !was.Exported() || is == nil {
+		if !isType || is == nil {
 			continue
 		}
 		switch before := was.Type().Underlying().(type) {

@@ -64,7 +64,7 @@ func upgrade(t *testing.T, page *document) {
 	run("init").end(t)
 	node := run("held")
 	node.wait(t, "member alive")
-	awaitOutput(t, `(?s)Feature level 1\..*fra-1 +1 +yes`, func() *terminal { return run("level") })
+	awaitOutput(t, `(?s)Feature level 7\..*fra-1 +7 +yes`, func() *terminal { return run("level") })
 	run("drain").end(t)
 	node.end(t)
 	node = run("released")

@@ -1,18 +1,13 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The libraries of CheckApi.java. -->
+<!-- The libraries of ListApi.java. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.example</groupId>
-  <artifactId>check-api</artifactId>
+  <artifactId>list-api</artifactId>
   <version>1</version>
 
   <dependencies>
-    <dependency>
-      <groupId>org.jetbrains.kotlinx</groupId>
-      <artifactId>binary-compatibility-validator</artifactId>
-      <version>0.18.2</version>
-    </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-metadata-jvm</artifactId>

@@ -46,12 +46,38 @@ func (d declaration) replaces(old declaration) bool {
 	return len(rest) == 0
 }
 
-// breaks lists the changes that can stop a program from compiling, or change its default arguments.
-func breaks(old, now []declaration) (found []string) {
+// documented holds the names that the user docs show. The guides describe all SDKs at once, so reply_to also
+// stands for replyTo.
+type documented map[string]bool
+
+func parseDocumented(names string) documented {
+	docs := documented{}
+	for name := range strings.FieldsSeq(names) {
+		docs[fold(name)] = true
+	}
+	return docs
+}
+
+func fold(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+
+// shows reports whether the docs have a declaration's own name, or the type's name for a constructor.
+// A member's type need not appear, because examples seldom name the types of their values.
+func (docs documented) shows(name string) bool {
+	name, _, _ = strings.Cut(name, " ") // as in "Room as Hashable"
+	name = strings.TrimSuffix(name, ".init")
+	return docs[fold(name[strings.LastIndex(name, ".")+1:])]
+}
+
+// breaks lists the changes that can stop a program that follows the docs from compiling, or change its default
+// arguments.
+func breaks(old, now []declaration, docs documented) (found []string) {
 	named := func(list []declaration, name string) int {
 		return slices.IndexFunc(list, func(d declaration) bool { return d.name == name })
 	}
 	for _, was := range old {
+		if !docs.shows(was.name) {
+			continue
+		}
 		if i := named(now, was.name); i < 0 {
 			found = append(found, was.name+": removed")
 		} else if !slices.ContainsFunc(now, func(d declaration) bool { return d.replaces(was) }) {
@@ -60,7 +86,7 @@ func breaks(old, now []declaration) (found []string) {
 	}
 	for _, is := range now {
 		wasRequired := func(d declaration) bool { return d.requiredBy != "" && is.replaces(d) }
-		if named(old, is.requiredBy) >= 0 && !slices.ContainsFunc(old, wasRequired) {
+		if named(old, is.requiredBy) >= 0 && docs.shows(is.requiredBy) && !slices.ContainsFunc(old, wasRequired) {
 			found = append(found, fmt.Sprintf("%s: existing implementations of %s lack it", is.name, is.requiredBy))
 		}
 	}
