@@ -6,3 +6,6 @@
 
 # The result runs on the JDK, which lacks the classes that OkHttp and the coroutines use on Android.
 -dontwarn android.**
+
+# ProGuard narrows some types in the coroutines library wrongly, and the JVM's verifier rejects the result.
+-optimizations !method/specialization/*,!field/specialization/*
