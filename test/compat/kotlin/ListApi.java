@@ -28,7 +28,7 @@ final class ListApi {
     public static void main(String[] args) throws IOException {
         Map<String, KmClass> classes = new TreeMap<>();
         try (JarFile jar = new JarFile(args[0])) {
-            for (var entry : jar.stream().filter(e -> e.getName().matches(PACKAGE + ".*\\.class")).toList()) {
+            for (var entry : jar.stream().filter(e -> e.getName().matches(PACKAGE + "(?!.*\\$serializer).*\\.class")).toList()) {
                 switch (metadata(jar.getInputStream(entry).readAllBytes())) {
                     case KotlinClassMetadata.Class c -> classes.put(c.getKmClass().getName(), c.getKmClass());
                     case KotlinClassMetadata.FileFacade f -> listMembers("", f.getKmPackage());

@@ -21,6 +21,11 @@ type parameter struct {
 	positional bool
 }
 
+func (p parameter) withDefault() parameter {
+	p.optional = true
+	return p
+}
+
 func (d declaration) String() string {
 	var texts []string
 	for _, p := range d.parameters {
@@ -37,7 +42,7 @@ func (d declaration) replaces(old declaration) bool {
 	rest := old.parameters
 	for _, p := range d.parameters {
 		switch {
-		case len(rest) > 0 && p == rest[0]:
+		case len(rest) > 0 && (p == rest[0] || old.requiredBy == "" && p == rest[0].withDefault()):
 			rest = rest[1:]
 		case !p.optional, old.requiredBy != "", p.positional && len(rest) > 0:
 			return false

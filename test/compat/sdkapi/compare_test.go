@@ -28,6 +28,7 @@ func TestSignatures(t *testing.T) {
 		{kotlinParameters, "fun (a: Map<Int, Int>): Int", "fun (a: Map<Int, Int>, b: Int = ...): Int", true},
 		{kotlinParameters, "fun (a: Int) { g: Function0<Int> }", "fun (a: Int, b: Int = ...) { g: Function0<Int> }", true},
 		{kotlinParameters, "fun (a: Int = ...)", "fun (b: Int = ..., a: Int = ...)", false},
+		{kotlinParameters, "fun (a: Int)", "fun (a: Int = ...)", true},
 		{kotlinParameters, "fun (a: Int)", "fun (b: Int)", false},
 		{kotlinParameters, "fun (a: Int = ...)", "fun (a: Int)", false},
 		{kotlinParameters, "fun (): Int", "fun (): Int?", false},

@@ -28,7 +28,8 @@ func readKotlin(path string) (all []declaration, err error) {
 func kotlinParameters(signature string) (rest string, parameters []parameter) {
 	rest, list := cutParameters(signature)
 	for _, text := range list {
-		parameters = append(parameters, parameter{text, strings.Contains(text, " = "), true})
+		text, optional := strings.CutSuffix(text, " = ...") // the metadata lacks the value
+		parameters = append(parameters, parameter{text, optional, true})
 	}
 	return rest, parameters
 }
