@@ -25,13 +25,15 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/internal/feature/email/emailtest"
 )
 
 // A scenario runs the scripts in testdata against a cluster.
 //
 // A script has one CLI command per line, to which --json is added. "#" starts a comment.
 // The prefix NAME=key stores that key of the output in $NAME. $HOOK is the backend's URL,
-// and $HOST is its address. A line that starts with [N] runs only from feature level N on.
+// $HOST is its address, and $SMTP that of a mail relay. A line that starts with [N] runs only from feature level N on.
 // A line with the comment "expires" depends on the date, so archives omit it.
 type scenario struct {
 	*cluster
@@ -58,6 +60,7 @@ func (s *scenario) setUp(regions string) {
 	t := s.t
 	s.initialize(regions, run(t, "", s.cli.binary, "apps", "content-key", "vault", "--in", "0s"))
 	s.vars = map[string]string{"HOOK": s.backend.url, "HOST": strings.TrimPrefix(s.backend.url, "http://")}
+	s.vars["SMTP"] = startMailRelay(t)
 	var picture bytes.Buffer
 	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 600, 400))))
 	sent := time.Now().Add(-time.Hour) // within the app's retention, or the message could expire between two reads
@@ -66,6 +69,7 @@ func (s *scenario) setUp(regions string) {
 		"history.jsonl":    fmt.Sprintf(`{"room":"imported","access":"open","user":"ann","text":"hi","ts":%d,"client_msg_id":"m1"}`, sent.UnixMilli()),
 		"replay.jsonl":     `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
 		"secret.txt":       "the-secret",
+		"smtp.password":    emailtest.Password,
 		"manual.md":        "# Refunds\n\nA refund takes five days.\n",
 		"apns.p8":          signingKey(t),
 		"mattermost.jsonl": readFile(t, "testdata", "mattermost.jsonl"),
@@ -74,6 +78,24 @@ func (s *scenario) setUp(regions string) {
 	} {
 		writeFile(t, filepath.Join(s.dir, name), text)
 	}
+}
+
+// startMailRelay returns the address of an SMTP server that lasts as long as t.
+func startMailRelay(t *testing.T) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { must(t, listener.Close()) })
+	relay := &emailtest.Relay{NoSTARTTLS: true}
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go relay.Serve(conn, conn.LocalAddr().String())
+		}
+	}()
+	return listener.Addr().String()
 }
 
 // signingKey returns a new key in the format of an APNs key file.

@@ -9,6 +9,8 @@ import { addMember, disconnect, fresh, openDevice, read, readBy, send, startNode
 const load = async (dist) => ({ ...(await import(`${dist}starling.js`)), ...(await import(`${dist}e2ee.js`)) })
 // 0.5.0 stays, because it is the only release whose devices know no reports, invitees or backups.
 const releases = { 'the last release': await load(released), '0.5.0': await load(distOf('290d002f')) }
+// 0.6.0 is the first release that made backups.
+const withBackups = { 'the last release': releases['the last release'], '0.6.0': await load(distOf('680a5345')) }
 const node = await startNode()
 after(() => node.stop())
 
@@ -78,14 +80,16 @@ testReleases('what it has decrypted goes into a backup', async (t, sdk) => {
   assert.deepEqual(await texts(phone, room), ['early'])
 })
 
-test('a backup of the last release is restored', async (t) => {
-  const [room, old] = [fresh('room'), await openDevice(t, node, fresh('bob'), { sdk: releases['the last release'] })]
-  await old.e2ee.create(room)
-  await send(old, room, 'saved')
-  const key = await old.e2ee.enableBackup()
-  await old.e2ee.saveBackup()
-  old.client.close()
-  const phone = await openDevice(t, node, old.user)
-  await phone.e2ee.restoreBackup(key)
-  assert.deepEqual(await texts(phone, room), ['saved'])
-})
+for (const [release, sdk] of Object.entries(withBackups)) {
+  test(`a backup of ${release} is restored`, async (t) => {
+    const [room, old] = [fresh('room'), await openDevice(t, node, fresh('bob'), { sdk })]
+    await old.e2ee.create(room)
+    await send(old, room, 'saved')
+    const key = await old.e2ee.enableBackup()
+    await old.e2ee.saveBackup()
+    old.client.close()
+    const phone = await openDevice(t, node, old.user)
+    await phone.e2ee.restoreBackup(key)
+    assert.deepEqual(await texts(phone, room), ['saved'])
+  })
+}
