@@ -19,6 +19,7 @@ import "encoding/binary"
 //   - 8: the version, Command.Consumers as a string, then one of formats 1 to 7.
 //   - 9: the version, Command.Options as one byte, then one of formats 1 to 8.
 //   - 10: the version, the SaltBytes of Command.Salt, then one of formats 1 to 9.
+//   - 11: format 6 with Command.Succession before the detail. Formats 8 to 10 can wrap it.
 const (
 	plainVersion  = 1
 	placedVersion = 2
@@ -32,13 +33,15 @@ const (
 	// tracedFrom is the offset of the trace ID in a command that has one.
 	tracedFrom = 3 + placedBytes
 	// commandVersion is the newest of these.
-	commandVersion = saltVersion
+	commandVersion = successionVersion
 	// consumersVersion wraps a command that names consumers.
 	consumersVersion = 8
 	// optionsVersion wraps a command that has options.
 	optionsVersion = 9
 	// saltVersion wraps a command that has a salt.
 	saltVersion = 10
+	// successionVersion is a command with a Succession.
+	successionVersion = 11
 )
 
 // format returns the oldest format that can hold c.
@@ -46,6 +49,8 @@ func (c *Command) format() byte {
 	switch {
 	case c.Kind >= Adopt:
 		return movingVersion
+	case c.Succession != nil:
+		return successionVersion
 	case c.marked() || c.Detail.Imported():
 		return sealedVersion
 	case c.Detail != nil || c.Rank != 0 || c.Within != 0 || c.Owed:
@@ -116,6 +121,9 @@ func (c Command) Append(dst []byte) []byte {
 	dst = appendString(dst, c.ClientMsgID)
 	dst = appendString(dst, c.Type)
 	dst = appendString(dst, c.Content)
+	if format == successionVersion {
+		dst = c.Succession.append(dst)
+	}
 	if format >= detailVersion {
 		dst = c.Detail.append(dst)
 	}
@@ -205,8 +213,7 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 		*field, rest = rest[size:size+int(n)], rest[size+int(n):]
 	}
 	if b[0] >= detailVersion {
-		var ok bool
-		if c.Detail, ok = decodeDetail(rest); !ok {
+		if !c.decodeTail(b[0], rest) {
 			return c, refuse(CodeBadRequest, "cannot decode the command's detail")
 		}
 		rest = ""
@@ -218,6 +225,17 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 		return c, refuse(CodeBadRequest, "%v is not allowed in command format %d", c.Kind, b[0])
 	}
 	return c, nil
+}
+
+// decodeTail decodes what follows the content, from format 5 on.
+func (c *Command) decodeTail(format byte, b string) (ok bool) {
+	if format == successionVersion {
+		if c.Succession, b = cutSuccession(b); c.Succession == nil {
+			return false
+		}
+	}
+	c.Detail, ok = decodeDetail(b)
+	return ok
 }
 
 // checkSupported refuses a kind, option or room type that only a later release knows. Clients

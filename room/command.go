@@ -181,6 +181,8 @@ type Command struct {
 	Consumers string
 	// Options select rules that older releases do not have.
 	Options Options
+	// Succession is the leader's choice for AppointSuccessor. If it is nil, the room chooses.
+	Succession *Succession
 
 	// Sender is the authenticated user, when that user acts on behalf of User. Only the session's
 	// node uses it, and it is not encoded.

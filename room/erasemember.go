@@ -1,7 +1,5 @@
 package room
 
-import "math"
-
 // An erased user leaves each room through a Leave with that user as Subject, which clears their
 // membership state. A user who later reuses the ID is treated as new.
 
@@ -34,8 +32,7 @@ func (s *State) Anew(r Reader, id ID, user string) uint64 {
 // visible reports whether the user appears in the room's list of users.
 func (s Standing) visible() bool { return s.Role != Outsider || s.Muted != 0 }
 
-// Leaving returns the next command needed to remove an erased user from a room. If the user is the
-// only owner, that is first an Appoint of a successor, if a member qualifies, and then a Leave. ok
+// Leaving returns the command that removes an erased user from a room. It appoints no successor. ok
 // is false if nothing is left to do, or if the user joined later than before (Unix milliseconds).
 func Leaving(r Reader, decode func([]byte) (Event, error), id ID, user string, before int64) (c Command, ok bool) {
 	t, ok := newFanout(r, decode, id)
@@ -54,12 +51,6 @@ func Leaving(r Reader, decode func([]byte) (Event, error), id ID, user string, b
 		return c, false
 	}
 	c = Command{ID: id, User: user, ClientMsgID: "erase-" + s.MsgID(), Kind: Leave, Rank: Owner, Placement: Staying(s.Stay), Detail: &Detail{Subject: user}}
-	if is.Role == Owner {
-		// There is no clock here, so a mute counts unless it had ended by the room's last event.
-		if successor := t.successor(user, s.TS); successor != "" {
-			c.User, c.Kind, c.Detail = eraser, Appoint, &Detail{Subject: successor, Role: Owner}
-		}
-	}
 	return c, true
 }
 
@@ -71,27 +62,4 @@ func (t *fanout) noMessagesAfter(after uint64) bool {
 		return is
 	})
 	return is
-}
-
-// successor chooses the next owner among the members who may send: the highest role wins, then the
-// longest membership. It passes over members who are muted beyond now (Unix milliseconds), and
-// returns "" if there is another owner or no candidate.
-func (t *fanout) successor(owner string, now int64) string {
-	best := Person{Standing: Standing{Role: max(Member, t.state.Needs(Message)), Joined: math.MaxUint64}}
-	for after, more := "", true; more; {
-		people := People(t, t.id, after, fanoutPageSize)
-		for _, p := range people {
-			after = p.User
-			switch {
-			case p.User == owner:
-			case p.Role == Owner:
-				return ""
-			case p.Muted > now:
-			case p.Role > best.Role, p.Role == best.Role && p.Joined < best.Joined:
-				best = p
-			}
-		}
-		more = len(people) == fanoutPageSize
-	}
-	return best.User
 }

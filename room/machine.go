@@ -173,6 +173,10 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	if out.Event.Seq == 0 { // refused, or a duplicate
 		return Result{Ack: out.Ack, Refusal: out.Refusal}
 	}
+	successor, refusal := m.successor(s, &state, c, &out)
+	if refusal != nil {
+		return Result{Refusal: refusal}
+	}
 	previousTS := room.state.TS * int64(oneIf(state.notifiesAll()))
 	room.state = state
 	m.touch(room)
@@ -180,8 +184,6 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 		m.countRooms(s, 1)
 	}
 	readsMention := m.mayReadThreadMention(s, room.id, c)
-	who := out.Person
-	demoted := c.Options&AppointSuccessor != 0 && who.User != "" && who.Role < Owner && m.facts.Standing(who.User).Role == Owner
 	m.store(s, room, &out)
 	updatesInboxes := room.state.needsFanout(c, &out.Event) || room.state.updatesThreads(s, room.id, &out.Event)
 	m.markBacklog(s, room, Inboxes, updatesInboxes)
@@ -196,8 +198,8 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	if readsMention {
 		m.clearMentionAlerts(s, room, c)
 	}
-	if demoted {
-		m.appointSuccessor(s, room, c, who.User)
+	if successor != "" {
+		m.appoint(s, room, c, successor)
 	}
 	return Result{Ack: out.Ack}
 }

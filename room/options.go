@@ -1,9 +1,6 @@
 package room
 
-import (
-	"math"
-	"strings"
-)
+import "strings"
 
 // Options select rules that older releases do not have. A node sets them only once every replica
 // supports them, so a command without options is applied as it always was.
@@ -18,7 +15,8 @@ const (
 	// MergeReaction counts a React with an existing reaction that differs only in emoji variation
 	// selectors.
 	MergeReaction
-	// AppointSuccessor appoints a new owner if the command removes or demotes the last one.
+	// AppointSuccessor appoints a new owner if the command removes or demotes the last one;
+	// see [Succession].
 	AppointSuccessor
 	// Rewritten says that a filter or hook changed the text. Its payload then no longer identifies
 	// a retry, so the client_msg_id alone does.
@@ -124,16 +122,3 @@ func SameReaction(a, b string) bool {
 
 // anyPayload is the payload in the receipt of a Rewritten command.
 var anyPayload [16]byte
-
-// appointSuccessor appoints a new owner after cause has taken that role from a user, unless
-// another owner is left or no member qualifies.
-func (m *Machine) appointSuccessor(s Store, room *cached, cause *Command, former string) {
-	t := fanout{Reader: s, id: room.id, state: room.state}
-	// All replicas must choose alike, and those of released versions ignore mutes.
-	if successor := t.successor(former, math.MaxInt64); successor != "" {
-		m.commit(s, room, &Command{
-			ID: room.id, User: systemUser, ClientMsgID: "successor-" + room.state.MsgID(), Kind: Appoint, Rank: Owner,
-			Detail: &Detail{Subject: successor, Role: Owner}, Owed: cause.Owed, Consumers: cause.Consumers, Options: cause.Options & Derived,
-		})
-	}
-}

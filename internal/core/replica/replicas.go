@@ -41,6 +41,7 @@ type Replicas struct {
 	// Registered before the node runs and read without a lock afterwards.
 	observers []Observer
 	delivered []func(id room.ID, clients int)
+	successor ChooseSuccessor
 
 	hints      leaderHints
 	leadership leadership
@@ -117,6 +118,7 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 		done(nil, err)
 		return
 	}
+	command = r.nameSuccessor(group, command)
 	if r.cfg.Space != nil {
 		if err := r.cfg.Space.AdmitCommand(group, command); err != nil {
 			if !r.leads(group) { // the leader may have space

@@ -1,7 +1,7 @@
-// Package handover gives a room a new owner when its last active one is suspended or erased.
+// Package handover gives a room a new owner when its last active one leaves, is demoted, suspended or erased.
 //
-// It chooses as the room's rules do when an owner leaves, but passes over suspended users, of whom rooms
-// know nothing. It also passes over muted members and external users.
+// It chooses the earliest member with the highest role, but no bot and no muted or external user. A suspended
+// member gets a room only if it would otherwise have no owner at all.
 // A suspended owner keeps the role.
 //
 // A suspension can be lifted, but an appointment stays. So a suspension changes no role in a private room,
@@ -72,6 +72,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, changed: changedRooms{groups: map[room.ID]uint32{}, added: make(chan struct{}, 1)}}
 	cfg.Replicas.Observe(replica.Observer{Event: s.changed.observe})
+	cfg.Replicas.ChooseSuccessorWith(s.succession)
 	query.Handle(cfg.Registry, peerop.HandOverRooms, s.inGroup)
 	cfg.Access.Register(access.Column{
 		Kind: accessend.Ownership, Undated: true,
@@ -161,7 +162,7 @@ func (s *Service) inGroup(ctx context.Context, _ relay.Peer, a peerop.HandOverRo
 // public room.
 type leaver struct {
 	user         string
-	suspended    bool // otherwise the user is being erased
+	suspended    bool // otherwise the user is being erased, or gives up the role
 	keepsPrivate bool // private rooms are only reported
 }
 
@@ -186,23 +187,28 @@ func (s *Service) handOver(ctx context.Context, group uint32, id room.ID, from l
 	})
 	// Others can still join a public room, so a suspension reports it even if no active member remains.
 	staysInUse := c.hasPeople || from.suspended && from.user != "" && isPublic(&state)
-	if err != nil || !c.hadOwner || !staysInUse {
+	if err != nil || !c.hadOwner {
 		return err
 	}
 	if from.keepsPrivate && !isPublic(&state) {
-		result.Ownerless = append(result.Ownerless, id.Room)
+		if staysInUse {
+			result.Ownerless = append(result.Ownerless, id.Room)
+		}
 		return nil
 	}
-	if c.successor == "" {
+	if c.successor == "" && staysInUse {
 		result.Ownerless = append(result.Ownerless, id.Room)
 		s.cfg.Log.Warn("a room has no active owner, because no member qualifies; appoint one", "app", id.App, "room", id.Room)
+	}
+	heir := c.heir(from)
+	if heir == "" {
 		return nil
 	}
 	_, err = s.cfg.Router.ProposeNotify(ctx, group, room.Command{
 		ID: id, User: directory.SystemApp, ClientMsgID: "successor-" + state.MsgID(), Kind: room.Appoint, Rank: room.Owner,
-		Placement: room.Staying(state.Stay), Detail: &room.Detail{Subject: c.successor, Role: room.Owner},
+		Placement: room.Staying(state.Stay), Detail: &room.Detail{Subject: heir, Role: room.Owner},
 	})
-	if err == nil {
+	if err == nil && c.successor != "" {
 		result.Appointed = append(result.Appointed, admin.RoomOwner{Room: id.Room, User: c.successor})
 	}
 	if wire.Code(err) == wire.CodeDeleted {
@@ -211,12 +217,36 @@ func (s *Service) handOver(ctx context.Context, group uint32, id room.ID, from l
 	return err
 }
 
+// succession is the replica.ChooseSuccessor for an owner who leaves, is removed or steps down.
+func (s *Service) succession(r room.Reader, id room.ID, user string) room.Succession {
+	state, exists := room.Load(r, id)
+	if !exists || state.StandingOf(r, id, user).Role != room.Owner {
+		return room.Succession{}
+	}
+	from := leaver{user: user}
+	c := s.choose(r, id, &state, from)
+	if !c.hadOwner { // there is another one, so no member was considered
+		return room.Succession{}
+	}
+	return room.Succession{User: c.heir(from), Head: state.Head}
+}
+
 // choice is the result of choose. It is zero for a room with an active owner.
 type choice struct {
 	hadOwner  bool   // an owner is suspended or leaving
 	hasPeople bool   // there are members who can sign in
 	successor string // "" if none of them qualifies
 	overtakes bool   // without suspensions, another member would come before the successor
+	// standby is the first suspended user who would otherwise qualify. It can be an owner already.
+	standby room.Person
+}
+
+// heir returns the user to appoint, or "". A suspended leaver stays an owner, so the room needs no standby.
+func (c choice) heir(from leaver) string {
+	if c.successor != "" || from.suspended || c.standby.Role == room.Owner {
+		return c.successor
+	}
+	return c.standby.User
 }
 
 // accountlessPrefixes start the IDs of imported users who have no account, and of webhooks.
@@ -250,6 +280,8 @@ func (s *Service) scan(r room.Reader, id room.ID, state *room.State, leaving str
 	now := s.cfg.Cluster.Now().UnixMilli()
 	best := room.Standing{Role: max(room.Member, state.Needs(room.Message)), Joined: math.MaxUint64}
 	bestSuspended := best
+	c.standby.Standing = best
+	qualifies := func(p room.Person) bool { return p.Muted <= now && !s.cfg.Access.IsExternal(id.App, p.User) }
 	for after, more := "", true; more; {
 		people := room.People(r, id, after, membersPageSize)
 		for _, p := range people {
@@ -262,12 +294,16 @@ func (s *Service) scan(r room.Reader, id room.ID, state *room.State, leaving str
 				if p.User != leaving && precedes(p.Standing, bestSuspended) {
 					bestSuspended = p.Standing
 				}
+				mayOwn := p.User != leaving && (p.Role == room.Owner || qualifies(p))
+				if mayOwn && precedes(p.Standing, c.standby.Standing) {
+					c.standby = p
+				}
 			case p.Role == room.Owner:
 				return choice{}
 			case s.isPerson(id.App, p.User):
 				c.hasPeople = true
-				isExcluded := p.Muted > now || skipsAdmins && s.cfg.Access.IsAdmin(id.App, p.User)
-				if ranksHigher && !isExcluded && !s.cfg.Access.IsExternal(id.App, p.User) {
+				isSkipped := skipsAdmins && s.cfg.Access.IsAdmin(id.App, p.User)
+				if ranksHigher && !isSkipped && qualifies(p) {
 					best, c.successor = p.Standing, p.User
 				}
 			}

@@ -122,19 +122,6 @@ func (e *eraser) hasTitle(info room.Info) (has bool) {
 	return has
 }
 
-// handOver chooses an active successor. The room's own rule, which follows, knows of no suspensions.
-func (e *eraser) handOver(ctx context.Context, id room.ID) error {
-	var leaves bool
-	err := e.cfg.Replicas.Read(e.group, func(r consensus.Reader) { _, leaves = room.Leaving(r, decodeUntil(e.until), id, e.user, e.until) })
-	if err != nil || !leaves {
-		return err
-	}
-	if err = e.cfg.Handover.Room(ctx, e.group, id, e.user, &e.result.Owners); wire.Code(err) == wire.CodeConflict {
-		return nil // the successor has just left
-	}
-	return err
-}
-
 // eraseRoom removes the user from a room and deletes the user's events there.
 func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
 	name := info.ID.Room
@@ -146,10 +133,7 @@ func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
 			return err
 		}
 	}
-	if err := e.handOver(ctx, info.ID); err != nil {
-		return err
-	}
-	wasMember, err := e.removeMember(ctx, e.group, info.ID, e.user, e.until)
+	wasMember, err := e.removeMember(ctx, e.group, info.ID, e.user, e.until, &e.result.Owners)
 	if err != nil && wire.Code(err) != wire.CodeDeleted {
 		return err
 	}
@@ -246,12 +230,15 @@ func (s *Service) removeErasedMember(ctx context.Context, _ relay.Peer, a peerop
 	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
 		return false, err
 	}
-	return s.removeMember(ctx, a.Group, room.ID{App: a.App, Room: a.Room}, a.User, a.Before)
+	return s.removeMember(ctx, a.Group, room.ID{App: a.App, Room: a.Room}, a.User, a.Before, new(admin.RoomOwners))
 }
 
 // removeMember removes a user who joined before a time (Unix ms) from a room of a group that this
 // node leads. Each step is derived from the room's state, so an interrupted call can be repeated.
-func (s *Service) removeMember(ctx context.Context, group uint32, id room.ID, user string, before int64) (wasMember bool, err error) {
+// It adds a change of the room's owner to owners.
+func (s *Service) removeMember(
+	ctx context.Context, group uint32, id room.ID, user string, before int64, owners *admin.RoomOwners,
+) (wasMember bool, err error) {
 	for {
 		var step room.Command
 		more := false
@@ -267,8 +254,11 @@ func (s *Service) removeMember(ctx context.Context, group uint32, id room.ID, us
 			return wasMember, err
 		}
 		wasMember = true
+		if err = s.cfg.Handover.Room(ctx, group, id, user, owners); err == nil {
+			_, err = s.cfg.Router.ProposeNotify(ctx, group, step)
+		}
 		// A conflict means that the chosen new owner has just left too.
-		if _, err = s.cfg.Router.ProposeNotify(ctx, group, step); err != nil && wire.Code(err) != wire.CodeConflict {
+		if err != nil && wire.Code(err) != wire.CodeConflict {
 			return wasMember, err
 		}
 	}
