@@ -15,6 +15,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/gateway/apiv1"
+	"github.com/starling-im/starling/internal/spelling"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -89,6 +90,11 @@ func partOf(id, part string) string {
 func (service) CreateRoom(ctx context.Context, r *apiv1.CreateRoomRequest) (*apiv1.Ack, error) {
 	if n := len(r.Members); n > 0 {
 		if err := atMost(AddedMembers, n, "members"); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Settings)) { // before the room exists and has members
+		if err := spelling.CheckSetting(name, r.Settings[name]); err != nil && r.Time == nil {
 			return nil, err
 		}
 	}

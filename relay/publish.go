@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/origin"
+	"github.com/starling-im/starling/internal/spelling"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -24,6 +25,10 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 		s.refuse(id, wire.Errorf(wire.CodeBadRequest, "unknown ack level %d", p.Ack))
 		return
 	}
+	if err := s.checkPublish(p, user); err != nil {
+		s.refuse(id, err)
+		return
+	}
 	access, reserved := room.Access(0), s.reserved(p.Room)
 	if reserved && (p.Kind == wire.Kind_KIND_CREATE || p.Kind == wire.Kind_KIND_DELETE) {
 		s.refuse(id, errReserved(p.Room))
@@ -38,7 +43,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
 		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room().WithoutNodeFields(),
-		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt),
+		Rank: s.rank(p.Kind, p.Room, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt),
 	}
 	if p.Detail.GetSentMs() != 0 { // imported history does not depend on current membership
 		c.Rank = room.Owner
@@ -47,6 +52,22 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 		c.Options = room.KeepMentions
 	}
 	s.send(id, p.Attempt, p.Ack, c)
+}
+
+// checkPublish refuses a misspelled setting, and keeps a backend that acts as a user from what no
+// user may do, whatever their role. Imported history has already happened.
+func (s *Session) checkPublish(p *wire.Publish, user string) error {
+	acts := user != s.cfg.Peer.User
+	switch {
+	case p.Detail.GetSentMs() != 0:
+	case p.Kind == wire.Kind_KIND_SET && acts && p.Detail.GetKey() == room.SettingHold:
+		return wire.Errorf(wire.CodeForbidden, "user %q cannot set or remove a hold on a room: omit act_as", user)
+	case p.Kind == wire.Kind_KIND_SET:
+		return spelling.CheckSetting(p.Detail.GetKey(), p.Content)
+	case p.Kind == wire.Kind_KIND_DELETE && acts && s.isReservedID(p.Room):
+		return wire.Errorf(wire.CodeForbidden, "user %q cannot delete the reserved room %q: omit act_as", user, p.Room)
+	}
+	return nil
 }
 
 // authorizeImport allows imported history only from a backend that may manage the room, because the
@@ -59,11 +80,11 @@ func (s *Session) authorizeImport(sentMs int64, to string) error {
 }
 
 // rank returns the role that the token gives regardless of membership. A backend that may manage
-// the room is an owner, except that its messages on behalf of a user have that user's rights.
-func (s *Session) rank(b *wire.Publish, user string) room.Role {
-	isMessage := b.Kind <= wire.Kind_KIND_ACTION || b.Kind == wire.Kind_KIND_EDIT
+// the room is an owner. When it acts as a user it has only that user's rights, except in a join,
+// which is how a backend adds a member.
+func (s *Session) rank(kind wire.Kind, name, user string) room.Role {
 	switch p := s.peer.Load(); {
-	case !p.ActAs, isMessage && user != p.User, !p.Grants(grant.Manage, b.Room):
+	case !p.ActAs, user != p.User && kind != wire.Kind_KIND_JOIN, !p.Grants(grant.Manage, name):
 		return 0
 	}
 	return room.Owner

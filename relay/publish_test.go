@@ -51,6 +51,16 @@ func TestRankFromToken(t *testing.T) {
 				code = wire.CodeForbidden
 			}
 			publishes(&wire.Publish{Kind: wire.Kind_KIND_MESSAGE, Content: "hi", ActAs: "bob"}, 0, code)
+			if name == "server" {
+				for kind, detail := range map[wire.Kind]*wire.Detail{
+					wire.Kind_KIND_RECALL: {TargetSeq: 1}, wire.Kind_KIND_PIN: {TargetSeq: 1}, wire.Kind_KIND_DELETE: nil,
+					wire.Kind_KIND_BAN: {Subject: "cy"}, wire.Kind_KIND_SET: {Key: "title"},
+				} {
+					publishes(&wire.Publish{Kind: kind, Detail: detail, ActAs: "bob"}, 0, "")
+				}
+				publishes(&wire.Publish{Kind: wire.Kind_KIND_JOIN, ActAs: "bob"}, room.Owner, "")
+				publishes(&wire.Publish{Kind: wire.Kind_KIND_RECALL, Detail: past, ActAs: "bob"}, room.Owner, "")
+			}
 			if want := map[string]int{"user": 1}[name]; refused != want {
 				t.Errorf("%d calls of Refused for a %s, want %d", refused, name, want)
 			}

@@ -8,7 +8,11 @@ import (
 // reserved reports whether the room is one that only the app's backend may create and delete, and
 // the peer is not the backend.
 func (s *Session) reserved(name string) bool {
-	return s.cfg.Reserved != nil && !s.cfg.Peer.ActAs && s.cfg.Reserved(room.ID{App: s.cfg.Peer.App, Room: name})
+	return !s.cfg.Peer.ActAs && s.isReservedID(name)
+}
+
+func (s *Session) isReservedID(name string) bool {
+	return s.cfg.Reserved != nil && s.cfg.Reserved(room.ID{App: s.cfg.Peer.App, Room: name})
 }
 
 func errReserved(name string) error {

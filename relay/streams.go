@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -84,7 +83,7 @@ func (s *Session) append(frameID uint64, a *wire.Append) {
 		var held *wire.Appended
 		id, user, err := s.streamTarget(a.App, a.Room, a.ActAs)
 		if s.cfg.Peer.Node == "" {
-			a.Rank = wire.Role(s.rank(&wire.Publish{Kind: wire.Kind_KIND_EDIT, Room: a.Room}, user))
+			a.Rank = wire.Role(s.rank(wire.Kind_KIND_EDIT, a.Room, user))
 			if s.cfg.Peer.Reader() == "" {
 				a.Rank = max(a.Rank, wire.Role(room.Outsider))
 			}
@@ -130,11 +129,9 @@ func (s *Session) cancelStream(ctx context.Context, c *wire.CancelStream) (*wire
 	if err != nil {
 		return nil, err
 	}
-	p, rank := s.peer.Load(), room.Role(0)
-	if p.Node != "" {
-		rank = room.Role(c.Rank)
-	} else if p.ActAs && p.Grants(grant.Manage, c.Room) {
-		rank = room.Owner
+	p, rank := s.peer.Load(), room.Role(c.Rank)
+	if p.Node == "" {
+		rank = s.rank(wire.Kind_KIND_EDIT, c.Room, user)
 	}
 	state, err := s.cfg.Streams.CancelStream(ctx, room.StreamID{ID: id, Seq: c.Seq}, user, rank, p.Node != "")
 	return &wire.Frame{Body: &wire.Frame_Appended{Appended: &wire.Appended{State: wire.StreamState(state)}}}, err

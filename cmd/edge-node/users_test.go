@@ -36,7 +36,7 @@ func TestUser(t *testing.T) {
 	if parts := strings.Split(do("users", "export", "bob"), "\nroom lobby\n"); len(parts) != 2 || !strings.Contains(parts[1], "good morning") {
 		t.Errorf("the text must name the room once, before its events: %q", parts)
 	}
-	do("rooms", "create", "team", "--as", "bob")
+	do("rooms", "create", "team", "--access", "members", "--as", "bob")
 	output(t, home, "/join\n", "chat", "team", "--as", "alice")
 	do("rooms", "set", "team", "topic", "plans")
 	do("rooms", "set", "team", "topic", "good plans", "--as", "bob")

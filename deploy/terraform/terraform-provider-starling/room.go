@@ -45,7 +45,7 @@ func newRoom() resource.Resource {
 		},
 		create: createRoom, read: readRoom, update: setRoom, check: checkRoom,
 		remove: func(ctx context.Context, m *mesh, is *room) error {
-			return m.callIn(ctx, is.App, "RoomService/DeleteRoom", fields{"room": is.Name, "actAs": is.Owner}, &struct{}{})
+			return m.callIn(ctx, is.App, "RoomService/DeleteRoom", fields{"room": is.Name}, &struct{}{})
 		},
 	}
 }
@@ -68,7 +68,8 @@ func createRoom(ctx context.Context, m *mesh, is *room) error {
 }
 
 // resumeRoom returns the settings that Terraform has written to an existing room. It fails unless the
-// room has the wanted type, and nothing has happened in it but its creation and settings by the wanted owner.
+// room has the wanted type, and nothing has happened in it but its creation by the wanted owner, and
+// settings by that owner or by Terraform.
 func resumeRoom(ctx context.Context, m *mesh, is *room) (map[string]string, error) {
 	shown, err := getRoom(ctx, m, is)
 	if err != nil {
@@ -82,8 +83,9 @@ func resumeRoom(ctx context.Context, m *mesh, is *room) (map[string]string, erro
 	}
 	unused, written := shown.Access == *is.Access && len(page.Messages) == shown.Seq, map[string]string{}
 	for _, e := range page.Messages {
-		unused = unused && e.User == valueOf(is.Owner) && (e.Kind == "KIND_CREATE" || e.Kind == "KIND_SET")
-		if value, ok := shown.Settings[e.Setting]; ok && strings.HasPrefix(e.ClientMsgID, ownPrefix) {
+		isOwn, byOwner := strings.HasPrefix(e.ClientMsgID, ownPrefix), e.User == valueOf(is.Owner)
+		unused = unused && (e.Kind == "KIND_CREATE" && byOwner || e.Kind == "KIND_SET" && (byOwner || isOwn))
+		if value, ok := shown.Settings[e.Setting]; ok && isOwn {
 			written[e.Setting] = value
 		}
 	}
@@ -108,7 +110,8 @@ func setRoom(ctx context.Context, m *mesh, is, was *room) error {
 		if value == was.Settings[name] {
 			continue
 		}
-		request := fields{"room": is.Name, "actAs": is.Owner, "name": name, "value": value, "clientMsgId": ownPrefix + rand.Text()}
+		// Not as the owner, who may have left the room and cannot set a hold.
+		request := fields{"room": is.Name, "name": name, "value": value, "clientMsgId": ownPrefix + rand.Text()}
 		if err := m.callIn(ctx, is.App, "RoomService/SetSetting", request, &struct{}{}); err != nil && (value != "" || !gone(err)) {
 			return fmt.Errorf("setting %s: %w", name, err)
 		}

@@ -117,7 +117,7 @@ func TestRoomRulesMatchCluster(t *testing.T) {
 		}
 		for name, list := range values {
 			for _, value := range list {
-				cluster := m.callIn(t.Context(), "demo", "RoomService/SetSetting", fields{"room": access, "actAs": "ann", "name": name, "value": value}, &struct{}{})
+				cluster := m.callIn(t.Context(), "demo", "RoomService/SetSetting", fields{"room": access, "name": name, "value": value}, &struct{}{})
 				if plan := checkRoomSetting(access, name, value); (plan == nil) != (cluster == nil) {
 					t.Errorf("%s = %.20q in a room of the type %s: the plan says %v, the cluster %v", name, value, access, plan, cluster)
 				}

@@ -35,17 +35,11 @@ func (s *Service) checkFor(c *room.Command) router.WaitFunc {
 		}
 		return nil
 	}
-	byBackend := c.Rank > 0 && c.User == c.Sender
 	switch c.Kind {
 	case room.Invite:
-		if !byBackend {
+		if byBackend := c.Rank > 0 && c.User == c.Sender; !byBackend {
 			refusal := wire.Errorf(wire.CodeForbidden, "%s does not accept invitations from %s", d.Subject, c.User)
 			return s.refuseIfBlocked(d.Subject, c.User, refusal.WithReason(wire.ReasonInviteeRefuses))
-		}
-	case room.React, room.Pin, room.Set, room.Describe:
-		// The room exempts a backend from the ban, also when it acts as the blocked user.
-		if other != "" && c.Rank > 0 && !byBackend {
-			return s.refuseIfBlocked(other, c.User, wire.Errorf(wire.CodeForbidden, "%s is banned from %s", c.User, c.ID.Room).WithReason(wire.ReasonBanned))
 		}
 	case room.Ban:
 		if other != "" && d.Undo && (!d.Silent || c.Caller != nil) { // only unblock itself is exempt

@@ -14,9 +14,8 @@ func (p *Policy) CheckNames(c *room.Command) error {
 		return nil
 	}
 	d := c.Detail
-	ownName := c.Sender == "" || c.Sender == c.User
 	switch {
-	case c.Kind == room.React && d != nil && !d.Undo && (c.Rank != room.Owner || !ownName):
+	case c.Kind == room.React && d != nil && !d.Undo && c.Rank != room.Owner:
 		return p.CheckName("reaction", d.Key)
 	case c.Rank == room.Owner && !room.OfMesh(c.User):
 		return nil

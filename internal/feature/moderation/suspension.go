@@ -28,8 +28,9 @@ const (
 	logTimeout = 4 * time.Second
 )
 
-// isUserContent reports whether a command shows others something new from its user. The backend can
-// still manage a suspended user's memberships and data, import history, and end a streamed message.
+// isUserContent reports whether a command shows others something new from its user, or moderates
+// with their role. The backend can still manage a suspended user's memberships and data, import
+// history, and end a streamed message.
 func isUserContent(c *room.Command) bool {
 	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok && p.ActAs && p.User == c.User || c.Detail != nil && c.Detail.Sent != 0 {
 		return false
@@ -39,6 +40,10 @@ func isUserContent(c *room.Command) bool {
 		return true
 	case room.Edit: // closing a report edits it in its author's name
 		return c.Rank != room.Owner && (c.Detail == nil || c.Detail.Stream == nil)
+	case room.Pin, room.Set, room.Kick, room.Mute, room.Appoint, room.Delete:
+		return c.Rank != room.Owner
+	case room.Ban: // a silent one is a block
+		return c.Rank != room.Owner && (c.Detail == nil || !c.Detail.Silent)
 	}
 	return false
 }

@@ -156,7 +156,7 @@ func (s *Transcript) InRoom(b *Backend) {
 	Does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room, User: "bob"}) // already a member
 	Does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room})              // no user
 	Does(s, b.SetRole, &apiv1.SetRoleRequest{Room: room, User: "bob", Role: apiv1.Role_ROLE_MODERATOR})
-	Does(s, b.SetRole, &apiv1.SetRoleRequest{Room: room, User: "bob", Role: apiv1.Role_ROLE_OWNER, ActAs: "bob"}) // the server may do anything
+	Does(s, b.SetRole, &apiv1.SetRoleRequest{Room: room, User: "bob", Role: apiv1.Role_ROLE_OWNER})
 	Does(s, b.MuteMember, &apiv1.MuteMemberRequest{Room: room, User: "carol", Until: Never})
 	Does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "carol", Content: "hm"}) // muted
 	Does(s, b.ListMembers, &apiv1.ListMembersRequest{Room: room})
@@ -191,7 +191,7 @@ func (s *Transcript) InRoom(b *Backend) {
 	Does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, Thread: hello})
 	Does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, PageToken: "page 2"})
 	Does(s, b.CreateRoom, &apiv1.CreateRoomRequest{Room: room + "-over", Access: apiv1.Access_ACCESS_GROUP, ActAs: "alice"})
-	Does(s, b.DeleteRoom, &apiv1.DeleteRoomRequest{Room: room + "-over", ActAs: "bob"}) // the server may do anything
+	Does(s, b.DeleteRoom, &apiv1.DeleteRoomRequest{Room: room + "-over", ActAs: "alice"})
 	Does(s, b.DeleteRoom, &apiv1.DeleteRoomRequest{Room: room + "-over"})
 	Does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room + "-over"})
 	Does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room})

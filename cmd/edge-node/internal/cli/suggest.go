@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/starling-im/starling/internal/spelling"
 )
 
 // maxSuggestions limits the alternatives in one message.
@@ -117,9 +119,6 @@ func closest(word string, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, word) })
 }
 
-// Resembles reports whether word equals name, except for case and typos.
-func Resembles(word, name string) bool { return len(nearest(word, []string{name}, maxTypos(name))) > 0 }
-
 // maxTypos is the edit distance up to which a word counts as misspelled.
 func maxTypos(word string) int {
 	if len(word) <= 5 {
@@ -134,7 +133,7 @@ func nearest(word string, names []string, limit int) (best []string) {
 		if max(len(word)-len(name), len(name)-len(word)) > limit {
 			continue
 		}
-		switch d := editDistance(strings.ToLower(word), strings.ToLower(name)); {
+		switch d := spelling.Distance(strings.ToLower(word), strings.ToLower(name)); {
 		case d < limit:
 			best, limit = []string{name}, d
 		case d == limit:
@@ -142,28 +141,4 @@ func nearest(word string, names []string, limit int) (best []string) {
 		}
 	}
 	return best
-}
-
-// editDistance counts the insertions, deletions, substitutions and swaps of adjacent bytes
-// that turn a into b.
-func editDistance(a, b string) int {
-	d := make([][]int, len(a)+1)
-	for i := range d {
-		d[i] = make([]int, len(b)+1)
-		for j := range d[i] {
-			if i == 0 || j == 0 {
-				d[i][j] = i + j
-				continue
-			}
-			substitute := d[i-1][j-1]
-			if a[i-1] != b[j-1] {
-				substitute++
-			}
-			d[i][j] = min(substitute, d[i-1][j]+1, d[i][j-1]+1)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				d[i][j] = min(d[i][j], d[i-2][j-2]+1)
-			}
-		}
-	}
-	return d[len(a)][len(b)]
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +13,6 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/room"
 )
 
 // action describes a command that publishes one event other than a text message.
@@ -221,17 +219,17 @@ and backups keep their copies. A room with the "hold" setting cannot be deleted.
 }
 
 func (a *app) createRoomCommand() *cobra.Command {
-	u, access := cli.UserFlags{}, client.AccessMembers.String()
+	u, access := cli.UserFlags{}, client.AccessGroup.String()
 	cmd := &cobra.Command{
 		Use: "create ROOM", Short: "Create a room",
 		Long: `Create a room. The creator becomes the owner. --access sets the access mode:
 
   open      any user of the app can send; rooms created on first use have this mode
   members   only members can send; anyone can join and read
-  group     invitation only; hidden from other users
+  group     invitation only; hidden from other users (the default)
   channel   only moderators can send; anyone can read
   live      anyone can send; the room has no members`,
-		Example: "  edge-node rooms create team --access group --as alice",
+		Example: "  edge-node rooms create team --as alice\n  edge-node rooms create news --access channel --as alice",
 		Args:    cli.RequireArgs("ROOM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			is, err := client.ParseAccess(access)
@@ -278,8 +276,8 @@ func (a *app) setRoomCommand() *cobra.Command {
 		Use: "set ROOM NAME [VALUE]", Short: "Change a room setting",
 		Long: `Change a room setting. Omit VALUE to remove the setting.
 
-NAME can be any name, such as title, topic or picture. These names have a special
-meaning:
+NAME can be a name of your own, such as title, topic or picture. The following names
+have a special meaning, and a misspelling of one is refused:
 
   slow_s          minimum number of seconds between two messages from one user
   keep_s          message retention time in seconds
@@ -305,31 +303,10 @@ meaning:
 			m := client.Message{Room: args[0], Kind: client.KindSet, Detail: &client.Detail{Key: args[1]}}
 			if len(args) > 2 {
 				m.Content = args[2]
-				if meant := intendedSetting(args[1]); meant != "" {
-					a.Warn(fmt.Sprintf("the server does not enforce the setting %q: did you mean %q?", args[1], meant))
-				}
 			}
 			return a.publish(cmd, &u, m)
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
 	return cmd
-}
-
-// intendedSetting returns the enforced setting that differs from name only in case, separators and
-// typos, or "". Such a name is still valid, because apps define settings of their own.
-func intendedSetting(name string) string {
-	bare := strings.NewReplacer("-", "", "_", "", ".", "", " ", "").Replace
-	if room.IsRule(name) {
-		return ""
-	}
-	if prefix, kind, ok := strings.Cut(name, "."); ok && cli.Resembles(prefix, "needs") {
-		return "needs." + kind
-	}
-	for _, known := range []string{"slow_s", room.SettingKeep, room.SettingMessages, room.SettingReceipts, room.SettingHold, room.SettingHistory, room.SettingNotify} {
-		if name != known && cli.Resembles(bare(name), bare(known)) {
-			return known
-		}
-	}
-	return ""
 }

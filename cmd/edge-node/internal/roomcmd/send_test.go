@@ -27,14 +27,3 @@ func TestSendChecksAttachmentsAndMetadata(t *testing.T) {
 		}
 	}
 }
-
-func TestIntendedSetting(t *testing.T) {
-	for name, want := range map[string]string{
-		"history-visibility": "history_visibility", "keepMessages": "keep_messages", "slow_s": "", "topic": "",
-		"history_visiblity": "history_visibility", "keep": "keep_s", "need.read": "needs.read", "needs.read": "", "default_notify": "", "host": "",
-	} {
-		if got := intendedSetting(name); got != want {
-			t.Errorf("%s: got %q, want %q", name, got, want)
-		}
-	}
-}
