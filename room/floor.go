@@ -90,6 +90,23 @@ func (e *Event) Below(floor uint64) bool {
 	return seq != 0 && seq < floor
 }
 
+// HideBelow removes what a reader with this floor must not learn from e. Of an earlier event only the seq
+// remains, so that seqs stay dense. A later change to an earlier message loses its content and its user,
+// who may be that message's author.
+func (e *Event) HideBelow(floor uint64) {
+	switch {
+	case !e.Below(floor):
+	case e.Seq != 0 && e.Seq < floor:
+		encrypted := e.Detail != nil && e.Detail.Encrypted
+		if *e = (Event{Seq: e.Seq, Removed: Redacted}); encrypted { // or a client might send plain text
+			e.Detail = &Detail{Encrypted: true}
+		}
+	default:
+		e.Withhold()
+		e.User = ""
+	}
+}
+
 // Withhold removes from e everything that a user has written. Its position, kind, author and
 // references remain, so seqs stay dense. The result looks like a deleted event.
 func (e *Event) Withhold() {

@@ -115,6 +115,25 @@ func TestWithholdKeepsOnlyReferences(t *testing.T) {
 	}
 }
 
+func TestHideBelowKeepsOnlyTheSeq(t *testing.T) {
+	event := func(seq uint64, kind Kind, d Detail) Event {
+		return Event{Seq: seq, Kind: kind, User: "ann", Content: "x", TS: 7, MsgID: "id", Uncounted: 2, Detail: &d}
+	}
+	for _, c := range []struct{ e, want Event }{
+		{event(4, Kick, Detail{Subject: "bea"}), Event{Seq: 4, Removed: Redacted}},
+		{event(1, Create, Detail{Encrypted: true}), Event{Seq: 1, Removed: Redacted, Detail: &Detail{Encrypted: true}}},
+		{event(5, Join, Detail{}), event(5, Join, Detail{})},
+		{event(6, Edit, Detail{Target: 4}), Event{
+			Seq: 6, Kind: Edit, TS: 7, MsgID: "id", ClientMsgID: "id", Uncounted: 2, Removed: Redacted,
+			Detail: &Detail{Target: 4},
+		}},
+	} {
+		if c.e.HideBelow(5); !reflect.DeepEqual(c.e, c.want) {
+			t.Errorf("got %+v, want %+v", c.e, c.want)
+		}
+	}
+}
+
 func TestFloorBindsOnlyUsers(t *testing.T) {
 	for name, c := range map[string]struct {
 		seq     uint64

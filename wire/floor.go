@@ -3,13 +3,13 @@ package wire
 // detailTargetField is the field number of Detail.target_seq.
 const detailTargetField = 1
 
-// Withhold removes x's content if it is below a reader's floor; see [room.State.Floor].
+// Withhold is [room.Event.HideBelow].
 func (x *Event) Withhold(floor uint64) {
 	if floor == 0 {
 		return
 	}
 	if e := x.Room(); e.Below(floor) {
-		e.Withhold()
+		e.HideBelow(floor)
 		x.set(&e)
 	}
 }

@@ -55,10 +55,11 @@ func askerOf(r room.Reader, id room.ID, s *room.State, h *wire.History) string {
 func withhold(page *wire.Page, settings []room.Event, maxBytes int) {
 	size := 0
 	for i, e := range page.Events {
-		value, detail := e.Content, e.Detail
+		value, d := e.Content, e.Detail
 		e.Withhold(page.FirstSeq)
-		if slices.ContainsFunc(settings, func(s room.Event) bool { return s.Seq == e.Seq }) {
-			e.Content, e.Detail, e.Removed = value, detail, nil
+		if e.Seq < page.FirstSeq && slices.ContainsFunc(settings, func(s room.Event) bool { return s.Seq == e.Seq }) {
+			e.Kind, e.Content, e.Removed = wire.Kind_KIND_SET, value, nil
+			e.Detail = &wire.Detail{Key: d.GetKey(), Visibility: d.GetVisibility(), Role: d.GetRole()}
 		}
 		if size += wire.RunSize(e.SizeVT()); size > maxBytes && i > 0 { // a short event grows
 			page.Events, page.HasMore = page.Events[:i], true

@@ -51,8 +51,8 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 			readSelection(page, r, dec.Decode, id, h, limit, maxBytes)
 			return
 		}
-		if h.FromMs > 0 {
-			h.AfterSeq = room.Before(r, replica.DecodeEvent, id, h.FromMs-1)
+		if h.FromMs > 0 { // a position below the floor would reveal when a hidden event happened
+			h.AfterSeq = max(room.Before(r, replica.DecodeEvent, id, h.FromMs-1), max(floor, 1)-1)
 		}
 		if h.Folded {
 			rt.readFolded(page, r, dec.Decode, id, h, limit, maxBytes)

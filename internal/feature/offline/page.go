@@ -27,6 +27,7 @@ func (t *tail) page(h *wire.History, maxBytes int, now int64) *wire.Page {
 		for i := 0; i < len(events) && events[i].TS < h.FromMs; i++ {
 			after = events[i].Seq
 		}
+		after = max(after, max(a.Floor, 1)-1) // as a replica does
 	}
 	limit := int(min(cmp.Or(h.Limit, wire.PageEvents), wire.PageEvents))
 	if h.Folded {
@@ -42,9 +43,10 @@ func (t *tail) page(h *wire.History, maxBytes int, now int64) *wire.Page {
 			if e.Kind == room.Edit && e.Detail.Target > t.After {
 				source = events[e.Detail.Target-t.After-1]
 			}
-			if e.Below(a.Floor) || expired(source, now) {
+			if expired(source, now) {
 				e.Withhold()
 			}
+			e.HideBelow(a.Floor)
 			page.Events, page.HasMore = append(page.Events, wireEvent(room.Said{Event: e})), e.Seq < page.HeadSeq
 		}
 	}
