@@ -170,7 +170,9 @@ type App struct {
 	// Locality needs feature level 5, and is also written only if set.
 	Locality bool `koanf:"locality,omitempty" help:"move rooms to the regions where their users connect; always on in a cluster that starts with one node"`
 	// TeamDomain needs feature level 5, and is also written only if set.
-	TeamDomain string `koanf:"team_domain,omitempty" help:"host of the app's chat page; it turns on Web Push, user search and deleting messages at any time"`
+	TeamDomain string `koanf:"team_domain,omitempty" help:"host of the app's chat page; it turns on Web Push, deleting messages at any time and, with chat_page, user search"`
+	// UserSearch is also written only if set.
+	UserSearch bool `koanf:"user_search,omitempty" help:"let the app's users list and search each other, also outside a team chat"`
 }
 
 // AppKey signs tokens of an app; the secret is base64 of at least 32 bytes.

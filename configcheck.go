@@ -231,7 +231,13 @@ func (c Config) initialSettings(a App) directory.Settings {
 	}
 	s.AnyRegion = s.Locality && len(a.Homes) == 0
 	if a.TeamDomain != "" && c.maxLevel() >= directory.LevelRelease05 {
-		s.TeamDomain, s.UserSearch, s.RecallS = a.TeamDomain, directory.SearchByUsers, cluster.NoTimeLimit
+		s.TeamDomain, s.RecallS = a.TeamDomain, cluster.NoTimeLimit
+	}
+	switch {
+	case a.UserSearch && s.TeamDomain != "" && c.maxLevel() >= directory.LevelRelease08:
+		s.UserSearch = directory.SearchByUsersAlways
+	case a.UserSearch && c.maxLevel() >= directory.LevelConsumers:
+		s.UserSearch = directory.SearchByUsers
 	}
 	return s
 }

@@ -88,7 +88,9 @@ func (a App) needsLevel7() bool {
 	return a.GuestSearch != "" || slices.ContainsFunc(a.Rules, func(r Rule) bool { return r.ForHomes })
 }
 
-func (s Settings) needsLevel8() bool { return s.Unsealed || s.Confining != "" }
+func (s Settings) needsLevel8() bool {
+	return s.Unsealed || s.Confining != "" || s.UserSearch == SearchByUsersAlways
+}
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.

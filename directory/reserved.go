@@ -6,13 +6,23 @@ import "strings"
 const maxReservedRooms = 16
 
 // Reserves reports whether only the app's backend may create and delete the room. Callers exempt
-// direct rooms and inboxes.
-func (a App) Reserves(room string) bool {
+// inboxes, and use ReservesDirect for direct rooms.
+func (a App) Reserves(room string) bool { return a.reserves(room, "") }
+
+// DirectPrefix starts the IDs of direct conversations, and the only patterns that reserve them.
+const DirectPrefix = "dm/"
+
+// ReservesDirect reports whether only the app's backend may start a direct conversation.
+func (a App) ReservesDirect(room string) bool { return a.reserves(room, DirectPrefix) }
+
+// reserves matches a room against the patterns that begin with start.
+func (a App) reserves(room, start string) bool {
 	if a.ReservedRooms == "" {
 		return false
 	}
 	for pattern := range strings.SplitSeq(a.ReservedRooms, ",") {
-		if prefix, wildcard := strings.CutSuffix(pattern, "*"); room == pattern || wildcard && strings.HasPrefix(room, prefix) {
+		prefix, wildcard := strings.CutSuffix(pattern, "*")
+		if strings.HasPrefix(pattern, start) && (room == pattern || wildcard && strings.HasPrefix(room, prefix)) {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -49,8 +50,7 @@ type Settings struct {
 	// StreamUnchecked lets readers see a streamed message grow although the app has a
 	// before_send hook, which checks only the final text. Since directory format 7.
 	StreamUnchecked bool `json:"stream_unchecked,omitzero"`
-	// UserSearch says who may list and search the app's users: SearchByUsers, SearchByBackend,
-	// or "" for the former in an open app and the latter in any other. Since directory format 7.
+	// UserSearch says who may list and search the app's users; see [State.UserSearch]. Since directory format 7.
 	UserSearch string `json:"user_search,omitzero"`
 	// LockProfiles keeps users from changing their own profiles. Since directory format 7.
 	LockProfiles bool `json:"lock_profiles,omitzero"`
@@ -85,8 +85,8 @@ type Settings struct {
 	// E2EE sets it, and no change clears it. Both need feature level 5.
 	E2EE     bool `json:"e2ee,omitzero"`
 	E2EEUsed bool `json:"e2ee_used,omitzero"`
-	// GuestSearch says which rooms a guest's search covers: GuestSearchNamed, GuestSearchAll, or "" as
-	// EffectiveGuestSearch describes. It needs feature level 7.
+	// GuestSearch says which rooms a guest's search covers: GuestSearchNamed, GuestSearchAll, or "" for
+	// the former. It needs feature level 7.
 	GuestSearch string `json:"guest_search,omitzero"`
 }
 
@@ -138,35 +138,14 @@ const (
 	OneDevice  = "one"
 )
 
-// The values of Settings.UserSearch.
-const (
-	SearchByUsers   = "users"
-	SearchByBackend = "backend"
-)
-
 // The values of Settings.GuestSearch.
 const (
 	GuestSearchNamed = "named" // only the rooms that the search names
 	GuestSearchAll   = "all"   // also every open or live room, whose IDs the hits then reveal
 )
 
-// EffectiveGuestSearch returns GuestSearch, or its default. From feature level 7, nodes store the value
-// whenever guests are turned on or off. So an app with guests and no value has had them since an earlier
-// level, and keeps that level's behavior, also through a backup.
-func (s Settings) EffectiveGuestSearch() string {
-	switch {
-	case s.GuestSearch != "":
-		return s.GuestSearch
-	case s.Guests:
-		return GuestSearchAll
-	}
-	return GuestSearchNamed
-}
-
-// UsersMaySearch reports whether the app's users may list and search each other.
-func (a App) UsersMaySearch() bool {
-	return a.UserSearch == SearchByUsers || a.UserSearch == "" && a.Open
-}
+// EffectiveGuestSearch returns GuestSearch, or its default.
+func (s Settings) EffectiveGuestSearch() string { return cmp.Or(s.GuestSearch, GuestSearchNamed) }
 
 // AppSettings is an update to an app's settings. Was holds the settings that the caller last read.
 // Only the fields in which Settings differs from Was are written, so concurrent changes to other
@@ -263,7 +242,7 @@ func checkSettings(a App) *Refusal {
 	if !slices.Contains([]string{"", OneOfAKind, OneDevice}, a.Devices) {
 		return refuse(CodeBadRequest, "app %q has the invalid devices value %q: must be any, kind or one", a.Name, a.Devices)
 	}
-	if !slices.Contains([]string{"", SearchByUsers, SearchByBackend}, a.UserSearch) {
+	if !slices.Contains([]string{"", SearchByUsers, SearchByBackend, SearchByUsersAlways}, a.UserSearch) {
 		return refuse(CodeBadRequest, "app %q has the invalid user_search value %q: must be auto, users or backend", a.Name, a.UserSearch)
 	}
 	if !slices.Contains([]string{"", GuestSearchNamed, GuestSearchAll}, a.GuestSearch) {

@@ -53,8 +53,9 @@ func TestRankFromToken(t *testing.T) {
 			publishes(&wire.Publish{Kind: wire.Kind_KIND_MESSAGE, Content: "hi", ActAs: "bob"}, 0, code)
 			if name == "server" {
 				for kind, detail := range map[wire.Kind]*wire.Detail{
-					wire.Kind_KIND_RECALL: {TargetSeq: 1}, wire.Kind_KIND_PIN: {TargetSeq: 1}, wire.Kind_KIND_DELETE: nil,
-					wire.Kind_KIND_BAN: {Subject: "cy"}, wire.Kind_KIND_SET: {Key: "title"},
+					wire.Kind_KIND_RECALL: {TargetSeq: 1}, wire.Kind_KIND_PIN: {TargetSeq: 1},
+					wire.Kind_KIND_DELETE: nil,
+					wire.Kind_KIND_BAN:    {Subject: "cy"}, wire.Kind_KIND_SET: {Key: "title"},
 				} {
 					publishes(&wire.Publish{Kind: kind, Detail: detail, ActAs: "bob"}, 0, "")
 				}

@@ -12,6 +12,9 @@ func (s *State) applyRules(c *Command, ts int64, f Facts) (Person, *Refusal) {
 	if r := c.checkCallStart(f); r != nil {
 		return Person{}, r
 	}
+	if r := s.checkStarted(c, f); r != nil {
+		return Person{}, r
+	}
 	if s.Access == 0 {
 		if person, r := s.create(c); r != nil || c.Kind != Later && c.Kind != Ban {
 			return person, r

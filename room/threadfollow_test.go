@@ -15,7 +15,7 @@ func (r *threadRoom) expectFollower(root uint64, user string, want follower) {
 func TestDirectPartiesFollowFromTheFirstReply(t *testing.T) {
 	r := newThreadRoom(t, Open)
 	r.id.Room = DirectID("ann", "bob")
-	root := r.apply(Command{ID: r.id, User: "ann", Kind: Message, Access: Direct}).Seq
+	root := r.apply(Command{ID: r.id, User: "ann", Kind: Message}).Seq
 	reply := r.reply("ann", root)
 	r.expectFollower(root, "ann", follower{root, reply, true})
 	r.expectFollower(root, "bob", follower{root, reply - 1, true})

@@ -55,8 +55,8 @@ type AppInfo struct {
 	ReservedRooms string `json:"reserved_rooms,omitzero"`
 	// StreamUnchecked reports whether streamed text is shown before a before_send hook has checked it.
 	StreamUnchecked bool `json:"stream_unchecked,omitzero"`
-	// UserSearch says who may list and search users: "users", "backend", or "" for users in an
-	// open app and the backend in any other.
+	// UserSearch says who may list and search users: "users", "backend", or "" for users in a
+	// team chat and the backend in any other app.
 	UserSearch string `json:"user_search,omitzero"`
 	// LockProfiles reports whether users are barred from changing their own profiles.
 	LockProfiles bool `json:"lock_profiles,omitzero"`

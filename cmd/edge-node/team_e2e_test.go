@@ -29,7 +29,7 @@ func TestTeamCommands(t *testing.T) {
 	prints("setup --domain 127.0.0.1 --app crew --chat --region fra --listen " + addr)
 	cli.Must(program(t, c.home, "run", "--data", data).Start())
 	c.waitAlive("fra-1", 1)
-	defaults := []string{`"recall_s":0`, `"user_search":"users"`, `"chat_page":true`, `"calls":true`}
+	defaults := []string{`"recall_s":0`, `"chat_page":true`, `"calls":true`}
 	prints("apps show crew --json", defaults...)
 	prints("apps create older")
 	prints("apps show older --json", `"recall_s":120`)

@@ -31,6 +31,9 @@ func runInProduction(t *testing.T, page *document) {
 	setup.wait(t, "Trust the local CA")
 	run("offline").end(t)
 	nodes := []*terminal{run("first")}
+	for _, name := range []string{"reserve", "team"} { // they need the feature level to have risen
+		retryUntil(t, regexp.MustCompile(`myapp`), func() *terminal { return run(name) })
+	}
 	retryUntil(t, regexp.MustCompile(`(?s)/chat/myapp/#invite=.*#invite=`), func() *terminal { return run("links") })
 
 	status := func(app string) string {
@@ -41,12 +44,11 @@ func runInProduction(t *testing.T, page *document) {
 	if on, other := status("myapp"), status("demo"); on != "200" || other != "404" {
 		t.Errorf("the chat page has status %s, and that of another app %s; want 200 and 404", on, other)
 	}
-	retryUntil(t, regexp.MustCompile(`myapp`), func() *terminal { return run("off") }) // needs the feature level to have risen
+	run("off").end(t)
 	if off := status("myapp"); off != "404" {
 		t.Errorf("the chat page has status %s after it was turned off", off)
 	}
 
-	run("reserve").end(t)
 	run("tokens").end(t)
 	for _, name := range []string{"second", "third"} {
 		n := run(name)

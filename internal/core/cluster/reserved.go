@@ -1,14 +1,20 @@
 package cluster
 
-import "github.com/starling-im/starling/room"
+import (
+	"slices"
 
-// Reserved reports whether only the app's backend may create and delete a room. Direct rooms and
-// inboxes belong to their users, so they are never reserved.
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/room"
+)
+
+// Reserved reports whether only the app's backend may create and delete a room. Inboxes, notes to self
+// and the cluster's own rooms are never reserved.
 func (c *Cluster) Reserved(id room.ID) bool {
 	app, _ := c.State().App(id.App)
 	if !app.Reserves(id.Room) {
 		return false
 	}
-	private, _ := room.Private(id.Room, "")
-	return !private
+	users := room.Parties(id.Room)
+	return users == nil || len(users) == 2 && !slices.ContainsFunc(users, room.OfMesh) &&
+		app.ReservesDirect(id.Room) && c.Supports(directory.LevelRelease08)
 }

@@ -2,6 +2,7 @@ package router
 
 import (
 	"crypto/rand"
+	"strings"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
@@ -25,6 +26,14 @@ func (rt *Router) askForImportTime(c *room.Command) {
 	if c.Detail.Imported() && rt.cfg.Cluster.Supports(directory.LevelRelease05) {
 		d := *c.Detail
 		d.ImportedAt, c.Detail = 1, &d
+	}
+}
+
+// restrictDirect keeps a user from starting a direct conversation that the app reserves for its backend.
+func (rt *Router) restrictDirect(c *room.Command) {
+	isDirect := strings.HasPrefix(c.ID.Room, directory.DirectPrefix)
+	if isDirect && c.Kind < room.Claim && !FromBackend(c) && rt.cfg.Cluster.Reserved(c.ID) {
+		*c = c.IfStarted()
 	}
 }
 

@@ -65,6 +65,7 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 		done(nil, ofCommand(err))
 		return
 	}
+	rt.restrictDirect(&c)
 	state := rt.cfg.Cluster.State()
 	id, placement := c.ID, state.Placement()
 	rt.preferOwnRoom(state, id)

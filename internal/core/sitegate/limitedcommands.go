@@ -67,6 +67,9 @@ func (l *limit) checkAuthor(c *room.Command, reserved func(room.ID) bool) error 
 	if a, _ := l.state.App(app); c.Kind != room.Create && c.Access == room.Open && (!a.Open || reserved(c.ID)) {
 		c.Access = 0
 	}
+	if reserved(c.ID) {
+		*c = c.IfStarted()
+	}
 	l.users.Mark(c)
 	return nil
 }

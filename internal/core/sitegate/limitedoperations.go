@@ -130,8 +130,7 @@ func limitUsers() {
 	limitOp(peerop.Profiles, func(l *limit, a peerop.ProfilesArgs) bool { return l.isRegion(a.Region) }, anyArgs)
 	limitWith(peerop.ScanUsers, checks[peerop.ScanUsersArgs, peerop.ScannedUsers]{
 		fromSite: func(l *limit, a peerop.ScanUsersArgs) bool {
-			app, _ := l.state.App(a.App)
-			return app.UsersMaySearch() && l.isRegion(a.Region)
+			return l.state.UsersMaySearch(a.App) && l.isRegion(a.Region)
 		},
 		// Names are the words of a message search, which may be that of any user.
 		toSite: func(_ *limit, a peerop.ScanUsersArgs) bool { return len(a.Scan.Names) == 0 },

@@ -38,7 +38,7 @@ func (s *Service) Run(ctx context.Context) error {
 		bytes, before := 0, content.Sum64()
 		content.Reset()
 		for _, app := range site.Apps {
-			if a, _ := s.cfg.Cluster.State().App(app); !site.Limited || a.UsersMaySearch() {
+			if !site.Limited || s.cfg.Cluster.State().UsersMaySearch(app) {
 				bytes += s.copyProfiles(ctx, app, &content)
 			}
 		}

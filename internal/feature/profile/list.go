@@ -58,7 +58,7 @@ func parseCursor(text string) (cursor, error) {
 
 // list handles admin.ListUsers.
 func (s *Service) list(ctx context.Context, p relay.Peer, a admin.ListUsersArgs) (none admin.UserPage, _ error) {
-	if app, _ := s.cfg.Cluster.State().App(p.App); !isBackend(p) && !app.UsersMaySearch() {
+	if !isBackend(p) && !s.cfg.Cluster.State().UsersMaySearch(p.App) {
 		return none, wire.Errorf(wire.CodeForbidden,
 			"only the backend of app %q may list its users; allow users with: %s", p.App,
 			shellcmd.Format("edge-node apps set %s --user-search users", p.App))

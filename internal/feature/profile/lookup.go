@@ -43,11 +43,14 @@ func (s *Service) profiles(ctx context.Context, p relay.Peer, a admin.ProfilesAr
 			users = append(users, user)
 		}
 	}
+	seesFields := isBackend(p) || s.cfg.Cluster.State().UsersMaySearch(p.App)
 	for i, found := range s.lookupFor(ctx, p, users, a.Fresh) {
 		switch {
 		case found.Profile != nil:
 			if p.Guest {
 				found.Profile.Fields = nil
+			} else if !seesFields && users[i] != p.User {
+				found.Profile.Fields = onlyStatus(found.Profile.Fields)
 			}
 			found.Profile.Deactivated = s.cfg.Revocations.Suspended(p.App, users[i])
 			list.Profiles = append(list.Profiles, *found.Profile)

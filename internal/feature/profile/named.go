@@ -98,11 +98,10 @@ func (s *Service) mayAsk(app string, group uint32, overUplinks bool) bool {
 	}
 	state := s.cfg.Cluster.State()
 	g, _ := state.Group(group)
-	a, _ := state.App(app)
 	here, atSite := state.Site(s.cfg.Cluster.Region)
 	_, ofSite := state.Site(g.Region)
 	crossesUplink := (atSite || ofSite) && g.Region != s.cfg.Cluster.Region
-	return !crossesUplink || overUplinks && (!here.Limited || a.UsersMaySearch())
+	return !crossesUplink || overUplinks && (!here.Limited || state.UsersMaySearch(app))
 }
 
 // namedHere is one group's part of Named. Without an index it has no answer.

@@ -51,6 +51,15 @@ func withoutExpiredStatus(fields map[string]string, now func() time.Time) map[st
 		return fields
 	}
 	fields = maps.Clone(fields)
-	maps.DeleteFunc(fields, func(key, _ string) bool { return key == statusText || key == statusEmoji || key == statusUntil })
+	maps.DeleteFunc(fields, func(key, _ string) bool { return isStatus(key) })
 	return fields
 }
+
+// onlyStatus returns the fields of a status, which a user sets for others to see.
+func onlyStatus(fields map[string]string) map[string]string {
+	fields = maps.Clone(fields)
+	maps.DeleteFunc(fields, func(key, _ string) bool { return !isStatus(key) })
+	return fields
+}
+
+func isStatus(key string) bool { return key == statusText || key == statusEmoji || key == statusUntil }

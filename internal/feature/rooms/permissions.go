@@ -15,6 +15,9 @@ import (
 func (s *Service) permissions(_ context.Context, p relay.Peer, a admin.OwnPermissionsArgs) (admin.PermissionsInfo, error) {
 	app, _ := s.cfg.Cluster.State().App(p.App)
 	info := permissionsOf(p, app, a.Room)
+	if !p.ActAs && s.cfg.Cluster.Reserved(room.ID{App: p.App, Room: a.Room}) {
+		info.CreateBySending = false
+	}
 	info.NowMs = s.cfg.Cluster.Now().UnixMilli()
 	info.FeatureLevel = uint32(s.cfg.Cluster.Level())
 	mayList := grant.Authorize(p, grant.Query(admin.Channels.Name), room.ID{App: p.App}) == nil

@@ -28,7 +28,7 @@ func (pg *page) scope(ctx context.Context) (rooms []string, list string, err err
 		return rooms, "", pg.lookUpHidden(ctx, rooms)
 	case pg.request.Reader == "":
 		return nil, peerop.SearchAllRooms, nil
-	case app.GuestSearch == directory.GuestSearchNamed && pg.isForGuest():
+	case app.GuestSearch != directory.GuestSearchAll && pg.isForGuest():
 		// A room's ID may be all that keeps other guests out of it.
 		return nil, "", wire.Errorf(wire.CodeForbidden, "a guest must name the room to search, for example with in:lobby").
 			WithReason("room_required")

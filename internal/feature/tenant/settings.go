@@ -41,18 +41,10 @@ func (s *Service) appInfo(a directory.App) admin.AppInfo {
 		App: a.Name, Open: a.Open, Homes: a.Homes, EditS: cluster.Window(a, room.Edit), RecallS: cluster.Window(a, room.Recall),
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
 		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
-		UserSearch: a.UserSearch, LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
+		UserSearch: s.cfg.Cluster.State().UserSearch(a), LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
 		LinkPreviews: a.LinkPreviews, Calls: a.Calls, TURNURLs: a.TURNURLs, Locality: a.Locality, AnyRegion: a.AnyRegion,
-		DefaultRooms: a.DefaultRooms, UserInvites: a.UserInvites, E2EE: a.E2EE, GuestSearch: s.guestSearchToShow(a),
+		DefaultRooms: a.DefaultRooms, UserInvites: a.UserInvites, E2EE: a.E2EE, GuestSearch: a.EffectiveGuestSearch(),
 	}
-}
-
-// guestSearchToShow returns what the app's guests can search, or could if it allowed them now.
-func (s *Service) guestSearchToShow(a directory.App) string {
-	if s.cfg.Cluster.Supports(directory.LevelRelease07) {
-		return a.EffectiveGuestSearch()
-	}
-	return cmp.Or(a.GuestSearch, directory.GuestSearchAll)
 }
 
 // setApp handles admin.SetApp.
@@ -74,6 +66,10 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 		}
 	}
 	settings.GuestSearch = s.guestSearchToStore(ctx, app.Settings, settings)
+	settings.UserSearch = s.userSearchToStore(ctx, a.Settings, settings)
+	if err := s.checkReserved(ctx, app.ReservedRooms, settings.ReservedRooms); err != nil {
+		return nil, err
+	}
 	if settings.Sealed != app.Sealed { // below level 8, a node with a key turns it on again
 		settings.Unsealed = app.Sealed && s.cfg.Directory.AwaitLevel(ctx, directory.LevelRelease08)
 	}
@@ -97,23 +93,6 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 		}
 	}
 	return s.showApps(ctx, p, admin.ShowAppsArgs{App: a.App})
-}
-
-// guestSearchToStore returns the GuestSearch of changed settings. Its default depends on Guests, so the
-// value must be stored when that changes. Below feature level 7 only "all" is possible, and
-// "named" is returned for the directory to refuse.
-func (s *Service) guestSearchToStore(ctx context.Context, was, next directory.Settings) string {
-	unchanged := next.Guests == was.Guests && next.GuestSearch == was.GuestSearch
-	if unchanged || was.GuestSearch != "" {
-		return next.GuestSearch
-	}
-	if s.cfg.Directory.AwaitLevel(ctx, directory.LevelRelease07) {
-		return cmp.Or(next.GuestSearch, was.EffectiveGuestSearch())
-	}
-	if next.GuestSearch == directory.GuestSearchAll {
-		return ""
-	}
-	return next.GuestSearch
 }
 
 // operatorOnly reports whether a NAME=VALUE setting is a quota, the encryption
@@ -168,7 +147,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.TURNURLs = value
 	case name == "user_search" && value == admin.UserSearchAuto:
 		s.UserSearch = ""
-	case name == "user_search":
+	case name == "user_search" && value != directory.SearchByUsersAlways:
 		s.UserSearch = value
 	case name == "guest_search" && (value == directory.GuestSearchNamed || value == directory.GuestSearchAll):
 		s.GuestSearch = value

@@ -10312,15 +10312,16 @@ type AppSettings struct {
 	// https://app.example.org. Empty means all.
 	Origins *string `protobuf:"bytes,8,opt,name=origins,proto3,oneof" json:"origins,omitempty"`
 	// The rooms that only the app's backend may create and delete: room IDs, or
-	// prefixes followed by *, separated by commas. Direct rooms are exempt.
+	// prefixes followed by *, separated by commas. Only patterns that start with
+	// dm/ cover direct conversations, and they need feature level 8.
 	ReservedRooms *string `protobuf:"bytes,9,opt,name=reserved_rooms,json=reservedRooms,proto3,oneof" json:"reserved_rooms,omitempty"`
 	// Every node serves the chat page for the app at /chat/APP/. Operators only.
 	ChatPage *bool `protobuf:"varint,10,opt,name=chat_page,json=chatPage,proto3,oneof" json:"chat_page,omitempty"`
 	// Readers see a streamed message grow although the app has a pre-send hook,
 	// which checks only the final text.
 	StreamUnchecked *bool `protobuf:"varint,11,opt,name=stream_unchecked,json=streamUnchecked,proto3,oneof" json:"stream_unchecked,omitempty"`
-	// Who may list and search users: users, backend, or auto, which means users
-	// in an open app and backend in any other.
+	// Who may list and search users, and read their custom fields: users, backend,
+	// or auto, which means users in a team chat and backend in any other app.
 	UserSearch *string `protobuf:"bytes,12,opt,name=user_search,json=userSearch,proto3,oneof" json:"user_search,omitempty"`
 	// Users cannot change their own profiles.
 	LockProfiles *bool `protobuf:"varint,13,opt,name=lock_profiles,json=lockProfiles,proto3,oneof" json:"lock_profiles,omitempty"`
@@ -10347,8 +10348,8 @@ type AppSettings struct {
 	// leaves existing rooms encrypted. Needs feature level 5.
 	E2Ee *bool `protobuf:"varint,21,opt,name=e2ee,proto3,oneof" json:"e2ee,omitempty"`
 	// Which rooms a guest's search covers: named, which means only the rooms that
-	// it names, or all open and live rooms. The default is named, but all in an
-	// app that allowed guests below feature level 7. Needs feature level 7.
+	// it names, or all open and live rooms. The default is named, and all needs
+	// feature level 7.
 	GuestSearch   *string `protobuf:"bytes,22,opt,name=guest_search,json=guestSearch,proto3,oneof" json:"guest_search,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -69,9 +69,7 @@ type app struct {
 	relaysCalls   bool        // through the nodes
 	restoring     string      // the backup of an unfinished restore
 	unlimited     []string    // the flags of the default limits that an upgrade has left off, and that would apply
-	// guestsSearchAll reports that guests search all open rooms, although no operator has chosen that.
-	guestsSearchAll bool
-	stolenKeys      []string // the valid keys that a stolen site had
+	stolenKeys    []string    // the valid keys that a stolen site had
 }
 
 // examine collects the reports of all nodes, and adds this node's copy of the directory.
@@ -92,7 +90,6 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	for _, a := range cluster.State().Apps() {
 		entry := app{name: a.Name, sealed: a.Sealed, restoring: a.Restoring, relaysCalls: a.Calls && a.TURNURLs == "", stolenKeys: cluster.State().StolenKeys(a.Name)}
 		entry.unlimited = limitsLeftOff(a)
-		entry.guestsSearchAll = a.Guests && a.GuestSearch == ""
 		for _, h := range a.Hooks {
 			if h.Disabled {
 				entry.disabledHooks = append(entry.disabledHooks, h.Name)

@@ -117,23 +117,6 @@ func defaultLimitsOff(c *snapshot) (findings []admin.Finding) {
 	return findings
 }
 
-// guestsSearchAll finds the apps that have allowed guests since before feature level 7.
-func guestsSearchAll(c *snapshot) (findings []admin.Finding) {
-	for _, a := range c.apps {
-		if a.guestsSearchAll {
-			findings = append(findings, admin.Finding{
-				Code: "guests_search_all", Severity: admin.SeverityInfo, Subject: "app " + a.name,
-				Command:  shellcmd.Format("edge-node apps set %s --guest-search named", a.name),
-				Summary:  fmt.Sprintf("Any guest can find the messages of all open and live rooms of app %s.", a.name),
-				Evidence: []string{"the app allowed guests below feature level 7"},
-				Cause: "An upgrade does not change what guests can search. From feature level 7, the command " +
-					"limits them to the rooms that they name, and --guest-search all keeps the behavior.",
-			})
-		}
-	}
-	return findings
-}
-
 // unreachableRelays finds nodes behind a proxy that must relay calls.
 func unreachableRelays(c *snapshot) (findings []admin.Finding) {
 	for _, n := range c.reporting() {

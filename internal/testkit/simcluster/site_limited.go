@@ -44,6 +44,7 @@ func RunLimitedSite(t *testing.T, outgrown bool, test func(*testing.T, *LimitedW
 		w.Start("fra-1")
 		w.Kai = w.SignIn(ViaCloud, edge.Claims{User: "kai"})
 		w.Rename(w.Kai, "Kai")
+		w.SetProfileSetting("user_search=users") // so that the site keeps copies of profiles
 		w.AddLimitedSite("plant")
 		if outgrown {
 			w.Outgrow()

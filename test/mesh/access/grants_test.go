@@ -200,6 +200,7 @@ func newGrants(t *testing.T) *grants {
 		return answer
 	}
 	operate("apps.set", "1", "demo", "guests=yes")
+	operate("apps.set", "search", "demo", "user_search=users")
 	var made []starling.KeyInfo
 	ok(t, json.Unmarshal(operate("apps.keys.put", "2", "demo", "reader", "read", "act_as"), &made))
 	reader := edge.Key{ID: "reader", App: "demo", Secret: []byte(made[0].Secret)}

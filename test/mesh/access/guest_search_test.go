@@ -94,43 +94,24 @@ func TestGuestsSearchOnlyNamedRooms(t *testing.T) {
 	})
 }
 
-func TestUpgradeKeepsGuestSearch(t *testing.T) {
+func TestGuestsOfOlderAppSearchOnlyNamedRooms(t *testing.T) {
 	inOneNodeKeys(t, int(directory.LevelRelease06), func(t *testing.T, w *simcluster.World) {
-		advised := func() bool {
-			return strings.Contains(strings.Join(simcluster.Headlines(w.Diagnose("fra-1")), "; "), "guests_search_all")
-		}
 		fillUnlistedRoom(w)
-		// If this were accepted, guests would still search all rooms once they are allowed.
-		if err := setDemo(w, "guests=no", "guest_search=named"); wire.Code(err) != wire.CodeUnavailable {
-			t.Errorf("the setting at level 6, without guests: %v", err)
+		ok(t, setDemo(w, "guests=yes", "guest_search=named"))
+		if err := setDemo(w, "guest_search=all"); wire.Code(err) != wire.CodeUnavailable {
+			t.Errorf("all at level 6, which cannot store it: %v", err)
 		}
-		unchanged := simcluster.OperateFirst(w, admin.ShowApps, admin.ShowAppsArgs{App: "demo"})[0]
-		if unchanged.GuestSearch != "all" {
-			t.Errorf("at level 6, an app without guests shows %q", unchanged.GuestSearch)
-		}
-		ok(t, setDemo(w, "guest_search=all"))
-		ok(t, setDemo(w, "guests=yes", "guest_search=all"))
-		if err := setDemo(w, "guest_search=named"); wire.Code(err) != wire.CodeUnavailable {
-			t.Errorf("the setting at level 6: %v", err)
-		}
-		expectGuestSearch(w, "at level 6", "all")
+		expectGuestSearch(w, "at level 6", "named")
 
 		w.StopAll()
 		w.MaxFeatureLevel = 0
 		w.Start("fra-1")
 		time.Sleep(15 * time.Second)
-		expectGuestSearch(w, "after the upgrade", "all")
-		if !advised() {
-			t.Error("doctor does not mention the setting")
-		}
+		expectGuestSearch(w, "after the upgrade", "named")
+		ok(t, setDemo(w, "guest_search=all"))
 		ok(t, setDemo(w, "guests=no"))
 		ok(t, setDemo(w, "guests=yes"))
-		expectGuestSearch(w, "after a pause of guests", "all")
-		ok(t, setDemo(w, "guest_search=named"))
-		expectGuestSearch(w, "on request", "named")
-		if advised() {
-			t.Error("doctor still mentions the setting")
-		}
+		expectGuestSearch(w, "on request, and after a pause of guests", "all")
 	})
 }
 

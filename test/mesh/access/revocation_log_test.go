@@ -144,6 +144,7 @@ func TestSuspendedUserIsDeactivated(t *testing.T) {
 		for _, user := range []string{"odo", "pia"} {
 			d.Calls("200", "", "UpdateProfile", `{"user":"`+user+`","name":"Lind"}`)
 		}
+		w.SetProfileSetting("user_search=users")
 		w.SetSuspended("odo", true)
 		only := func(user string) string { return `200.*"users":\[\{"user":"` + user + `"[^{]*$` }
 		d.Calls(`200.*"deactivated":true`, colleague, "GetProfile", `{"user":"odo"}`)

@@ -117,6 +117,7 @@ func TestInvitationCreatesNoUser(t *testing.T) {
 		w.Post(w.User("bob", 0), client.Message{Room: "team", Kind: client.KindJoin})
 		time.Sleep(2 * time.Second)
 
+		w.SetProfileSetting("user_search=users")
 		page, err := admin.ListUsers.Call(t.Context(), alice, admin.ListUsersArgs{})
 		ok(t, err)
 		if !slices.EqualFunc(page.Users, []string{"addressed", "alice", "bob", "carol"}, func(p admin.Profile, user string) bool { return p.User == user }) {

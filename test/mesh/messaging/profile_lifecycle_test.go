@@ -142,6 +142,7 @@ func TestProfileCacheFollowsChanges(t *testing.T) {
 		w := simcluster.NewSealed(t, seal.NewKey("demo", time.Now()))
 		defer w.StopAll()
 		w.AwaitProfiles()
+		w.SetProfileSetting("user_search=users")
 		time.Sleep(5 * time.Second) // until every replica has heard from its leader
 		alice, bob := w.Dial("alice", 0), w.Dial("bob", 2)
 		defer alice.Close()
@@ -204,6 +205,7 @@ func TestProfilesInAnotherRegion(t *testing.T) {
 		}
 		defer w.StopAll()
 		w.AwaitProfiles()
+		w.SetProfileSetting("user_search=users")
 		w.Add("fra", "allow=fra", "survive=none")
 		ok(t, w.Put("inbox/eu-*", "fra", "allow=fra", "survive=none"))
 		time.Sleep(5 * time.Second)

@@ -36,6 +36,9 @@ func withProfiles(t *testing.T, test func(t *testing.T, w *simcluster.World, idp
 		w.Start("iad-1")
 		defer w.StopAll()
 		w.AwaitProfiles()
+		w.SetProfileSetting("user_search=users")
+		_, err := w.First().Operate(t.Context(), "apps.set", "search", "other", "user_search=users")
+		ok(t, err)
 		test(t, w, idp)
 	})
 }
@@ -181,9 +184,6 @@ func TestProfilePermissions(t *testing.T) {
 			_, _ = w.AskAs(user, "users.set", "", `{"name":"C"}`)
 		}
 		expect("rate_limited", user, "users.set", "", `{"name":"D"}`)
-		if (directory.App{}).UsersMaySearch() {
-			t.Error("users of an app that is not open may search by default")
-		}
 	})
 }
 

@@ -61,8 +61,7 @@ colon. The newest connection replaces the older one.
 join or create rooms.
 
 --guest-search says which rooms a guest's search covers: only the rooms that it has
-"named", or "all" open and live rooms. An app that allowed guests below feature level 7
-has "all" until you change it.
+"named", which is the default, or "all" open and live rooms.
 
 --origins restricts browser access to the given origins. Pass '' to allow all origins.
 https://*.example.org matches all subdomains. Hybrid apps have origins such as
@@ -72,8 +71,11 @@ capacitor://localhost.
 text of a streamed message. By default, readers see nothing until then. With this flag
 they see the text as it grows, even if the hook rejects it in the end.
 
---user-search says who can list and search the app's users: "users", only the "backend",
-or "auto", which means users in an open app and the backend in any other.
+--user-search says who can list and search the app's users, and read the custom fields of
+their profiles: "users", only the "backend", or "auto", which means users while the app
+is a team chat with its chat page on, and otherwise the backend.
+
+--reserved-rooms with the pattern dm/* lets only the backend start direct conversations.
 
 --sealed requires encryption at rest. A node without a content key for the app rejects
 the app's messages; see "edge-node apps content-key". The app's first active key turns it
@@ -132,7 +134,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().Uint32Var(&messages, "keep-messages", 0, "number of recent messages to keep per room (0 keeps all)")
 	cmd.Flags().StringVar(&devices, "devices", "any", "connected devices allowed per user: any, kind (one of each kind) or one")
 	cmd.Flags().StringVar(&origins, "origins", "", "allowed browser origins, such as https://app.example.org,http://localhost:3000 (default: all)")
-	cmd.Flags().StringVar(&reserved, "reserved-rooms", "", "rooms that only the app's backend can create and delete, such as 'order-*,support'; '*' reserves all but direct rooms")
+	cmd.Flags().StringVar(&reserved, "reserved-rooms", "", "rooms that only the app's backend can create and delete, such as 'order-*,support'; '*' reserves all but direct rooms, and 'dm/*' those")
 	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
 	cmd.Flags().BoolVar(&streamUnchecked, "stream-unchecked", false, "show streamed messages as they grow, before the app's before_send hook has checked them")
 	cmd.Flags().StringVar(&userSearch, "user-search", admin.UserSearchAuto, "who can list and search users: auto, users or backend")

@@ -11,7 +11,6 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/shellcmd"
 	"github.com/starling-im/starling/room"
@@ -46,7 +45,7 @@ func (a *app) teamSettings(cmd *cobra.Command, f teamFlags) (settings []string, 
 		return nil, err
 	}
 	domain, _, err := net.SplitHostPort(cmp.Or(mesh.ClientAddr, mesh.Nodes[0].Addr))
-	return append(settings, "chat_page=yes", "calls=yes", "recall=0", "user_search="+directory.SearchByUsers, "team_domain="+domain), err
+	return append(settings, "chat_page=yes", "calls=yes", "recall=0", "user_search="+admin.UserSearchAuto, "team_domain="+domain), err
 }
 
 // warnOfDefaultRooms names the listed rooms that newcomers cannot join. They may be created later.

@@ -305,6 +305,8 @@ func (p *Plan) Node(n starling.Peer, o Options) error {
 		cfg.Apps = append(cfg.Apps, starling.App{
 			Name: app, Open: true, Homes: p.Regions, Calls: app == cli.DevApp, Locality: app == cli.DevApp && o.wan,
 			Keys: []starling.AppKey{{ID: k.ID, Secret: base64.StdEncoding.EncodeToString(k.Secret)}},
+
+			UserSearch: app == cli.DevApp,
 		})
 	}
 	if o.contentKeys != "" {

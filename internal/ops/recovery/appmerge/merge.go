@@ -116,8 +116,15 @@ func (r *Report) Merge(app, archived directory.App) directory.App {
 		archived.GuestSearch = "" // a merge never widens what guests find
 		r.Add(admin.ItemDiffers, "setting", "guest_search", "all in the backup")
 	}
-	if archived.GuestSearch == directory.GuestSearchNamed && app.GuestSearch == "" && !app.Guests {
+	if archived.GuestSearch == directory.GuestSearchNamed && app.GuestSearch == "" {
 		archived.GuestSearch = "" // that is the app's default
+	}
+	if archived.UserSearch != "" && archived.UserSearch != directory.SearchByBackend && app.UserSearch == "" {
+		// Nor what users find. Earlier releases stored SearchByUsers as the default of a team.
+		if archived.UserSearch == directory.SearchByUsersAlways || archived.TeamDomain == "" {
+			r.Add(admin.ItemDiffers, "setting", "user_search", "users in the backup")
+		}
+		archived.UserSearch = ""
 	}
 	if archived.UserInvites && !app.UserInvites { // likewise
 		archived.UserInvites = false

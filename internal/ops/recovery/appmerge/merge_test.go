@@ -75,7 +75,7 @@ func TestMergeNeverWidensGuestSearch(t *testing.T) {
 		{directory.Settings{}, directory.Settings{Guests: true}, named},
 		{directory.Settings{}, directory.Settings{Guests: true, GuestSearch: all}, named},
 		{directory.Settings{Guests: true, GuestSearch: named}, directory.Settings{GuestSearch: all}, named},
-		{directory.Settings{Guests: true}, directory.Settings{Guests: true}, all},
+		{directory.Settings{Guests: true}, directory.Settings{Guests: true}, named},
 		{directory.Settings{Guests: true}, directory.Settings{Guests: true, GuestSearch: named}, named},
 	} {
 		merged := new(Report).Merge(directory.App{Settings: c.existing}, directory.App{Settings: c.archived})
@@ -105,5 +105,17 @@ func TestMergeLiftsNoRestriction(t *testing.T) {
 	}
 	if len(report) != 1 || report[0].Status != admin.ItemFailed || report[0].Name != "hr/*" {
 		t.Errorf("the report is %+v", report)
+	}
+}
+
+func TestMergeNeverWidensUserSearch(t *testing.T) {
+	for archived, want := range map[string]string{
+		directory.SearchByUsers: "", directory.SearchByUsersAlways: "",
+		directory.SearchByBackend: directory.SearchByBackend,
+	} {
+		merged := new(Report).Merge(directory.App{}, directory.App{Settings: directory.Settings{UserSearch: archived}})
+		if merged.UserSearch != want {
+			t.Errorf("the backup's %q gives %q, want %q", archived, merged.UserSearch, want)
+		}
 	}
 }
