@@ -57,7 +57,9 @@ func (g linkGraph) connects(a, b string) bool {
 	}
 	ofB, twoHops := g.relaysOf(b), g.nodes[a].Outbound && g.nodes[b].Outbound
 	return slices.ContainsFunc(g.relaysOf(a), func(first string) bool {
-		return slices.ContainsFunc(ofB, func(last string) bool { return first == last || twoHops && g.isDirect(first, last) })
+		return slices.ContainsFunc(ofB, func(last string) bool {
+			return first == last || twoHops && g.isDirect(first, last)
+		})
 	})
 }
 
@@ -91,7 +93,8 @@ func (g linkGraph) groupsThatNeed(node string, voters map[uint32][]string) (ids 
 }
 
 func (g linkGraph) unanswered() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.nodes)), func(id string) bool { _, ok := g.neighbors[id]; return ok })
+	answered := func(id string) bool { _, ok := g.neighbors[id]; return ok }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.nodes)), answered)
 }
 
 // gatherLinks asks a node, and the available ones on its side of the uplinks, for their links.

@@ -61,7 +61,8 @@ func (d *Drainer) checkDrain(ctx context.Context) error {
 			"are reachable", c.Node, groups).After(startupRetryDelay)
 	}
 	return wire.Errorf(wire.CodeConflict, "the rooms of groups %v would be unavailable without %s: the other reachable "+
-		"voters are not a quorum; wait for the missing voters, add a node to the region, or force the drain", groups, c.Node)
+		"voters are not a quorum; wait for the missing voters, add a node to the region, or force the drain",
+		groups, c.Node)
 }
 
 // neededForQuorum reports whether node is a voter and the other available voters are no quorum.
