@@ -119,6 +119,9 @@ func erased(l *life, words []string) func() {
 				}
 				return
 			}
+			if l.T.Context().Err() != nil { // the test has failed, and further errors would only say so
+				return
+			}
 			l.note("%s is not erased yet: %v", p.name, err)
 			if time.Now().After(deadline) {
 				l.T.Errorf("seed %d: %s is not erased: %v", l.Seed, p.name, err)

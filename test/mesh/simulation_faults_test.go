@@ -51,6 +51,7 @@ var deeds = map[string]verb{
 	"hold":    {"GROUP", held},
 	"delete":  {"GROUP", deleted},
 	"erase":   {"PERSON", erased},
+	"flood":   {"ROOM", flooded},
 	"bomb":    {"NODE", bombed},
 	"elect":   {"", elected},
 	"recover": {"", recovered},

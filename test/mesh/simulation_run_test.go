@@ -49,6 +49,7 @@ type life struct {
 	calms    atomic.Int64 // end of the activity burst, relative to the start
 
 	erasureLeaves sync.Map          // the memberships that an erasure itself has ended
+	floods        sync.Map          // the flooded rooms, by place
 	revokedUntil  atomic.Int64      // Unix ms; see noteRevocation
 	lastGroups    map[string]uint32 // where checkPlaces last saw each room
 
@@ -303,27 +304,6 @@ func (l *life) whole() {
 	l.talkAll()
 }
 
-// reachAll waits until every subscriber has reached the head of its room.
-func (l *life) reachAll(heads map[simcluster.Place]uint64) {
-	var behind []string
-	for deadline := time.Now().Add(simcluster.HeadWithin); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		behind = nil
-		for _, p := range l.people {
-			p.mu.Lock()
-			for at, head := range heads {
-				if (slices.Contains(p.places, at) || p.isIn(at)) && p.heard[at] < head {
-					behind = append(behind, fmt.Sprintf("%s at %d of %d of %s", p.name, p.heard[at], head, at.Room))
-				}
-			}
-			p.mu.Unlock()
-		}
-		if behind == nil {
-			return
-		}
-	}
-	l.T.Errorf("seed %d: %v after the last send: %v", l.Seed, simcluster.HeadWithin, behind)
-}
-
 // until advances time and undoes the actions that have expired by then.
 func (l *life) until(at time.Duration) {
 	for len(l.undo) > 0 && l.undo[0].at <= at {
@@ -372,6 +352,9 @@ func (l *life) speak(at simcluster.Place, slow int) {
 			pause := max(0, next.At-x.At) * time.Duration(1+slow*3) / 4
 			if l.excited() {
 				pause /= 5
+			}
+			if _, flooded := l.floods.Load(at); flooded {
+				pause = floodPause
 			}
 			simcluster.Rest(l.Silent, min(pause, 30*time.Second))
 		}

@@ -186,6 +186,7 @@ func (p *person) follow(c *client.Client, at simcluster.Place, device string, af
 	var changed *client.EpochChanged
 	err := p.hear(c, at, device, after)
 	for ; errors.As(err, &changed); err = p.hear(c, at, device, 0) {
+		p.l.note("%s reads %s again from its beginning: %v", p.name, at.Room, err)
 		device = fmt.Sprint(device, " in epoch ", changed.New)
 		p.l.Rec.Add(oracle.May{Observer: device, App: p.key.App, User: p.name})
 	}
