@@ -374,6 +374,7 @@ func (a *assembly) buildConversations() {
 		Cluster: a.cluster, Revocations: a.revocations, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory, Consumers: a.consumers,
 		Index: a.index, Tasks: &a.tasks, Log: a.log, Fanout: a.fanout, Rooms: details, Handover: a.handover, Functions: a.functions, ScanSpeedup: a.hooks.ScanSpeedup,
 		EndAccess: a.access.End, Scheduler: a.inbox, Profiles: a.profiles,
+		ExpediteDiscard: func(group uint32, id room.ID) { a.moves.ExpediteDiscard(group, id) },
 	}))
 	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
 	linkpreview.New(linkpreview.Config{

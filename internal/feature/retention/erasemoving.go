@@ -44,6 +44,7 @@ func (e *eraser) findMoving(app string) error {
 		}
 		if found {
 			e.result.Moving = append(e.result.Moving, t.ID.Room)
+			e.cfg.ExpediteDiscard(e.group, t.ID) // the move may have been abandoned
 		}
 	}
 	return nil

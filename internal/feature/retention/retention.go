@@ -44,6 +44,8 @@ type Config struct {
 	Tasks       *tasks.Group
 	Log         *slog.Logger
 
+	// ExpediteDiscard is migration.Service.ExpediteDiscard.
+	ExpediteDiscard func(group uint32, id room.ID)
 	// Fanout reports whether inboxes have received a room's events.
 	Fanout *inbox.Fanout
 	// Rooms keeps open abuse reports from expiring.

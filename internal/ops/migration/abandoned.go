@@ -21,6 +21,9 @@ const (
 	// abandonedMoveAge is the time without progress after which a move counts as abandoned, unless
 	// the room has departed. It is also the pause between two checks of one room.
 	abandonedMoveAge = 4 * stallTimeout
+	// awaitedMoveAge replaces it while an erasure waits for the copy. Each new leader starts to count again,
+	// so the longer time may never pass. A move that was only slow loses no more than its progress.
+	awaitedMoveAge = 10 * time.Second
 	// abandonedRestoreAge is the same for the rooms of an app whose restore has ended.
 	abandonedRestoreAge = 2 * resumeInterval
 	// endedRestoreTTL is how long a node remembers the end of a restore. Older clients restore without
@@ -58,15 +61,29 @@ func (e *endedRestores) has(app string) bool {
 	return time.Since(e.at[app]) <= endedRestoreTTL
 }
 
+// ExpediteDiscard shortens the wait before a group that this node leads discards its partial copy of a
+// room, if that makes no progress.
+func (s *Service) ExpediteDiscard(group uint32, id room.ID) {
+	s.migrator.awaited.Store(moveKey{id, group}, true)
+}
+
+// maxIdle returns the time without progress after which a partial copy counts as abandoned.
+func (p lastProgress) maxIdle() time.Duration {
+	if p.awaited {
+		return awaitedMoveAge
+	}
+	return abandonedMoveAge
+}
+
 // suspect reports whether it is time for checkAbandoned.
 func (m *migrator) suspect(app string, last lastProgress) bool {
 	switch idle := time.Since(last.at); {
 	case idle > partialArrivalTTL:
 		return true
-	case m.cfg.Cluster.State().Restoring(app) || time.Since(last.checked) < abandonedMoveAge:
+	case m.cfg.Cluster.State().Restoring(app) || time.Since(last.checked) < last.maxIdle():
 		return false
 	default:
-		return idle > abandonedMoveAge || idle > abandonedRestoreAge && m.restores.has(app)
+		return idle > last.maxIdle() || idle > abandonedRestoreAge && m.restores.has(app)
 	}
 }
 
@@ -81,7 +98,7 @@ func (m *migrator) checkAbandoned(ctx context.Context, mv *move) error {
 	defer cancel()
 	switch elsewhere, err := m.livesElsewhere(ctx, mv.id, mv.to); {
 	case err != nil:
-	case elsewhere && idle > abandonedMoveAge:
+	case elsewhere && idle > mv.maxIdle:
 		return nil
 	case !elsewhere && m.restores.has(mv.id.App) && m.cfg.Directory.CatchUp(ctx) == nil && !m.cfg.Cluster.State().Restoring(mv.id.App):
 		return nil

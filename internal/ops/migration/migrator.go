@@ -33,6 +33,7 @@ type migrator struct {
 	copySlots     chan struct{}
 	stalled       map[moveKey]lastProgress // used by run only
 	appStateScans map[uint32]appStateScan  // by group; used by run only
+	awaited       sync.Map                 // the moveKey of each ExpediteDiscard since the last scan
 	restores      endedRestores
 	announcer     *announcer
 	pacers        sync.Map // by region, the *rate.Limiter of automatic moves to it
@@ -62,6 +63,7 @@ type move struct {
 	// speed, so that the target catches up with a busy room.
 	throttled uint64
 	delivered consumers.Progress // as of the departure
+	maxIdle   time.Duration      // for checkAbandoned
 
 	mu           sync.Mutex
 	copied, head uint64        // the last event at the target and at the source
@@ -76,6 +78,7 @@ type lastProgress struct {
 	head    uint64
 	at      time.Time
 	checked time.Time // see suspect
+	awaited bool      // see Service.ExpediteDiscard
 }
 
 func newMigrator(cfg *Config) *migrator {
@@ -129,18 +132,22 @@ func (m *migrator) resume() {
 			if !ok || last.head != t.State.Head {
 				last = lastProgress{head: t.State.Head, at: time.Now()}
 			}
+			if _, awaited := m.awaited.Load(key); awaited {
+				last.awaited = true
+			}
 			switch {
 			case t.To != 0:
 				m.start(t.ID, s.ID, t.To)
 			case discarded < resumeBatchSize && m.suspect(t.ID.App, last):
 				discarded++
 				last.checked = time.Now()
-				m.startMove(&move{moveKey: key, to: s.ID, progressed: last.at})
+				m.startMove(&move{moveKey: key, to: s.ID, progressed: last.at, maxIdle: last.maxIdle()})
 			}
 			stalled[key] = last
 		}
 	}
 	m.stalled = stalled
+	m.awaited.Clear()
 }
 
 // start moves a room in the background, or returns its running move. It returns nil if the migrator

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -54,22 +55,40 @@ func TestAbandonedRestoreFreesNames(t *testing.T) {
 	})
 }
 
-// The source restarts during the copy. A later placement makes lookups ask the target first.
+// abandonMove restarts the source while it copies the lobby to Singapore.
+func abandonMove(w *simcluster.Travelling) {
+	time.Sleep(15 * time.Second)
+	node := w.First()
+	go func() { _, _ = node.Operate(w.T.Context(), "rooms.move", "demo", simcluster.Lobby, "sin") }()
+	for !hasPartialCopy(w.Story.World, "sin-1", simcluster.Lobby) {
+		time.Sleep(time.Millisecond)
+	}
+	w.Kill("fra-1", 100)
+	w.Start("fra-1")
+	time.Sleep(15 * time.Second)
+	if !hasPartialCopy(w.Story.World, "sin-1", simcluster.Lobby) {
+		w.T.Error("the move was not abandoned")
+	}
+}
+
+func TestErasureDiscardsAbandonedMove(t *testing.T) {
+	t.Parallel()
+	simcluster.Travel(t, func(w *simcluster.Travelling) {
+		abandonMove(w)
+		ctx, cancel := context.WithTimeout(w.T.Context(), 30*time.Second)
+		defer cancel()
+		_, err := erase.Said(ctx, simcluster.Operated{TestNode: w.First()}, "demo", "alice")
+		if partial := hasPartialCopy(w.Story.World, "sin-1", simcluster.Lobby); err != nil || partial {
+			w.T.Errorf("the erasure returns %v, and the target has a partial copy: %v", err, partial)
+		}
+	})
+}
+
+// A later placement makes lookups ask the target of an abandoned move first.
 func TestAbandonedMoveFreesName(t *testing.T) {
 	t.Parallel()
 	simcluster.Travel(t, func(w *simcluster.Travelling) {
-		time.Sleep(15 * time.Second)
-		node := w.First()
-		go func() { _, _ = node.Operate(w.T.Context(), "rooms.move", "demo", simcluster.Lobby, "sin") }()
-		for !hasPartialCopy(w.Story.World, "sin-1", simcluster.Lobby) {
-			time.Sleep(time.Millisecond)
-		}
-		w.Kill("fra-1", 100)
-		w.Start("fra-1")
-		time.Sleep(15 * time.Second)
-		if !hasPartialCopy(w.Story.World, "sin-1", simcluster.Lobby) {
-			w.T.Error("the move was not abandoned")
-		}
+		abandonMove(w)
 		for _, group := range []uint32{3, 2} {
 			w.MustChange(directory.Change{PutException: directory.Exception{App: "demo", Room: simcluster.Lobby, Group: group}})
 		}

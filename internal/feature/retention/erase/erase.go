@@ -104,6 +104,7 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 	seen := map[uint32]bool{}
 	groups, err := newGroupsOf(ctx, m, app, seen)
 	for found, round := true, 0; found && err == nil && round < report.maxRounds(); round++ {
+		before := *report
 		// After the last round nothing is left of what was said before its note.
 		var is admin.ErasedUser
 		if is, err = ask(ctx, m, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: app, User: user}); err != nil && !silent(err) {
@@ -123,6 +124,11 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 			found = found || report.Active || len(is.Shown)+len(is.Moving)+len(is.Leaving) > 0
 			return err
 		})
+		if ctx.Err() != nil && len(before.Moving) > 0 { // the wait for the moves took the time, so no group is at fault
+			report.Noted, report.Continues = before.Noted, before.Continues
+			report.Moving, report.Unreached = before.Moving, before.Unreached
+			return groups, report.complete(user)
+		}
 		if err == nil {
 			var added []group
 			added, err = newGroupsOf(ctx, m, app, seen)

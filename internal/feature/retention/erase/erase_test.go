@@ -74,6 +74,30 @@ func TestGroupIsSilent(t *testing.T) {
 	})
 }
 
+// slowMoving is a fake whose groups take a second to answer, and whose last one has a moving room.
+type slowMoving struct{ fake }
+
+func (f *slowMoving) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == "users.erase" && !pause(ctx) {
+		return nil, context.Cause(ctx)
+	}
+	if what == "users.erase" && args[2] == "3" {
+		return []byte(`{"moving": ["lobby"]}`), nil
+	}
+	return f.fake.Query(ctx, what, args...)
+}
+
+func TestTimeoutDuringMoveBlamesNoGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5500*time.Millisecond) // within the second round
+		defer cancel()
+		report, err := Said(ctx, &slowMoving{fake{has: map[string]int{}}}, "demo", "bob")
+		if wire.Code(err) != wire.CodeUnavailable || !strings.Contains(err.Error(), `"lobby"`) || len(report.Unreached) > 0 {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
+}
+
 // Who goes on talking is erased all the same, and a scrub is ordered only where that is wanted.
 func TestUserGoesOn(t *testing.T) {
 	for name, erase := range map[string]func(context.Context, Mesh, string, string) (Report, error){"User": User, "Said": Said} {
