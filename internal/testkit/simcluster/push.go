@@ -100,6 +100,7 @@ func InPushWorld(t *testing.T, regions []string, prepare func(*PushWorld), test 
 		}()
 		w.StartAll()
 		w.Configure(w.Providers.Setup())
+		w.SetProfileSetting("recall=0") // users delete messages whose notifications have long been sent
 		w.ActAs = "*"
 		w.Server = w.Connect("backend")
 		w.ActAs = ""

@@ -84,7 +84,7 @@ func (r *threadedRoom) step(random *rand.Rand) {
 	case op < 2 || root.deleted:
 		r.post(m)
 	case op < 4 && !target.deleted:
-		r.As(user, client.Message{Room: r.name, Kind: client.KindRecall, Detail: &client.Detail{Target: target.seq}})
+		r.As("", client.Message{Room: r.name, Kind: client.KindRecall, Detail: &client.Detail{Target: target.seq}})
 		target.deleted = true
 	case op < 6:
 		_, err := r.Server.MarkThreadRead(r.T.Context(), user, r.name, root.seq, target.seq)

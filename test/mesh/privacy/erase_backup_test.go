@@ -39,6 +39,8 @@ func withOverlap(t *testing.T, duringCut func(*overlapWorld), test func(*testing
 		defer w.Close()
 		w.Survive, w.archive = geo.SurviveNone, backup.Open(blob.Folder(t.TempDir()), nil)
 		w.StartAll()
+		w.AwaitProfiles()
+		w.SetProfileSetting("recall=0") // the user deletes a message after the cut
 		parts := w.First().Parts
 		regionOf := func(name string) int {
 			group, _ := parts.Cluster.State().Group(parts.Router.LikelyGroup(room.ID{App: "demo", Room: name}))

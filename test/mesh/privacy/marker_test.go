@@ -28,6 +28,7 @@ var waysToDelete = []struct {
 	run          func(*simcluster.StateWorld)
 }{
 	{"delete", "msg", func(w *simcluster.StateWorld) {
+		w.SetProfileSetting("recall=0")
 		for _, e := range w.Events(w.Clients[0], "team") {
 			if e.User == "mira" { // fails for the events that are no messages
 				w.Try("RecallMessage", fmt.Sprintf(`{"room":"team","seq":%d,"actAs":"mira"}`, e.Seq))
