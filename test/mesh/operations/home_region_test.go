@@ -21,6 +21,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/internal/testkit/simnet"
@@ -311,7 +312,7 @@ func TestRoomsAreExplained(t *testing.T) {
 		_, err := c.Publish(t.Context(), client.Message{Room: "box/old", Content: "hello"})
 		ok(t, err)
 		few := w.Add("iad", "survive=node", "forbid=fra")
-		ok(t, w.Put("box/*", "iad", "forbid=fra", "survive=node"))
+		w.PutOldRule("box/*", "iad", directory.Class{Survive: "node", Forbid: []string{"fra"}})
 		time.Sleep(2 * time.Second)
 		for range adviseLeast {
 			for _, room := range []string{"box/a", "~sin/a"} {

@@ -61,7 +61,7 @@ func TestRestoreIntoUsedApp(t *testing.T) {
 	t.Parallel()
 	withArchive(t, false, func(t *testing.T, w *simcluster.FunctionWorld, archive *backup.Archive) {
 		indexer := w.AddKey("demo", "indexer")
-		ok(t, w.First().Change(t.Context(), "keep", directory.Change{SetApp: directory.AppSettings{App: "demo", Settings: directory.Settings{KeepMessages: 9}}}))
+		ok(t, w.First().Change(t.Context(), "keep", directory.Change{SetApp: directory.AppSettings{App: "demo", Settings: directory.Settings{KeepMessages: 9, EditS: 9}}}))
 		sayOnce(w.BotWorld.World, w.Key, "lobby", "old")
 		m := w.MustBackUp(archive)
 		sayOnce(w.BotWorld.World, w.Key, "taken", "old")
@@ -71,7 +71,8 @@ func TestRestoreIntoUsedApp(t *testing.T) {
 		expectRestore(w.BotWorld.World, archive, m, backup.RestoreOptions{DryRun: true}, "demo adopted")
 		sayOnce(w.BotWorld.World, w.Key, "taken", "new")
 
-		const kept = "demo kept; note identity demo; missing key demo-1; missing key indexer; missing setting keep_messages"
+		const kept = "demo kept; note identity demo; missing key demo-1; missing key indexer; " +
+			"differs setting keep_messages; missing setting edit_s"
 		expectRestore(w.BotWorld.World, archive, m, backup.RestoreOptions{DryRun: true}, kept)
 		done, err := archive.Restore(t.Context(), simcluster.Operated{TestNode: w.First()}, conflicting, backup.RestoreOptions{DryRun: true, MergeSettings: true})
 		if err != nil || done.Rooms != 1 || done.Failures != 1 || done.Failed[0].Room != "taken" || w.First().Directory().Version() != version {
@@ -84,7 +85,7 @@ func TestRestoreIntoUsedApp(t *testing.T) {
 		w.ExpectKeys(false, old, indexer)
 		expectRestore(w.BotWorld.World, archive, m, backup.RestoreOptions{MergeSettings: true}, strings.NewReplacer("kept", "merged", "missing", "merged").Replace(kept))
 		w.ExpectKeys(true, old, indexer, w.Key)
-		expectRestore(w.BotWorld.World, archive, m, backup.RestoreOptions{}, "demo kept")
+		expectRestore(w.BotWorld.World, archive, m, backup.RestoreOptions{}, "demo kept; differs setting keep_messages")
 	})
 }
 
