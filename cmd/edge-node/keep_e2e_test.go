@@ -45,8 +45,8 @@ func TestRepeatedCommandsKeepOmittedFlags(t *testing.T) {
 		{hook + " --reset all", "(all)"},
 
 		{deploy + " --room-prefix help- --allow-host a.example --fail-open", "version 1"},
-		{deploy, "unchanged at version 1 (beforeSend; rooms: help-; hosts: a.example; fail-open)"},
-		{deploy + " --fail-closed --reset allow-host", "(beforeSend; rooms: help-; fail-closed)"},
+		{deploy, "unchanged at version 1 (beforeSend; rooms: help-*; hosts: a.example; fail-open)"},
+		{deploy + " --fail-closed --reset allow-host", "(beforeSend; rooms: help-*; fail-closed)"},
 		{deploy + " --reset all", "(beforeSend; rooms: all)"},
 
 		{filter + " --file " + list + " --mask", "(1000 entries)"},
