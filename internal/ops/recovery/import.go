@@ -85,15 +85,8 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(events, needsLevel7) {
-		if err := s.cfg.Cluster.Require(directory.LevelRelease07, "restoring rooms of that level"); err != nil {
-			return err
-		}
-	}
-	if slices.ContainsFunc(events, func(e room.Event) bool { return e.Unsent() }) {
-		if err := s.cfg.Cluster.Require(directory.LevelRelease08, "restoring refused scheduled messages"); err != nil {
-			return err
-		}
+	if err := s.requireRecentLevels(events); err != nil {
+		return err
 	}
 	for i := range events {
 		e := &events[i]
@@ -107,6 +100,17 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 		s.cfg.Keys.Ring().SealEvent(id, e, s.cfg.Cluster.Now())
 	}
 	return s.storePart(ctx, p, state, events, result)
+}
+
+// requireRecentLevels refuses events of feature level 7 or 8 that the cluster cannot import yet.
+func (s *Service) requireRecentLevels(events []room.Event) error {
+	switch {
+	case slices.ContainsFunc(events, func(e room.Event) bool { return e.Unsent() }):
+		return s.cfg.Cluster.Require(directory.LevelRelease08, "restoring refused scheduled messages")
+	case slices.ContainsFunc(events, needsLevel7):
+		return s.cfg.Cluster.Require(directory.LevelRelease07, "restoring rooms of that level")
+	}
+	return nil
 }
 
 // needsLevel7 reports whether only a cluster at feature level 7 can import an event.
