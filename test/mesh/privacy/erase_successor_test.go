@@ -172,12 +172,15 @@ func TestIDIsRefusedUntilErasureHasFinished(t *testing.T) {
 	})
 }
 
-// A backup has the beginning of an erasure, and not its end.
-func TestRestoreLeavesNoIDRefused(t *testing.T) {
+// An erasure is interrupted before it has reached a room. A backup has its beginning, and not its end.
+func TestIDIsRefusedAfterInterruptionButNotAfterRestore(t *testing.T) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, one *simcluster.World) {
 		one.StartAll()
 		w := &simcluster.HomesWorld{World: one}
 		time.Sleep(15 * time.Second)
+		old, ola := w.SignIn(0, edge.Claims{User: reusedID}), w.SignIn(0, edge.Claims{User: "ola"})
+		w.Group("plant/team", ola, old)
+		simcluster.CloseAll(old, ola)
 		simcluster.OperateFirst(one, admin.RecordErasure, admin.RecordErasureArgs{ID: "1", App: "demo", User: reusedID})
 		time.Sleep(35 * time.Second)
 		expectRead(w, 0, "503", "still being erased")
