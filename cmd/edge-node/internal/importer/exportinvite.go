@@ -82,7 +82,7 @@ func (x *Export) sendAddresses(ctx context.Context, c admin.Caller) error {
 		switch code := wire.Code(err); {
 		case skipped != "":
 			x.leaveOut("email addresses that are another user's, or of accounts that are in use or invited")
-		case code == wire.CodeBadRequest, code == wire.CodeForbidden:
+		case code == wire.CodeBadRequest, code == wire.CodeForbidden, code == wire.CodeConflict:
 			x.leaveOut("email addresses that were refused: " + wire.AsError(err).Message)
 		case err != nil:
 			return fmt.Errorf("cannot record the address of %q: %w", i.User, err)

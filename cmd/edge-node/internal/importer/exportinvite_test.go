@@ -78,6 +78,7 @@ type addressBook struct {
 	level     directory.Level
 	mu        sync.Mutex
 	addresses map[string]string
+	refusal   error
 }
 
 func (b *addressBook) Query(_ context.Context, what string, args ...string) ([]byte, error) {
@@ -87,7 +88,7 @@ func (b *addressBook) Query(_ context.Context, what string, args ...string) ([]b
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.addresses[args[1]] = args[2]
-	return []byte(`""`), nil
+	return []byte(`""`), b.refusal
 }
 
 func TestExportRecordsTheAddressesOfItsActiveMembers(t *testing.T) {
@@ -104,6 +105,19 @@ func TestExportRecordsTheAddressesOfItsActiveMembers(t *testing.T) {
 		leftOut := plan.LeftOut["email addresses, which need feature level 8"]
 		if err != nil || !maps.Equal(book.addresses, want) || leftOut != 3-len(want) {
 			t.Errorf("level %d: recorded %v and left out %d, %v", level, book.addresses, leftOut, err)
+		}
+	}
+}
+
+func TestRefusedAddressStopsNoImport(t *testing.T) {
+	for code, stops := range map[string]bool{wire.CodeConflict: false, wire.CodeForbidden: false, wire.CodeUnavailable: true} {
+		x, _, err := planOf(t, packed(t, "slack"), ExportOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		book := &addressBook{level: directory.LevelRelease08, addresses: map[string]string{}, refusal: wire.Errorf(code, "no")}
+		if err := x.sendAddresses(t.Context(), book); (err != nil) != stops {
+			t.Errorf("%s: got %v", code, err)
 		}
 	}
 }
