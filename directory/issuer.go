@@ -13,7 +13,8 @@ type Issuer struct {
 	URL string `json:"issuer"`
 	// KeySet is the URL of its public keys, in the form of RFC 7517.
 	KeySet string `json:"jwks_uri,omitempty"`
-	// Audiences lists the accepted audiences; a token must have one. If empty, any is accepted.
+	// Audiences lists the accepted audiences; a token must have one. An issuer without any, which
+	// releases up to 0.7.0 could store, accepts no token.
 	Audiences []string `json:"audiences,omitempty"`
 	// AudienceClaim is the claim that holds a token's audiences; "" = aud. Since directory format 7.
 	AudienceClaim string `json:"audience_claim,omitzero"`
@@ -47,7 +48,7 @@ func (s *State) Issuer(iss string, audiences []string) (found Issuer, ok bool) {
 // returns the values of one of the token's claims.
 func (s *State) IssuerByClaims(iss string, claim func(name string) []string) (found Issuer, ok bool) {
 	for _, i := range s.issuers[iss] {
-		if len(i.Audiences) > 0 && !overlap(i.Audiences, claim(cmp.Or(i.AudienceClaim, "aud"))) {
+		if !overlap(i.Audiences, claim(cmp.Or(i.AudienceClaim, "aud"))) {
 			continue
 		}
 		if ok {

@@ -154,13 +154,17 @@ func (d *Door) verifyIssuerToken(token, alg string) (c jwtClaims, err error) {
 	return c, err
 }
 
+// errNoIssuer depends only on the token, so it does not reveal which issuers exist.
 func errNoIssuer(iss string, claim func(name string) []string) error {
-	hint := ""
-	if len(claim("aud")) == 0 && len(claim("client_id")) > 0 {
-		hint = ": to accept its client_id, put the issuer with " +
-			shellcmd.Format("--audience-claim client_id --audience %s", fmt.Sprintf("%.100s", claim("client_id")[0]))
+	flags := shellcmd.Flags{"--audience-claim", "CLAIM", "--audience", "VALUE"}
+	if aud := claim("aud"); len(aud) > 0 {
+		flags = shellcmd.Flags{"--audience", fmt.Sprintf("%.100s", aud[0])}
+	} else if id := claim("client_id"); len(id) > 0 {
+		flags = shellcmd.Flags{"--audience-claim", "client_id", "--audience", fmt.Sprintf("%.100s", id[0])}
 	}
-	return wire.Errorf(wire.CodeUnauthenticated, "no app accepts tokens with iss %.100q and aud %.100q%s", iss, strings.Join(claim("aud"), " "), hint)
+	return wire.Errorf(wire.CodeUnauthenticated,
+		"no app accepts tokens with iss %.100q and aud %.100q: if they are meant for the chat, an operator can run %s",
+		iss, strings.Join(claim("aud"), " "), shellcmd.Format("edge-node apps issuers put APP ISSUER KEYSET %s", flags))
 }
 
 // publicKey returns the key for a token's header, or an error for the client.

@@ -53,7 +53,9 @@ func TestSimulatedNodeDialsAndResolvesNothing(t *testing.T) {
 		defer w.StopAll()
 
 		simcluster.PutCRM(w, "1", unlisted.URL)
-		simcluster.OperateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{ID: "2", App: "demo", Issuer: "https://" + addr, KeySet: "https://" + addr + "/keys"})
+		simcluster.OperateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{
+			ID: "2", App: "demo", Issuer: "https://" + addr, KeySet: "https://" + addr + "/keys", Audiences: []string{"chat"},
+		})
 		simcluster.Say(t, w.DialForTest("alice", 0), client.Message{Room: "hall", Content: "hello"})
 		time.Sleep(5 * time.Second)
 		expectEgressRefusal(t, "webhook", simcluster.OperateFirst(w, admin.Hooks, admin.AppArgs{App: "demo"})[0].Failure, addr)

@@ -37,6 +37,10 @@ func told(is string) schema.StringAttribute {
 	return schema.StringAttribute{Computed: true, MarkdownDescription: is}
 }
 
+func requiredSet(doc string) schema.Attribute {
+	return schema.SetAttribute{Required: true, ElementType: types.StringType, MarkdownDescription: doc}
+}
+
 // The following attributes are null in the state if the configuration omits them.
 
 func optional(doc string) schema.Attribute {

@@ -28,7 +28,7 @@ func newIssuer() resource.Resource {
 				"app":            required("The app whose users sign in."),
 				"issuer":         required("The `iss` claim of the tokens."),
 				"jwks_uri":       required("The HTTPS URL of the provider's JSON Web Key Set."),
-				"audiences":      optionalSet("A token must name one of these. **Without audiences, every token of the issuer is accepted.**"),
+				"audiences":      requiredSet("A token must name one of these."),
 				"audience_claim": optional("The claim that names the audience. Defaults to `aud`."),
 			},
 		},
@@ -51,12 +51,10 @@ func checkIssuer(_ context.Context, _ *mesh, is, _ *issuer) error {
 	switch claim := valueOf(is.AudienceClaim); {
 	case !keySetURL.MatchString(*is.KeySet):
 		return fmt.Errorf("invalid jwks_uri %q: must use https, or http with a loopback address", *is.KeySet)
-	case is.Audiences != nil && len(is.Audiences) == 0:
-		return errors.New("audiences is empty: list some audiences, or remove it to accept every token of the issuer")
+	case len(is.Audiences) == 0:
+		return errors.New("audiences is empty: list the audiences of the tokens that are meant for the chat")
 	case is.AudienceClaim != nil && claim == "":
 		return errors.New("audience_claim is empty: name a claim, or remove it to use aud")
-	case claim != "" && is.Audiences == nil:
-		return errors.New("audience_claim requires audiences")
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/keyset"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
 )
 
 // listIssuers handles admin.Issuers.
@@ -40,6 +41,10 @@ func (s *Service) putIssuer(ctx context.Context, p relay.Peer, a admin.PutIssuer
 
 // putIssuerWithClaim handles admin.PutIssuerWithClaim.
 func (s *Service) putIssuerWithClaim(ctx context.Context, p relay.Peer, a admin.PutIssuerWithClaimArgs) ([]admin.IssuerInfo, error) {
+	if len(a.Audiences) == 0 { // not a rule of the directory, whose log may have such issuers
+		return nil, wire.Errorf(wire.CodeBadRequest, "issuer %.200q needs an audience, which tells the chat's tokens "+
+			"from those of other services: pass --audience, or audiences in the API", a.Issuer)
+	}
 	issuer := directory.Issuer{URL: a.Issuer, KeySet: a.KeySet, Audiences: sortedSet(a.Audiences)}
 	if a.AudienceClaim != "aud" {
 		issuer.AudienceClaim = a.AudienceClaim

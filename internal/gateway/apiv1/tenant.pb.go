@@ -31,8 +31,7 @@ type Issuer struct {
 	Issuer string `protobuf:"bytes,1,opt,name=issuer,proto3" json:"issuer,omitempty"`
 	// The URL of its JSON Web Key Set.
 	JwksUri string `protobuf:"bytes,2,opt,name=jwks_uri,json=jwksUri,proto3" json:"jwks_uri,omitempty"`
-	// A token must name one of these. If there is none, every token of the issuer
-	// is accepted.
+	// Required. A token must name one of these.
 	Audiences []string `protobuf:"bytes,3,rep,name=audiences,proto3" json:"audiences,omitempty"`
 	// The claim that names the audience. By default aud.
 	AudienceClaim string `protobuf:"bytes,4,opt,name=audience_claim,json=audienceClaim,proto3" json:"audience_claim,omitempty"`

@@ -38,6 +38,7 @@ var catalog = []kind{
 	{"messages_lost", guide + "lost-messages", false},
 	{"node_duplicate", guide + "cloned-nodes", false},
 	{"key_stolen", guide + "stolen-keys", false},
+	{"issuer_without_audience", guide + "issuers-without-an-audience", false},
 	{"site_offline", runbooks + "StarlingSiteOffline.md", false},
 	{"disk_full", runbooks + "StarlingDiskFull.md", false},
 	{"disk_filling", runbooks + "StarlingDiskFilling.md", false},
@@ -105,6 +106,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency, uncheckedResidency,
 	unspreadRegions, unsettledPlacement, regionsNeedingRootKey, exceededHomes, goneLenders, farLenders,
+	issuersWithoutAudience,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

@@ -3,12 +3,14 @@ package access_test
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -82,8 +84,8 @@ func TestOperatorsChangeIssuers(t *testing.T) {
 		}
 		ask("", "apps.issuers.put", "1", "demo", simcluster.ProviderURL, simcluster.ProviderKeys, "web", "chat", "web")
 		ask("", "apps.issuers.put", "1", "demo", simcluster.ProviderURL, simcluster.ProviderKeys, "web", "chat", "web")
-		ask("", "apps.issuers.put", "2", "demo", "https://else", "https://else/keys")
-		ask(wire.CodeBadRequest, "apps.issuers.put", "3", "demo", "https://else", "http://else/keys")
+		ask("", "apps.issuers.put", "2", "demo", "https://else", "https://else/keys", "chat")
+		ask(wire.CodeBadRequest, "apps.issuers.put", "3", "demo", "https://else", "http://else/keys", "chat")
 		ask(wire.CodeNotFound, "apps.issuers", "nosuch")
 		time.Sleep(time.Second)
 		all := ask("", "apps.issuers", "demo")
@@ -113,7 +115,9 @@ func TestIssuersLongTokensStayRevoked(t *testing.T) {
 		w.ActAs, w.Before = "*", func(n *simcluster.NodeSetup) { n.Env.Transport = p }
 		w.Start("fra-1")
 		time.Sleep(5 * time.Second)
-		simcluster.OperateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{ID: "1", App: "demo", Issuer: simcluster.ProviderURL, KeySet: simcluster.ProviderKeys})
+		simcluster.OperateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{
+			ID: "1", App: "demo", Issuer: simcluster.ProviderURL, KeySet: simcluster.ProviderKeys, Audiences: []string{"chat"},
+		})
 		token := func(user string) string {
 			return p.Sign(fmt.Sprintf(`"sub":%q,"iat":%d,"exp":%d`, user, time.Now().Unix(), time.Now().Add(24*time.Hour).Unix()))
 		}
@@ -129,5 +133,62 @@ func TestIssuersLongTokensStayRevoked(t *testing.T) {
 			t.Errorf("two hours later, alice gets %v and bob gets %v", a, b)
 		}
 		w.StopAll()
+	})
+}
+
+// findingOf returns the doctor's finding with a code, or the zero finding.
+func findingOf(w *simcluster.World, code string) admin.Finding {
+	for _, f := range simcluster.OperateFirst(w, admin.Doctor, admin.NoArgs{}).Findings {
+		if f.Code == code {
+			return f
+		}
+	}
+	return admin.Finding{}
+}
+
+func TestIssuerNeedsAnAudience(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, p := simcluster.NewWorld(t, "fra"), simcluster.NewProvider()
+		w.Before = func(n *simcluster.NodeSetup) { n.Env.Transport = p }
+		w.Start("fra-1")
+		defer w.StopAll()
+		time.Sleep(5 * time.Second)
+		put := func(id, claim string, audiences ...string) error {
+			_, err := simcluster.OperateOn(w, "fra-1", admin.PutIssuerWithClaim, admin.PutIssuerWithClaimArgs{
+				ID: id, App: "demo", Issuer: simcluster.ProviderURL, KeySet: simcluster.ProviderKeys,
+				AudienceClaim: claim, Audiences: audiences,
+			})
+			return err
+		}
+		refusal := func() string { return w.SignIn(p.Token("alice")).GetError().GetMessage() }
+		if err := put("1", "aud"); wire.Code(err) != wire.CodeBadRequest {
+			t.Errorf("putting an issuer without an audience: %v", err)
+		}
+
+		old := directory.Issuer{URL: simcluster.ProviderURL, KeySet: simcluster.ProviderKeys} // as 0.7.0 stores it
+		w.MustChange(directory.Change{PutIssuer: directory.AppIssuer{App: "demo", Issuer: old}})
+		const advice = "issuers put APP ISSUER KEYSET --audience chat"
+		if got := refusal(); !strings.Contains(got, `aud "chat"`) || !strings.HasSuffix(got, advice) {
+			t.Errorf("the refusal of a token is %q", got)
+		}
+		want := "edge-node apps issuers put demo " + old.URL + " " + old.KeySet + " --audience AUDIENCE"
+		if f := findingOf(w, "issuer_without_audience"); f.Command != want {
+			t.Errorf("the finding is %+v, want the command %s", f, want)
+		}
+
+		ok(t, put("2", "aud", "wiki"))
+		if refusal() == "" {
+			t.Error("a token for another audience signs in")
+		}
+		for claim, audience := range map[string]string{"aud": "chat", "iss": simcluster.ProviderURL} {
+			ok(t, put(claim, claim, audience))
+			if got := refusal(); got != "" {
+				t.Errorf("with %s=%s: %s", claim, audience, got)
+			}
+		}
+		if f := findingOf(w, "issuer_without_audience"); f.Code != "" {
+			t.Errorf("the finding remains: %+v", f)
+		}
 	})
 }

@@ -69,11 +69,10 @@ ISSUER must exactly match the "iss" claim of the tokens. KEYSET is the URL of th
 set; it must use HTTPS unless it is on the node's own machine. For OpenID Connect, use
 "issuer" and "jwks_uri" from /.well-known/openid-configuration.
 
-With --audience, a token's "aud" claim must contain one of the given values. Without
---audience, every token from the issuer is accepted, including tokens for other
-services. If the tokens have no "aud", name another claim with --audience-claim.`,
+An issuer needs --audience: a token's "aud" claim must contain one of the given values.
+If the tokens have no "aud", name another claim with --audience-claim.`,
 		Example: `  edge-node apps issuers put demo https://login.example.com https://login.example.com/jwks.json --audience chat
-  edge-node apps issuers put demo http://127.0.0.1:8080 http://127.0.0.1:8080/jwks.json`,
+  edge-node apps issuers put demo http://127.0.0.1:8080 http://127.0.0.1:8080/jwks.json --audience web,ios`,
 		Args: cli.RequireArgs("APP", "ISSUER", "KEYSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if claim != "" {
@@ -117,7 +116,7 @@ func (a *app) issuers(ctx context.Context, q *wire.Query) error {
 		if i.Failure != "" {
 			fetched += ", last attempt failed: " + i.Failure
 		}
-		audiences := cmp.Or(strings.Join(i.Audiences, ","), "(any)")
+		audiences := cmp.Or(strings.Join(i.Audiences, ","), "(none, so its tokens are refused)")
 		if i.AudienceClaim != "" {
 			audiences = i.AudienceClaim + "=" + audiences
 		}

@@ -18,7 +18,7 @@ export function Issuers({ app }: Place) {
       fields: {
         issuer: text('Issuer', { required: true, value: old?.issuer, disabled: !!old, hint: 'The iss claim of its tokens.' }),
         jwksUri: text('Key set URL', { required: true, value: old?.jwksUri, hint: 'The jwks_uri of its OpenID configuration.' }),
-        audiences: lineList('Audiences', { value: old?.audiences, hint: 'One on each line. Without any, every token of this issuer signs a user in.' }),
+        audiences: lineList('Audiences', { required: true, value: old?.audiences, hint: 'One on each line. A token must name one of them.' }),
         audienceClaim: text('Audience claim', { value: old?.audienceClaim, placeholder: 'aud' }),
       },
       submit: 'Save',
@@ -42,7 +42,7 @@ export function Issuers({ app }: Place) {
           empty="No identity providers. Users sign in with tokens from the app’s backend."
           columns={[
             ['Issuer', (i) => <TwoLines below={i.jwksUri}>{i.issuer}</TwoLines>, 'prose'],
-            ['Audiences', (i) => (i.audiences ? joined(i.audiences) : <Badge tone="warn">{t('Any')}</Badge>), 'prose'],
+            ['Audiences', (i) => (i.audiences ? joined(i.audiences) : <Badge tone="bad">{t('None, so its tokens are refused')}</Badge>), 'prose'],
             ['Key set', (i) => <KeySet of={i} />, 'prose'],
           ]}
           actions={(i) => [
