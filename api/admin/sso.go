@@ -16,11 +16,13 @@ type SSOSettings struct {
 	// UserClaim holds the user's ID, or the name in the console; "" = sub.
 	UserClaim string `json:"user_claim,omitempty"`
 
-	// NameClaim, HomeClaim, Allow and SiteGraceSeconds are for the chat.
+	// NameClaim, HomeClaim, Allow, Everyone and SiteGraceSeconds are for the chat.
 	NameClaim string `json:"name_claim,omitempty"`
 	HomeClaim string `json:"home_claim,omitempty"`
-	// Allow, if not empty, admits only the users who match one entry.
-	Allow []SSOMatch `json:"allow,omitempty"`
+	// Allow admits the accounts that match one entry. Everyone admits all accounts, and needs feature level 8.
+	// A new login needs one of the two. An older one with neither admits only the app's existing users.
+	Allow    []SSOMatch `json:"allow,omitempty"`
+	Everyone bool       `json:"everyone,omitzero"`
 	// SiteGraceSeconds is how long a cut-off site relies on the provider's last answer; 0 = 10 days.
 	SiteGraceSeconds uint32 `json:"site_grace_seconds,omitzero"`
 

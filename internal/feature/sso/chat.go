@@ -95,7 +95,29 @@ func (s *Service) chatLogin(ctx context.Context, app string, p *provider, c clai
 	if err == nil && login.User != user {
 		err = s.checkUser(app, login.User)
 	}
+	if err == nil && p.lacksRule() && !login.Bound {
+		err = s.checkExisting(ctx, app, login.User)
+	}
 	return login, err
+}
+
+// existingUserRecords are the collections that show that a user was once bound, invited or imported. An inbox
+// alone does not, because anybody can write to an unused ID.
+var existingUserRecords = []string{room.RecordProfile, room.RecordAccount, room.RecordSignIns, room.RecordInvitation}
+
+// checkExisting refuses a user who is new to an app.
+func (s *Service) checkExisting(ctx context.Context, app, user string) error {
+	ctx, cancel := context.WithTimeout(ctx, bindingTimeout)
+	defer cancel()
+	return retries.Do(ctx, func() error {
+		for _, collection := range existingUserRecords {
+			if e, _, err := s.readRecord(ctx, app, user, collection, ""); err != nil || e.Content != "" {
+				return err
+			}
+		}
+		return refused("the account %.140q is new to this chat, whose login admits only existing users: "+
+			"an operator can admit others with edge-node sso put --allow", user)
+	})
 }
 
 // admit returns the login for fresh claims, if the settings allow the user in.

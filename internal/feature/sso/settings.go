@@ -74,6 +74,18 @@ func (d *settings) sameClient(other *settings) bool {
 	return d.Issuer == other.Issuer && d.ClientID == other.ClientID
 }
 
+// lacksRule reports whether a chat's login does not say whom it admits, which releases up to 0.7.0 allowed.
+func (d *settings) lacksRule() bool { return len(d.Allow) == 0 && !d.Everyone }
+
+// LoginWithoutRule returns the settings of an app's login, without its secret, if it admits only existing users.
+func (s *Service) LoginWithoutRule(app string) (_ admin.SSOSettings, ok bool) {
+	p, ok := s.providers.Get(app)
+	if !ok || app == directory.SystemApp || !p.lacksRule() || s.validID(app, &p.settings) == "" {
+		return admin.SSOSettings{}, false
+	}
+	return p.info(app).SSOSettings, true
+}
+
 func (s *Service) show(ctx context.Context, _ relay.Peer, a admin.SSOArgs) (none admin.SSOInfo, _ error) {
 	if _, ok := s.cfg.Cluster.State().App(a.App); !ok {
 		return none, cluster.NoApp(a.App)
@@ -101,7 +113,7 @@ func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.SSOArgs) (no
 func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutSSOArgs) (none admin.SSOInfo, _ error) {
 	d := settings{Format: settingsFormat, SSOSettings: a.Settings, Lacks: uint8(p.Lacks), Signer: p.Signer}
 	d.Salt, d.IssuerMAC = s.cfg.Cluster.State().SignInSalt(a.App), s.issuerMAC(a.App, d.Issuer)
-	prepare := prepareChat
+	prepare := s.prepareChat
 	if a.App == directory.SystemApp {
 		prepare = s.prepareConsole
 	}
@@ -150,11 +162,12 @@ func (d *settings) inheritBindings(old *settings, now time.Time) (warnings []str
 // beginEra releases all bindings. An era is a time, so that it follows those that a restore has undone.
 func (d *settings) beginEra(now time.Time) { d.Era = max(d.Era+1, uint64(now.UnixMilli())) }
 
-// checkReplaces refuses what a forgotten flag would do to a chat's login.
+// checkReplaces refuses what a forgotten flag would do to a chat's login. old is the zero value for the first.
 func (d *settings) checkReplaces(old *settings) error {
 	switch {
-	case len(old.Allow) > 0 && len(d.Allow) == 0:
-		return wire.Errorf(wire.CodeConflict, "without its allow rules, the login would admit every account: repeat them, or delete the login first")
+	case d.lacksRule() && (!old.lacksRule() || !d.sameClient(old)):
+		return invalid("the login must say who may sign in: pass --allow CLAIM=VALUE, such as groups=staff, " +
+			"or --allow everyone to admit every account of the provider")
 	case old.UserClaim != "" && old.UserClaim != d.UserClaim:
 		return wire.Errorf(wire.CodeConflict, "the user claim %.100q would give all users new IDs: keep %q, or delete the login first", d.UserClaim, old.UserClaim)
 	}
@@ -221,16 +234,21 @@ func (d *settings) matches() []admin.SSOMatch {
 	return all
 }
 
-func prepareChat(d *settings) error {
-	if len(d.Roles) > 0 {
-		return invalid("an app's login cannot give console roles: set up the console's own login")
-	}
+func (s *Service) prepareChat(d *settings) error {
 	d.SiteGraceSeconds = cmp.Or(d.SiteGraceSeconds, defaultSiteGraceSeconds)
+	switch {
+	case len(d.Roles) > 0:
+		return invalid("an app's login cannot give console roles: set up the console's own login")
+	case d.Everyone && len(d.Allow) > 0:
+		return invalid("a login that admits everyone cannot have allow rules too: pass only one of the two")
+	case d.Everyone:
+		return s.cfg.Cluster.Require(directory.LevelRelease08, "a login that admits everyone")
+	}
 	return nil
 }
 
 func (s *Service) prepareConsole(d *settings) error {
-	if d.NameClaim != "" || d.HomeClaim != "" || len(d.Allow) > 0 || d.SiteGraceSeconds != 0 {
+	if d.NameClaim != "" || d.HomeClaim != "" || !d.lacksRule() || d.SiteGraceSeconds != 0 {
 		return invalid("the console's login has no name claim, home claim, allow rule or site grace period")
 	}
 	d.AppIDs = map[string]string{}

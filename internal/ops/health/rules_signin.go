@@ -12,6 +12,7 @@ import (
 // brings them along.
 type signInGaps struct {
 	issuers []directory.AppIssuer
+	logins  []admin.PutSSOArgs
 }
 
 func (s *Service) findSignInGaps() (gaps signInGaps) {
@@ -20,6 +21,9 @@ func (s *Service) findSignInGaps() (gaps signInGaps) {
 			if len(i.Audiences) == 0 {
 				gaps.issuers = append(gaps.issuers, directory.AppIssuer{App: a.Name, Issuer: i})
 			}
+		}
+		if login, ok := s.cfg.LoginWithoutRule(a.Name); ok {
+			gaps.logins = append(gaps.logins, admin.PutSSOArgs{App: a.Name, Settings: login})
 		}
 	}
 	return gaps
@@ -35,6 +39,20 @@ func issuersWithoutAudience(c *snapshot) (findings []admin.Finding) {
 			Evidence: []string{"the issuer has no audience"},
 			Cause: "Only an audience tells the chat's tokens from those of other services. " +
 				"Replace AUDIENCE with the aud claim of the chat's tokens.",
+		})
+	}
+	return findings
+}
+
+func loginsWithoutRule(c *snapshot) (findings []admin.Finding) {
+	for _, l := range c.signIns.logins {
+		findings = append(findings, admin.Finding{
+			Code: "login_without_rule", Severity: admin.SeverityWarning, Subject: "app " + l.App,
+			Command:  shellcmd.Format("edge-node sso put %s --app %s --allow CLAIM=VALUE", l.Settings.Issuer, l.App),
+			Summary:  fmt.Sprintf("The single sign-on of app %s admits no new users.", l.App),
+			Evidence: []string{"the login has no --allow rule"},
+			Cause: "Without a rule, only users who have signed in before, or were invited or imported, can sign in. " +
+				"Pass a rule such as groups=staff, or --allow everyone to admit every account of the provider.",
 		})
 	}
 	return findings

@@ -50,6 +50,8 @@ type Config struct {
 	FunctionChecks func(app string) []sendcheck.Check
 	// Erasures is retention.Service.Unfinished.
 	Erasures func() []peerop.UnfinishedErasures
+	// LoginWithoutRule is sso.Service.LoginWithoutRule.
+	LoginWithoutRule func(app string) (admin.SSOSettings, bool)
 	// Web is webcert.Service.Health.
 	Web func() peerop.WebHealth
 	// Ambiguous is nearest.Service.Ambiguous.

@@ -24,6 +24,7 @@ func TestSSORefusals(t *testing.T) {
 		w.configure("demo", admin.SSOSettings{UserClaim: "email", Allow: []admin.SSOMatch{simcluster.SSOStaff}})
 		for want, partial := range map[string]admin.SSOSettings{"every account": {UserClaim: "email"}, "new IDs": {Allow: []admin.SSOMatch{simcluster.SSOStaff}}} {
 			args := simcluster.SSOClient("demo", partial)
+			args.Settings.Everyone = false
 			args.Settings.Issuer += "/.well-known/openid-configuration"
 			if _, err := simcluster.OperateOn(w.World, "fra-1", admin.PutSSO, args); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("replacing the login with %+v: %v, want %q", partial, err, want)
@@ -73,7 +74,9 @@ func TestSSORefusals(t *testing.T) {
 			"cannot give console roles": func(a *admin.PutSSOArgs) {
 				a.Settings.Roles = []admin.SSORole{{SSOMatch: simcluster.SSOStaff, Role: "admin"}}
 			},
-			"register a second client": func(a *admin.PutSSOArgs) { a.App = directory.SystemApp },
+			"register a second client": func(a *admin.PutSSOArgs) { a.App, a.Settings.Everyone = directory.SystemApp, false },
+			"has no name claim":        func(a *admin.PutSSOArgs) { a.App = directory.SystemApp },
+			"only one of the two":      func(a *admin.PutSSOArgs) { a.Settings.Allow = []admin.SSOMatch{simcluster.SSOStaff} },
 		} {
 			args := simcluster.SSOClient("demo", admin.SSOSettings{})
 			change(&args)

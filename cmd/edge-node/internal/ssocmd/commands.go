@@ -142,8 +142,10 @@ func (a *app) print(info admin.SSOInfo) error {
 		row("role", "none, so nobody can sign in (see --role)")
 	}
 	if !a.console {
-		if len(info.Allow) == 0 {
-			row("allow", "every account of the provider (see --allow)")
+		if info.Everyone {
+			row("allow", allowEveryone)
+		} else if len(info.Allow) == 0 {
+			row("allow", "only the app's existing users (see --allow)")
 		}
 		row("site grace", fmt.Sprintf("%.6gh", float64(info.SiteGraceSeconds)/3600))
 	}

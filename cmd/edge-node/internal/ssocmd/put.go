@@ -19,6 +19,9 @@ const (
 	maxSiteGrace   = 365 * 24 * time.Hour
 )
 
+// allowEveryone is the value of --allow that admits every account of the provider.
+const allowEveryone = "everyone"
+
 // putFlags are the flags of sso put.
 type putFlags struct {
 	settings     admin.SSOSettings
@@ -35,8 +38,10 @@ func (a *app) putCommand() *cobra.Command {
 		Long: `Add a login, or replace all of its settings. A node reads the provider's endpoints from
 the address ISSUER. Register the printed redirect URIs at the provider.
 
+A chat's login needs --allow, and the console's admits only those with a --role.
+
 A change of the issuer, client ID, user claim or roles ends the existing sign-ins.`,
-		Example: `  edge-node sso put https://id.example.com --app demo --url https://chat.example.com --client-id chat --secret-file chat.secret
+		Example: `  edge-node sso put https://id.example.com --app demo --url https://chat.example.com --client-id chat --secret-file chat.secret --allow groups=staff
   edge-node sso put https://id.example.com --console --url https://chat.example.com --client-id console --secret-file console.secret --role admin:groups=ops`,
 		Args: cli.RequireArgs("ISSUER"), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,7 +69,7 @@ A change of the issuer, client ID, user claim or roles ends the existing sign-in
 	f.StringVar(&p.settings.UserClaim, "user-claim", "sub", "claim with the user ID, or with the name in the console")
 	f.StringVar(&p.settings.NameClaim, "name-claim", "name", "chat: claim with the display name")
 	f.StringVar(&p.settings.HomeClaim, "home-claim", "", "chat: claim with the user's site or region")
-	f.StringArrayVar(&p.allow, "allow", nil, "chat: admit only users with CLAIM=VALUE; repeat for alternatives")
+	f.StringArrayVar(&p.allow, "allow", nil, "chat: whom to admit, as CLAIM=VALUE or everyone; repeat for alternatives")
 	f.DurationVar(&p.siteGrace, "site-grace", 0, "chat: how long a cut-off site relies on the provider's last answer (default: 240h)")
 	f.StringArrayVar(&p.roles, "role", nil, "console: ROLE[@APP]:CLAIM=VALUE; repeat it, and the first match applies")
 	f.VisitAll(func(flag *pflag.Flag) { cli.Must(cmd.RegisterFlagCompletionFunc(flag.Name, cobra.NoFileCompletions)) })
@@ -81,9 +86,13 @@ func (p *putFlags) complete(stdin io.Reader) error {
 	}
 	p.settings.SiteGraceSeconds = uint32(p.siteGrace.Seconds())
 	for _, text := range p.allow {
+		if text == allowEveryone {
+			p.settings.Everyone = true
+			continue
+		}
 		m, ok := parseMatch(text)
 		if !ok {
-			return cli.Usagef("invalid --allow %q: use CLAIM=VALUE, such as groups=staff", text)
+			return cli.Usagef("invalid --allow %q: use CLAIM=VALUE, such as groups=staff, or everyone", text)
 		}
 		p.settings.Allow = append(p.settings.Allow, m)
 	}
