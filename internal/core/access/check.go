@@ -23,6 +23,9 @@ var (
 	// its code, all released clients stop reconnecting. Keep its text: the React kit of 0.4.0 matches it.
 	ErrSuspended = wire.Errorf(wire.CodeForbidden, "the user is suspended from this app").
 			WithReason(wire.ReasonSuspended)
+	// ErrUnconfirmed, from Confirm, is for a push device whose user may have lost access at the identity provider,
+	// which has not answered lately. The device may be notified, but must learn no content.
+	ErrUnconfirmed = wire.Errorf(wire.CodeUnavailable, "the identity provider has not confirmed the device's user")
 )
 
 // Ended reports whether an error of Check or Confirm is final, so that the credential can be deleted.
@@ -64,6 +67,9 @@ func (s *Service) Confirm(c Credential) error {
 	ok, err := isSignedIn(c.App, c.User, c.SignIn)
 	if !ok && err == nil {
 		return ErrRevoked
+	}
+	if err == ErrUnconfirmed {
+		return cmp.Or(refusal, err)
 	}
 	return cmp.Or(err, refusal)
 }

@@ -111,7 +111,11 @@ func TestConfirmReadsTheSignIn(t *testing.T) {
 	w.signIns.idle = true
 	w.expect("the session of an idle device", w.Confirm(session), nil)
 	w.expect("an idle push device", w.Confirm(phone), ErrRevoked)
+	w.signIns.idle, w.signIns.err = false, ErrUnconfirmed
+	w.expect("an unconfirmed push device", w.Confirm(phone), ErrUnconfirmed)
 	w.log.suspended["alice"] = true
+	w.expect("suspended and unconfirmed", w.Confirm(phone), ErrSuspended)
+	w.signIns.err = nil
 	w.expect("suspended", w.Confirm(session), ErrSuspended)
 	w.signIns.ended = true
 	w.expect("suspended and signed out", w.Confirm(session), ErrRevoked)

@@ -38,7 +38,7 @@ type SignIns interface {
 	// SignedIn is edge.Config.SignedIn, and Watch is edge.Config.WatchSignIn.
 	SignedIn(app, user, id string) (bool, error)
 	Watch(app, user, id string, ended func()) (stop func())
-	// MayNotify is like SignedIn, for a device that need not be in use.
+	// MayNotify is like SignedIn, for a device that need not be in use. It may return ErrUnconfirmed.
 	MayNotify(app, user, id string) (bool, error)
 	// Signer returns the fingerprint of the key that has invited a device, or an error if the sign-in has ended.
 	Signer(ctx context.Context, app, user, id string) (string, error)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/access"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
@@ -77,11 +78,15 @@ func (s *Service) sendAll(job *delivery) (done int, _ provider.Result) {
 	inbox, d := job.inbox.key.ID, job.device.device
 	ctx, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), inbox.App)
 	defer cancel()
-	if ended, err := s.revoked(inbox, d); ended || err != nil {
+	ended, mayRead, err := s.confirm(inbox, d)
+	if ended || err != nil {
 		if ended {
 			s.removeGone(ctx, inbox.App, ownerOf(inbox), d)
 		}
 		return 0, provider.Result{Outcome: provider.Retry}
+	}
+	if !mayRead {
+		job.settings.Privacy = admin.PushPrivacyNone
 	}
 	s.composeAll(ctx, job)
 	for i, m := range job.messages {

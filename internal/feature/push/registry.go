@@ -261,11 +261,17 @@ func (d device) credential(inbox room.ID) access.Credential {
 
 // revoked reports whether a device has ended for good. That of a suspended user has not.
 func (s *Service) revoked(inbox room.ID, d device) (bool, error) {
+	ended, _, err := s.confirm(inbox, d)
+	return ended, err
+}
+
+// confirm is revoked, and also reports whether the device may learn the content of messages.
+func (s *Service) confirm(inbox room.ID, d device) (ended, mayRead bool, _ error) {
 	err := s.cfg.Access.Confirm(d.credential(inbox))
-	if access.Ended(err) || err == access.ErrSuspended {
-		return access.Ended(err), nil
+	if access.Ended(err) || err == access.ErrSuspended || err == access.ErrUnconfirmed {
+		return access.Ended(err), false, nil
 	}
-	return false, err
+	return false, err == nil, err
 }
 
 // removeDevices is the access.Step that removes all devices of a user whose sessions are revoked.
@@ -303,9 +309,9 @@ func (s *Service) OtherDevices(group uint32, inbox room.ID) (others []hook.Devic
 	decrypter := s.cfg.Keys.Decrypter(inbox)
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { devices = localDevices(r, decrypter.Decode, inbox, settings.DeviceKey) })
 	for _, d := range slices.DeleteFunc(devices, func(d device) bool { return d.Provider != provider.Other }) {
-		if ended, err := s.revoked(inbox, d); err != nil {
+		if _, mayRead, err := s.confirm(inbox, d); err != nil {
 			return nil, err
-		} else if !ended {
+		} else if mayRead { // the webhook's event has the text
 			others = append(others, hook.Device{ID: d.name, Address: d.Address})
 		}
 	}

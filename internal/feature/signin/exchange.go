@@ -18,8 +18,8 @@ const (
 	deviceIdleLife = 90 * 24 * time.Hour
 	// copyLife is how long after a device's last recorded use a cut-off copy of its inbox admits it.
 	copyLife = 7 * 24 * time.Hour
-	// loginPushLife is how long an unused device of a single sign-on gets notifications. It covers a long weekend.
-	loginPushLife = 4 * 24 * time.Hour
+	// loginTokenLife limits the tokens of a single sign-on, whose provider is asked only for the next one.
+	loginTokenLife = 10 * time.Minute
 	// useInterval is how often the use of a device is written to its record.
 	useInterval = 24 * time.Hour
 	// loginRepeatWindow is how long the device of a single sign-on can repeat its first request.
@@ -50,14 +50,14 @@ type Provider struct {
 	Home    string `json:"home,omitzero"`
 }
 
-func (p Provider) encrypt(c code) (string, error) {
+func (p Provider) encrypt(key []byte) (string, error) {
 	if text, _ := json.Marshal(p); len(text) > MaxProviderBytes {
 		return "", wire.TooLarge("the identity provider's state", uint64(len(text)), MaxProviderBytes)
 	}
-	return encrypt(c.providerKey(), p), nil
+	return encrypt(key, p), nil
 }
 
-// Exchange is the request for a token by a device that has a Provider.
+// Exchange is the request for a token by a device that has a Provider, or for a notification to it.
 type Exchange struct {
 	App, User string
 	Provider  Provider
@@ -101,6 +101,7 @@ func (s *Service) redeem(ctx context.Context, invitation code, nonce, name strin
 		}
 		if decrypt(invitation.providerKey(), rec.Provider, &p) {
 			rec.Provider = encrypt(device.providerKey(), p)
+			s.keepProviderKey(&rec, device)
 		}
 		rec.Hash, rec.Device, rec.Sponsor = device.hash(), name, ""
 		return s.writeUse(ctx, rec)
@@ -147,23 +148,24 @@ func (s *Service) exchange(ctx context.Context, c code) (string, error) {
 	// The provider may have used up the request's time, and may have replaced its refresh token.
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), readTimeout)
 	defer cancel()
+	hasNewKey := s.keepProviderKey(&rec, c)
 	switch {
 	case readOnly:
 	case isEnded(err):
 		_ = s.endSignIn(ctx, rec) // otherwise the provider refuses the next exchange too
 	case err != nil:
-		if state, tooLarge := p.encrypt(c); p.State != "" && p != was && tooLarge == nil {
+		if state, tooLarge := p.encrypt(c.providerKey()); p.State != "" && p != was && tooLarge == nil {
 			rec.Provider = state
 			_ = s.write(ctx, rec) // the device retries anyway
 		}
 	case p != was:
-		if rec.Provider, err = p.encrypt(c); err == nil {
+		if rec.Provider, err = p.encrypt(c.providerKey()); err == nil {
 			err = s.writeUse(ctx, rec)
 		}
 		if err == errChanged { // by a sign-out, or by another tab's exchange at another node
 			_, _, err = s.readDevice(ctx, c)
 		}
-	case s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Used)) >= useInterval, rec.Durable != s.isDurable(rec.ref):
+	case s.cfg.Cluster.Now().Sub(time.UnixMilli(rec.Used)) >= useInterval, hasNewKey, rec.Durable != s.isDurable(rec.ref):
 		_ = s.writeUse(ctx, rec) // a full disk must not lock users out
 	}
 	if err != nil {
@@ -229,6 +231,9 @@ func (s *Service) mint(r record, p Provider) (string, error) {
 	}
 	now := s.cfg.Cluster.Clock.Latest()
 	claims := edge.Claims{User: r.user, SignIn: r.id, Name: p.Name, Picture: p.Picture, Home: p.Home, Expires: now.Add(s.cfg.TokenLife)}
+	if r.Provider != "" {
+		claims.Expires = now.Add(min(s.cfg.TokenLife, loginTokenLife))
+	}
 	claims.ExternalSince = max(r.External, s.cfg.Access.ExternalSince(r.app, r.user))
 	if !r.Undated {
 		claims.SignedIn = r.Created

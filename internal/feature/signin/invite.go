@@ -144,7 +144,7 @@ func (s *Service) invite(request context.Context, i Invitation) (text string, re
 		rec.SponsorHash, rec.SponsorDevice = holderHash(i.User, i.sponsor.User), i.sponsor.ID
 	}
 	if i.Provider != nil {
-		if rec.Provider, err = i.Provider.encrypt(c); err != nil {
+		if rec.Provider, err = i.Provider.encrypt(c.providerKey()); err != nil {
 			return "", rec, err
 		}
 	}

@@ -28,6 +28,9 @@ type record struct {
 	Signer   string `json:"signer,omitzero"`   // see Invitation.Signer
 	Provider string `json:"provider,omitzero"` // encrypted with code.providerKey
 	Sponsor  string `json:"sponsor,omitzero"`  // of an open invitation; encrypted with code.sponsorKey
+	// ProviderKey is the code.providerKey of a device, with which a node asks the provider before it notifies
+	// the device. It needs feature level 8, and stays out of backups.
+	ProviderKey []byte `json:"provider_key,omitzero"`
 	// First means that the invitation works only as its user's first sign-in. Address is where it was
 	// mailed. Both need feature level 7; see Service.accept.
 	First   bool   `json:"first,omitzero"`

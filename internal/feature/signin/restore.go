@@ -37,6 +37,7 @@ func (s *Service) Export(inbox room.ID, e *room.Event) bool {
 	if err != nil || !rec.isDurableDevice() || s.revoked(rec) {
 		return false
 	}
+	rec.ProviderKey = nil                                   // the device supplies it again with its next request for a token
 	plain, _ := json.Marshal(archivedRecord{rec, rec.salt}) // strings and numbers
 	e.Keep(inbox)
 	_, digests, _ := room.Unmarked(e.Content)

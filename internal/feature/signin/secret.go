@@ -37,7 +37,7 @@ type code struct {
 // hash is what the record keeps of the secret.
 func (c code) hash() []byte { return derive([]byte(c.secret), "hash") }
 
-// providerKey encrypts the Provider, so that no node can use it without the device.
+// providerKey encrypts the Provider, so that a backup does not reveal it; see record.ProviderKey.
 func (c code) providerKey() []byte { return derive([]byte(c.secret), "provider") }
 
 // sponsorKey encrypts the sponsor, so that an erased inviter's ID cannot be read from the invitation.

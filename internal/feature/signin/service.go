@@ -98,6 +98,7 @@ type Service struct {
 
 	bySecret, byAddress, bySponsor *keylimit.Limiter
 
+	byDevice    *keylimit.Limiter // see reconfirmInterval
 	byRecipient *keylimit.Limiter
 	codeMails   chan struct{} // holds a token for each sign-in code that is being mailed
 
@@ -114,6 +115,7 @@ func New(cfg Config) *Service {
 		bySecret: keylimit.New(signInInterval, signInBurst), byAddress: keylimit.New(signInInterval, signInBurst), bySponsor: keylimit.New(sponsorInterval, sponsorBurst),
 	}
 	s.byRecipient, s.codeMails = keylimit.New(addressInterval, addressBurst), make(chan struct{}, maxConcurrentCodeMails)
+	s.byDevice = keylimit.New(reconfirmInterval, reconfirmBurst)
 	s.untilLeak, s.leak = context.WithCancel(context.Background())
 	query.Handle(cfg.Registry, admin.CreateInvitation, s.createInvitation)
 	query.Handle(cfg.Registry, admin.MailInvitation, s.mailInvitation)

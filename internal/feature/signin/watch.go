@@ -30,19 +30,6 @@ func (s *Service) SignedIn(app, user, id string) (bool, error) {
 	return ok, nil
 }
 
-// MayNotify is like SignedIn, but is also false for a device of a single sign-on that has got no token
-// for loginPushLife. Without the device, no node can ask the provider whether its user is disabled.
-func (s *Service) MayNotify(app, user, id string) (bool, error) {
-	rec, err := s.readOne(s.cfg.Tasks.Context(), ref{app, user, id}, false)
-	switch {
-	case err != nil:
-		return false, err
-	case rec.version == 0:
-		return s.SignedIn(app, user, id)
-	}
-	return s.valid(rec) && (rec.Provider == "" || s.cfg.Cluster.Clock.Latest().Sub(time.UnixMilli(rec.Used)).Abs() < loginPushLife), nil
-}
-
 func (s *Service) signedIn(ctx context.Context, r ref) (bool, error) {
 	rec, err := s.readOne(ctx, r, false)
 	if err != nil && s.cfg.Router.RoomCutOff(r.inbox()) && !s.atRemovedSite(r) {

@@ -22,7 +22,7 @@ import (
 // within them lasts for its own lifetime.
 const (
 	// confirmInterval is how long the provider is not asked again.
-	confirmInterval = 5 * time.Minute
+	confirmInterval = signin.ConfirmInterval
 	// outageGrace is how long a device gets tokens while the provider does not answer.
 	outageGrace = 24 * time.Hour
 	// unrefreshableLifetime ends a login for which the provider gave no refresh token.

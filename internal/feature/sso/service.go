@@ -3,8 +3,8 @@
 //
 // The settings are in the app store, those of the console under the system app. A login in progress
 // exists only in the browser's cookie, so any node can finish it. A chat login ends in a device of
-// package signin, whose token exchanges ask the provider again. docs/adr/0058-single-sign-on.md
-// explains the design.
+// package signin, whose token exchanges and notifications ask the provider again.
+// docs/adr/0058-single-sign-on.md explains the design.
 package sso
 
 import (

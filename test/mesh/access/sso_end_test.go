@@ -4,8 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/feature/push/pushtest"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/relay"
 )
@@ -103,44 +100,5 @@ func TestSSOAfterTheftAndRestore(t *testing.T) {
 		w.shows(0, 404, ssoChat+"sso/start", "is off")
 		w.configure("demo", settings)
 		w.renew(0, 200, w.login(0, "ana", staff))
-	})
-}
-
-func TestSSOPushEndsOnIdleDevice(t *testing.T) {
-	s := &ssoWorld{routes: map[int]http.RoundTripper{}}
-	simcluster.InPushWorld(t, []string{"fra"}, func(w *simcluster.PushWorld) {
-		s.World, s.provider = w.World, oidcProvider{now: time.Now, accounts: map[string]oidcClaims{}, grants: map[string]url.Values{}, others: w.Providers}
-		w.Before = func(n *simcluster.NodeSetup) { n.Env.Transport = &s.provider }
-	}, func(t *testing.T, w *simcluster.PushWorld) {
-		d := w.SignInDesk(0)
-		s.newBrowser()
-		s.configure("demo", admin.SSOSettings{})
-		register := func(user, secret string) func(text string, want ...string) {
-			phone, peer := w.Providers.NewDevice("webpush"), relay.Peer{App: "demo", User: user, SignIn: simcluster.SignedDevice{Secret: secret}.ID()}
-			_, err := simcluster.PushCall(w, peer, admin.RegisterPush, admin.RegisterPushArgs{Device: "phone", Registration: pushtest.Registration(phone)})
-			ok(t, err)
-			return func(text string, want ...string) {
-				w.Tell("bob", user, text)
-				w.Expect(user, time.Minute, phone, want...)
-			}
-		}
-		pause := func(days time.Duration) {
-			simcluster.CloseAll(w.Clients...)
-			w.StopAll()
-			time.Sleep(days * simcluster.OneDay)
-			w.StartAll()
-			clear(s.routes)
-			w.ActAs = "*"
-			w.Server = w.Connect("backend")
-		}
-		ana := s.login(0, "ana", nil)
-		active, idle, invited := register("ana", ana.Secret), register("ben", s.login(0, "ben", nil).Secret), register("cy", d.Redeems(d.Invitation("cy", "")).Secret)
-		pause(3)
-		s.renew(0, 200, ana)
-		idle("early", "bob: early (1)")
-		pause(1)
-		idle("late")
-		active("late", "bob: late (1)")
-		invited("late", "bob: late (1)")
 	})
 }

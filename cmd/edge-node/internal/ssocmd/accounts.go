@@ -118,7 +118,7 @@ func (a *app) releaseCommand() *cobra.Command {
 		Use: "release [USER...]", Short: "Unbind users from their accounts at the provider",
 		Long: `Unbind users, and sign their devices out. The next account that signs in with a user's ID
 gets that user, with all conversations. To give a newcomer an empty user instead, erase
-the old one. With --all, devices are signed out within 71 minutes.`,
+the old one. With --all, devices are signed out within 21 minutes.`,
 		Example: "  edge-node sso release ana@example.com --app demo\n  edge-node sso release --all --app demo",
 		Args:    cobra.ArbitraryArgs, ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, users []string) error {

@@ -99,7 +99,7 @@ func (a *app) report(result any, line string) error {
 func (a *app) deleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete", Short: "Remove a login",
-		Long:    "Remove a login. Its console sessions end at once, and its chat devices within 71 minutes.",
+		Long:    "Remove a login. Its console sessions end at once, and its chat devices within 21 minutes.",
 		Example: "  edge-node sso delete --app demo",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
