@@ -272,6 +272,7 @@ func (a *assembly) buildBots() {
 	}))
 	a.bots = add(a, catalog.New(catalog.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: a.checkAddress,
+		Router: a.router, Recheck: func(app string) int { return a.door.Recheck(app) },
 	}))
 	answers := bot.New(bot.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,

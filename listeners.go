@@ -49,6 +49,7 @@ func (a *assembly) buildListeners() error {
 		LongIssuerTokens: a.access.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,
 		Quota: a.usage.AdmitConnection, UserQuota: a.usage.AdmitUserConnection, GuestQuota: a.usage.AdmitGuestConnection, CheckBackend: a.revocations.Ready,
 		OnToken: a.retention.NoteToken, External: a.access.ChannelsOf,
+		ReservedForBot: a.access.ReservedForBot, AwaitBots: a.bots.AwaitFirstCopy,
 
 		OnProfileClaims: a.profiles.TakeClaims, OnHomeClaim: a.homes.TakeClaim, AtSite: a.cluster.AtSite, Earliest: a.cluster.Now, UnknownSince: a.cluster.Clock.UnknownSince,
 		SignedIn: a.signIns.SignedIn, WatchSignIn: a.signIns.Watch,

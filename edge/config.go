@@ -38,6 +38,10 @@ type Config struct {
 	Expelled func(app, user string) time.Time
 	// CheckUser returns a forbidden error if a user is suspended from an app. It may be nil.
 	CheckUser func(app, user string) error
+	// ReservedForBot reports whether only tokens with Claims.Bot or act_as may have a user ID. It must not block.
+	// AwaitBots waits until it knows an app's bots, or returns a retryable error. Both may be nil.
+	ReservedForBot func(app, user string) bool
+	AwaitBots      func(app string) error
 	// External returns Identity.External for a user. since is Claims.ExternalSince, or 0. It may be nil.
 	External func(app, user string, since int64) (grant.Channels, error)
 	// CheckBackend returns an error while the node cannot accept an app's tokens with act_as. It may be nil.

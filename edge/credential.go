@@ -121,7 +121,7 @@ func (d *Door) checkApp(name string, was App) error {
 // checkCaller returns an error if c would not be authenticated now, or with other permissions. It
 // verifies no signature: it checks that the key that did is still in place.
 func (d *Door) checkCaller(c *caller) error {
-	if err := cmp.Or(d.checkApp(c.App, c.app), d.checkSuspended(c.Identity)); err != nil {
+	if err := cmp.Or(d.checkApp(c.App, c.app), d.checkSuspended(c.Identity), d.checkPerson(c.Identity, c.claims)); err != nil {
 		return err
 	}
 	switch {

@@ -179,7 +179,10 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	if err := d.checkSignIn(c); err != nil {
 		return nil, err
 	}
-	claims.ExternalSince = c.External
+	claims.ExternalSince, claims.Bot = c.External, c.Bot && k.Site == ""
+	if err := d.admitPerson(id, claims); err != nil {
+		return nil, err
+	}
 	id, err = d.withChannels(id, c.External)
 	if err != nil {
 		return nil, err
@@ -199,7 +202,7 @@ func (d *Door) resumeToken(c *caller) string {
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, resumeClaims{
 		jwtClaims: jwtClaims{
 			App: c.App, ActAs: c.claims.ActAs, Role: c.claims.Role, Rooms: c.claims.Rooms, SignIn: c.claims.SignIn, SignedIn: c.claims.SignedIn,
-			External: c.claims.ExternalSince,
+			External: c.claims.ExternalSince, Bot: c.claims.Bot,
 			RegisteredClaims: jwt.RegisteredClaims{
 				Issuer: c.claims.issuer, Audience: c.claims.audience, Subject: c.User,
 				IssuedAt: c.claims.issued, ExpiresAt: jwt.NewNumericDate(c.claims.Expires),

@@ -44,6 +44,8 @@ type Claims struct {
 	// ExternalSince is when the user became external, in Unix milliseconds, or 0. A node that has not learned
 	// of that yet refuses the token, instead of taking the user for a full member.
 	ExternalSince int64
+	// Bot lets the bearer use a user ID that is reserved for a bot.
+	Bot bool
 
 	issued        *jwt.NumericDate // nil without an iat claim
 	issuer        string           // the identity provider, or "" if an app key signed the token
@@ -67,6 +69,7 @@ type jwtClaims struct {
 	SignIn   string              `json:"starling_sign_in,omitempty"`
 	SignedIn int64               `json:"starling_signed_in,omitempty"`
 	External int64               `json:"starling_external,omitempty"`
+	Bot      bool                `json:"starling_bot,omitzero"`
 	jwt.RegisteredClaims
 	profileClaims
 
@@ -88,6 +91,7 @@ func MintAt(k Key, c Claims, issued time.Time) (string, error) {
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, jwtClaims{
 		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, SignIn: c.SignIn, SignedIn: c.SignedIn,
 		External:         c.ExternalSince,
+		Bot:              c.Bot,
 		profileClaims:    profileClaims{optionalText(c.Name), optionalText(c.Picture), optionalText(c.Home)},
 		RegisteredClaims: jwt.RegisteredClaims{Subject: c.User, IssuedAt: jwt.NewNumericDate(issued), ExpiresAt: jwt.NewNumericDate(c.Expires)},
 	})

@@ -187,6 +187,8 @@ type BotPage struct {
 type BotArgs struct {
 	App  string `arg:"app"`
 	Name string
+	// Release, for DeleteBot, lets any token have the name, also that of a bot that was deleted earlier.
+	Release bool `arg:"flag=release"`
 }
 
 // PutBotArgs are the arguments of PutBot.
@@ -200,6 +202,8 @@ type PutBotArgs struct {
 	// Extended should be Bot.Extended(). A node of release 0.2.0 then refuses the call,
 	// instead of storing the bot without the settings that it does not know.
 	Extended bool `arg:"flag=extended"`
+	// TakeOver lets a new bot have the ID, and the conversations, of a user who has signed in.
+	TakeOver bool `arg:"flag=take_over"`
 }
 
 // TestBotArgs are the arguments of TestBot.

@@ -49,6 +49,8 @@ func (s *Service) Check(c Credential) error {
 		return ErrRevoked
 	case !c.Token.Backend && s.cfg.Revocations.Suspended(c.App, c.User):
 		return ErrSuspended
+	case (c.Kind == accessend.PushDevices || c.Kind == accessend.EmailAddress) && s.ReservedForBot(c.App, c.User):
+		return ErrSuspended // those of a person who had the ID, and gets it back if it is released
 	}
 	return cmp.Or(s.checkIssuerKey(app, c.Token.IssuerKey), s.cfg.Revocations.Ready(c.App))
 }

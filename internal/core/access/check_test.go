@@ -169,3 +169,12 @@ func TestTokenNeedsWhatAdmittedIt(t *testing.T) {
 	w.publish()
 	w.expect("guests on", check("demo", Token{Guest: true}), nil)
 }
+
+func TestBotsIDReachesNoPhoneOrMailbox(t *testing.T) {
+	w := newWorld(t)
+	for kind, want := range map[accessend.Kind]error{
+		accessend.PushDevices: ErrSuspended, accessend.EmailAddress: ErrSuspended, accessend.Sessions: nil,
+	} {
+		w.expect(string(kind), w.Check(Credential{Kind: kind, App: "demo", User: "helper"}), want)
+	}
+}

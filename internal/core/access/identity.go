@@ -12,6 +12,8 @@ import (
 type Sources struct {
 	Bots interface {
 		Has(app, name string) bool
+		// Reserves is like Has, but also true for a deleted bot whose name was not released.
+		Reserves(app, name string) bool
 		// Current reports whether Has reflects every change that this node's directory announces.
 		Current(app string) bool
 	}
@@ -50,6 +52,9 @@ func (s *Service) RegisterSources(sources Sources) { s.sources = sources }
 // IsBot answers from this node's copy of an app's bots.
 func (s *Service) IsBot(app, user string) bool { return s.sources.Bots.Has(app, user) }
 
+// ReservedForBot is like IsBot, but includes deleted bots, whose conversations remain.
+func (s *Service) ReservedForBot(app, user string) bool { return s.sources.Bots.Reserves(app, user) }
+
 // IsBotOrGuest reports whether an ID is in use although no person can sign in with it. It returns a retryable
 // error while this node's copy of the bots is behind.
 func (s *Service) IsBotOrGuest(app, user string) (bool, error) {
@@ -57,7 +62,7 @@ func (s *Service) IsBotOrGuest(app, user string) (bool, error) {
 		return false, wire.Errorf(wire.CodeUnavailable, "the bots of app %q have not reached this node yet", app)
 	}
 	_, guest := s.sources.Guests.Account(user)
-	return guest || s.IsBot(app, user), nil
+	return guest || s.ReservedForBot(app, user), nil
 }
 
 // IsAdmin answers from this node's copy, so it must not be what permits an action.

@@ -53,6 +53,13 @@ func (f *fakeSignIns) Signer(context.Context, string, string, string) (string, e
 }
 
 // A world is a Service with the facts that it reads. Call publish after changing app, system, salt or sites.
+// fakeBots has the bot "helper".
+type fakeBots struct{}
+
+func (fakeBots) Has(_, name string) bool      { return name == "helper" }
+func (fakeBots) Reserves(_, name string) bool { return name == "helper" }
+func (fakeBots) Current(string) bool          { return true }
+
 type world struct {
 	*Service
 	t           *testing.T
@@ -75,7 +82,7 @@ func newWorld(t *testing.T) *world {
 	w.system = directory.App{Name: directory.SystemApp, Homes: []string{"fra"}}
 	node := cluster.New(cluster.Config{Now: func() time.Time { return time.UnixMilli(now) }})
 	w.Service = &Service{cfg: Config{Cluster: node, Revocations: &w.log}, steps: map[cell][]Step{}}
-	w.RegisterSources(Sources{SignIns: &w.signIns})
+	w.RegisterSources(Sources{SignIns: &w.signIns, Bots: fakeBots{}})
 	w.Register(Column{Kind: accessend.Invitations, Unfinished: func(_, user string) int64 { return w.unfinished[user] }})
 	w.Register(Column{Kind: accessend.PushDevices, Undated: true, Unsalted: true})
 	w.publish()

@@ -175,6 +175,8 @@ func (s *Service) checkInvitation(i Invitation) error {
 	switch {
 	case i.App == directory.SystemApp:
 		return wire.Errorf(wire.CodeBadRequest, "the system app %q has no invitations", i.App)
+	case s.cfg.Access.ReservedForBot(i.App, i.User):
+		return wire.Errorf(wire.CodeConflict, "the user ID %q is reserved for a bot: choose another", i.User)
 	case i.Life > maxInvitationLife:
 		return wire.Errorf(wire.CodeBadRequest, "an invitation can be valid for at most %d days", maxInvitationLife/(24*time.Hour))
 	}

@@ -81,6 +81,7 @@ type Access interface {
 	Stamp(app, user string, signers ...string) access.Stamp
 	Check(access.Credential) error
 	CheckUser(app, user string) error
+	ReservedForBot(app, user string) bool
 	ExternalSince(app, user string) int64
 	MakeExternal(ctx context.Context, app, user, by string, channels []string) error
 	CheckAdminMayInvite(ctx context.Context, app, user string) error

@@ -23,7 +23,7 @@ func (a *app) tokenCommand() *cobra.Command {
 	var as, app, name, picture string
 	var rooms map[string]string
 	var expires time.Duration
-	var actAs, isOperator bool
+	var actAs, isOperator, isBot bool
 	cmd := &cobra.Command{
 		Use: "token USER", Short: "Create a token for a user", GroupID: cli.GroupChat,
 		Long: `Create a token for a user, signed with the app key in the context. Anyone with the token
@@ -47,7 +47,7 @@ matches all rooms with that prefix.`,
 			if expires <= 0 || expires > maxTokenLife {
 				return cli.Usagef("invalid --expires %v: must be greater than 0 and at most %v", expires, maxTokenLife)
 			}
-			claims := edge.Claims{User: as, Name: name, Picture: picture, Expires: time.Now().Add(expires)}
+			claims := edge.Claims{User: as, Name: name, Picture: picture, Bot: isBot, Expires: time.Now().Add(expires)}
 			if isOperator {
 				claims.Role, app = edge.Operator, directory.SystemApp
 			}
@@ -82,6 +82,7 @@ matches all rooms with that prefix.`,
 	f.StringVar(&name, "name", "", "name claim, which becomes the user's display name")
 	f.StringVar(&picture, "picture", "", "picture claim: the https URL of the user's avatar")
 	f.BoolVar(&actAs, "act-as-any", false, "let the token act as any user of the app")
+	f.BoolVar(&isBot, "bot", false, "let the token have the user ID of a built-in bot, or of a deleted one")
 	f.BoolVar(&isOperator, "operator", false, "create an operator token (app "+directory.SystemApp+")")
 	return cmd
 }

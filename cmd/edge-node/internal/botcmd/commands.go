@@ -93,13 +93,16 @@ The output of --json is valid input for "edge-node bots put --file".`,
 }
 
 func (a *app) deleteCommand() *cobra.Command {
-	return &cobra.Command{
+	var release bool
+	cmd := &cobra.Command{
 		Use: "delete APP NAME", Short: "Delete a bot",
-		Long:    "Delete a bot with its keys. Its messages and room memberships remain.",
+		Long: `Delete a bot with its keys. Its messages and room memberships remain, so its name stays
+reserved for bots. --release frees the name, also that of a bot that was deleted earlier.`,
 		Example: "  edge-node bots delete demo helper",
 		Args:    cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b, err := cli.CallOp(cmd.Context(), a.App, admin.DeleteBot, admin.BotArgs{App: args[0], Name: args[1]})
+			bot := admin.BotArgs{App: args[0], Name: args[1], Release: release}
+			b, err := cli.CallOp(cmd.Context(), a.App, admin.DeleteBot, bot)
 			switch {
 			case err != nil:
 				return err
@@ -110,6 +113,8 @@ func (a *app) deleteCommand() *cobra.Command {
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&release, "release", false, "let a person have the bot's user ID, and with it its conversations")
+	return cmd
 }
 
 // printBot prints one line for each setting. It omits optional settings that are not set.

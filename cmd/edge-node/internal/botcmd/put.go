@@ -47,7 +47,7 @@ type putFlags struct {
 	file, systemFile, keyFile, fallbackKeyFile string
 	fields, headerFiles, fallbackHeaderFiles   []string
 	toolSecretFiles                            []string
-	clearKeys                                  bool
+	clearKeys, takeOver                        bool
 
 	keeper  *cli.Keeper
 	changed func(flag string) bool
@@ -74,7 +74,8 @@ func (a *app) putCommand() *cobra.Command {
 				return err
 			}
 			p.keeper.Report(a.App)
-			info, err := cli.CallOp(cmd.Context(), a.App, admin.PutBot, admin.PutBotArgs{App: args[0], Bot: b, ClearKeys: p.clearKeys, Extended: b.Extended()})
+			put := admin.PutBotArgs{App: args[0], Bot: b, ClearKeys: p.clearKeys, Extended: b.Extended(), TakeOver: p.takeOver}
+			info, err := cli.CallOp(cmd.Context(), a.App, admin.PutBot, put)
 			if err != nil && b.Extended() && strings.Contains(err.Error(), `"bots.put"`) && strings.Contains(err.Error(), "argument") {
 				return errors.New("auto_context, request and allow need feature level 3, which the node's release lacks: upgrade the cluster")
 			}
@@ -123,6 +124,7 @@ func (p *putFlags) define(cmd *cobra.Command) {
 	f.StringArrayVar(&p.fallbackHeaderFiles, "fallback-header-file", nil, "HEADER=FILE: the same for --fallback-url")
 	f.BoolVar(&b.AutoContext, "auto-context", false, "derive the prompt's budget from the model's context window, if the server reports it")
 	f.BoolVar(&p.clearKeys, "clear-keys", false, "remove the stored keys, headers and tool secrets instead of keeping them")
+	f.BoolVar(&p.takeOver, "take-over", false, "give a new bot the ID and the conversations of the existing user NAME")
 	f.Float64Var(&p.temperature, "temperature", 0, "sampling temperature from 0 to 2 (default: the provider's)")
 	f.IntVar(&b.ContextTokens, "context-tokens", admin.DefaultBotContextTokens, "token budget of the prompt without tool definitions; older messages are left out")
 	f.IntVar(&b.MaxOutputTokens, "max-output-tokens", admin.DefaultBotMaxOutputTokens, "maximum tokens of one answer")

@@ -121,6 +121,7 @@ func TokenSource(mesh *home.Context, app string, claims edge.Claims) (func(conte
 	}
 	return func(context.Context) (string, error) {
 		claims := claims
+		claims.Bot = true // the key's holder has chosen the user, and the token goes to nobody else
 		claims.Expires = time.Now().Add(wire.TokenLife)
 		return edge.Mint(edge.Key{ID: k.ID, App: app, Secret: k.Secret}, claims)
 	}, nil

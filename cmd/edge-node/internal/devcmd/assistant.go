@@ -207,7 +207,7 @@ func (a *app) addAssistant(ctx context.Context, mesh *home.Context, s *assistant
 	if err != nil {
 		return fmt.Errorf("cannot add the bot %s: %w", assistantName, err)
 	}
-	err = as(cli.DevApp, edge.Claims{User: assistantName}, func(c *client.Client) error {
+	err = as(cli.DevApp, edge.Claims{User: assistantName, Bot: true}, func(c *client.Client) error {
 		_, err := c.Publish(ctx, client.Message{Room: assistantRoom, ID: "dev-join", Kind: client.KindJoin})
 		return err
 	})

@@ -82,6 +82,11 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutBotArgs) (ad
 	if err := s.checkPut(p, a.App, b); err != nil {
 		return admin.BotInfo{}, err
 	}
+	if !a.TakeOver {
+		if err := s.checkUnused(ctx, a.App, b.Name); err != nil {
+			return admin.BotInfo{}, err
+		}
+	}
 	unreachable, err := s.checkURLs(ctx, a.App, b)
 	if err != nil {
 		return admin.BotInfo{}, err
@@ -144,13 +149,9 @@ func (s *Service) delete(ctx context.Context, _ relay.Peer, a admin.BotArgs) (in
 	if _, ok := s.cfg.Cluster.State().App(a.App); !ok {
 		return info, cluster.NoApp(a.App)
 	}
-	err = s.update(ctx, a.App, func(bots []admin.Bot) ([]admin.Bot, error) {
-		i, exists := findBot(bots, normalName(a.Name))
-		if !exists {
-			return nil, noBot(a.App, a.Name)
-		}
-		info = describe(effective(bots[i]))
-		return slices.Delete(bots, i, i+1), nil
+	err = s.updateDocument(ctx, a.App, func(d *document) (err error) {
+		info, err = s.remove(d, a.App, normalName(a.Name), a.Release)
+		return err
 	})
 	return info, err
 }
@@ -158,16 +159,23 @@ func (s *Service) delete(ctx context.Context, _ relay.Peer, a admin.BotArgs) (in
 // update stores the bots that change derives from the newest ones, and waits until
 // the reachable nodes have them. change may be called more than once.
 func (s *Service) update(ctx context.Context, app string, change func([]admin.Bot) ([]admin.Bot, error)) error {
+	return s.updateDocument(ctx, app, func(d *document) (err error) {
+		d.Bots, err = change(d.Bots)
+		return err
+	})
+}
+
+// updateDocument is update for a change that also concerns the former bots.
+func (s *Service) updateDocument(ctx context.Context, app string, change func(*document) error) error {
 	err := s.stored.Update(ctx, app, func(d *document) error {
-		bots, err := change(d.Bots)
-		if err != nil {
+		if err := change(d); err != nil {
 			return err
 		}
-		created := map[string]int64{}
+		bots, created := d.Bots, map[string]int64{}
 		for _, b := range bots {
 			created[b.Name] = cmp.Or(d.Created[b.Name], s.cfg.Cluster.Now().UnixMilli())
 		}
-		*d = document{Format: format, Bots: bots, Created: created}
+		*d = document{Format: format, Bots: bots, Created: created, Former: d.Former}
 		if slices.ContainsFunc(bots, admin.Bot.Extended) {
 			d.Format = extendedFormat
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -31,6 +32,8 @@ type document struct {
 	Bots   []admin.Bot `json:"bots"`
 	// Created is when each bot was added, in Unix milliseconds. Replacing a bot keeps it.
 	Created map[string]int64 `json:"created,omitempty"`
+	// Former are the names of deleted bots that stay reserved, sorted. It needs feature level 8.
+	Former []string `json:"former,omitempty"`
 }
 
 // Config configures a Service.
@@ -38,10 +41,13 @@ type Config struct {
 	Cluster  *cluster.Cluster
 	Registry *query.Registry
 	Store    *appstore.Store
+	Router   *router.Router
 	Log      *slog.Logger
 
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
 	CheckAddress func(ctx context.Context, url string) error
+	// Recheck is edge.Door.Recheck.
+	Recheck func(app string) int
 }
 
 // Inspector examines a bot as it would answer. bot.Service implements it.
@@ -66,6 +72,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.stored = appstore.NewDocument(cfg.Store, appstore.DocumentConfig[document, document]{
 		Name: valueName, Title: "bots", Decode: decode, View: withDefaults, Merge: merge, MaxConflictDelay: 8 * cluster.RetryDelay,
+		OnChange: s.endSessionsOfPeople,
 	})
 	cfg.Cluster.OnAppEnded(s.probes.endApp)
 	query.Handle(cfg.Registry, admin.Bots, s.list)
@@ -151,5 +158,7 @@ func merge(_ string, d *document, archived document) []admin.RestoredItem {
 			d.Created[item.Name] = created
 		}
 	}
-	return items
+	names := appstore.MergeByName(&d.Former, archived.Former, "bot name", maxFormerBots, func(n string) string { return n })
+	slices.Sort(d.Former)
+	return append(items, names...)
 }

@@ -57,6 +57,7 @@ class AppKey:
         picture: str | None = None,
         home: str | None = None,
         rooms: Mapping[str, Sequence[Scope]] | None = None,
+        bot: bool = False,
     ) -> str:
         """Mints a token for a user.
 
@@ -67,11 +68,13 @@ class AppKey:
             picture: An avatar URL for the user's profile.
             home: The site or region that stores the user's inbox and direct conversations.
             rooms: Limits the token to these rooms and scopes. A trailing `*` matches a prefix.
+            bot: Lets the token have the user ID of a built-in bot, or of a deleted one. Never set it for a person.
         """
         if rooms is not None and not rooms:
             raise ValueError("rooms is empty: name at least one room, or pass None to allow all rooms")
         scopes = None if rooms is None else dict(rooms)
-        return self._sign(user, ttl, {"name": name, "picture": picture, "home": home, "rooms": scopes})
+        claims = {"name": name, "picture": picture, "home": home, "rooms": scopes, "starling_bot": bot or None}
+        return self._sign(user, ttl, claims)
 
     def backend_token(self, user: str = "backend", *, ttl: timedelta | float = DEFAULT_TTL) -> str:
         """Mints a token that can act as any user. Never give it to a client."""

@@ -15,6 +15,8 @@ export interface TokenOptions {
   home?: string
   /** Limits the token to these rooms and scopes. A trailing `*` matches a prefix. */
   rooms?: Readonly<Record<string, readonly Scope[]>>
+  /** Lets the token have the user ID of a built-in bot, or of a deleted one. Never set it for a person. */
+  bot?: boolean
 }
 
 type Env = Readonly<Record<string, string | undefined>>
@@ -57,13 +59,13 @@ export class AppKey {
   }
 
   /** Mints a token for a user. */
-  async token(user: string, { ttlSeconds, name, picture, home, rooms, ...unknown }: TokenOptions = {}): Promise<string> {
+  async token(user: string, { ttlSeconds, name, picture, home, rooms, bot, ...unknown }: TokenOptions = {}): Promise<string> {
     // Either mistake would yield a token with more rights than intended.
-    if (Object.keys(unknown).length > 0) throw new TypeError(`unknown options ${Object.keys(unknown).join(', ')}: a token takes ttlSeconds, name, picture, home and rooms`)
+    if (Object.keys(unknown).length > 0) throw new TypeError(`unknown options ${Object.keys(unknown).join(', ')}: a token takes ttlSeconds, name, picture, home, rooms and bot`)
     if (rooms && (Object.keys(rooms).length === 0 || !Object.values(rooms).every(Array.isArray))) {
       throw new TypeError('invalid rooms: must map at least one room to an array of scopes; omit it to allow all rooms')
     }
-    return this.#sign(user, { name: name ?? undefined, picture: picture ?? undefined, home, rooms }, ttlSeconds)
+    return this.#sign(user, { name: name ?? undefined, picture: picture ?? undefined, home, rooms, starling_bot: bot === true || undefined }, ttlSeconds)
   }
 
   /** Mints a token that can act as any user. Never give it to a client. */
