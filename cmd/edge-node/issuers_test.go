@@ -28,6 +28,7 @@ func signInByIssuer(t *testing.T, home string) {
 	}))
 	defer provider.Close()
 	output(t, home, "", "apps", "issuers", "put", cli.DevApp, provider.URL, provider.URL+"/keys", "--audience", "web,chat")
+	output(t, home, "", "apps", "issuers", "put", cli.DevApp, provider.URL, provider.URL+"/keys") // keeps the audiences
 	token := text([]byte(`{"alg":"EdDSA","kid":"1"}`)) + "." +
 		text(fmt.Appendf(nil, `{"iss":%q,"aud":"web","sub":"zoe","exp":%d}`, provider.URL, time.Now().Add(time.Minute).Unix()))
 	token += "." + text(ed25519.Sign(private, []byte(token)))

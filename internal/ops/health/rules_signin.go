@@ -48,11 +48,13 @@ func loginsWithoutRule(c *snapshot) (findings []admin.Finding) {
 	for _, l := range c.signIns.logins {
 		findings = append(findings, admin.Finding{
 			Code: "login_without_rule", Severity: admin.SeverityWarning, Subject: "app " + l.App,
-			Command:  shellcmd.Format("edge-node sso put %s --app %s --allow CLAIM=VALUE", l.Settings.Issuer, l.App),
+			Command: shellcmd.Format("edge-node sso put %s --app %s --secret-file FILE --allow CLAIM=VALUE",
+				l.Settings.Issuer, l.App),
 			Summary:  fmt.Sprintf("The single sign-on of app %s admits no new users.", l.App),
 			Evidence: []string{"the login has no --allow rule"},
 			Cause: "Without a rule, only users who have signed in before, or were invited or imported, can sign in. " +
-				"Pass a rule such as groups=staff, or --allow everyone to admit every account of the provider.",
+				"Pass a rule such as groups=staff, or --allow everyone to admit every account of the provider. " +
+				"FILE has the client secret; for a client without one, pass --public instead.",
 		})
 	}
 	return findings

@@ -71,7 +71,7 @@ func TestLoginWithoutRuleAdmitsOnlyExistingUsers(t *testing.T) {
 		for _, user := range []string{"stranger", "erased", "unknown"} {
 			w.shows(0, 403, w.authorize(0, ssoChat, user, nil), "admits only existing users")
 		}
-		const want = "edge-node sso put " + simcluster.OidcIssuer + " --app demo --allow CLAIM=VALUE"
+		const want = "edge-node sso put " + simcluster.OidcIssuer + " --app demo --secret-file FILE --allow CLAIM=VALUE"
 		if f := findingOf(w.World, "login_without_rule"); f.Command != want {
 			t.Errorf("the finding is %+v, want the command %s", f, want)
 		}

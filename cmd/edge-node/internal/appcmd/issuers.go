@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,9 +62,10 @@ set, and any fetch error. Use --data to query a specific node.`,
 func (a *app) issuersPutCommand() *cobra.Command {
 	var audiences []string
 	var claim string
+	var keeper *cli.Keeper
 	cmd := &cobra.Command{
-		Use: "put APP ISSUER KEYSET", Short: "Add or replace an issuer",
-		Long: `Add an issuer, or replace the issuer with the same URL.
+		Use: "put APP ISSUER KEYSET", Short: "Add or change an issuer",
+		Long: `Add an issuer, or change the issuer with the same URL. That keeps the flags that you omit.
 
 ISSUER must exactly match the "iss" claim of the tokens. KEYSET is the URL of the key
 set; it must use HTTPS unless it is on the node's own machine. For OpenID Connect, use
@@ -75,6 +77,15 @@ If the tokens have no "aud", name another claim with --audience-claim.`,
   edge-node apps issuers put demo http://127.0.0.1:8080 http://127.0.0.1:8080/jwks.json --audience web,ios`,
 		Args: cli.RequireArgs("APP", "ISSUER", "KEYSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			stored, err := cli.CallOp(cmd.Context(), a.App, admin.Issuers, admin.IssuersArgs{App: args[0]})
+			if err != nil {
+				return err
+			}
+			if i := slices.IndexFunc(stored, func(i admin.IssuerInfo) bool { return i.Issuer == args[1] }); i >= 0 {
+				cli.Keep(keeper, "audience", &audiences, stored[i].Audiences)
+				cli.Keep(keeper, "audience-claim", &claim, stored[i].AudienceClaim)
+				keeper.Report(a.App)
+			}
 			if claim != "" {
 				put := admin.PutIssuerWithClaimArgs{ID: rand.Text(), App: args[0], Issuer: args[1], KeySet: args[2], AudienceClaim: claim, Audiences: audiences}
 				return a.issuers(cmd.Context(), admin.PutIssuerWithClaim.Query(put))
@@ -86,6 +97,7 @@ If the tokens have no "aud", name another claim with --audience-claim.`,
 	cmd.Flags().StringVar(&claim, "audience-claim", "", `claim to compare with --audience instead of "aud", such as client_id`)
 	cli.Must(cmd.RegisterFlagCompletionFunc("audience-claim", cobra.NoFileCompletions))
 	cli.Must(cmd.RegisterFlagCompletionFunc("audience", cobra.NoFileCompletions))
+	keeper = cli.NewKeeper(cmd, "audience-claim")
 	return cmd
 }
 

@@ -3,6 +3,7 @@ package ssocmd
 import (
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,14 +30,16 @@ type putFlags struct {
 	public       bool
 	allow, roles []string
 	siteGrace    time.Duration
+	keeper       *cli.Keeper
 }
 
 func (a *app) putCommand() *cobra.Command {
 	var p putFlags
 	cmd := &cobra.Command{
-		Use: "put ISSUER", Short: "Add or replace a login",
-		Long: `Add a login, or replace all of its settings. A node reads the provider's endpoints from
-the address ISSUER. Register the printed redirect URIs at the provider.
+		Use: "put ISSUER", Short: "Add or change a login",
+		Long: `Add or change a login. A node reads the provider's endpoints from the address ISSUER.
+Register the printed redirect URIs at the provider. With the same ISSUER, a login keeps the
+settings that you omit, but needs --secret-file or --public again.
 
 A chat's login needs --allow, and the console's admits only those with a --role.
 
@@ -53,6 +56,17 @@ A change of the issuer, client ID, user claim or roles ends the existing sign-in
 			}
 			if err := p.complete(a.Stdin); err != nil {
 				return err
+			}
+			stored, err := cli.Stored(cli.CallOp(cmd.Context(), a.App, admin.SSO, admin.SSOArgs{App: a.target()}))
+			if err != nil {
+				return err
+			}
+			if stored != nil {
+				p.keepStored(stored.SSOSettings)
+				p.keeper.Report(a.App)
+			}
+			if p.settings.ClientID == "" || len(p.settings.URLs) == 0 {
+				return cli.Usagef("pass --url and --client-id")
 			}
 			info, err := cli.CallOp(cmd.Context(), a.App, admin.PutSSO, admin.PutSSOArgs{App: a.target(), Settings: p.settings})
 			if err != nil {
@@ -76,13 +90,40 @@ A change of the issuer, client ID, user claim or roles ends the existing sign-in
 	f.BoolVar(&p.public, "public", false, "the client has no secret")
 	f.StringVar(&p.secretFile, "secret-file", "", "file with the client secret, or - for standard input")
 	cli.Must(cmd.MarkFlagFilename("secret-file"))
+	p.keeper = cli.NewKeeper(cmd, keptSettings...)
 	return cmd
+}
+
+var keptSettings = []string{"scopes", "prompt", "user-claim", "name-claim", "home-claim", "allow", "site-grace", "role"}
+
+// defaultChatScopes are those that a node chooses for a chat without a rule on groups.
+var defaultChatScopes = []string{"openid", "profile", "email", "offline_access"}
+
+// keepStored fills in the omitted flags. Rules that suit one provider could admit anybody at another.
+func (p *putFlags) keepStored(stored admin.SSOSettings) {
+	k, s := p.keeper, &p.settings
+	if strings.TrimSuffix(s.Issuer, "/.well-known/openid-configuration") != stored.Issuer {
+		return
+	}
+	if !slices.Equal(stored.Scopes, defaultChatScopes) { // the node chooses anew, since a new rule may need a scope
+		cli.Keep(k, "scopes", &s.Scopes, stored.Scopes)
+	}
+	cli.Keep(k, "url", &s.URLs, stored.URLs)
+	cli.Keep(k, "client-id", &s.ClientID, stored.ClientID)
+	cli.Keep(k, "prompt", &s.Prompt, stored.Prompt)
+	cli.Keep(k, "user-claim", &s.UserClaim, stored.UserClaim)
+	cli.Keep(k, "name-claim", &s.NameClaim, stored.NameClaim)
+	cli.Keep(k, "home-claim", &s.HomeClaim, stored.HomeClaim)
+	cli.Keep(k, "allow", &s.Allow, stored.Allow)
+	cli.Keep(k, "allow", &s.Everyone, stored.Everyone)
+	cli.Keep(k, "site-grace", &s.SiteGraceSeconds, stored.SiteGraceSeconds)
+	cli.Keep(k, "role", &s.Roles, stored.Roles)
 }
 
 // complete adds the other flags to the settings.
 func (p *putFlags) complete(stdin io.Reader) error {
-	if p.settings.ClientID == "" || len(p.settings.URLs) == 0 || p.public == (p.secretFile != "") {
-		return cli.Usagef("pass --url, --client-id, and either --secret-file or --public")
+	if p.public == (p.secretFile != "") {
+		return cli.Usagef("pass either --secret-file or --public")
 	}
 	p.settings.SiteGraceSeconds = uint32(p.siteGrace.Seconds())
 	for _, text := range p.allow {
