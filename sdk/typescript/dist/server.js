@@ -1107,12 +1107,12 @@ var AppKey = class _AppKey {
     return new _AppKey({ app: values.CHAT_APP, keyId: values.CHAT_KEY_ID, secret: values.CHAT_KEY_SECRET });
   }
   /** Mints a token for a user. */
-  async token(user, { ttlSeconds, name, picture, home, rooms, ...unknown } = {}) {
-    if (Object.keys(unknown).length > 0) throw new TypeError(`unknown options ${Object.keys(unknown).join(", ")}: a token takes ttlSeconds, name, picture, home and rooms`);
+  async token(user, { ttlSeconds, name, picture, home, rooms, bot, ...unknown } = {}) {
+    if (Object.keys(unknown).length > 0) throw new TypeError(`unknown options ${Object.keys(unknown).join(", ")}: a token takes ttlSeconds, name, picture, home, rooms and bot`);
     if (rooms && (Object.keys(rooms).length === 0 || !Object.values(rooms).every(Array.isArray))) {
       throw new TypeError("invalid rooms: must map at least one room to an array of scopes; omit it to allow all rooms");
     }
-    return this.#sign(user, { name: name ?? void 0, picture: picture ?? void 0, home, rooms }, ttlSeconds);
+    return this.#sign(user, { name: name ?? void 0, picture: picture ?? void 0, home, rooms, starling_bot: bot === true || void 0 }, ttlSeconds);
   }
   /** Mints a token that can act as any user. Never give it to a client. */
   backendToken(user = "backend", { ttlSeconds } = {}) {

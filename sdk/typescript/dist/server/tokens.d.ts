@@ -12,6 +12,8 @@ export interface TokenOptions {
     home?: string;
     /** Limits the token to these rooms and scopes. A trailing `*` matches a prefix. */
     rooms?: Readonly<Record<string, readonly Scope[]>>;
+    /** Lets the token have the user ID of a built-in bot, or of a deleted one. Never set it for a person. */
+    bot?: boolean;
 }
 /** An app's signing key. Keep it on your servers: it can mint a token for any user. */
 export declare class AppKey {
@@ -32,7 +34,7 @@ export declare class AppKey {
     /** Reads `CHAT_APP`, `CHAT_KEY_ID` and `CHAT_KEY_SECRET`, which `edge-node setup` writes to `app.env`. The default is `process.env`. */
     static fromEnv(env?: object): AppKey;
     /** Mints a token for a user. */
-    token(user: string, { ttlSeconds, name, picture, home, rooms, ...unknown }?: TokenOptions): Promise<string>;
+    token(user: string, { ttlSeconds, name, picture, home, rooms, bot, ...unknown }?: TokenOptions): Promise<string>;
     /** Mints a token that can act as any user. Never give it to a client. */
     backendToken(user?: string, { ttlSeconds }?: Pick<TokenOptions, 'ttlSeconds'>): Promise<string>;
 }
