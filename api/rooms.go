@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/rooms/spelling"
 	"github.com/starling-im/starling/internal/gateway/apiv1"
-	"github.com/starling-im/starling/internal/spelling"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

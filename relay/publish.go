@@ -6,7 +6,7 @@ import (
 
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/origin"
-	"github.com/starling-im/starling/internal/spelling"
+	"github.com/starling-im/starling/internal/feature/rooms/spelling"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

@@ -54,7 +54,7 @@ var layers = map[int][]string{
 	layerFormat: {
 		"blob", "identity", "wire",
 		"internal/core/access/accessend", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/connlimit/realip",
-		"internal/sendq", "internal/spelling", "internal/textfile", "internal/times", "internal/webhooksig",
+		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/filter/wordfilter",
 		"internal/feature/call/voicelink", "internal/feature/webhook/slacktext",
 		"internal/core/residency",
@@ -69,7 +69,7 @@ var layers = map[int][]string{
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
 		"internal/core/clock", "internal/core/origin", "internal/core/revocations/entry", "internal/tasks/keyed", "internal/testkit/egress",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
-		"internal/feature/retention/erasurelog",
+		"internal/feature/retention/erasurelog", "internal/feature/rooms/spelling",
 		"internal/feature/knowledge/doctext", "internal/feature/search/fulltext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",
 	},
 	layerComponent: {

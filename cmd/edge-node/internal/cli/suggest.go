@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/starling-im/starling/internal/spelling"
+	"github.com/starling-im/starling/internal/feature/rooms/spelling"
 )
 
 // maxSuggestions limits the alternatives in one message.
