@@ -17,6 +17,7 @@ func TestProfileStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		type fields = map[string]string
 		w, _ := newRulesWorld(t, nil)
+		w.SetProfileSetting("user_search=users")
 		ann, bob := connect(w, "ann", 0), connect(w, "bob", 0)
 		set := func(f fields, code string) {
 			t.Helper()
