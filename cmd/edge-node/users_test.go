@@ -48,9 +48,10 @@ func TestUser(t *testing.T) {
 		t.Errorf("then there is still %s", known)
 	}
 	// What is left can be taken elsewhere, and is the same there.
-	left := do("export", "lobby", "--json") + do("export", "team", "--json") + do("export", "dm/5/alice/bob", "--json")
+	left := strings.ReplaceAll(do("export", "lobby", "--json")+do("export", "team", "--json"), `"room":"`, `"room":"new-`)
+	left += strings.ReplaceAll(do("export", "dm/5/alice/bob", "--json"), "alice", "annie")
 	file := filepath.Join(t.TempDir(), "left.jsonl")
-	cli.Must(os.WriteFile(file, []byte(strings.ReplaceAll(left, `"room":"`, `"room":"new-`)), 0o600))
+	cli.Must(os.WriteFile(file, []byte(left), 0o600))
 	do("import", file)
 	if is := do("rooms", "show", "new-team", "--json"); strings.Contains(is, "plans") {
 		t.Errorf("elsewhere the room is %s", is)
