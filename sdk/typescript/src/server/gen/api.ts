@@ -825,12 +825,16 @@ export interface ListScheduledMessagesResponse {
 
 /** ScheduledMessage is a message that has not been sent yet. */
 export interface ScheduledMessage {
-  /** The seq that ScheduleMessage returned. */
+  /** The seq that ScheduleMessage returned. A refused message has a new one. */
   seq: number
   /** When the message is due. */
   time?: Date
   /** SendMessageRequest is a message to send. */
   message?: SendMessageRequest
+  /** Set if the message was refused when it was due: the error's reason, such as archived, or else its code. The message is never sent. It stays for 30 days, or until it is cancelled. */
+  refusal: string
+  /** With refusal: the seq that ScheduleMessage returned. */
+  scheduledSeq: number
 }
 
 /** CancelScheduledMessageRequest identifies a scheduled message. */
@@ -1147,9 +1151,9 @@ export interface Hook {
   events: string[]
   /** Webhooks: delivers arrays of up to this many events, at most 100. If 0, delivers single events without an array. */
   batch: number
-  /** Pre-send hooks: the timeout, at most 5,000 ms. */
+  /** Pre-send hooks: the timeout. The default and maximum is 5,000 ms. */
   withinMs: number
-  /** Pre-send hooks: rejects a message if the hook does not respond. */
+  /** Pre-send hooks: a message waits while the hook fails, also at sites. A new hook of an app with sites needs this, fail_open or fail_open_at_sites. */
   closed: boolean
   /** Filters: the blocked words. If mask is set, matches of words and domains are replaced with * and the message is accepted. */
   words: string[]
@@ -1163,6 +1167,10 @@ export interface Hook {
   waitingRooms: number
   /** Output only. The last delivery error, or empty. */
   failure: string
+  /** Pre-send hooks: accepts a message unchecked if the hook fails. By default the message waits. */
+  failOpen: boolean
+  /** Pre-send hooks: like fail_open, but only at sites. */
+  failOpenAtSites: boolean
 }
 
 /** Bot is a user whose messages a language model writes. A number that is 0 selects its default. */
@@ -1253,7 +1261,7 @@ export interface BotTool {
   type: string
   /** The JSON Schema of an HTTP tool's arguments, as JSON text. */
   parameters: string
-  /** Authenticates the calls. It is never returned. */
+  /** Authenticates the calls. For an HTTP tool without one, SetBot generates a secret and returns it once. Otherwise it is never returned. */
   secret: string
   /** Output only. */
   hasSecret: boolean
@@ -1693,17 +1701,17 @@ export interface AppSettings {
   guests?: boolean
   /** The device limit per user: any, kind (one phone, one browser and so on) or one. */
   devices?: string
-  /** Requires encryption at rest: nodes without the app's content key reject its messages. Operators only. */
+  /** Requires encryption at rest: nodes without the app's content key reject its messages. The app's first active key turns it on. Operators only. */
   sealed?: boolean
   /** The allowed web origins, separated by commas, such as https://app.example.org. Empty means all. */
   origins?: string
-  /** The rooms that only the app's backend may create and delete: room IDs, or prefixes followed by *, separated by commas. Direct rooms are exempt. */
+  /** The rooms that only the app's backend may create and delete: room IDs, or prefixes followed by *, separated by commas. Only patterns that start with dm/ cover direct conversations, and they need feature level 8. */
   reservedRooms?: string
   /** Every node serves the chat page for the app at /chat/APP/. Operators only. */
   chatPage?: boolean
   /** Readers see a streamed message grow although the app has a pre-send hook, which checks only the final text. */
   streamUnchecked?: boolean
-  /** Who may list and search users: users, backend, or auto, which means users in an open app and backend in any other. */
+  /** Who may list and search users, and read their custom fields: users, backend, or auto, which means users in a team chat and backend in any other app. */
   userSearch?: string
   /** Users cannot change their own profiles. */
   lockProfiles?: boolean
@@ -1723,7 +1731,7 @@ export interface AppSettings {
   userInvites?: boolean
   /** Users can create end-to-end encrypted rooms. Experimental. Turning it off leaves existing rooms encrypted. Needs feature level 5. */
   e2ee?: boolean
-  /** Which rooms a guest's search covers: named, which means only the rooms that it names, or all open and live rooms. The default is named, but all in an app that allowed guests below feature level 7. Needs feature level 7. */
+  /** Which rooms a guest's search covers: named, which means only the rooms that it names, or all open and live rooms. The default is named, and all needs feature level 7. */
   guestSearch?: string
 }
 
@@ -1801,7 +1809,7 @@ export interface GetUsageRequest {
 
 /** Usage is an app's resource use. */
 export interface Usage {
-  /** Sends that rooms accepted. */
+  /** Messages that were sent or scheduled. */
   messages: number
   /** Events delivered to clients. bytes_out counts all bytes sent to clients. */
   deliveries: number
@@ -1815,9 +1823,9 @@ export interface Usage {
   apiCalls: number
   /** Requests that nodes made to the app's hooks. */
   hookCalls: number
-  /** Events currently stored. stored_bytes is their size on one replica's disk. */
+  /** Events currently stored. */
   storedEvents: number
-  /** The size of the stored events on one replica's disk. */
+  /** The estimated size of one copy of the stored events, before compression. */
   storedBytes: number
   /** The total size of attachments. */
   fileBytes: number
@@ -1835,6 +1843,12 @@ export interface Usage {
   callBytes: number
   /** The app's nodes that did not answer. If there are any, the stored sizes may be too low. */
   unreachableNodes: number
+  /** Accepted writes that are not messages, such as read marks, reactions, edits, joins and profiles. */
+  otherEvents: number
+  /** stored_events and stored_bytes lack a part that no node has measured, as just after a restart or a change of leader. */
+  storedUnknown: boolean
+  /** file_bytes lacks a part that a node has yet to measure. */
+  filesUnknown: boolean
 }
 
 /** ListAppsRequest requests a page of apps. */
@@ -1979,6 +1993,10 @@ export interface SetRuleRequest {
   rule?: Rule
   /** Evaluates a new rule first instead of last. */
   first: boolean
+  /** Accepts that older rooms no longer survive the failure of a node once they have moved. Without it, such a rule is refused. */
+  fewerCopies: boolean
+  /** Accepts that a narrower rule lets rooms be stored against the allow or forbid of a broader one. Without it, such a pair of rules is refused. */
+  exception: boolean
 }
 
 /** DeleteRuleRequest identifies a placement rule. */
@@ -2919,7 +2937,7 @@ export interface Cost {
   currency: string
   /** One line for each item that has a price. */
   lines: CostLine[]
-  /** The sum of the lines' amounts. */
+  /** The sum of the lines' amounts. It is empty if one of them is. */
   total: string
   /** The items that the app used and that have no price. */
   unpriced: string[]
@@ -2931,13 +2949,13 @@ export interface Cost {
 export interface CostLine {
   /** The name in the price file, such as egress. */
   item: string
-  /** The usage in units, such as 1.5 if the unit is GB. */
+  /** The usage in units, such as 1.5 if the unit is GB. It is empty for a stored size that is not known yet. */
   quantity: string
   /** What the price is for, such as GB. */
   unit: string
   /** The price of one unit. */
   price: string
-  /** The exact quantity multiplied by the price, and then rounded. */
+  /** The exact quantity multiplied by the price, and then rounded. It is empty if the quantity is, unless the item is free. */
   amount: string
 }
 
@@ -3161,7 +3179,7 @@ export interface Function {
   hosts: string[]
   /** The prefixes of the rooms that trigger it. Empty means all rooms. */
   rooms: string[]
-  /** A send is rejected if beforeSend fails. */
+  /** A send is refused if beforeSend fails, also at sites. */
   failClosed: boolean
   /** The names of the secrets. */
   secrets: string[]
@@ -3171,6 +3189,10 @@ export interface Function {
   deployTime?: Date
   /** The retained versions, newest first, including the active one. */
   versions: FunctionVersion[]
+  /** A send is allowed if beforeSend fails. */
+  failOpen: boolean
+  /** Like fail_open, but only at sites. */
+  failOpenAtSites: boolean
 }
 
 /** FunctionSchedule says when, and for which room, onSchedule runs. */
@@ -3255,7 +3277,7 @@ export interface UploadFunctionResponse {
   received: number
 }
 
-/** DeployFunctionRequest has either source or upload_id. It replaces hosts, rooms and fail_closed. */
+/** DeployFunctionRequest has either source or upload_id. It replaces hosts, rooms and the choice of what a failure of beforeSend does. */
 export interface DeployFunctionRequest {
   /** The app's ID. In a request about an existing app, only operators set it: other callers use their own app. */
   app: string
@@ -3271,10 +3293,14 @@ export interface DeployFunctionRequest {
   hosts: string[]
   /** Prefixes of the names of the rooms that trigger the function. Defaults to all rooms. */
   rooms: string[]
-  /** Rejects a send if beforeSend fails. The default allows it. */
+  /** Refuses a send if beforeSend fails, also at sites. In an app with sites, a new beforeSend with hosts needs this, fail_open or fail_open_at_sites. */
   failClosed: boolean
   /** Secrets to add or replace together with the code. Other secrets remain. */
   secrets: FunctionSecret[]
+  /** Allows a send if beforeSend fails. By default it is refused. */
+  failOpen: boolean
+  /** Like fail_open, but only at sites. */
+  failOpenAtSites: boolean
 }
 
 /** FunctionSecret is a value that only the function can read. */
@@ -3739,6 +3765,8 @@ export interface PushConfig {
   apns?: ApnsConfig
   /** FcmConfig describes the settings for Firebase Cloud Messaging. */
   fcm?: FcmConfig
+  /** Whether registrations are shared by default. */
+  sharedDevices: boolean
 }
 
 /** WebPushConfig describes the settings for Web Push and UnifiedPush. */
@@ -3787,6 +3815,8 @@ export interface ConfigurePushRequest {
   fcm?: FcmSetup
   /** Providers to turn off: webpush, apns or fcm. Their devices stay registered. */
   remove: string[]
+  /** Makes registrations shared by default, for an app in which several users can be signed in at once. Requires feature level 8. */
+  sharedDevices?: boolean
 }
 
 /** WebPushSetup turns on Web Push and UnifiedPush. */
@@ -3851,12 +3881,14 @@ export interface RegisterPushDeviceRequest {
   environment: string
   /** For fcm: the address is a Firebase installation ID. */
   fid: boolean
-  /** Removes the devices with this address from the app's other users. */
+  /** Removes the devices with this address from the app's other users. From feature level 8, that is the default for a new or changed registration. */
   exclusive: boolean
   /** Counts unread thread replies in the badge. Set it if the app can mark threads as read. */
   threadBadge: boolean
   /** For apns: the bundle ID. Defaults to the topic of the app's settings. */
   topic: string
+  /** Leaves the address with other users, for an app in which several can be signed in at once. */
+  shared: boolean
 }
 
 /** PushDevice describes a registered device. */
@@ -4279,6 +4311,8 @@ export interface AddSiteRequest {
   signerKey: string
   /** Limits a new site to its own rooms and users, for good. It needs feature level 4. */
   limited: boolean
+  /** Exempts the site's rooms from the apps' residency rules. Without it, the site cannot get an app whose residency rule covers them. */
+  exception: boolean
 }
 
 /** The site and its new join tokens. */
@@ -4351,7 +4385,7 @@ export interface Issuer {
   issuer: string
   /** The URL of its JSON Web Key Set. */
   jwksUri: string
-  /** A token must name one of these. If there is none, every token of the issuer is accepted. */
+  /** Required. A token must name one of these. */
   audiences: string[]
   /** The claim that names the audience. By default aud. */
   audienceClaim: string
@@ -4575,7 +4609,7 @@ export interface MessageService {
   sendMessage(request?: Input<SendMessageRequest>, options?: CallOptions): Promise<Ack>
   /** Sends the same message to several rooms. Each room has a separate result. */
   broadcastMessage(request?: Input<BroadcastMessageRequest>, options?: CallOptions): Promise<BroadcastMessageResponse>
-  /** Imports messages from another chat system with their original senders and times. They trigger no webhooks and do not count as unread. Send them oldest first, to a new room or one whose last event is older. Each message has a separate result, and repeating an import changes nothing. Requires act_as and the scope manage. */
+  /** Imports messages from another chat system with their original senders and times. They trigger no webhooks and do not count as unread. Send them oldest first, to a room whose last event is older. Unless it is a direct conversation, create it first, with CreateRoom and its time. Each message has a separate result, and repeating an import changes nothing. Requires act_as and the scope manage. */
   importMessages(request?: Input<ImportMessagesRequest>, options?: CallOptions): Promise<ImportMessagesResponse>
   /** Returns a page of the current messages of a room or thread, with page tokens for both directions. */
   listMessages(request?: Input<ListMessagesRequest>, options?: CallOptions): Promise<ListMessagesResponse>
@@ -4599,7 +4633,7 @@ export interface MessageService {
   pinMessage(request?: Input<PinMessageRequest>, options?: CallOptions): Promise<Ack>
   /** Schedules a message. The user's permissions are checked when it is sent. A user can have up to 100 scheduled messages. */
   scheduleMessage(request?: Input<ScheduleMessageRequest>, options?: CallOptions): Promise<Ack>
-  /** Lists a user's scheduled messages. An empty page is not always the last. */
+  /** Lists a user's scheduled messages, and those that were refused when they were due. An empty page is not always the last. */
   listScheduledMessages(request?: Input<ListScheduledMessagesRequest>, options?: CallOptions): Promise<ListScheduledMessagesResponse>
   /** Yields the items of all pages of `listScheduledMessages`. */
   iterScheduledMessages(request?: Input<ListScheduledMessagesRequest>, options?: CallOptions): AsyncGenerator<ScheduledMessage>
@@ -4735,9 +4769,9 @@ export interface AppService {
   createAppToken(request?: Input<CreateAppTokenRequest>, options?: CallOptions): Promise<AppToken>
   /** Lists an app's placement rules in evaluation order. New rooms that match no rule start in a global group or a home region. Operators only. */
   listRules(request?: Input<ListRulesRequest>, options?: CallOptions): Promise<ListRulesResponse>
-  /** Adds a placement rule, or replaces the rule with the same pattern. Existing rooms do not move. Operators only. */
+  /** Adds a placement rule, or replaces the rule with the same pattern. With allow or forbid, the cluster then moves the app's rooms that break a rule. Operators only. */
   setRule(request?: Input<SetRuleRequest>, options?: CallOptions): Promise<ListRulesResponse>
-  /** Deletes a placement rule. Existing rooms do not move. Operators only. */
+  /** Deletes a placement rule. Existing rooms move only if they then break the allow or forbid of another rule. Operators only. */
   deleteRule(request?: Input<DeleteRuleRequest>, options?: CallOptions): Promise<ListRulesResponse>
 }
 

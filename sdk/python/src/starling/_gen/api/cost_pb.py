@@ -159,7 +159,7 @@ class Cost(Message[_CostFields]):
             repeated starling.api.v1.CostLine lines = 5;
             ```
         total:
-            The sum of the lines' amounts.
+            The sum of the lines' amounts. It is empty if one of them is.
 
             ```proto
             string total = 6;
@@ -224,7 +224,8 @@ class CostLine(Message[_CostLineFields]):
             string item = 1;
             ```
         quantity:
-            The usage in units, such as 1.5 if the unit is GB.
+            The usage in units, such as 1.5 if the unit is GB. It is empty for a stored
+            size that is not known yet.
 
             ```proto
             string quantity = 2;
@@ -242,7 +243,8 @@ class CostLine(Message[_CostLineFields]):
             string price = 4;
             ```
         amount:
-            The exact quantity multiplied by the price, and then rounded.
+            The exact quantity multiplied by the price, and then rounded. It is empty
+            if the quantity is, unless the item is free.
 
             ```proto
             string amount = 5;

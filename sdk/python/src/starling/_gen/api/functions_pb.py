@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from protobuf.wkt.google.protobuf.timestamp_pb import Timestamp
 
 
-_FunctionFields: TypeAlias = Literal["name", "version", "kind", "filename", "source_sha256", "bytes", "exports", "schedules", "tool", "hosts", "rooms", "fail_closed", "secrets", "create_time", "deploy_time", "versions"]
+_FunctionFields: TypeAlias = Literal["name", "version", "kind", "filename", "source_sha256", "bytes", "exports", "schedules", "tool", "hosts", "rooms", "fail_closed", "secrets", "create_time", "deploy_time", "versions", "fail_open", "fail_open_at_sites"]
 
 class Function(Message[_FunctionFields]):
     """
@@ -95,7 +95,7 @@ class Function(Message[_FunctionFields]):
             repeated string rooms = 11;
             ```
         fail_closed:
-            A send is rejected if beforeSend fails.
+            A send is refused if beforeSend fails, also at sites.
 
             ```proto
             bool fail_closed = 12;
@@ -124,9 +124,21 @@ class Function(Message[_FunctionFields]):
             ```proto
             repeated starling.api.v1.FunctionVersion versions = 16;
             ```
+        fail_open:
+            A send is allowed if beforeSend fails.
+
+            ```proto
+            bool fail_open = 17;
+            ```
+        fail_open_at_sites:
+            Like fail_open, but only at sites.
+
+            ```proto
+            bool fail_open_at_sites = 18;
+            ```
     """
 
-    __slots__ = ("name", "version", "kind", "filename", "source_sha256", "bytes", "exports", "schedules", "tool", "hosts", "rooms", "fail_closed", "secrets", "create_time", "deploy_time", "versions")
+    __slots__ = ("name", "version", "kind", "filename", "source_sha256", "bytes", "exports", "schedules", "tool", "hosts", "rooms", "fail_closed", "secrets", "create_time", "deploy_time", "versions", "fail_open", "fail_open_at_sites")
 
     if TYPE_CHECKING:
 
@@ -149,6 +161,8 @@ class Function(Message[_FunctionFields]):
             create_time: Timestamp | None = None,
             deploy_time: Timestamp | None = None,
             versions: list[FunctionVersion] | None = None,
+            fail_open: bool = False,
+            fail_open_at_sites: bool = False,
         ) -> None:
             pass
 
@@ -168,6 +182,8 @@ class Function(Message[_FunctionFields]):
         create_time: Timestamp | None
         deploy_time: Timestamp | None
         versions: list[FunctionVersion]
+        fail_open: bool
+        fail_open_at_sites: bool
 
 _FunctionScheduleFields: TypeAlias = Literal["cron", "timezone", "room"]
 
@@ -550,12 +566,12 @@ class UploadFunctionResponse(Message[_UploadFunctionResponseFields]):
         upload_id: str
         received: int
 
-_DeployFunctionRequestFields: TypeAlias = Literal["app", "name", "filename", "source", "upload_id", "hosts", "rooms", "fail_closed", "secrets"]
+_DeployFunctionRequestFields: TypeAlias = Literal["app", "name", "filename", "source", "upload_id", "hosts", "rooms", "fail_closed", "secrets", "fail_open", "fail_open_at_sites"]
 
 class DeployFunctionRequest(Message[_DeployFunctionRequestFields]):
     """
     DeployFunctionRequest has either source or upload_id. It replaces hosts, rooms
-    and fail_closed.
+    and the choice of what a failure of beforeSend does.
 
     ```proto
     message starling.api.v1.DeployFunctionRequest
@@ -605,7 +621,8 @@ class DeployFunctionRequest(Message[_DeployFunctionRequestFields]):
             repeated string rooms = 7;
             ```
         fail_closed:
-            Rejects a send if beforeSend fails. The default allows it.
+            Refuses a send if beforeSend fails, also at sites. In an app with sites, a
+            new beforeSend with hosts needs this, fail_open or fail_open_at_sites.
 
             ```proto
             bool fail_closed = 8;
@@ -616,9 +633,21 @@ class DeployFunctionRequest(Message[_DeployFunctionRequestFields]):
             ```proto
             repeated starling.api.v1.FunctionSecret secrets = 9;
             ```
+        fail_open:
+            Allows a send if beforeSend fails. By default it is refused.
+
+            ```proto
+            bool fail_open = 10;
+            ```
+        fail_open_at_sites:
+            Like fail_open, but only at sites.
+
+            ```proto
+            bool fail_open_at_sites = 11;
+            ```
     """
 
-    __slots__ = ("app", "name", "filename", "source", "upload_id", "hosts", "rooms", "fail_closed", "secrets")
+    __slots__ = ("app", "name", "filename", "source", "upload_id", "hosts", "rooms", "fail_closed", "secrets", "fail_open", "fail_open_at_sites")
 
     if TYPE_CHECKING:
 
@@ -634,6 +663,8 @@ class DeployFunctionRequest(Message[_DeployFunctionRequestFields]):
             rooms: list[str] | None = None,
             fail_closed: bool = False,
             secrets: list[FunctionSecret] | None = None,
+            fail_open: bool = False,
+            fail_open_at_sites: bool = False,
         ) -> None:
             pass
 
@@ -646,6 +677,8 @@ class DeployFunctionRequest(Message[_DeployFunctionRequestFields]):
         rooms: list[str]
         fail_closed: bool
         secrets: list[FunctionSecret]
+        fail_open: bool
+        fail_open_at_sites: bool
 
 _FunctionSecretFields: TypeAlias = Literal["name", "value"]
 
@@ -1525,7 +1558,7 @@ class ReplayFunctionFailuresResponse(Message[_ReplayFunctionFailuresResponseFiel
 
 
 _DESC = file_desc(
-    b'\n\x0ffunctions.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"\xd0\x04\n\x08Function\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n\x07version\x18\x02 \x01(\rR\x07version\x12\x12\n\x04kind\x18\x03 \x01(\tR\x04kind\x12\x1a\n\x08filename\x18\x04 \x01(\tR\x08filename\x12#\n\rsource_sha256\x18\x05 \x01(\tR\x0csourceSha256\x12\x14\n\x05bytes\x18\x06 \x01(\rR\x05bytes\x12\x18\n\x07exports\x18\x07 \x03(\tR\x07exports\x12?\n\tschedules\x18\x08 \x03(\x0b2!.starling.api.v1.FunctionScheduleR\tschedules\x121\n\x04tool\x18\t \x01(\x0b2\x1d.starling.api.v1.FunctionToolR\x04tool\x12\x14\n\x05hosts\x18\n \x03(\tR\x05hosts\x12\x14\n\x05rooms\x18\x0b \x03(\tR\x05rooms\x12\x1f\n\x0bfail_closed\x18\x0c \x01(\x08R\nfailClosed\x12\x18\n\x07secrets\x18\r \x03(\tR\x07secrets\x12;\n\x0bcreate_time\x18\x0e \x01(\x0b2\x1a.google.protobuf.TimestampR\ncreateTime\x12;\n\x0bdeploy_time\x18\x0f \x01(\x0b2\x1a.google.protobuf.TimestampR\ndeployTime\x12<\n\x08versions\x18\x10 \x03(\x0b2 .starling.api.v1.FunctionVersionR\x08versions"V\n\x10FunctionSchedule\x12\x12\n\x04cron\x18\x01 \x01(\tR\x04cron\x12\x1a\n\x08timezone\x18\x02 \x01(\tR\x08timezone\x12\x12\n\x04room\x18\x03 \x01(\tR\x04room"m\n\x0cFunctionTool\x12 \n\x0bdescription\x18\x01 \x01(\tR\x0bdescription\x12\x1e\n\nparameters\x18\x02 \x01(\tR\nparameters\x12\x1b\n\tread_only\x18\x03 \x01(\x08R\x08readOnly"\xe0\x01\n\x0fFunctionVersion\x12\x18\n\x07version\x18\x01 \x01(\rR\x07version\x12\x1a\n\x08filename\x18\x02 \x01(\tR\x08filename\x12#\n\rsource_sha256\x18\x03 \x01(\tR\x0csourceSha256\x12\x14\n\x05bytes\x18\x04 \x01(\rR\x05bytes\x12;\n\x0bdeploy_time\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\ndeployTime\x12\x1f\n\x0brolled_back\x18\x06 \x01(\x08R\nrolledBack"G\n\x14ListFunctionsRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x1d\n\npage_token\x18\x02 \x01(\tR\tpageToken"x\n\x15ListFunctionsResponse\x127\n\tfunctions\x18\x01 \x03(\x0b2\x19.starling.api.v1.FunctionR\tfunctions\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken":\n\x12GetFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name"\x86\x01\n\x15UploadFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x1b\n\tupload_id\x18\x02 \x01(\tR\x08uploadId\x12\x12\n\x04size\x18\x03 \x01(\rR\x04size\x12\x16\n\x06offset\x18\x04 \x01(\rR\x06offset\x12\x12\n\x04data\x18\x05 \x01(\x0cR\x04data"Q\n\x16UploadFunctionResponse\x12\x1b\n\tupload_id\x18\x01 \x01(\tR\x08uploadId\x12\x1a\n\x08received\x18\x02 \x01(\rR\x08received"\x96\x02\n\x15DeployFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n\x08filename\x18\x03 \x01(\tR\x08filename\x12\x16\n\x06source\x18\x04 \x01(\tR\x06source\x12\x1b\n\tupload_id\x18\x05 \x01(\tR\x08uploadId\x12\x14\n\x05hosts\x18\x06 \x03(\tR\x05hosts\x12\x14\n\x05rooms\x18\x07 \x03(\tR\x05rooms\x12\x1f\n\x0bfail_closed\x18\x08 \x01(\x08R\nfailClosed\x129\n\x07secrets\x18\t \x03(\x0b2\x1f.starling.api.v1.FunctionSecretR\x07secrets":\n\x0eFunctionSecret\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value"\xa3\x01\n\x16DeployFunctionResponse\x12\x18\n\x07running\x18\x01 \x01(\x08R\x07running\x12\x1c\n\tunchanged\x18\x02 \x01(\x08R\tunchanged\x125\n\x08function\x18\x03 \x01(\x0b2\x19.starling.api.v1.FunctionR\x08function\x12\x1a\n\x08warnings\x18\x04 \x03(\tR\x08warnings"v\n\x17RollbackFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n\x07version\x18\x03 \x01(\rR\x07version\x12\x1b\n\tlast_live\x18\x04 \x01(\x08R\x08lastLive"=\n\x15DeleteFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name"n\n\x18SetFunctionSecretRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06secret\x18\x03 \x01(\tR\x06secret\x12\x14\n\x05value\x18\x04 \x01(\tR\x05value"[\n\x1bDeleteFunctionSecretRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06secret\x18\x03 \x01(\tR\x06secret"\x8e\x01\n\x13CallFunctionRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04room\x18\x02 \x01(\tR\x04room\x12\x14\n\x05input\x18\x03 \x01(\tR\x05input\x12\x15\n\x06act_as\x18\x04 \x01(\tR\x05actAs\x12"\n\rclient_msg_id\x18\x05 \x01(\tR\x0bclientMsgId".\n\x14CallFunctionResponse\x12\x16\n\x06output\x18\x01 \x01(\tR\x06output"W\n\x17ListFunctionLogsRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06cursor\x18\x03 \x01(\tR\x06cursor"\xdf\x01\n\x0bFunctionLog\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x1a\n\x08function\x18\x03 \x01(\tR\x08function\x12\x18\n\x07version\x18\x04 \x01(\rR\x07version\x12\x18\n\x07trigger\x18\x05 \x01(\tR\x07trigger\x12\x12\n\x04room\x18\x06 \x01(\tR\x04room\x12\x14\n\x05level\x18\x07 \x01(\tR\x05level\x12\x12\n\x04text\x18\x08 \x01(\tR\x04text"\x98\x01\n\x18ListFunctionLogsResponse\x126\n\x07entries\x18\x01 \x03(\x0b2\x1c.starling.api.v1.FunctionLogR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n\x04more\x18\x03 \x01(\x08R\x04more\x12\x18\n\x07warning\x18\x04 \x01(\tR\x07warning"v\n\x1bListFunctionFailuresRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n\x04room\x18\x03 \x01(\tR\x04room\x12\x1d\n\npage_token\x18\x04 \x01(\tR\tpageToken"\x84\x02\n\x0fFunctionFailure\x12\x1a\n\x08function\x18\x01 \x01(\tR\x08function\x12\x18\n\x07version\x18\x02 \x01(\rR\x07version\x12\x18\n\x07trigger\x18\x03 \x01(\tR\x07trigger\x12\x12\n\x04room\x18\x04 \x01(\tR\x04room\x12\x10\n\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x1a\n\x08attempts\x18\x06 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12.\n\x04time\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x19\n\x08last_seq\x18\t \x01(\x04R\x07lastSeq"\x9e\x01\n\x1cListFunctionFailuresResponse\x12<\n\x08failures\x18\x01 \x03(\x0b2 .starling.api.v1.FunctionFailureR\x08failures\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n\x07warning\x18\x03 \x01(\tR\x07warning"\x90\x01\n\x1dReplayFunctionFailuresRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n\x04room\x18\x03 \x01(\tR\x04room\x12\x1b\n\tevent_seq\x18\x04 \x01(\x04R\x08eventSeq\x12\x18\n\x07discard\x18\x05 \x01(\x08R\x07discard"\x86\x01\n\x1eReplayFunctionFailuresResponse\x12\x1a\n\x08replayed\x18\x01 \x01(\rR\x08replayed\x12\x16\n\x06failed\x18\x02 \x01(\rR\x06failed\x12\x1c\n\tdiscarded\x18\x03 \x01(\rR\tdiscarded\x12\x12\n\x04more\x18\x04 \x01(\x08R\x04more2\xa6\t\n\x0fFunctionService\x12^\n\rListFunctions\x12%.starling.api.v1.ListFunctionsRequest\x1a&.starling.api.v1.ListFunctionsResponse\x12M\n\x0bGetFunction\x12#.starling.api.v1.GetFunctionRequest\x1a\x19.starling.api.v1.Function\x12a\n\x0eUploadFunction\x12&.starling.api.v1.UploadFunctionRequest\x1a\'.starling.api.v1.UploadFunctionResponse\x12a\n\x0eDeployFunction\x12&.starling.api.v1.DeployFunctionRequest\x1a\'.starling.api.v1.DeployFunctionResponse\x12W\n\x10RollbackFunction\x12(.starling.api.v1.RollbackFunctionRequest\x1a\x19.starling.api.v1.Function\x12S\n\x0eDeleteFunction\x12&.starling.api.v1.DeleteFunctionRequest\x1a\x19.starling.api.v1.Function\x12Y\n\x11SetFunctionSecret\x12).starling.api.v1.SetFunctionSecretRequest\x1a\x19.starling.api.v1.Function\x12_\n\x14DeleteFunctionSecret\x12,.starling.api.v1.DeleteFunctionSecretRequest\x1a\x19.starling.api.v1.Function\x12[\n\x0cCallFunction\x12$.starling.api.v1.CallFunctionRequest\x1a%.starling.api.v1.CallFunctionResponse\x12g\n\x10ListFunctionLogs\x12(.starling.api.v1.ListFunctionLogsRequest\x1a).starling.api.v1.ListFunctionLogsResponse\x12s\n\x14ListFunctionFailures\x12,.starling.api.v1.ListFunctionFailuresRequest\x1a-.starling.api.v1.ListFunctionFailuresResponse\x12y\n\x16ReplayFunctionFailures\x12..starling.api.v1.ReplayFunctionFailuresRequest\x1a/.starling.api.v1.ReplayFunctionFailuresResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
+    b'\n\x0ffunctions.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"\x9a\x05\n\x08Function\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n\x07version\x18\x02 \x01(\rR\x07version\x12\x12\n\x04kind\x18\x03 \x01(\tR\x04kind\x12\x1a\n\x08filename\x18\x04 \x01(\tR\x08filename\x12#\n\rsource_sha256\x18\x05 \x01(\tR\x0csourceSha256\x12\x14\n\x05bytes\x18\x06 \x01(\rR\x05bytes\x12\x18\n\x07exports\x18\x07 \x03(\tR\x07exports\x12?\n\tschedules\x18\x08 \x03(\x0b2!.starling.api.v1.FunctionScheduleR\tschedules\x121\n\x04tool\x18\t \x01(\x0b2\x1d.starling.api.v1.FunctionToolR\x04tool\x12\x14\n\x05hosts\x18\n \x03(\tR\x05hosts\x12\x14\n\x05rooms\x18\x0b \x03(\tR\x05rooms\x12\x1f\n\x0bfail_closed\x18\x0c \x01(\x08R\nfailClosed\x12\x18\n\x07secrets\x18\r \x03(\tR\x07secrets\x12;\n\x0bcreate_time\x18\x0e \x01(\x0b2\x1a.google.protobuf.TimestampR\ncreateTime\x12;\n\x0bdeploy_time\x18\x0f \x01(\x0b2\x1a.google.protobuf.TimestampR\ndeployTime\x12<\n\x08versions\x18\x10 \x03(\x0b2 .starling.api.v1.FunctionVersionR\x08versions\x12\x1b\n\tfail_open\x18\x11 \x01(\x08R\x08failOpen\x12+\n\x12fail_open_at_sites\x18\x12 \x01(\x08R\x0ffailOpenAtSites"V\n\x10FunctionSchedule\x12\x12\n\x04cron\x18\x01 \x01(\tR\x04cron\x12\x1a\n\x08timezone\x18\x02 \x01(\tR\x08timezone\x12\x12\n\x04room\x18\x03 \x01(\tR\x04room"m\n\x0cFunctionTool\x12 \n\x0bdescription\x18\x01 \x01(\tR\x0bdescription\x12\x1e\n\nparameters\x18\x02 \x01(\tR\nparameters\x12\x1b\n\tread_only\x18\x03 \x01(\x08R\x08readOnly"\xe0\x01\n\x0fFunctionVersion\x12\x18\n\x07version\x18\x01 \x01(\rR\x07version\x12\x1a\n\x08filename\x18\x02 \x01(\tR\x08filename\x12#\n\rsource_sha256\x18\x03 \x01(\tR\x0csourceSha256\x12\x14\n\x05bytes\x18\x04 \x01(\rR\x05bytes\x12;\n\x0bdeploy_time\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\ndeployTime\x12\x1f\n\x0brolled_back\x18\x06 \x01(\x08R\nrolledBack"G\n\x14ListFunctionsRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x1d\n\npage_token\x18\x02 \x01(\tR\tpageToken"x\n\x15ListFunctionsResponse\x127\n\tfunctions\x18\x01 \x03(\x0b2\x19.starling.api.v1.FunctionR\tfunctions\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken":\n\x12GetFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name"\x86\x01\n\x15UploadFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x1b\n\tupload_id\x18\x02 \x01(\tR\x08uploadId\x12\x12\n\x04size\x18\x03 \x01(\rR\x04size\x12\x16\n\x06offset\x18\x04 \x01(\rR\x06offset\x12\x12\n\x04data\x18\x05 \x01(\x0cR\x04data"Q\n\x16UploadFunctionResponse\x12\x1b\n\tupload_id\x18\x01 \x01(\tR\x08uploadId\x12\x1a\n\x08received\x18\x02 \x01(\rR\x08received"\xe0\x02\n\x15DeployFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n\x08filename\x18\x03 \x01(\tR\x08filename\x12\x16\n\x06source\x18\x04 \x01(\tR\x06source\x12\x1b\n\tupload_id\x18\x05 \x01(\tR\x08uploadId\x12\x14\n\x05hosts\x18\x06 \x03(\tR\x05hosts\x12\x14\n\x05rooms\x18\x07 \x03(\tR\x05rooms\x12\x1f\n\x0bfail_closed\x18\x08 \x01(\x08R\nfailClosed\x129\n\x07secrets\x18\t \x03(\x0b2\x1f.starling.api.v1.FunctionSecretR\x07secrets\x12\x1b\n\tfail_open\x18\n \x01(\x08R\x08failOpen\x12+\n\x12fail_open_at_sites\x18\x0b \x01(\x08R\x0ffailOpenAtSites":\n\x0eFunctionSecret\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value"\xa3\x01\n\x16DeployFunctionResponse\x12\x18\n\x07running\x18\x01 \x01(\x08R\x07running\x12\x1c\n\tunchanged\x18\x02 \x01(\x08R\tunchanged\x125\n\x08function\x18\x03 \x01(\x0b2\x19.starling.api.v1.FunctionR\x08function\x12\x1a\n\x08warnings\x18\x04 \x03(\tR\x08warnings"v\n\x17RollbackFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n\x07version\x18\x03 \x01(\rR\x07version\x12\x1b\n\tlast_live\x18\x04 \x01(\x08R\x08lastLive"=\n\x15DeleteFunctionRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name"n\n\x18SetFunctionSecretRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06secret\x18\x03 \x01(\tR\x06secret\x12\x14\n\x05value\x18\x04 \x01(\tR\x05value"[\n\x1bDeleteFunctionSecretRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06secret\x18\x03 \x01(\tR\x06secret"\x8e\x01\n\x13CallFunctionRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04room\x18\x02 \x01(\tR\x04room\x12\x14\n\x05input\x18\x03 \x01(\tR\x05input\x12\x15\n\x06act_as\x18\x04 \x01(\tR\x05actAs\x12"\n\rclient_msg_id\x18\x05 \x01(\tR\x0bclientMsgId".\n\x14CallFunctionResponse\x12\x16\n\x06output\x18\x01 \x01(\tR\x06output"W\n\x17ListFunctionLogsRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x06cursor\x18\x03 \x01(\tR\x06cursor"\xdf\x01\n\x0bFunctionLog\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x1a\n\x08function\x18\x03 \x01(\tR\x08function\x12\x18\n\x07version\x18\x04 \x01(\rR\x07version\x12\x18\n\x07trigger\x18\x05 \x01(\tR\x07trigger\x12\x12\n\x04room\x18\x06 \x01(\tR\x04room\x12\x14\n\x05level\x18\x07 \x01(\tR\x05level\x12\x12\n\x04text\x18\x08 \x01(\tR\x04text"\x98\x01\n\x18ListFunctionLogsResponse\x126\n\x07entries\x18\x01 \x03(\x0b2\x1c.starling.api.v1.FunctionLogR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x12\n\x04more\x18\x03 \x01(\x08R\x04more\x12\x18\n\x07warning\x18\x04 \x01(\tR\x07warning"v\n\x1bListFunctionFailuresRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n\x04room\x18\x03 \x01(\tR\x04room\x12\x1d\n\npage_token\x18\x04 \x01(\tR\tpageToken"\x84\x02\n\x0fFunctionFailure\x12\x1a\n\x08function\x18\x01 \x01(\tR\x08function\x12\x18\n\x07version\x18\x02 \x01(\rR\x07version\x12\x18\n\x07trigger\x18\x03 \x01(\tR\x07trigger\x12\x12\n\x04room\x18\x04 \x01(\tR\x04room\x12\x10\n\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x1a\n\x08attempts\x18\x06 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12.\n\x04time\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x19\n\x08last_seq\x18\t \x01(\x04R\x07lastSeq"\x9e\x01\n\x1cListFunctionFailuresResponse\x12<\n\x08failures\x18\x01 \x03(\x0b2 .starling.api.v1.FunctionFailureR\x08failures\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n\x07warning\x18\x03 \x01(\tR\x07warning"\x90\x01\n\x1dReplayFunctionFailuresRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n\x04room\x18\x03 \x01(\tR\x04room\x12\x1b\n\tevent_seq\x18\x04 \x01(\x04R\x08eventSeq\x12\x18\n\x07discard\x18\x05 \x01(\x08R\x07discard"\x86\x01\n\x1eReplayFunctionFailuresResponse\x12\x1a\n\x08replayed\x18\x01 \x01(\rR\x08replayed\x12\x16\n\x06failed\x18\x02 \x01(\rR\x06failed\x12\x1c\n\tdiscarded\x18\x03 \x01(\rR\tdiscarded\x12\x12\n\x04more\x18\x04 \x01(\x08R\x04more2\xa6\t\n\x0fFunctionService\x12^\n\rListFunctions\x12%.starling.api.v1.ListFunctionsRequest\x1a&.starling.api.v1.ListFunctionsResponse\x12M\n\x0bGetFunction\x12#.starling.api.v1.GetFunctionRequest\x1a\x19.starling.api.v1.Function\x12a\n\x0eUploadFunction\x12&.starling.api.v1.UploadFunctionRequest\x1a\'.starling.api.v1.UploadFunctionResponse\x12a\n\x0eDeployFunction\x12&.starling.api.v1.DeployFunctionRequest\x1a\'.starling.api.v1.DeployFunctionResponse\x12W\n\x10RollbackFunction\x12(.starling.api.v1.RollbackFunctionRequest\x1a\x19.starling.api.v1.Function\x12S\n\x0eDeleteFunction\x12&.starling.api.v1.DeleteFunctionRequest\x1a\x19.starling.api.v1.Function\x12Y\n\x11SetFunctionSecret\x12).starling.api.v1.SetFunctionSecretRequest\x1a\x19.starling.api.v1.Function\x12_\n\x14DeleteFunctionSecret\x12,.starling.api.v1.DeleteFunctionSecretRequest\x1a\x19.starling.api.v1.Function\x12[\n\x0cCallFunction\x12$.starling.api.v1.CallFunctionRequest\x1a%.starling.api.v1.CallFunctionResponse\x12g\n\x10ListFunctionLogs\x12(.starling.api.v1.ListFunctionLogsRequest\x1a).starling.api.v1.ListFunctionLogsResponse\x12s\n\x14ListFunctionFailures\x12,.starling.api.v1.ListFunctionFailuresRequest\x1a-.starling.api.v1.ListFunctionFailuresResponse\x12y\n\x16ReplayFunctionFailures\x12..starling.api.v1.ReplayFunctionFailuresRequest\x1a/.starling.api.v1.ReplayFunctionFailuresResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
     [
         timestamp_pb.desc(),
     ],

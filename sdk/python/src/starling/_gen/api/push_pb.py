@@ -52,7 +52,7 @@ class GetPushConfigRequest(Message[_GetPushConfigRequestFields]):
 
         app: str
 
-_PushConfigFields: TypeAlias = Literal["app", "enabled", "privacy", "webpush", "apns", "fcm"]
+_PushConfigFields: TypeAlias = Literal["app", "enabled", "privacy", "webpush", "apns", "fcm", "shared_devices"]
 
 class PushConfig(Message[_PushConfigFields]):
     """
@@ -91,9 +91,15 @@ class PushConfig(Message[_PushConfigFields]):
             ```proto
             optional starling.api.v1.FcmConfig fcm = 6;
             ```
+        shared_devices:
+            Whether registrations are shared by default.
+
+            ```proto
+            bool shared_devices = 7;
+            ```
     """
 
-    __slots__ = ("app", "enabled", "privacy", "webpush", "apns", "fcm")
+    __slots__ = ("app", "enabled", "privacy", "webpush", "apns", "fcm", "shared_devices")
 
     if TYPE_CHECKING:
 
@@ -106,6 +112,7 @@ class PushConfig(Message[_PushConfigFields]):
             webpush: WebPushConfig | None = None,
             apns: ApnsConfig | None = None,
             fcm: FcmConfig | None = None,
+            shared_devices: bool = False,
         ) -> None:
             pass
 
@@ -115,6 +122,7 @@ class PushConfig(Message[_PushConfigFields]):
         webpush: WebPushConfig | None
         apns: ApnsConfig | None
         fcm: FcmConfig | None
+        shared_devices: bool
 
 _WebPushConfigFields: TypeAlias = Literal["subject", "public_key"]
 
@@ -268,7 +276,7 @@ class FcmConfig(Message[_FcmConfigFields]):
         client_email: str
         url: str
 
-_ConfigurePushRequestFields: TypeAlias = Literal["app", "privacy", "webpush", "apns", "fcm", "remove"]
+_ConfigurePushRequestFields: TypeAlias = Literal["app", "privacy", "webpush", "apns", "fcm", "remove", "shared_devices"]
 
 class ConfigurePushRequest(Message[_ConfigurePushRequestFields]):
     """
@@ -312,9 +320,16 @@ class ConfigurePushRequest(Message[_ConfigurePushRequestFields]):
             ```proto
             repeated string remove = 6;
             ```
+        shared_devices:
+            Makes registrations shared by default, for an app in which several users can be signed in
+            at once. Requires feature level 8.
+
+            ```proto
+            optional bool shared_devices = 7;
+            ```
     """
 
-    __slots__ = ("app", "privacy", "webpush", "apns", "fcm", "remove")
+    __slots__ = ("app", "privacy", "webpush", "apns", "fcm", "remove", "shared_devices")
 
     if TYPE_CHECKING:
 
@@ -327,6 +342,7 @@ class ConfigurePushRequest(Message[_ConfigurePushRequestFields]):
             apns: ApnsSetup | None = None,
             fcm: FcmSetup | None = None,
             remove: list[str] | None = None,
+            shared_devices: bool | None = None,
         ) -> None:
             pass
 
@@ -336,6 +352,7 @@ class ConfigurePushRequest(Message[_ConfigurePushRequestFields]):
         apns: ApnsSetup | None
         fcm: FcmSetup | None
         remove: list[str]
+        shared_devices: bool
 
 _WebPushSetupFields: TypeAlias = Literal["subject", "private_key"]
 
@@ -550,7 +567,7 @@ class PushKey(Message[_PushKeyFields]):
         key: str
         providers: list[str]
 
-_RegisterPushDeviceRequestFields: TypeAlias = Literal["user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge", "topic"]
+_RegisterPushDeviceRequestFields: TypeAlias = Literal["user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge", "topic", "shared"]
 
 class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
     """
@@ -611,7 +628,8 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
             bool fid = 8;
             ```
         exclusive:
-            Removes the devices with this address from the app's other users.
+            Removes the devices with this address from the app's other users. From feature level 8, that
+            is the default for a new or changed registration.
 
             ```proto
             bool exclusive = 9;
@@ -628,9 +646,15 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
             ```proto
             string topic = 11;
             ```
+        shared:
+            Leaves the address with other users, for an app in which several can be signed in at once.
+
+            ```proto
+            bool shared = 12;
+            ```
     """
 
-    __slots__ = ("user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge", "topic")
+    __slots__ = ("user", "device", "provider", "address", "p256dh", "auth", "environment", "fid", "exclusive", "thread_badge", "topic", "shared")
 
     if TYPE_CHECKING:
 
@@ -648,6 +672,7 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
             exclusive: bool = False,
             thread_badge: bool = False,
             topic: str = "",
+            shared: bool = False,
         ) -> None:
             pass
 
@@ -662,6 +687,7 @@ class RegisterPushDeviceRequest(Message[_RegisterPushDeviceRequestFields]):
         exclusive: bool
         thread_badge: bool
         topic: str
+        shared: bool
 
 _PushDeviceFields: TypeAlias = Literal["device", "provider", "host", "environment", "address", "registered", "incomplete", "thread_badge", "topic"]
 
@@ -1328,7 +1354,7 @@ class QuietHours(Message[_QuietHoursFields]):
 
 
 _DESC = file_desc(
-    b'\n\npush.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"(\n\x14GetPushConfigRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app"\xeb\x01\n\nPushConfig\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07enabled\x18\x02 \x01(\x08R\x07enabled\x12\x18\n\x07privacy\x18\x03 \x01(\tR\x07privacy\x128\n\x07webpush\x18\x04 \x01(\x0b2\x1e.starling.api.v1.WebPushConfigR\x07webpush\x12/\n\x04apns\x18\x05 \x01(\x0b2\x1b.starling.api.v1.ApnsConfigR\x04apns\x12,\n\x03fcm\x18\x06 \x01(\x0b2\x1a.starling.api.v1.FcmConfigR\x03fcm"H\n\rWebPushConfig\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1d\n\npublic_key\x18\x02 \x01(\tR\tpublicKey"\x87\x01\n\nApnsConfig\x12\x17\n\x07team_id\x18\x01 \x01(\tR\x06teamId\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x14\n\x05topic\x18\x03 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x04 \x01(\tR\x03url\x12!\n\x0cother_topics\x18\x05 \x03(\tR\x0botherTopics"_\n\tFcmConfig\x12\x1d\n\nproject_id\x18\x01 \x01(\tR\tprojectId\x12!\n\x0cclient_email\x18\x02 \x01(\tR\x0bclientEmail\x12\x10\n\x03url\x18\x03 \x01(\tR\x03url"\xf0\x01\n\x14ConfigurePushRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07privacy\x18\x02 \x01(\tR\x07privacy\x127\n\x07webpush\x18\x03 \x01(\x0b2\x1d.starling.api.v1.WebPushSetupR\x07webpush\x12.\n\x04apns\x18\x04 \x01(\x0b2\x1a.starling.api.v1.ApnsSetupR\x04apns\x12+\n\x03fcm\x18\x05 \x01(\x0b2\x19.starling.api.v1.FcmSetupR\x03fcm\x12\x16\n\x06remove\x18\x06 \x03(\tR\x06remove"I\n\x0cWebPushSetup\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1f\n\x0bprivate_key\x18\x02 \x01(\tR\nprivateKey"\x98\x01\n\tApnsSetup\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x17\n\x07team_id\x18\x03 \x01(\tR\x06teamId\x12\x14\n\x05topic\x18\x04 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x05 \x01(\tR\x03url\x12!\n\x0cother_topics\x18\x06 \x03(\tR\x0botherTopics"E\n\x08FcmSetup\x12\'\n\x0fservice_account\x18\x01 \x01(\tR\x0eserviceAccount\x12\x10\n\x03url\x18\x02 \x01(\tR\x03url"\x13\n\x11GetPushKeyRequest"9\n\x07PushKey\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\tproviders\x18\x02 \x03(\tR\tproviders"\xb4\x02\n\x19RegisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07address\x18\x04 \x01(\tR\x07address\x12\x16\n\x06p256dh\x18\x05 \x01(\tR\x06p256dh\x12\x12\n\x04auth\x18\x06 \x01(\tR\x04auth\x12 \n\x0benvironment\x18\x07 \x01(\tR\x0benvironment\x12\x10\n\x03fid\x18\x08 \x01(\x08R\x03fid\x12\x1c\n\texclusive\x18\t \x01(\x08R\texclusive\x12!\n\x0cthread_badge\x18\n \x01(\x08R\x0bthreadBadge\x12\x14\n\x05topic\x18\x0b \x01(\tR\x05topic"\xa5\x02\n\nPushDevice\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x12\n\x04host\x18\x03 \x01(\tR\x04host\x12 \n\x0benvironment\x18\x04 \x01(\tR\x0benvironment\x12\x18\n\x07address\x18\x05 \x01(\tR\x07address\x12:\n\nregistered\x18\x06 \x01(\x0b2\x1a.google.protobuf.TimestampR\nregistered\x12\x1e\n\nincomplete\x18\x07 \x01(\x08R\nincomplete\x12!\n\x0cthread_badge\x18\x08 \x01(\x08R\x0bthreadBadge\x12\x14\n\x05topic\x18\t \x01(\tR\x05topic"I\n\x1bUnregisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"8\n\x1cUnregisterPushDeviceResponse\x12\x18\n\x07removed\x18\x01 \x01(\x08R\x07removed",\n\x16ListPushDevicesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushDevicesResponse\x125\n\x07devices\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushDeviceR\x07devices"=\n\x0fTestPushRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"^\n\x10TestPushResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x126\n\x07results\x18\x02 \x03(\x0b2\x1c.starling.api.v1.PushOutcomeR\x07results"\x8c\x01\n\x0bPushOutcome\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n\x07took_ms\x18\x05 \x01(\rR\x06tookMs",\n\x16ListPushResultsRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushResultsResponse\x125\n\x07results\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushResultR\x07results"\xb6\x01\n\nPushResult\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x04 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n\x04kind\x18\x06 \x01(\tR\x04kind"/\n\x19GetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"\x83\x01\n\x19SetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n\x05level\x18\x02 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x03 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"e\n\x0fPushPreferences\x12\x14\n\x05level\x18\x01 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x02 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"Q\n\nQuietHours\x12\x14\n\x05start\x18\x01 \x01(\tR\x05start\x12\x10\n\x03end\x18\x02 \x01(\tR\x03end\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone2\x8e\x05\n\x0bPushService\x12S\n\rGetPushConfig\x12%.starling.api.v1.GetPushConfigRequest\x1a\x1b.starling.api.v1.PushConfig\x12S\n\rConfigurePush\x12%.starling.api.v1.ConfigurePushRequest\x1a\x1b.starling.api.v1.PushConfig\x12J\n\nGetPushKey\x12".starling.api.v1.GetPushKeyRequest\x1a\x18.starling.api.v1.PushKey\x12]\n\x12RegisterPushDevice\x12*.starling.api.v1.RegisterPushDeviceRequest\x1a\x1b.starling.api.v1.PushDevice\x12s\n\x14UnregisterPushDevice\x12,.starling.api.v1.UnregisterPushDeviceRequest\x1a-.starling.api.v1.UnregisterPushDeviceResponse\x12d\n\x0fListPushDevices\x12\'.starling.api.v1.ListPushDevicesRequest\x1a(.starling.api.v1.ListPushDevicesResponse\x12O\n\x08TestPush\x12 .starling.api.v1.TestPushRequest\x1a!.starling.api.v1.TestPushResponse2\xc3\x02\n\x13NotificationService\x12b\n\x12GetPushPreferences\x12*.starling.api.v1.GetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12b\n\x12SetPushPreferences\x12*.starling.api.v1.SetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12d\n\x0fListPushResults\x12\'.starling.api.v1.ListPushResultsRequest\x1a(.starling.api.v1.ListPushResultsResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
+    b'\n\npush.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"(\n\x14GetPushConfigRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app"\x92\x02\n\nPushConfig\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07enabled\x18\x02 \x01(\x08R\x07enabled\x12\x18\n\x07privacy\x18\x03 \x01(\tR\x07privacy\x128\n\x07webpush\x18\x04 \x01(\x0b2\x1e.starling.api.v1.WebPushConfigR\x07webpush\x12/\n\x04apns\x18\x05 \x01(\x0b2\x1b.starling.api.v1.ApnsConfigR\x04apns\x12,\n\x03fcm\x18\x06 \x01(\x0b2\x1a.starling.api.v1.FcmConfigR\x03fcm\x12%\n\x0eshared_devices\x18\x07 \x01(\x08R\rsharedDevices"H\n\rWebPushConfig\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1d\n\npublic_key\x18\x02 \x01(\tR\tpublicKey"\x87\x01\n\nApnsConfig\x12\x17\n\x07team_id\x18\x01 \x01(\tR\x06teamId\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x14\n\x05topic\x18\x03 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x04 \x01(\tR\x03url\x12!\n\x0cother_topics\x18\x05 \x03(\tR\x0botherTopics"_\n\tFcmConfig\x12\x1d\n\nproject_id\x18\x01 \x01(\tR\tprojectId\x12!\n\x0cclient_email\x18\x02 \x01(\tR\x0bclientEmail\x12\x10\n\x03url\x18\x03 \x01(\tR\x03url"\xaf\x02\n\x14ConfigurePushRequest\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n\x07privacy\x18\x02 \x01(\tR\x07privacy\x127\n\x07webpush\x18\x03 \x01(\x0b2\x1d.starling.api.v1.WebPushSetupR\x07webpush\x12.\n\x04apns\x18\x04 \x01(\x0b2\x1a.starling.api.v1.ApnsSetupR\x04apns\x12+\n\x03fcm\x18\x05 \x01(\x0b2\x19.starling.api.v1.FcmSetupR\x03fcm\x12\x16\n\x06remove\x18\x06 \x03(\tR\x06remove\x12*\n\x0eshared_devices\x18\x07 \x01(\x08H\x00R\rsharedDevices\x88\x01\x01B\x11\n\x0f_shared_devices"I\n\x0cWebPushSetup\x12\x18\n\x07subject\x18\x01 \x01(\tR\x07subject\x12\x1f\n\x0bprivate_key\x18\x02 \x01(\tR\nprivateKey"\x98\x01\n\tApnsSetup\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n\x06key_id\x18\x02 \x01(\tR\x05keyId\x12\x17\n\x07team_id\x18\x03 \x01(\tR\x06teamId\x12\x14\n\x05topic\x18\x04 \x01(\tR\x05topic\x12\x10\n\x03url\x18\x05 \x01(\tR\x03url\x12!\n\x0cother_topics\x18\x06 \x03(\tR\x0botherTopics"E\n\x08FcmSetup\x12\'\n\x0fservice_account\x18\x01 \x01(\tR\x0eserviceAccount\x12\x10\n\x03url\x18\x02 \x01(\tR\x03url"\x13\n\x11GetPushKeyRequest"9\n\x07PushKey\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\tproviders\x18\x02 \x03(\tR\tproviders"\xcc\x02\n\x19RegisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07address\x18\x04 \x01(\tR\x07address\x12\x16\n\x06p256dh\x18\x05 \x01(\tR\x06p256dh\x12\x12\n\x04auth\x18\x06 \x01(\tR\x04auth\x12 \n\x0benvironment\x18\x07 \x01(\tR\x0benvironment\x12\x10\n\x03fid\x18\x08 \x01(\x08R\x03fid\x12\x1c\n\texclusive\x18\t \x01(\x08R\texclusive\x12!\n\x0cthread_badge\x18\n \x01(\x08R\x0bthreadBadge\x12\x14\n\x05topic\x18\x0b \x01(\tR\x05topic\x12\x16\n\x06shared\x18\x0c \x01(\x08R\x06shared"\xa5\x02\n\nPushDevice\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x12\n\x04host\x18\x03 \x01(\tR\x04host\x12 \n\x0benvironment\x18\x04 \x01(\tR\x0benvironment\x12\x18\n\x07address\x18\x05 \x01(\tR\x07address\x12:\n\nregistered\x18\x06 \x01(\x0b2\x1a.google.protobuf.TimestampR\nregistered\x12\x1e\n\nincomplete\x18\x07 \x01(\x08R\nincomplete\x12!\n\x0cthread_badge\x18\x08 \x01(\x08R\x0bthreadBadge\x12\x14\n\x05topic\x18\t \x01(\tR\x05topic"I\n\x1bUnregisterPushDeviceRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"8\n\x1cUnregisterPushDeviceResponse\x12\x18\n\x07removed\x18\x01 \x01(\x08R\x07removed",\n\x16ListPushDevicesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushDevicesResponse\x125\n\x07devices\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushDeviceR\x07devices"=\n\x0fTestPushRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device"^\n\x10TestPushResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x126\n\x07results\x18\x02 \x03(\x0b2\x1c.starling.api.v1.PushOutcomeR\x07results"\x8c\x01\n\x0bPushOutcome\x12\x16\n\x06device\x18\x01 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x02 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n\x07took_ms\x18\x05 \x01(\rR\x06tookMs",\n\x16ListPushResultsRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"P\n\x17ListPushResultsResponse\x125\n\x07results\x18\x01 \x03(\x0b2\x1b.starling.api.v1.PushResultR\x07results"\xb6\x01\n\nPushResult\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x16\n\x06device\x18\x02 \x01(\tR\x06device\x12\x1a\n\x08provider\x18\x03 \x01(\tR\x08provider\x12\x18\n\x07outcome\x18\x04 \x01(\tR\x07outcome\x12\x16\n\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n\x04kind\x18\x06 \x01(\tR\x04kind"/\n\x19GetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user"\x83\x01\n\x19SetPushPreferencesRequest\x12\x12\n\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n\x05level\x18\x02 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x03 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"e\n\x0fPushPreferences\x12\x14\n\x05level\x18\x01 \x01(\tR\x05level\x12<\n\x0bquiet_hours\x18\x02 \x01(\x0b2\x1b.starling.api.v1.QuietHoursR\nquietHours"Q\n\nQuietHours\x12\x14\n\x05start\x18\x01 \x01(\tR\x05start\x12\x10\n\x03end\x18\x02 \x01(\tR\x03end\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone2\x8e\x05\n\x0bPushService\x12S\n\rGetPushConfig\x12%.starling.api.v1.GetPushConfigRequest\x1a\x1b.starling.api.v1.PushConfig\x12S\n\rConfigurePush\x12%.starling.api.v1.ConfigurePushRequest\x1a\x1b.starling.api.v1.PushConfig\x12J\n\nGetPushKey\x12".starling.api.v1.GetPushKeyRequest\x1a\x18.starling.api.v1.PushKey\x12]\n\x12RegisterPushDevice\x12*.starling.api.v1.RegisterPushDeviceRequest\x1a\x1b.starling.api.v1.PushDevice\x12s\n\x14UnregisterPushDevice\x12,.starling.api.v1.UnregisterPushDeviceRequest\x1a-.starling.api.v1.UnregisterPushDeviceResponse\x12d\n\x0fListPushDevices\x12\'.starling.api.v1.ListPushDevicesRequest\x1a(.starling.api.v1.ListPushDevicesResponse\x12O\n\x08TestPush\x12 .starling.api.v1.TestPushRequest\x1a!.starling.api.v1.TestPushResponse2\xc3\x02\n\x13NotificationService\x12b\n\x12GetPushPreferences\x12*.starling.api.v1.GetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12b\n\x12SetPushPreferences\x12*.starling.api.v1.SetPushPreferencesRequest\x1a .starling.api.v1.PushPreferences\x12d\n\x0fListPushResults\x12\'.starling.api.v1.ListPushResultsRequest\x1a(.starling.api.v1.ListPushResultsResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
     [
         timestamp_pb.desc(),
     ],

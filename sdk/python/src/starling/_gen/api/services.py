@@ -326,9 +326,9 @@ class MessageService:
         messages: Sequence[pb.Message] | Sequence[Mapping[str, Any]] = (),
     ) -> pb.ImportMessagesResponse:
         """Imports messages from another chat system with their original senders and times. They trigger no
-        webhooks and do not count as unread. Send them oldest first, to a new room or one whose last event is
-        older. Each message has a separate result, and repeating an import changes nothing. Requires act_as and
-        the scope manage.
+        webhooks and do not count as unread. Send them oldest first, to a room whose last event is older. Unless
+        it is a direct conversation, create it first, with CreateRoom and its time. Each message has a separate
+        result, and repeating an import changes nothing. Requires act_as and the scope manage.
 
         Args:
             messages: Up to 200. Each requires user, time and client_msg_id. kind defaults to KIND_MESSAGE and
@@ -533,7 +533,8 @@ class MessageService:
         user: str = "",
         page_token: str = "",
     ) -> pb.ListScheduledMessagesResponse:
-        """Lists a user's scheduled messages. An empty page is not always the last.
+        """Lists a user's scheduled messages, and those that were refused when they were due. An empty page is not
+        always the last.
         """
         return self._transport.call(Method("starling.api.v1.MessageService/ListScheduledMessages", pb.ListScheduledMessagesResponse, "read"), _build(pb.ListScheduledMessagesRequest, user=user, page_token=page_token))
 
@@ -1432,14 +1433,20 @@ class AppService:
         app: str = "",
         rule: pb.Rule | Mapping[str, Any] | None = None,
         first: bool = False,
+        fewer_copies: bool = False,
+        exception: bool = False,
     ) -> pb.ListRulesResponse:
-        """Adds a placement rule, or replaces the rule with the same pattern. Existing rooms do not move.
-        Operators only.
+        """Adds a placement rule, or replaces the rule with the same pattern. With allow or forbid, the cluster
+        then moves the app's rooms that break a rule. Operators only.
 
         Args:
             first: Evaluates a new rule first instead of last.
+            fewer_copies: Accepts that older rooms no longer survive the failure of a node once they have moved.
+                Without it, such a rule is refused.
+            exception: Accepts that a narrower rule lets rooms be stored against the allow or forbid of a broader
+                one. Without it, such a pair of rules is refused.
         """
-        return self._transport.call(Method("starling.api.v1.AppService/SetRule", pb.ListRulesResponse, "once"), _build(pb.SetRuleRequest, app=app, rule=rule, first=first))
+        return self._transport.call(Method("starling.api.v1.AppService/SetRule", pb.ListRulesResponse, "once"), _build(pb.SetRuleRequest, app=app, rule=rule, first=first, fewer_copies=fewer_copies, exception=exception))
 
     def delete_rule(
         self,
@@ -1447,7 +1454,8 @@ class AppService:
         app: str = "",
         pattern: str = "",
     ) -> pb.ListRulesResponse:
-        """Deletes a placement rule. Existing rooms do not move. Operators only.
+        """Deletes a placement rule. Existing rooms move only if they then break the allow or forbid of another
+        rule. Operators only.
 
         Args:
             pattern: The rule's pattern, exactly as it was set.
@@ -2172,6 +2180,8 @@ class FunctionService:
         rooms: Sequence[str] = (),
         fail_closed: bool = False,
         secrets: Sequence[pb.FunctionSecret] | Sequence[Mapping[str, Any]] = (),
+        fail_open: bool = False,
+        fail_open_at_sites: bool = False,
     ) -> pb.DeployFunctionResponse:
         """Builds and checks a file, and makes it the active version. After an error the previous version keeps
         running. It also requires the scopes read and send.
@@ -2183,10 +2193,13 @@ class FunctionService:
             upload_id: A complete upload of such a file, or of a WASI module.
             hosts: What fetch may call: HOST, HOST:PORT or *.DOMAIN.
             rooms: Prefixes of the names of the rooms that trigger the function. Defaults to all rooms.
-            fail_closed: Rejects a send if beforeSend fails. The default allows it.
+            fail_closed: Refuses a send if beforeSend fails, also at sites. In an app with sites, a new beforeSend
+                with hosts needs this, fail_open or fail_open_at_sites.
             secrets: Secrets to add or replace together with the code. Other secrets remain.
+            fail_open: Allows a send if beforeSend fails. By default it is refused.
+            fail_open_at_sites: Like fail_open, but only at sites.
         """
-        return self._transport.call(Method("starling.api.v1.FunctionService/DeployFunction", pb.DeployFunctionResponse, "once"), _build(pb.DeployFunctionRequest, app=app, name=name, filename=filename, source=source, upload_id=upload_id, hosts=hosts, rooms=rooms, fail_closed=fail_closed, secrets=secrets))
+        return self._transport.call(Method("starling.api.v1.FunctionService/DeployFunction", pb.DeployFunctionResponse, "once"), _build(pb.DeployFunctionRequest, app=app, name=name, filename=filename, source=source, upload_id=upload_id, hosts=hosts, rooms=rooms, fail_closed=fail_closed, secrets=secrets, fail_open=fail_open, fail_open_at_sites=fail_open_at_sites))
 
     def rollback_function(
         self,
@@ -2617,6 +2630,7 @@ class PushService:
         apns: pb.ApnsSetup | Mapping[str, Any] | None = None,
         fcm: pb.FcmSetup | Mapping[str, Any] | None = None,
         remove: Sequence[str] = (),
+        shared_devices: bool | None = None,
     ) -> pb.PushConfig:
         """Changes an app's push settings. The first call enables push.
 
@@ -2626,8 +2640,10 @@ class PushService:
                 apps and for rooms bound to regions, and otherwise text.
             webpush: Each of these replaces all settings of its provider.
             remove: Providers to turn off: webpush, apns or fcm. Their devices stay registered.
+            shared_devices: Makes registrations shared by default, for an app in which several users can be signed
+                in at once. Requires feature level 8.
         """
-        return self._transport.call(Method("starling.api.v1.PushService/ConfigurePush", pb.PushConfig, "once"), _build(pb.ConfigurePushRequest, app=app, privacy=privacy, webpush=webpush, apns=apns, fcm=fcm, remove=remove))
+        return self._transport.call(Method("starling.api.v1.PushService/ConfigurePush", pb.PushConfig, "once"), _build(pb.ConfigurePushRequest, app=app, privacy=privacy, webpush=webpush, apns=apns, fcm=fcm, remove=remove, shared_devices=shared_devices))
 
     def get_push_key(
         self,
@@ -2650,6 +2666,7 @@ class PushService:
         exclusive: bool = False,
         thread_badge: bool = False,
         topic: str = "",
+        shared: bool = False,
     ) -> pb.PushDevice:
         """Adds a device, or replaces the one with the same name.
 
@@ -2663,11 +2680,13 @@ class PushService:
             auth: The authentication secret of such a subscription, in base64url.
             environment: For apns: production (the default) or sandbox.
             fid: For fcm: the address is a Firebase installation ID.
-            exclusive: Removes the devices with this address from the app's other users.
+            exclusive: Removes the devices with this address from the app's other users. From feature level 8,
+                that is the default for a new or changed registration.
             thread_badge: Counts unread thread replies in the badge. Set it if the app can mark threads as read.
             topic: For apns: the bundle ID. Defaults to the topic of the app's settings.
+            shared: Leaves the address with other users, for an app in which several can be signed in at once.
         """
-        return self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge, topic=topic))
+        return self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge, topic=topic, shared=shared))
 
     def unregister_push_device(
         self,
@@ -2957,6 +2976,7 @@ class SiteService:
         signer_chain: str = "",
         signer_key: str = "",
         limited: bool = False,
+        exception: bool = False,
     ) -> pb.AddSiteResponse:
         """Adds a site, or gives it more apps or nodes. The site's groups and the rule for SITE/* are created when
         its first node joins.
@@ -2972,8 +2992,10 @@ class SiteService:
                 a new or removed site, and ignored if it lacks no node.
             signer_key: The private key of the signer, in PEM.
             limited: Limits a new site to its own rooms and users, for good. It needs feature level 4.
+            exception: Exempts the site's rooms from the apps' residency rules. Without it, the site cannot get an
+                app whose residency rule covers them.
         """
-        return self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key, limited=limited))
+        return self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key, limited=limited, exception=exception))
 
     def remove_site(
         self,
@@ -3536,9 +3558,9 @@ class AsyncMessageService:
         messages: Sequence[pb.Message] | Sequence[Mapping[str, Any]] = (),
     ) -> pb.ImportMessagesResponse:
         """Imports messages from another chat system with their original senders and times. They trigger no
-        webhooks and do not count as unread. Send them oldest first, to a new room or one whose last event is
-        older. Each message has a separate result, and repeating an import changes nothing. Requires act_as and
-        the scope manage.
+        webhooks and do not count as unread. Send them oldest first, to a room whose last event is older. Unless
+        it is a direct conversation, create it first, with CreateRoom and its time. Each message has a separate
+        result, and repeating an import changes nothing. Requires act_as and the scope manage.
 
         Args:
             messages: Up to 200. Each requires user, time and client_msg_id. kind defaults to KIND_MESSAGE and
@@ -3743,7 +3765,8 @@ class AsyncMessageService:
         user: str = "",
         page_token: str = "",
     ) -> pb.ListScheduledMessagesResponse:
-        """Lists a user's scheduled messages. An empty page is not always the last.
+        """Lists a user's scheduled messages, and those that were refused when they were due. An empty page is not
+        always the last.
         """
         return await self._transport.call(Method("starling.api.v1.MessageService/ListScheduledMessages", pb.ListScheduledMessagesResponse, "read"), _build(pb.ListScheduledMessagesRequest, user=user, page_token=page_token))
 
@@ -4642,14 +4665,20 @@ class AsyncAppService:
         app: str = "",
         rule: pb.Rule | Mapping[str, Any] | None = None,
         first: bool = False,
+        fewer_copies: bool = False,
+        exception: bool = False,
     ) -> pb.ListRulesResponse:
-        """Adds a placement rule, or replaces the rule with the same pattern. Existing rooms do not move.
-        Operators only.
+        """Adds a placement rule, or replaces the rule with the same pattern. With allow or forbid, the cluster
+        then moves the app's rooms that break a rule. Operators only.
 
         Args:
             first: Evaluates a new rule first instead of last.
+            fewer_copies: Accepts that older rooms no longer survive the failure of a node once they have moved.
+                Without it, such a rule is refused.
+            exception: Accepts that a narrower rule lets rooms be stored against the allow or forbid of a broader
+                one. Without it, such a pair of rules is refused.
         """
-        return await self._transport.call(Method("starling.api.v1.AppService/SetRule", pb.ListRulesResponse, "once"), _build(pb.SetRuleRequest, app=app, rule=rule, first=first))
+        return await self._transport.call(Method("starling.api.v1.AppService/SetRule", pb.ListRulesResponse, "once"), _build(pb.SetRuleRequest, app=app, rule=rule, first=first, fewer_copies=fewer_copies, exception=exception))
 
     async def delete_rule(
         self,
@@ -4657,7 +4686,8 @@ class AsyncAppService:
         app: str = "",
         pattern: str = "",
     ) -> pb.ListRulesResponse:
-        """Deletes a placement rule. Existing rooms do not move. Operators only.
+        """Deletes a placement rule. Existing rooms move only if they then break the allow or forbid of another
+        rule. Operators only.
 
         Args:
             pattern: The rule's pattern, exactly as it was set.
@@ -5382,6 +5412,8 @@ class AsyncFunctionService:
         rooms: Sequence[str] = (),
         fail_closed: bool = False,
         secrets: Sequence[pb.FunctionSecret] | Sequence[Mapping[str, Any]] = (),
+        fail_open: bool = False,
+        fail_open_at_sites: bool = False,
     ) -> pb.DeployFunctionResponse:
         """Builds and checks a file, and makes it the active version. After an error the previous version keeps
         running. It also requires the scopes read and send.
@@ -5393,10 +5425,13 @@ class AsyncFunctionService:
             upload_id: A complete upload of such a file, or of a WASI module.
             hosts: What fetch may call: HOST, HOST:PORT or *.DOMAIN.
             rooms: Prefixes of the names of the rooms that trigger the function. Defaults to all rooms.
-            fail_closed: Rejects a send if beforeSend fails. The default allows it.
+            fail_closed: Refuses a send if beforeSend fails, also at sites. In an app with sites, a new beforeSend
+                with hosts needs this, fail_open or fail_open_at_sites.
             secrets: Secrets to add or replace together with the code. Other secrets remain.
+            fail_open: Allows a send if beforeSend fails. By default it is refused.
+            fail_open_at_sites: Like fail_open, but only at sites.
         """
-        return await self._transport.call(Method("starling.api.v1.FunctionService/DeployFunction", pb.DeployFunctionResponse, "once"), _build(pb.DeployFunctionRequest, app=app, name=name, filename=filename, source=source, upload_id=upload_id, hosts=hosts, rooms=rooms, fail_closed=fail_closed, secrets=secrets))
+        return await self._transport.call(Method("starling.api.v1.FunctionService/DeployFunction", pb.DeployFunctionResponse, "once"), _build(pb.DeployFunctionRequest, app=app, name=name, filename=filename, source=source, upload_id=upload_id, hosts=hosts, rooms=rooms, fail_closed=fail_closed, secrets=secrets, fail_open=fail_open, fail_open_at_sites=fail_open_at_sites))
 
     async def rollback_function(
         self,
@@ -5827,6 +5862,7 @@ class AsyncPushService:
         apns: pb.ApnsSetup | Mapping[str, Any] | None = None,
         fcm: pb.FcmSetup | Mapping[str, Any] | None = None,
         remove: Sequence[str] = (),
+        shared_devices: bool | None = None,
     ) -> pb.PushConfig:
         """Changes an app's push settings. The first call enables push.
 
@@ -5836,8 +5872,10 @@ class AsyncPushService:
                 apps and for rooms bound to regions, and otherwise text.
             webpush: Each of these replaces all settings of its provider.
             remove: Providers to turn off: webpush, apns or fcm. Their devices stay registered.
+            shared_devices: Makes registrations shared by default, for an app in which several users can be signed
+                in at once. Requires feature level 8.
         """
-        return await self._transport.call(Method("starling.api.v1.PushService/ConfigurePush", pb.PushConfig, "once"), _build(pb.ConfigurePushRequest, app=app, privacy=privacy, webpush=webpush, apns=apns, fcm=fcm, remove=remove))
+        return await self._transport.call(Method("starling.api.v1.PushService/ConfigurePush", pb.PushConfig, "once"), _build(pb.ConfigurePushRequest, app=app, privacy=privacy, webpush=webpush, apns=apns, fcm=fcm, remove=remove, shared_devices=shared_devices))
 
     async def get_push_key(
         self,
@@ -5860,6 +5898,7 @@ class AsyncPushService:
         exclusive: bool = False,
         thread_badge: bool = False,
         topic: str = "",
+        shared: bool = False,
     ) -> pb.PushDevice:
         """Adds a device, or replaces the one with the same name.
 
@@ -5873,11 +5912,13 @@ class AsyncPushService:
             auth: The authentication secret of such a subscription, in base64url.
             environment: For apns: production (the default) or sandbox.
             fid: For fcm: the address is a Firebase installation ID.
-            exclusive: Removes the devices with this address from the app's other users.
+            exclusive: Removes the devices with this address from the app's other users. From feature level 8,
+                that is the default for a new or changed registration.
             thread_badge: Counts unread thread replies in the badge. Set it if the app can mark threads as read.
             topic: For apns: the bundle ID. Defaults to the topic of the app's settings.
+            shared: Leaves the address with other users, for an app in which several can be signed in at once.
         """
-        return await self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge, topic=topic))
+        return await self._transport.call(Method("starling.api.v1.PushService/RegisterPushDevice", pb.PushDevice, "repeatable"), _build(pb.RegisterPushDeviceRequest, user=user, device=device, provider=provider, address=address, p256dh=p256dh, auth=auth, environment=environment, fid=fid, exclusive=exclusive, thread_badge=thread_badge, topic=topic, shared=shared))
 
     async def unregister_push_device(
         self,
@@ -6167,6 +6208,7 @@ class AsyncSiteService:
         signer_chain: str = "",
         signer_key: str = "",
         limited: bool = False,
+        exception: bool = False,
     ) -> pb.AddSiteResponse:
         """Adds a site, or gives it more apps or nodes. The site's groups and the rule for SITE/* are created when
         its first node joins.
@@ -6182,8 +6224,10 @@ class AsyncSiteService:
                 a new or removed site, and ignored if it lacks no node.
             signer_key: The private key of the signer, in PEM.
             limited: Limits a new site to its own rooms and users, for good. It needs feature level 4.
+            exception: Exempts the site's rooms from the apps' residency rules. Without it, the site cannot get an
+                app whose residency rule covers them.
         """
-        return await self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key, limited=limited))
+        return await self._transport.call(Method("starling.api.v1.SiteService/AddSite", pb.AddSiteResponse, "once"), _build(pb.AddSiteRequest, site=site, apps=apps, nodes=nodes, groups=groups, life_s=life_s, chat_page=chat_page, signer_chain=signer_chain, signer_key=signer_key, limited=limited, exception=exception))
 
     async def remove_site(
         self,

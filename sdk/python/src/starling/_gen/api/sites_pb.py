@@ -259,7 +259,7 @@ class ListSitesResponse(Message[_ListSitesResponseFields]):
 
         sites: list[Site]
 
-_AddSiteRequestFields: TypeAlias = Literal["site", "apps", "nodes", "groups", "life_s", "chat_page", "signer_chain", "signer_key", "limited"]
+_AddSiteRequestFields: TypeAlias = Literal["site", "apps", "nodes", "groups", "life_s", "chat_page", "signer_chain", "signer_key", "limited", "exception"]
 
 class AddSiteRequest(Message[_AddSiteRequestFields]):
     """
@@ -326,9 +326,16 @@ class AddSiteRequest(Message[_AddSiteRequestFields]):
             ```proto
             bool limited = 9;
             ```
+        exception:
+            Exempts the site's rooms from the apps' residency rules. Without it, the
+            site cannot get an app whose residency rule covers them.
+
+            ```proto
+            bool exception = 10;
+            ```
     """
 
-    __slots__ = ("site", "apps", "nodes", "groups", "life_s", "chat_page", "signer_chain", "signer_key", "limited")
+    __slots__ = ("site", "apps", "nodes", "groups", "life_s", "chat_page", "signer_chain", "signer_key", "limited", "exception")
 
     if TYPE_CHECKING:
 
@@ -344,6 +351,7 @@ class AddSiteRequest(Message[_AddSiteRequestFields]):
             signer_chain: str = "",
             signer_key: str = "",
             limited: bool = False,
+            exception: bool = False,
         ) -> None:
             pass
 
@@ -356,6 +364,7 @@ class AddSiteRequest(Message[_AddSiteRequestFields]):
         signer_chain: str
         signer_key: str
         limited: bool
+        exception: bool
 
 _AddSiteResponseFields: TypeAlias = Literal["site", "tokens"]
 
@@ -661,7 +670,7 @@ class RecoveredSiteGroup(Message[_RecoveredSiteGroupFields]):
 
 
 _DESC = file_desc(
-    b'\n\x0bsites.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"\x85\x05\n\x04Site\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n\x04apps\x18\x03 \x03(\tR\x04apps\x12\x14\n\x05nodes\x18\x04 \x03(\tR\x05nodes\x12\x1a\n\x08releases\x18( \x03(\tR\x08releases\x12\x1a\n\x08outdated\x18) \x01(\x08R\x08outdated\x12\x18\n\x07limited\x18* \x01(\x08R\x07limited\x12\x12\n\x04link\x18\x05 \x01(\tR\x04link\x12\x15\n\x06rtt_ms\x18\x06 \x01(\x01R\x05rttMs\x12=\n\x0clast_contact\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastContact\x12)\n\x0equeued_at_site\x18\x08 \x01(\rH\x00R\x0cqueuedAtSite\x88\x01\x01\x12+\n\x0fqueued_for_site\x18\t \x01(\rH\x01R\rqueuedForSite\x88\x01\x01\x12?\n\roffline_until\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x0cofflineUntil\x12#\n\roffline_limit\x18\x0b \x01(\tR\x0cofflineLimit\x12\x16\n\x06groups\x18\x0c \x03(\rR\x06groups\x12\x1a\n\x08uncopied\x18\r \x03(\rR\x08uncopied\x12 \n\x0bunrecovered\x18\x0e \x03(\rR\x0bunrecovered\x12\x1c\n\tsuccessor\x18\x0f \x01(\tR\tsuccessor\x12\x14\n\x05ready\x18\x10 \x01(\x08R\x05readyB\x11\n\x0f_queued_at_siteB\x12\n\x10_queued_for_site"&\n\x10ListSitesRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site"@\n\x11ListSitesResponse\x12+\n\x05sites\x18\x01 \x03(\x0b2\x15.starling.api.v1.SiteR\x05sites"\xf6\x01\n\x0eAddSiteRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site\x12\x12\n\x04apps\x18\x02 \x03(\tR\x04apps\x12\x14\n\x05nodes\x18\x03 \x01(\rR\x05nodes\x12\x16\n\x06groups\x18\x04 \x01(\rR\x06groups\x12\x15\n\x06life_s\x18\x05 \x01(\rR\x05lifeS\x12\x1b\n\tchat_page\x18\x06 \x01(\x08R\x08chatPage\x12!\n\x0csigner_chain\x18\x07 \x01(\tR\x0bsignerChain\x12\x1d\n\nsigner_key\x18\x08 \x01(\tR\tsignerKey\x12\x18\n\x07limited\x18\t \x01(\x08R\x07limited"T\n\x0fAddSiteResponse\x12)\n\x04site\x18\x01 \x01(\x0b2\x15.starling.api.v1.SiteR\x04site\x12\x16\n\x06tokens\x18\x02 \x03(\tR\x06tokens"s\n\x11RemoveSiteRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site\x12\x1c\n\tsuccessor\x18\x02 \x01(\tR\tsuccessor\x12\x14\n\x05force\x18\x03 \x01(\x08R\x05force\x12\x16\n\x06stolen\x18\x04 \x01(\x08R\x06stolen"x\n\x12RemoveSiteResponse\x12)\n\x04site\x18\x01 \x01(\x0b2\x15.starling.api.v1.SiteR\x04site\x127\n\x07exposed\x18\x02 \x03(\x0b2\x1d.starling.api.v1.SiteExposureR\x07exposed"L\n\x0cSiteExposure\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04what\x18\x02 \x01(\tR\x04what\x12\x16\n\x06action\x18\x03 \x01(\tR\x06action"(\n\x12RecoverSiteRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site"R\n\x13RecoverSiteResponse\x12;\n\x06groups\x18\x01 \x03(\x0b2#.starling.api.v1.RecoveredSiteGroupR\x06groups"\xa7\x01\n\x12RecoveredSiteGroup\x12\x14\n\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n\x05rooms\x18\x03 \x01(\rR\x05rooms\x12;\n\x0blast_change\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\nlastChange\x12\x14\n\x05empty\x18\x05 \x01(\x08R\x05empty2\xe0\x02\n\x0bSiteService\x12R\n\tListSites\x12!.starling.api.v1.ListSitesRequest\x1a".starling.api.v1.ListSitesResponse\x12L\n\x07AddSite\x12\x1f.starling.api.v1.AddSiteRequest\x1a .starling.api.v1.AddSiteResponse\x12U\n\nRemoveSite\x12".starling.api.v1.RemoveSiteRequest\x1a#.starling.api.v1.RemoveSiteResponse\x12X\n\x0bRecoverSite\x12#.starling.api.v1.RecoverSiteRequest\x1a$.starling.api.v1.RecoverSiteResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
+    b'\n\x0bsites.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto"\x85\x05\n\x04Site\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n\x04apps\x18\x03 \x03(\tR\x04apps\x12\x14\n\x05nodes\x18\x04 \x03(\tR\x05nodes\x12\x1a\n\x08releases\x18( \x03(\tR\x08releases\x12\x1a\n\x08outdated\x18) \x01(\x08R\x08outdated\x12\x18\n\x07limited\x18* \x01(\x08R\x07limited\x12\x12\n\x04link\x18\x05 \x01(\tR\x04link\x12\x15\n\x06rtt_ms\x18\x06 \x01(\x01R\x05rttMs\x12=\n\x0clast_contact\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastContact\x12)\n\x0equeued_at_site\x18\x08 \x01(\rH\x00R\x0cqueuedAtSite\x88\x01\x01\x12+\n\x0fqueued_for_site\x18\t \x01(\rH\x01R\rqueuedForSite\x88\x01\x01\x12?\n\roffline_until\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x0cofflineUntil\x12#\n\roffline_limit\x18\x0b \x01(\tR\x0cofflineLimit\x12\x16\n\x06groups\x18\x0c \x03(\rR\x06groups\x12\x1a\n\x08uncopied\x18\r \x03(\rR\x08uncopied\x12 \n\x0bunrecovered\x18\x0e \x03(\rR\x0bunrecovered\x12\x1c\n\tsuccessor\x18\x0f \x01(\tR\tsuccessor\x12\x14\n\x05ready\x18\x10 \x01(\x08R\x05readyB\x11\n\x0f_queued_at_siteB\x12\n\x10_queued_for_site"&\n\x10ListSitesRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site"@\n\x11ListSitesResponse\x12+\n\x05sites\x18\x01 \x03(\x0b2\x15.starling.api.v1.SiteR\x05sites"\x94\x02\n\x0eAddSiteRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site\x12\x12\n\x04apps\x18\x02 \x03(\tR\x04apps\x12\x14\n\x05nodes\x18\x03 \x01(\rR\x05nodes\x12\x16\n\x06groups\x18\x04 \x01(\rR\x06groups\x12\x15\n\x06life_s\x18\x05 \x01(\rR\x05lifeS\x12\x1b\n\tchat_page\x18\x06 \x01(\x08R\x08chatPage\x12!\n\x0csigner_chain\x18\x07 \x01(\tR\x0bsignerChain\x12\x1d\n\nsigner_key\x18\x08 \x01(\tR\tsignerKey\x12\x18\n\x07limited\x18\t \x01(\x08R\x07limited\x12\x1c\n\texception\x18\n \x01(\x08R\texception"T\n\x0fAddSiteResponse\x12)\n\x04site\x18\x01 \x01(\x0b2\x15.starling.api.v1.SiteR\x04site\x12\x16\n\x06tokens\x18\x02 \x03(\tR\x06tokens"s\n\x11RemoveSiteRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site\x12\x1c\n\tsuccessor\x18\x02 \x01(\tR\tsuccessor\x12\x14\n\x05force\x18\x03 \x01(\x08R\x05force\x12\x16\n\x06stolen\x18\x04 \x01(\x08R\x06stolen"x\n\x12RemoveSiteResponse\x12)\n\x04site\x18\x01 \x01(\x0b2\x15.starling.api.v1.SiteR\x04site\x127\n\x07exposed\x18\x02 \x03(\x0b2\x1d.starling.api.v1.SiteExposureR\x07exposed"L\n\x0cSiteExposure\x12\x10\n\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n\x04what\x18\x02 \x01(\tR\x04what\x12\x16\n\x06action\x18\x03 \x01(\tR\x06action"(\n\x12RecoverSiteRequest\x12\x12\n\x04site\x18\x01 \x01(\tR\x04site"R\n\x13RecoverSiteResponse\x12;\n\x06groups\x18\x01 \x03(\x0b2#.starling.api.v1.RecoveredSiteGroupR\x06groups"\xa7\x01\n\x12RecoveredSiteGroup\x12\x14\n\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n\x05rooms\x18\x03 \x01(\rR\x05rooms\x12;\n\x0blast_change\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\nlastChange\x12\x14\n\x05empty\x18\x05 \x01(\x08R\x05empty2\xe0\x02\n\x0bSiteService\x12R\n\tListSites\x12!.starling.api.v1.ListSitesRequest\x1a".starling.api.v1.ListSitesResponse\x12L\n\x07AddSite\x12\x1f.starling.api.v1.AddSiteRequest\x1a .starling.api.v1.AddSiteResponse\x12U\n\nRemoveSite\x12".starling.api.v1.RemoveSiteRequest\x1a#.starling.api.v1.RemoveSiteResponse\x12X\n\x0bRecoverSite\x12#.starling.api.v1.RecoverSiteRequest\x1a$.starling.api.v1.RecoverSiteResponseB.Z,github.com/starling-im/starling/api/v1;apiv1b\x06proto3',
     [
         timestamp_pb.desc(),
     ],

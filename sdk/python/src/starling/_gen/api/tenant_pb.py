@@ -44,8 +44,7 @@ class Issuer(Message[_IssuerFields]):
             string jwks_uri = 2;
             ```
         audiences:
-            A token must name one of these. If there is none, every token of the issuer
-            is accepted.
+            Required. A token must name one of these.
 
             ```proto
             repeated string audiences = 3;
