@@ -27,7 +27,7 @@ func protoFields(t *testing.T, message string) (names []string) {
 
 // otherValues has a value for each app setting that is not its default.
 var otherValues = map[string]string{
-	"edit_s": "61", "recall_s": "0", "keep_s": "3600", "keep_messages": "50", "guests": "true", "devices": `"one"`, "sealed": "true",
+	"edit_s": "61", "recall_s": "0", "keep_s": "3600", "keep_messages": "50", "guests": "true", "devices": `"one"`,
 	"origins": `"HTTPS://Shop.example.org:443/, http://localhost:3000"`, "reserved_rooms": `"order-*, news"`, "chat_page": "true",
 	"stream_unchecked": "true", "user_search": `"users"`, "lock_profiles": "true", "ignore_profile_claims": "true", "link_previews": "true",
 	"calls": "true", "e2ee": "true", "turn_urls": `"turn:turn.example.org:3478"`, "locality": "false", "default_rooms": `"general,random"`, "user_invites": "true",
@@ -38,7 +38,8 @@ var otherValues = map[string]string{
 func TestAppCoversAPI(t *testing.T) {
 	r := newApp().(*kind[app])
 	for _, name := range protoFields(t, "AppSettings") {
-		if !slices.Contains(r.settings(), name) || r.defaults[name] == nil || otherValues[name] == "" {
+		resets := r.defaults[name] != nil && otherValues[name] != ""
+		if !slices.Contains(r.settings(), name) || !resets && !slices.Contains(r.kept, name) {
 			t.Errorf("the app setting %s needs an attribute and a default in app.go, and an entry in otherValues", name)
 		}
 	}
@@ -67,6 +68,16 @@ func TestRemovedAppSettings(t *testing.T) {
 	if got := w.run("apps", "show", "shop", "--json"); got != fresh {
 		t.Fatalf("the app is %s, want %s", got, fresh)
 	}
+}
+
+// TestRemovedSealed requires that only an explicit false turns encryption at rest off.
+func TestRemovedSealed(t *testing.T) {
+	w := newWorkspace(startMesh(t, "--regions", "fra"))
+	w.apply(shopApp("sealed = true"))
+	w.apply(shopApp("guests = true"))
+	w.shows("apps show shop", `"sealed":true`, `"guests":true`)
+	w.apply(shopApp("sealed = false"))
+	w.shows("apps show shop", `"sealed":false`)
 }
 
 // TestUnmanagedAppSettings changes settings outside Terraform.

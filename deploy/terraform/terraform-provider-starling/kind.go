@@ -27,6 +27,8 @@ type kind[T any] struct {
 	fixed map[string]string
 	// defaults are the values to which settings return. The cluster chooses those that are not listed.
 	defaults map[string]attr.Value
+	// kept are settings that keep their value when they are removed, because a reset would lift a protection.
+	kept []string
 	// patch says that update and remove leave null settings unchanged, so they get only those that Terraform manages.
 	patch bool
 

@@ -70,7 +70,7 @@ func (r *kind[T]) planOmitted(ctx context.Context, plan, was, config attributes,
 	for _, name := range r.settings() {
 		byDefault, why := r.defaultOf(ctx, name, diags), r.fixed[name]
 		switch {
-		case !config[name].IsNull(), was[name].IsNull(), was[name].Equal(byDefault):
+		case !config[name].IsNull(), was[name].IsNull(), was[name].Equal(byDefault), slices.Contains(r.kept, name):
 		case was[managedAttribute].IsNull() && byDefault.IsKnown() && why == "":
 			doubtful = append(doubtful, name)
 		case !was.manages(name):

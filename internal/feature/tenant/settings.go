@@ -70,8 +70,8 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 	if err := s.checkReserved(ctx, app.ReservedRooms, settings.ReservedRooms); err != nil {
 		return nil, err
 	}
-	if settings.Sealed != app.Sealed { // below level 8, a node with a key turns it on again
-		settings.Unsealed = app.Sealed && s.cfg.Directory.AwaitLevel(ctx, directory.LevelRelease08)
+	if slices.Contains(a.Settings, "sealed=no") || settings.Sealed { // also before the app's first key
+		settings.Unsealed = !settings.Sealed && s.cfg.Directory.AwaitLevel(ctx, directory.LevelRelease08)
 	}
 	if settings.ChatPage && a.App == directory.SystemApp {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the system app %q cannot have a chat page", a.App)

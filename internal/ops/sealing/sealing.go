@@ -54,6 +54,10 @@ func (s *Service) Run(ctx context.Context) error {
 
 func (s *Service) isDue(name string) bool {
 	c := s.cfg.Cluster
+	// During a rolling upgrade, nodes without the key must keep working, and a rollback must find the app unchanged.
+	if !c.Supports(directory.LevelRelease08) {
+		return false
+	}
 	app, exists := c.State().App(name)
 	return exists && !app.Sealed && !app.Unsealed && !c.AtSite() && s.cfg.Keys.Ring().Has(name, c.Now())
 }
