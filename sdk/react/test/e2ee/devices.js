@@ -70,7 +70,7 @@ test('members see and control who can read', async (t) => {
     await say(alice, 'after the removal')
     await alice.close()
     const node = await startFirstNode('restored', '--regions', 'fra', '--no-app')
-    await node.cli('backup', 'restore', '--from', archive, '--homes', 'fra')
+    await node.cli('backup', 'restore', '--from', archive, '--homes', 'fra', '--live')
     const returned = await bob.newTab({ node, room })
     await say(returned, 'I am back')
     const owner = await alice.newTab({ node, room })
