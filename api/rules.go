@@ -42,5 +42,7 @@ func (service) SetRule(ctx context.Context, r *apiv1.SetRuleRequest) (*apiv1.Lis
 }
 
 func (service) DeleteRule(ctx context.Context, r *apiv1.DeleteRuleRequest) (*apiv1.ListRulesResponse, error) {
-	return rulesOf(ctx, admin.DeleteRule, admin.DeleteRuleArgs{ID: rand.Text(), App: r.App, Pattern: r.Pattern})
+	return rulesOf(ctx, admin.DeleteRule, admin.DeleteRuleArgs{
+		ID: rand.Text(), App: r.App, Pattern: r.Pattern, FewerCopies: r.FewerCopies,
+	})
 }

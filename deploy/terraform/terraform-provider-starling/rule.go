@@ -43,7 +43,7 @@ func newRule() resource.Resource {
 				"forbid":  names("The regions that must not store the rooms."),
 				"transit": yes("Allows clients to connect through nodes in other regions."),
 
-				"fewer_copies": schema.BoolAttribute{Optional: true, MarkdownDescription: "Accepts that older rooms no longer survive the failure of a node once they have moved."},
+				"fewer_copies": schema.BoolAttribute{Optional: true, MarkdownDescription: "Accepts that older rooms no longer survive the failure of a node once they have moved. To use it for destroying the rule, apply it first."},
 				"exception":    schema.BoolAttribute{Optional: true, MarkdownDescription: "Accepts that a narrower rule lets rooms be stored against the `allow` or `forbid` of a broader one."},
 			},
 		},
@@ -56,7 +56,8 @@ func newRule() resource.Resource {
 		},
 		update: func(ctx context.Context, m *mesh, is, _ *rule) error { return set(ctx, m, is) },
 		remove: func(ctx context.Context, m *mesh, is *rule) error {
-			return m.call(ctx, "AppService/DeleteRule", fields{"app": is.App, "pattern": is.Pattern}, &struct{}{})
+			request := fields{"app": is.App, "pattern": is.Pattern, "fewerCopies": is.FewerCopies}
+			return m.call(ctx, "AppService/DeleteRule", request, &struct{}{})
 		},
 	}
 }

@@ -67,17 +67,23 @@ func (c *Contradiction) equal(other *Contradiction) bool {
 }
 
 // CheckRules returns the first contradiction in an app's rules that none of the accepted lists has, or nil.
+// One that hides a rule takes precedence, because no exception may accept it.
 func CheckRules(rules []directory.Rule, accepted ...[]directory.Rule) *Contradiction {
 	var known []*Contradiction
 	for _, list := range accepted {
 		known = append(known, contradictions(list)...)
 	}
+	var first *Contradiction
 	for _, c := range contradictions(rules) {
-		if !slices.ContainsFunc(known, c.equal) {
+		switch {
+		case slices.ContainsFunc(known, c.equal):
+		case c.Hides():
 			return c
+		case first == nil:
+			first = c
 		}
 	}
-	return nil
+	return first
 }
 
 func contradictions(rules []directory.Rule) (all []*Contradiction) {

@@ -28,6 +28,7 @@ func TestCheckRules(t *testing.T) {
 		{"", "eu/x eu/*=fra", "eu/x over eu/*"},
 		{"", "eu/x=iad eu/*=fra", "eu/x over eu/*"},
 		{"", "eu/* eu/x=fra", "eu/* hides eu/x"},
+		{"", "us/x us/*=iad eu/* eu/x=fra", "eu/* hides eu/x"},
 		{"", "*=fra eu/*", ""},
 		{"", "us/*=iad *=fra!", ""},
 		{"", "us/* *=fra!", "us/* over *"},

@@ -12147,7 +12147,10 @@ type DeleteRuleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	// The rule's pattern, exactly as it was set.
-	Pattern       string `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern string `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// Accepts that rooms to which a residency rule then applies no longer survive
+	// the failure of a node once they have moved.
+	FewerCopies   bool `protobuf:"varint,3,opt,name=fewer_copies,json=fewerCopies,proto3" json:"fewer_copies,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12194,6 +12197,13 @@ func (x *DeleteRuleRequest) GetPattern() string {
 		return x.Pattern
 	}
 	return ""
+}
+
+func (x *DeleteRuleRequest) GetFewerCopies() bool {
+	if x != nil {
+		return x.FewerCopies
+	}
+	return false
 }
 
 // GetMeshRequest requests the current state of the cluster.
@@ -14425,10 +14435,11 @@ const file_api_proto_rawDesc = "" +
 	"\x04rule\x18\x02 \x01(\v2\x15.starling.api.v1.RuleR\x04rule\x12\x14\n" +
 	"\x05first\x18\x03 \x01(\bR\x05first\x12!\n" +
 	"\ffewer_copies\x18\x04 \x01(\bR\vfewerCopies\x12\x1c\n" +
-	"\texception\x18\x05 \x01(\bR\texception\"?\n" +
+	"\texception\x18\x05 \x01(\bR\texception\"b\n" +
 	"\x11DeleteRuleRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
-	"\apattern\x18\x02 \x01(\tR\apattern\"\x10\n" +
+	"\apattern\x18\x02 \x01(\tR\apattern\x12!\n" +
+	"\ffewer_copies\x18\x03 \x01(\bR\vfewerCopies\"\x10\n" +
 	"\x0eGetMeshRequest\"\xa2\x01\n" +
 	"\x04Mesh\x12+\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x15.starling.api.v1.NodeR\x05nodes\x12.\n" +

@@ -38,7 +38,11 @@ func (s *Service) startJob(ctx context.Context, by relay.Peer, app string) error
 		return nil
 	}
 	settings := directory.AppSettings{App: app, Settings: directory.Settings{Confining: token}}
-	return s.Directory.Change(ctx, token, by.User, directory.Change{SetApp: settings})
+	err := s.Directory.Change(ctx, token, by.User, directory.Change{SetApp: settings})
+	if err != nil { // the rules have changed already, and the caller may never retry
+		s.localJobs.Store(app, token)
+	}
+	return err
 }
 
 // Run carries out jobs until ctx ends.

@@ -20,7 +20,7 @@ import (
 type ruleChange struct {
 	directory.Change
 	id, app string
-	// rules are the app's rules afterwards.
+	// rules are the app's rules afterwards, or nil if the change leaves them as they are.
 	rules []directory.Rule
 	// confines means that a residency rule can get rooms that it did not have before.
 	confines    bool
@@ -68,11 +68,13 @@ func (s *Service) checkPut(ctx context.Context, a admin.PutRuleArgs) (c ruleChan
 	app, _ := next.App(a.App)
 	c.rules = app.Rules
 	switch found := residency.CheckRules(residency.RulesOf(next, a.App), residency.RulesOf(state, a.App)); {
-	case found == nil || a.Exception:
+	case found == nil:
 		return c, nil
 	case found.Hides():
 		return c, wire.Errorf(wire.CodeConflict,
 			"%v: the narrower rule must come first, so add it as a new rule with --first", found)
+	case a.Exception:
+		return c, nil
 	default:
 		return c, wire.Errorf(wire.CodeConflict,
 			"%v: give both rules those restrictions, or accept that with --exception", found)
@@ -87,20 +89,22 @@ func (s *Service) deleteRule(ctx context.Context, by relay.Peer, a admin.DeleteR
 		return nil, err
 	}
 	app, _ := s.Cluster.State().App(a.App)
-	// The directory refuses an unknown rule, unless the request is a retry.
+	// The directory refuses an unknown rule, unless the request is a retry, which may still have to start the job.
+	later := app.Rules
 	if i := slices.IndexFunc(app.Rules, func(r directory.Rule) bool { return r.Pattern == a.Pattern }); i >= 0 {
 		c.rules = slices.Delete(slices.Clone(app.Rules), i, i+1)
-		c.confines = slices.ContainsFunc(c.rules[i:], func(r directory.Rule) bool {
-			overlaps := residency.Covers(r.Pattern, a.Pattern) || residency.Covers(a.Pattern, r.Pattern)
-			return overlaps && residency.Restricts(r)
-		})
+		later = c.rules[i:]
 	}
+	c.confines = slices.ContainsFunc(later, func(r directory.Rule) bool {
+		overlaps := residency.Covers(r.Pattern, a.Pattern) || residency.Covers(a.Pattern, r.Pattern)
+		return overlaps && residency.Restricts(r)
+	})
 	return s.commit(ctx, by, c)
 }
 
 // preview finds the rooms that a change would misplace.
 func (s *Service) preview(ctx context.Context, c ruleChange) (admin.ConfinePlan, error) {
-	if !c.confines {
+	if !c.confines || c.rules == nil {
 		return Report{}.plan(), nil
 	}
 	rules, err := json.Marshal(c.rules)

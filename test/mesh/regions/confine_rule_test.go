@@ -96,8 +96,21 @@ func TestDeletedExceptionMovesItsRooms(t *testing.T) {
 		w.expect(err, "--fewer-copies")
 		remove.FewerCopies = true
 		call(w, admin.DeleteRule, remove)
+		call(w, admin.DeleteRule, remove) // a retry
 		w.awaitConfined()
 		w.ExpectNextSeq(alice, "hr/jobs", 2)
+	})
+}
+
+func TestExceptionCannotHideAResidencyRule(t *testing.T) {
+	inWorld(t, "fra iad", func(t *testing.T, w *world) {
+		w.StartAll()
+		w.Add("fra", "allow=fra")
+		call(w, admin.PutRule, admin.PutRuleArgs{ID: rand.Text(), App: "demo", Pattern: "hr/*", Homes: "iad"})
+		put := onlyIn("fra", "hr/pay")
+		put.First, put.Exception = false, true
+		_, err := try(w, admin.PutRule, put)
+		w.expect(err, "the narrower rule must come first")
 	})
 }
 

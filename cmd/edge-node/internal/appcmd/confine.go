@@ -227,8 +227,9 @@ func (a *app) putRule(ctx context.Context, request admin.PutRuleArgs, dryRun boo
 	}
 	preview := admin.ConfineArgs{App: request.App, FewerCopies: true, DryRun: true}
 	if _, err := a.moveMisplaced(ctx, preview, plan); err != nil {
-		a.Warn("the rule is in force, and the cluster keeps moving its older rooms; to check on them, run " +
-			shellcmd.Format("edge-node apps confine %s --dry-run", request.App))
+		a.Warn("the rule is in force, but some older rooms have not moved, and below feature level 8 a restart " +
+			"ends their background moves; to finish them, run " +
+			shellcmd.Format("edge-node apps confine %s", request.App))
 	}
 	return nil
 }

@@ -80,6 +80,7 @@ const add = () =>
       ),
       signer: lines('Signer', { hint: 'For a new site, paste the output of edge-node sites signer.' }),
       chatPage: checkbox('Turn on the chat page of these apps', { value: true }),
+      exception: checkbox('Exempt the site’s rooms from residency rules'),
     },
     submit: 'Create',
     async run({ signer, ...values }) {

@@ -189,6 +189,7 @@ export const cluster = {
   Signer: '签发者',
   'For a new site, paste the output of edge-node sites signer.': '新站点请粘贴 edge-node sites signer 的输出。',
   'Turn on the chat page of these apps': '开启这些应用的聊天页面',
+  'Exempt the site’s rooms from residency rules': '使该站点的房间不受数据驻留规则限制',
   'Remove site {0}?': '移除站点 {0}？',
   'Its nodes hand their rooms and files to an ordinary region, and then stop.': '其节点会将房间和文件移交给普通地区，然后停止。',
   'Lock out site {0}?': '封禁站点 {0}？',
