@@ -107,8 +107,12 @@ func (service) CreateRoom(ctx context.Context, r *apiv1.CreateRoomRequest) (*api
 	}
 	var furnish []*wire.Frame
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
+		actAs := r.ActAs
+		if name == room.SettingHold && r.Time == nil { // no user may set it, not even the owner
+			actAs = ""
+		}
 		furnish = append(furnish, &wire.Frame{Body: &wire.Frame_Publish{Publish: &wire.Publish{
-			Room: r.Room, Kind: wire.Kind_KIND_SET, ActAs: r.ActAs, ClientMsgId: partOf(id, name), Content: r.Settings[name], Detail: &wire.Detail{Key: name, SentMs: millis(r.Time)},
+			Room: r.Room, Kind: wire.Kind_KIND_SET, ActAs: actAs, ClientMsgId: partOf(id, name), Content: r.Settings[name], Detail: &wire.Detail{Key: name, SentMs: millis(r.Time)},
 		}}})
 	}
 	for _, user := range r.Members {

@@ -48,6 +48,9 @@ func TestActAsHasTheUsersRights(t *testing.T) {
 		ok(t, setDemo(w.World, "reserved_rooms=board"))
 		expectCode(t, backend, as("bob", setting("board", "hold", "case 7")), wire.CodeForbidden)
 		expectCode(t, backend, as("bob", deletion), wire.CodeForbidden)
+		desk := w.SignInDesk(0)
+		desk.Calls("200", "", "CreateRoom", `{"room":"case","access":"ACCESS_GROUP","actAs":"bob","settings":{"hold":"c7"}}`)
+		desk.Calls("200.*c7", "", "GetRoom", `{"room":"case"}`)
 
 		expectCode(t, backend, as("bob", setting("board", "title", "Board")), "")
 		expectCode(t, backend, as("di", client.Message{Room: "board", Kind: client.KindJoin}), "")
