@@ -18,7 +18,7 @@ func TestConsoleModerator(t *testing.T) {
 	c.sees("Mo\nModerator")
 	c.watch()
 	newest := object{"room": teamRoom, "pageSize": 1}
-	c.await("", "MessageService/ListMessages", newest, `r.messages?.[0].attachments`)
+	c.await("myapp", "MessageService/ListMessages", newest, `r.messages?.[0].attachments`)
 	files := app.call("MessageService/ListMessages", newest)["messages"].([]any)[0].(object)["attachments"]
 	root := app.send(zoe, teamRoom, "Ideas for the poster?")
 	reply := app.send(jose, teamRoom, "for @"+ming.id, object{"thread": root, "attachments": files})

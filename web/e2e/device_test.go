@@ -83,7 +83,7 @@ func refuseColleague(c *chatApp, p *tab) {
 	admin.fill("Default channels", "general, random")
 	admin.clickOn(admin.field("Let users invite colleagues"))
 	admin.push("Save")
-	admin.await("", "AppService/GetApp", object{"app": "myapp"}, `r.settings.userInvites && r.settings.userSearch === 'users' && /^general, ?random$/.test(r.settings.defaultRooms)`)
+	admin.await("myapp", "AppService/GetApp", object{"app": "myapp"}, `r.settings.userInvites && r.settings.userSearch === 'auto' && /^general, ?random$/.test(r.settings.defaultRooms)`)
 	p.reload()
 	p.click("Invite a colleague")
 	p.fill("Your colleague’s name", "Dana")

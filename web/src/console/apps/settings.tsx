@@ -29,7 +29,7 @@ function fieldsOf(now: AppSettings) {
     ['one', t('One')],
   ]
   const searchers: [string, string][] = [
-    ['auto', t('Users, only in an open app')],
+    ['auto', t('Users, only in a team chat')],
     ['users', t('All users')],
     ['backend', t('Only the backend')],
   ]

@@ -37,7 +37,7 @@ export const users = {
   'Default channels': '默认频道',
   'Newcomers join these public channels. Separate room IDs with commas.': '新用户会自动加入这些公开频道。多个房间 ID 用逗号分隔。',
   'Who can find people by name': '谁可以按名称查找用户',
-  'Users, only in an open app': '用户（仅限开放应用）',
+  'Users, only in a team chat': '用户（仅限团队聊天）',
   'All users': '所有用户',
   'Only the backend': '仅后端',
   'Let users invite colleagues': '允许用户邀请同事',
