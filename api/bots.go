@@ -43,7 +43,9 @@ func (service) SetBot(ctx context.Context, r *apiv1.SetBotRequest) (*apiv1.Bot, 
 	if err != nil {
 		return nil, err
 	}
-	info, err := query(ctx, admin.PutBot, admin.PutBotArgs{App: r.App, Bot: b, ClearKeys: r.ClearKeys, Extended: b.Extended()})
+	info, err := query(ctx, admin.PutBot, admin.PutBotArgs{
+		App: r.App, Bot: b, ClearKeys: r.ClearKeys, Extended: b.Extended(), TakeOver: r.TakeOver,
+	})
 	return botMessage(info), err
 }
 

@@ -39,6 +39,7 @@ type bot struct {
 	AutoContext         *bool                `tfsdk:"auto_context" json:"autoContext,omitempty"`
 	RequestFields       *string              `tfsdk:"request_fields" json:"requestFields,omitempty"`
 	RequestHeaders      map[string]string    `tfsdk:"request_headers" json:"requestHeaders,omitempty"`
+	TakeOver            *bool                `tfsdk:"take_over" json:"-"`
 }
 
 type botFallback struct {
@@ -111,6 +112,8 @@ func botAttributes() map[string]schema.Attribute {
 		"silence_timeout_ms":     number("The wait for each later token, in milliseconds."),
 		"max_hops":               number("The longest chain of bot answers. With 1, the bot never answers another bot."),
 		"asker_context_only":     toggle("Leaves the messages of other users out of the prompt."),
+		"take_over": toggle("Gives a new bot the ID and the conversations of an existing user, " +
+			"such as a bot that was deleted below feature level 8."),
 		"fallback": schema.SingleNestedAttribute{Optional: true, MarkdownDescription: "The model to ask if the first one fails before it answers.", Attributes: attributes{
 			"url":             optional("Defaults to the bot's URL."),
 			"model":           optional("Defaults to the bot's model."),
@@ -150,7 +153,11 @@ func (b bot) set(ctx context.Context, m *mesh) error {
 		t.Name = name
 		b.ToolList = append(b.ToolList, t)
 	}
-	return m.call(ctx, "BotService/SetBot", fields{"app": b.App, "bot": b, "clearKeys": true}, &struct{}{})
+	request := fields{"app": b.App, "bot": b, "clearKeys": true}
+	if valueOf(b.TakeOver) { // an earlier release does not know the field
+		request["takeOver"] = true
+	}
+	return m.call(ctx, "BotService/SetBot", request, &struct{}{})
 }
 
 func createBot(ctx context.Context, m *mesh, b *bot) error {
@@ -163,7 +170,7 @@ func createBot(ctx context.Context, m *mesh, b *bot) error {
 // readBot replaces the state with the cluster's bot. Where both mean the same, it keeps
 // the state's form, so that the plan stays empty.
 func readBot(ctx context.Context, m *mesh, state *bot) error {
-	b := bot{App: state.App}
+	b := bot{App: state.App, TakeOver: state.TakeOver}
 	if err := m.call(ctx, "BotService/GetBot", fields{"app": state.App, "name": state.Name}, &b); err != nil {
 		return err
 	}

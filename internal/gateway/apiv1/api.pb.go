@@ -7905,7 +7905,10 @@ type SetBotRequest struct {
 	// the scheme, host or port of its URL changes.
 	Bot *Bot `protobuf:"bytes,2,opt,name=bot,proto3" json:"bot,omitempty"`
 	// Keeps no stored key, header or tool secret.
-	ClearKeys     bool `protobuf:"varint,3,opt,name=clear_keys,json=clearKeys,proto3" json:"clear_keys,omitempty"`
+	ClearKeys bool `protobuf:"varint,3,opt,name=clear_keys,json=clearKeys,proto3" json:"clear_keys,omitempty"`
+	// Gives a new bot the ID and the conversations of an existing user, such as a
+	// bot that was deleted below feature level 8.
+	TakeOver      bool `protobuf:"varint,4,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7957,6 +7960,13 @@ func (x *SetBotRequest) GetBot() *Bot {
 func (x *SetBotRequest) GetClearKeys() bool {
 	if x != nil {
 		return x.ClearKeys
+	}
+	return false
+}
+
+func (x *SetBotRequest) GetTakeOver() bool {
+	if x != nil {
+		return x.TakeOver
 	}
 	return false
 }
@@ -14094,12 +14104,13 @@ const file_api_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1f\n" +
 	"\vwith_budget\x18\x03 \x01(\bR\n" +
-	"withBudget\"h\n" +
+	"withBudget\"\x85\x01\n" +
 	"\rSetBotRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12&\n" +
 	"\x03bot\x18\x02 \x01(\v2\x14.starling.api.v1.BotR\x03bot\x12\x1d\n" +
 	"\n" +
-	"clear_keys\x18\x03 \x01(\bR\tclearKeys\"8\n" +
+	"clear_keys\x18\x03 \x01(\bR\tclearKeys\x12\x1b\n" +
+	"\ttake_over\x18\x04 \x01(\bR\btakeOver\"8\n" +
 	"\x10DeleteBotRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x83\x01\n" +

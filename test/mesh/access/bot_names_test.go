@@ -79,6 +79,9 @@ func TestBotCannotHavePersonsID(t *testing.T) {
 		}
 		_, err := alice.History(t.Context(), dm, 0, 0)
 		ok(t, err)
+		invited := `"bot":{"name":"invited","url":"` + llmtest.URL + `","model":"m"}`
+		desk.Calls("4.*take_over", "", "SetBot", `{"app":"demo",`+invited+`}`)
+		desk.Calls("200", "", "SetBot", `{"app":"demo","takeOver":true,`+invited+`}`)
 		ok(t, put("alice", true))
 		time.Sleep(2 * time.Second)
 		if _, err := alice.History(t.Context(), dm, 0, 0); wire.Code(err) != wire.CodeForbidden {

@@ -69,7 +69,8 @@ func (s *Service) checkUnused(ctx context.Context, app, name string) error {
 	used, err := s.isUsed(ctx, app, name)
 	if used {
 		return wire.Errorf(wire.CodeConflict, "app %q already has the user %q, whose conversations the bot would get: "+
-			"choose another name or, if that user is no person, run edge-node bots put with --take-over", app, name)
+			"choose another name or, if that user is no person, pass --take-over (take_over in the API and Terraform)",
+			app, name)
 	}
 	return err
 }
