@@ -16,8 +16,7 @@ type proposal struct {
 	command  []byte
 	onSubmit func() // may be nil
 	done     func(any, error)
-	deferred bool      // it waits for an urgent command; see groupCommit
-	revision *revision // may be nil
+	deferred bool // it waits for an urgent command; see groupCommit
 }
 
 // proposer submits one group's commands to Raft, batching the queued commands into one entry. Up to
@@ -73,11 +72,6 @@ func (h *Host) Propose(id uint32, command []byte, done func(result any, err erro
 // ProposeTold is like Propose, but also calls onSubmit, if not nil, when the command leaves the
 // queue and is passed to Raft for replication. onSubmit must return quickly.
 func (h *Host) ProposeTold(id uint32, command []byte, onSubmit func(), done func(result any, err error)) {
-	h.propose(id, proposal{command: command, onSubmit: onSubmit, done: done})
-}
-
-func (h *Host) propose(id uint32, p proposal) {
-	command, done := p.command, p.done
 	if len(command) > EntryBytes {
 		done(nil, wire.TooLarge("command", uint64(len(command)), EntryBytes))
 		return
@@ -88,7 +82,7 @@ func (h *Host) propose(id uint32, p proposal) {
 		return
 	}
 	deferrable := h.cfg.Deferrable != nil && h.cfg.Deferrable(command)
-	if err := g.proposer.add(p, deferrable); err != nil {
+	if err := g.proposer.add(proposal{command: command, onSubmit: onSubmit, done: done}, deferrable); err != nil {
 		done(nil, err)
 	}
 }
@@ -182,10 +176,6 @@ func (l *proposer) next() (*batch, raft.ApplyFuture) {
 		return nil, nil
 	}
 	l.mu.Unlock()
-	if first := b.proposals[0]; first.awaitsEarlier() {
-		<-b.prev
-		e.commands[0] = first.revision.revise()
-	}
 	r := l.g.instance()
 	if r.State() != raft.Leader || l.g.h.s.stall.stalled() {
 		return b, refusedFuture{raft.ErrNotLeader}
@@ -202,9 +192,6 @@ func (l *proposer) next() (*batch, raft.ApplyFuture) {
 func (l *proposer) take() (*batch, entry) {
 	n, size := 0, 0
 	for n < len(l.waiting) && (n == 0 || size+len(l.waiting[n].command) <= EntryBytes) {
-		if n > 0 && (l.waiting[n].awaitsEarlier() || l.waiting[0].awaitsEarlier()) {
-			break // it gets an entry of its own, where it has space to grow
-		}
 		size += len(l.waiting[n].command)
 		n++
 	}

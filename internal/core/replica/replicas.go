@@ -118,7 +118,7 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 		done(nil, err)
 		return
 	}
-	command, mayBeOutdated := r.nameSuccessor(group, command)
+	command = r.nameSuccessor(group, command)
 	if r.cfg.Space != nil {
 		if err := r.cfg.Space.AdmitCommand(group, command); err != nil {
 			if !r.leads(group) { // the leader may have space
@@ -128,7 +128,7 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 			return
 		}
 	}
-	applied := func(result any, err error) {
+	r.Host().ProposeTold(group, command, r.cfg.Tracer.Proposed(command), func(result any, err error) {
 		if err != nil {
 			done(nil, err)
 			return
@@ -142,12 +142,7 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 			return
 		}
 		done(&wire.Ack{MsgId: res.Ack.MsgID, Seq: res.Ack.Seq, Epoch: res.Ack.Epoch, TsMs: res.Ack.TS, Duplicate: res.Ack.Duplicate}, nil)
-	}
-	if !mayBeOutdated {
-		r.Host().ProposeTold(group, command, r.cfg.Tracer.Proposed(command), applied)
-		return
-	}
-	r.Host().ProposeRevised(group, command, r.chooseAgain(group, command), r.cfg.Tracer.Proposed(command), applied)
+	})
 }
 
 // departures holds a channel for each replica whose removal is awaited.

@@ -14,34 +14,21 @@ func (r *Replicas) ChooseSuccessorWith(choose ChooseSuccessor) { r.successor = c
 
 // nameSuccessor adds a room.Succession to a command that may leave its room without an owner. Doing that
 // on the leader costs no round trip, covers queued sends, and replaces whatever another node has named.
-// If the user is an owner or the room does not exist yet, commands in flight may outdate the choice.
-func (r *Replicas) nameSuccessor(group uint32, command []byte) (_ []byte, mayBeOutdated bool) {
+func (r *Replicas) nameSuccessor(group uint32, command []byte) []byte {
 	if !room.AppointsSuccessor(command) {
-		return command, false
+		return command
 	}
 	c, err := room.DecodeCommand(command)
 	if err != nil { // the group refuses it
-		return command, false
+		return command
 	}
 	c.Succession = nil
 	if r.cfg.Cluster.Supports(directory.LevelRelease08) {
 		c.Succession = new(room.Succession)
 		if user := c.Demotes(); user != "" && r.successor != nil {
 			// After an error, the proposal fails too.
-			_ = r.Read(group, func(store consensus.Reader) {
-				*c.Succession = r.successor(store, c.ID, user)
-				state, exists := room.Load(store, c.ID)
-				mayBeOutdated = !exists || state.StandingOf(store, c.ID, user).Role == room.Owner
-			})
+			_ = r.Read(group, func(store consensus.Reader) { *c.Succession = r.successor(store, c.ID, user) })
 		}
 	}
-	return c.Append(nil), mayBeOutdated
-}
-
-// chooseAgain returns a function that repeats nameSuccessor.
-func (r *Replicas) chooseAgain(group uint32, command []byte) func() []byte {
-	return func() []byte {
-		revised, _ := r.nameSuccessor(group, command)
-		return revised
-	}
+	return c.Append(nil)
 }

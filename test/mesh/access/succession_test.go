@@ -63,23 +63,3 @@ func TestNamedSuccessorNeedsLevel8(t *testing.T) {
 		expectRoom(world, "ticket", "cy:owner di:member")
 	})
 }
-
-func TestSuccessorJoinsInSamePipeline(t *testing.T) {
-	inTeam(t, func(t *testing.T, w team) {
-		backend := w.backend()
-		pipeline := []client.Message{
-			{Room: "ticket", ActAs: "bob", Kind: client.KindCreate, Access: client.AccessGroup},
-			{Room: "ticket", ActAs: "cy", Kind: client.KindJoin},
-			{Room: "ticket", ActAs: "bob", Kind: client.KindLeave},
-			{Room: "ticket", ActAs: "di", Kind: client.KindJoin},
-		}
-		results := make(chan error, len(pipeline))
-		for _, m := range pipeline {
-			backend.Send(t.Context(), m, func(_ client.Ack, err error) { results <- err })
-		}
-		for range pipeline {
-			ok(t, <-results)
-		}
-		expectRoom(w.World, "ticket", "cy:owner di:member")
-	})
-}
