@@ -75,8 +75,13 @@ func (b *backend) History(ctx context.Context, p relay.Peer, id room.ID, h *wire
 	if h.Group != nil {
 		return b.router.ReadForPeer(ctx, id, h, maxBytes)
 	}
-	if p.ActAs && h.User != "" && !b.access.MaySeeRoom(id.App, h.User, id.Room) { // a backend reads as that user
-		return nil, wire.Errorf(wire.CodeNotFound, "room %s does not exist", id.Room)
+	if p.ActAs && h.User != "" { // a backend reads as that user
+		if err := b.access.CheckErasure(id.App, h.User); err != nil {
+			return nil, err
+		}
+		if !b.access.MaySeeRoom(id.App, h.User, id.Room) {
+			return nil, wire.Errorf(wire.CodeNotFound, "room %s does not exist", id.Room)
+		}
 	}
 	page, err := b.inbox.History(ctx, p, id, h, maxBytes)
 	return page, b.finalIfOffline(err)

@@ -140,11 +140,22 @@ func (s *Service) CheckUser(app, user string) error {
 	if s.cfg.Revocations.Suspended(app, user) {
 		return ErrSuspended
 	}
+	return cmp.Or(s.CheckErasure(app, user), s.cfg.Revocations.Ready(app))
+}
+
+// CheckErasure returns a retryable error while an ID's last user is being erased. Unlike a suspension, that
+// also keeps a backend from reading as the user.
+func (s *Service) CheckErasure(app, user string) error {
 	if s.cfg.Revocations.BeingErased(app, user) {
-		return wire.Errorf(wire.CodeUnavailable,
-			"the user ID %.140q is still being erased: try again when that has finished, or use another ID", user)
+		return BeingErasedError(user)
 	}
-	return s.cfg.Revocations.Ready(app)
+	return nil
+}
+
+// BeingErasedError returns the error of CheckErasure.
+func BeingErasedError(user string) error {
+	return wire.Errorf(wire.CodeUnavailable,
+		"the user ID %.140q is still being erased: try again when that has finished, or use another ID", user)
 }
 
 // revokedAt returns when a user's tokens were last revoked, in Unix milliseconds, or 0 if all tokens from

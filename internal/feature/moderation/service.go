@@ -43,6 +43,7 @@ type Directory interface {
 type Revocations interface {
 	Admit(p relay.Peer) error
 	Suspended(app, user string) bool
+	BeingErased(app, user string) bool
 	SuspendedByOperator(app, user string) bool
 	SuspendedSince(app, user string) int64
 	SignedOutAt(app, user string) int64
@@ -66,6 +67,7 @@ func New(cfg Config) *Service {
 }
 
 // PreSend returns the step that refuses the content of suspended users, and changes to the audit log.
+// It also refuses what a backend sends for an ID that is being erased.
 func (s *Service) PreSend() router.Step {
 	return router.Step{Name: "moderation", Plan: func(c room.Command) (router.Plan, error) {
 		switch {
@@ -73,6 +75,8 @@ func (s *Service) PreSend() router.Step {
 			return router.Plan{}, wire.Errorf(wire.CodeForbidden, "the audit log cannot be changed")
 		case s.cfg.Revocations.Suspended(c.ID.App, c.User) && isUserContent(&c):
 			return router.Plan{}, access.ErrSuspended
+		case isFromBackend(&c) && s.cfg.Revocations.BeingErased(c.ID.App, c.User) && isUserContent(&c):
+			return router.Plan{}, access.BeingErasedError(c.User)
 		}
 		return router.Plan{Command: c}, nil
 	}}

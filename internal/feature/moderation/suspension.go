@@ -48,6 +48,12 @@ func isUserContent(c *room.Command) bool {
 	return false
 }
 
+// isFromBackend reports whether a command's caller may act for any user.
+func isFromBackend(c *room.Command) bool {
+	p, ok := origin.Peer(c.Caller).(*relay.Peer)
+	return ok && p.ActAs
+}
+
 // suspend handles admin.SuspendUser.
 func (s *Service) suspend(ctx context.Context, p relay.Peer, a admin.SuspendUserArgs) (admin.Suspension, error) {
 	return s.setSuspended(ctx, p, a, s.storeSuspension)

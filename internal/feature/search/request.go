@@ -100,6 +100,9 @@ func (s *Service) newPage(p relay.Peer, a admin.SearchMessagesArgs) (*page, erro
 	}
 	pg := &page{s: s, query: q, from: from, named: q.In, hidden: map[string]room.Hidden{}, gaps: map[admin.SearchGap]error{}}
 	if reader != "" { // also when a backend searches for the user
+		if err := s.cfg.Access.CheckErasure(p.App, reader); err != nil {
+			return nil, err
+		}
 		pg.channels, err = s.cfg.Access.ChannelsOf(p.App, reader, 0)
 		if err != nil {
 			return nil, err

@@ -42,8 +42,9 @@ import (
 // sweepInterval is how often unused rate limits and lists of mentioned users are dropped.
 const sweepInterval = 5 * time.Minute
 
-// Access is the part of access.Service that limits the searches of external users.
+// Access is the part of access.Service that limits the searches of external and erased users.
 type Access interface {
+	CheckErasure(app, user string) error
 	ChannelsOf(app, user string, since int64) (grant.Channels, error)
 	Acquaintances(ctx context.Context, app, user string, among []string) (found []string, complete bool)
 }

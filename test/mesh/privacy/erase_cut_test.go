@@ -38,7 +38,7 @@ func sayForReusedID(w *simcluster.HomesWorld, node int, name, text string) uint6
 	return simcluster.Say(w.T, backend, client.Message{Room: name, ActAs: reusedID, Content: text})
 }
 
-// No token says whose these messages are. The cloud knows of the erasure, so there they are a new user's.
+// No token says whose these messages are. Only the cloud knows of the erasure.
 func TestErasureCoversBackendDuringCut(t *testing.T) {
 	withSync := func(w *simcluster.World) { w.Sync = true }
 	simcluster.WithHomesWorld(t, withSync, func(t *testing.T, w *simcluster.HomesWorld) {
@@ -52,17 +52,17 @@ func TestErasureCoversBackendDuringCut(t *testing.T) {
 
 		late := sayForReusedID(w, simcluster.ViaBox, line, "Erasable")
 		simcluster.Say(t, ola, client.Forwarding(line, late, "plant/team"))
-		sayForReusedID(w, simcluster.ViaCloud, "lobby", "new in the cloud")
 		time.Sleep(10 * time.Second)
 		w.PowerCycle(simcluster.ViaBox)
 		w.PowerCycle(simcluster.ViaCloud)
 		sayForReusedID(w, simcluster.ViaBox, line, "Erasable, after a restart")
 		time.Sleep(10 * time.Second)
 		w.Net.Heal()
-		time.Sleep(15 * time.Second)
-		sayForReusedID(w, simcluster.ViaBox, line, "new after the cut")
 
 		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
+		time.Sleep(5 * time.Second)
+		sayForReusedID(w, simcluster.ViaBox, line, "new after the cut")
+		sayForReusedID(w, simcluster.ViaCloud, "lobby", "new in the cloud")
 		expectContents(w, line, "ola", "new after the cut")
 		expectContents(w, "plant/team", "ola")
 		expectContents(w, "lobby", "new in the cloud")

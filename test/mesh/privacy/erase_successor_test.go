@@ -17,6 +17,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+// namesake is a backend with the erased user's ID. Nobody else can write under it during the erasure.
+var namesake = edge.Claims{User: reusedID, ActAs: "*"}
+
 // The site is off during the erasure, and starts offline with a time that is days behind.
 func TestErasureAllowsForSlowSiteClock(t *testing.T) {
 	simcluster.WithHomesWorld(t, nil, func(t *testing.T, w *simcluster.HomesWorld) {
@@ -63,7 +66,7 @@ func TestErasureIgnoresFutureTimeInLog(t *testing.T) {
 		_, err = simcluster.OperateOn(one, "iad-1", admin.RecordErasure, args)
 		ok(t, err)
 		time.Sleep(2 * time.Second)
-		w.SignInDesk(0).Calls("200", "", "SendMessage", `{"room":"lobby","content":"new","actAs":"`+reusedID+`"}`)
+		w.Say(w.SignIn(0, namesake), "lobby", "new")
 		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
 		expectContents(w, "lobby", "new")
 
@@ -133,7 +136,7 @@ func TestErasureWaitsForMovingRoom(t *testing.T) {
 		_, err := simcluster.OperateOn(w.World, "fra-1", admin.RecordErasure, admin.RecordErasureArgs{ID: "interrupted", App: "demo", User: reusedID})
 		ok(t, err)
 		time.Sleep(55 * time.Second)
-		sayForReusedID(w, 0, name, "new")
+		w.Say(w.SignIn(0, namesake), name, "new")
 		tr.Lost.Store(true)
 		_, _ = simcluster.OperateOn(w.World, "fra-1", admin.MoveRoom, admin.MoveRoomArgs{App: "demo", Room: name, Region: "iad"})
 		time.Sleep(25 * time.Second)
@@ -163,6 +166,7 @@ func TestIDIsRefusedUntilErasureHasFinished(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		expectRead(w, simcluster.ViaCloud, "503", "still being erased")
 		w.Say(w.SignIn(simcluster.ViaCloud, edge.Claims{User: "kai"}), "lobby", "others are not affected")
+		expectBackendRefused(w, simcluster.ViaCloud)
 
 		w.Net.Heal()
 		w.Expect(string(erasurelog.Finished), w.LastErasureRecord)
@@ -191,6 +195,20 @@ func TestIDIsRefusedAfterInterruptionButNotAfterRestore(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		expectRead(w, 0, "404", "not_found")
 	})
+}
+
+// expectBackendRefused sends, reads and searches with the backend's token, as reusedID.
+func expectBackendRefused(w *simcluster.HomesWorld, node int) {
+	w.T.Helper()
+	desk := w.SignInDesk(node)
+	for method, fields := range map[string]string{
+		"SendMessage": `"content":"early"`, "ListMessages": `"pageSize":1`, "SearchMessages": `"query":"others"`,
+	} {
+		body := desk.Calls("503", "", method, `{"room":"lobby","actAs":"`+reusedID+`",`+fields+`}`)
+		if !strings.Contains(body, "still being erased") {
+			w.T.Errorf("%s for an ID that is being erased returns %s", method, body)
+		}
+	}
 }
 
 // expectRead reads the room plant/team with a new token of reusedID.
