@@ -41,9 +41,10 @@ func (s *Service) takeOver(ctx context.Context, r registration) (unreached []uin
 	return unreached, own.Limited || len(unreached) > 0
 }
 
-// continueTakeOver retries the groups that takeOver has not reached, in the background.
+// continueTakeOver retries the groups that takeOver has not reached, in the background. It skips unchanged
+// registrations, whose daily renewals would fill all slots while a site is offline.
 func (s *Service) continueTakeOver(r registration, groups []uint32) {
-	if len(groups) == 0 {
+	if len(groups) == 0 || r.unchanged {
 		return
 	}
 	if s.releasing.Add(1) > maxReleases {

@@ -104,6 +104,7 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 	}
 	current := usable(devices)
 	r := registration{app: p.App, user: user, key: settings.DeviceKey, device: d, displaces: displaced(devices, d)}
+	r.unchanged = slices.ContainsFunc(current, d.equals)
 	info := d.Describe(d.name)
 	if i := slices.IndexFunc(current, d.repeats); i >= 0 { // clients register at every start
 		info, r.repeats = current[i].Describe(d.name), true
@@ -123,14 +124,19 @@ type registration struct {
 	device    device
 	displaces []device // of the same user
 	repeats   bool     // the device is already stored
+	unchanged bool     // it is stored, though perhaps due for renewal
 	exclusive bool
 }
 
 // repeats reports whether a registration equals a recent one, and so need not be stored.
 func (d device) repeats(old device) bool {
-	age := d.Registered.Sub(old.Registered)
+	return d.equals(old) && d.Registered.Sub(old.Registered) < renewAfter
+}
+
+// equals reports whether a registration equals a stored one of any age.
+func (d device) equals(old device) bool {
 	d.Registered, d.version = old.Registered, old.version
-	return d == old && age < renewAfter
+	return d == old
 }
 
 // store writes a device after removing others. Other users lose the address first: once the device is

@@ -41,5 +41,19 @@ func TestAnEqualRegistrationIsRenewedDaily(t *testing.T) {
 		if d.Registered, d.version = old.Registered.Add(age), 0; d.repeats(old) != want {
 			t.Errorf("after %v, repeats returns %v", age, !want)
 		}
+		if !d.equals(old) {
+			t.Errorf("after %v, the registration counts as changed", age)
+		}
+		if d.Address = "other"; d.equals(old) {
+			t.Errorf("after %v, another address counts as unchanged", age)
+		}
+	}
+}
+
+func TestAnUnchangedRegistrationTakesNoRetrySlot(t *testing.T) {
+	s := &Service{}
+	s.continueTakeOver(registration{app: "demo", user: "bob", unchanged: true}, []uint32{2})
+	if n := s.releasing.Load(); n != 0 {
+		t.Errorf("%d retries are running", n)
 	}
 }
