@@ -19,6 +19,8 @@ type NodePurges struct {
 	// Unpurged lists the groups of which the disk still has a former replica. 0 stands for other data that
 	// no purge of a group covers. It is nil in the answer of a release that does not purge former replicas.
 	Unpurged []uint32 `json:"unpurged"`
+	// UnpurgedApps lists the apps whose erasures the node could not apply to its data outside the store.
+	UnpurgedApps []string `json:"unpurged_apps,omitempty"`
 }
 
 // ReplicaPurges holds the last deletions that a replica has removed from its state and from its disk.

@@ -44,5 +44,6 @@ func trimPurges(s scope, nodes *[]peerop.NodePurges) {
 	for i := range *nodes {
 		rows(func(s scope, r peerop.ReplicaPurges) bool { return s.hasGroup(r.Group) })(s, &(*nodes)[i].Replicas)
 		rows(func(s scope, group uint32) bool { return group == 0 || s.hasGroup(group) })(s, &(*nodes)[i].Unpurged)
+		rows(func(s scope, app string) bool { return s.hasApp(app) })(s, &(*nodes)[i].UnpurgedApps)
 	}
 }

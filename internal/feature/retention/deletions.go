@@ -89,7 +89,7 @@ func (p purgeProgress) remains(state *directory.State, d directory.Deletion) (al
 				all = append(all, admin.AppRemains{What: admin.RemainsReplica, Node: n.ID, Group: r.Group})
 			}
 		}
-		for _, group := range p.nodes[n.ID].Unpurged {
+		for _, group := range unpurgedFor(p.nodes[n.ID], d.App) {
 			all = append(all, admin.AppRemains{What: admin.RemainsReplica, Node: n.ID, Group: group})
 		}
 	}
@@ -118,7 +118,6 @@ func (s *Service) localPurges(ctx context.Context, _ relay.Peer, a peerop.PurgeP
 		})
 		node.Replicas = append(node.Replicas, replica)
 	}
-	unpurged, err := s.unpurged(ctx) // after the replicas, so that one that is dropped meanwhile is listed
-	node.Unpurged = unpurged
+	err := s.fillUnpurged(ctx, &node) // after the replicas, so that one that is dropped meanwhile is listed
 	return []peerop.NodePurges{node}, err
 }

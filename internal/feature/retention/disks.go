@@ -9,6 +9,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
@@ -27,7 +29,7 @@ func (s *Service) describeDisks(ctx context.Context, _ relay.Peer, a admin.Disks
 			continue
 		}
 		answer, answered := answers[node]
-		disk := admin.DiskInfo{Node: node, Unpurged: answer.Unpurged}
+		disk := admin.DiskInfo{Node: node, Unpurged: unpurgedFor(answer, a.App)}
 		for _, r := range answer.Replicas {
 			disk.Held = append(disk.Held, r.Group)
 		}
@@ -45,8 +47,9 @@ func (s *Service) describeDisks(ctx context.Context, _ relay.Peer, a admin.Disks
 }
 
 // BeforeConfirmingPurge registers a function that applies the erasures so far to data outside the store.
-// The node reports its disk as purged only if that succeeds. Call it before the node runs.
-func (s *Service) BeforeConfirmingPurge(purge func(context.Context) error) {
+// It returns the apps for which it failed, or an error if that may be any. The node does not confirm their
+// purges. Call it before the node runs.
+func (s *Service) BeforeConfirmingPurge(purge func(context.Context) ([]string, error)) {
 	s.purges = append(s.purges, purge)
 }
 
@@ -55,19 +58,35 @@ func (s *Service) ErasedSince(ctx context.Context, app string, since time.Time) 
 	return s.log.Since(ctx, app, since)
 }
 
-// unpurged returns peerop.NodePurges.Unpurged, which is never nil.
-func (s *Service) unpurged(ctx context.Context) ([]uint32, error) {
+// unpurgedFor returns a node's Unpurged as it concerns one app, or all if app is empty.
+func unpurgedFor(node peerop.NodePurges, app string) []uint32 {
+	failed := slices.Contains(node.UnpurgedApps, app) || app == "" && len(node.UnpurgedApps) > 0
+	if failed && !slices.Contains(node.Unpurged, 0) {
+		return append(slices.Clone(node.Unpurged), 0)
+	}
+	return node.Unpurged
+}
+
+// fillUnpurged sets UnpurgedApps, and Unpurged, which is then not nil.
+func (s *Service) fillUnpurged(ctx context.Context, node *peerop.NodePurges) error {
 	host := s.cfg.Replicas.Host()
 	groups, err := host.Unpurged()
 	if err != nil {
-		return nil, cluster.WireError(err)
+		return cluster.WireError(err)
 	}
 	due, err := host.Note(localScrubKey(0))
-	fails := func(purge func(context.Context) error) bool { return purge(ctx) != nil }
-	if (slices.ContainsFunc(s.purges, fails) || due != nil) && !slices.Contains(groups, 0) {
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout*3/4) // an unreachable log must not cost the answer
+	defer cancel()
+	remains := due != nil
+	for _, purge := range s.purges {
+		apps, failure := purge(ctx)
+		node.UnpurgedApps, remains = append(node.UnpurgedApps, apps...), remains || failure != nil
+	}
+	if remains && !slices.Contains(groups, 0) {
 		groups = append(groups, 0)
 	}
-	return append([]uint32{}, groups...), err
+	node.Unpurged = append([]uint32{}, groups...)
+	return err
 }
 
 // hasLostScrubs reports whether a replica counts fewer scrubs than this node has completed, as after a

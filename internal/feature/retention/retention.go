@@ -87,7 +87,7 @@ type Service struct {
 
 	reencrypting reencryptJobs
 	localErasure localErasure
-	purges       []func(context.Context) error // see BeforeConfirmingPurge
+	purges       []func(context.Context) ([]string, error) // see BeforeConfirmingPurge
 
 	nextWeeklyCheck time.Time // belongs to runScrubs
 }

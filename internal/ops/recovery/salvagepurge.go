@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -26,29 +27,44 @@ import (
 const savedPurgeInterval = time.Minute
 
 // PurgeSaved removes erased users, deleted rooms and deleted apps from this node's files of lost messages.
-// After an error, the files may still have some. Without files it makes no request.
-func (s *Service) PurgeSaved(ctx context.Context) error {
+// The files may still have some of the apps that it returns, and after an error, of any app. It logs these
+// failures. Without files it makes no request.
+func (s *Service) PurgeSaved(ctx context.Context) (failed []string, _ error) {
 	byApp := map[string][]Recovered{}
 	failure := s.removeSaved(func(e Recovered) bool {
 		byApp[e.App] = append(byApp[e.App], e)
 		return false
 	})
 	erased := map[savedID]bool{}
+	var mu sync.Mutex
+	var lookups sync.WaitGroup // so that one app's unreachable log does not use up the time of the others
 	for app, events := range byApp {
-		failure = cmp.Or(failure, s.findErased(ctx, app, events, erased))
+		lookups.Go(func() {
+			found := map[savedID]bool{}
+			err := s.findErased(ctx, app, events, found)
+			mu.Lock()
+			defer mu.Unlock()
+			maps.Copy(erased, found)
+			if err != nil {
+				failed = append(failed, app)
+				s.cfg.Log.Warn("cannot apply erasures to the files of lost messages; will retry", "app", app, "err", err)
+			}
+		})
 	}
-	if len(erased) == 0 {
-		return failure
+	lookups.Wait()
+	if len(erased) > 0 {
+		failure = cmp.Or(s.removeSaved(func(e Recovered) bool { return erased[e.id()] }), failure)
 	}
-	return cmp.Or(s.removeSaved(func(e Recovered) bool { return erased[e.id()] }), failure)
+	if failure != nil {
+		s.cfg.Log.Warn("cannot read or rewrite a file of lost messages; will retry", "err", failure)
+	}
+	return failed, failure
 }
 
 func (s *Service) purgeSavedInBackground(ctx context.Context) {
-	attempt, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	if err := s.PurgeSaved(attempt); err != nil && ctx.Err() == nil {
-		s.cfg.Log.Info("cannot apply erasures to the files of lost messages; will retry", "err", err)
-	}
+	_, _ = s.PurgeSaved(ctx) // it has logged its failures
 }
 
 // purgeSavedApp runs at an app's deletion, because a new app may take the name before the next PurgeSaved.
