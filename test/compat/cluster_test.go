@@ -74,6 +74,9 @@ func (c *cluster) initialize(regions, contentKeys string, initFlags ...string) {
 	t, dir, b := c.t, c.dir, c.cli
 	t.Helper()
 	writeFile(t, filepath.Join(dir, "content-keys"), contentKeys)
+	if strings.Contains(helpOf(t, b, "cluster init"), "--open-app") { // up to 0.7.0, the first app is always open
+		initFlags = append(initFlags, "--open-app")
+	}
 	run(t, dir, b.binary, append([]string{"cluster", "init", "fra-1", "--regions", regions, "--listen", c.nodes["fra-1"].addr}, initFlags...)...)
 	// Release 0.1.0 reads hook_networks from the file only.
 	config := strings.Replace(readFile(t, dir, "fra-1", "node.yaml"), "hook_networks: []\n", "", 1)

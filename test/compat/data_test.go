@@ -30,7 +30,6 @@ func (s *scenario) store() (stored, folderOnly []result) {
 	s.backend.down.Store(true)
 	s.fill()
 	stored, folderOnly = s.readSettled(), s.play("unarchived")
-	writeFile(s.t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
 	s.do("backup create --to backups --key backup.key")
 	s.kill("fra-1")
 	return stored, folderOnly
@@ -121,6 +120,10 @@ func checkBackup(t *testing.T, old *scenario, stored []result, before ...string)
 // requireData runs each stored line again and requires the output to contain what it did before.
 func (s *scenario) requireData(stored []result) {
 	for _, want := range stored {
+		if want.Line == "apps show works" {
+			// Up to 0.7.0, --team stored "users" by itself. Level 8 reads that as the default, and prints no value.
+			delete(want.Values[0].([]any)[0].(map[string]any), "user_search")
+		}
 		if len(want.Values) == 0 {
 			s.t.Errorf("%s: the earlier release printed nothing to compare", want.Line)
 		}

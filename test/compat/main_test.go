@@ -186,15 +186,20 @@ func breaks(old, now surface) []string {
 	return found
 }
 
-// requireKept fails t for every break. It also fails if old has fewer than atLeast entries,
-// because an extractor that finds nothing would accept everything.
+//go:embed testdata/intended.txt
+var intendedBreaks string
+
+// requireKept fails t for every break that testdata/intended.txt does not list. It also fails if old has fewer
+// than atLeast entries, because an extractor that finds nothing would accept everything.
 func requireKept(t *testing.T, old, now surface, atLeast int) {
 	t.Helper()
 	if len(old) < atLeast {
 		t.Fatalf("found %d entries in the released build, want at least %d", len(old), atLeast)
 	}
 	for _, b := range breaks(old, now) {
-		t.Error(b)
+		if !slices.Contains(strings.Split(intendedBreaks, "\n"), b) {
+			t.Error(b)
+		}
 	}
 	t.Logf("%d released entries, %d now", len(old), len(now))
 }

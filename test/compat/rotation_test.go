@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -28,7 +27,6 @@ func checkSecretRotation(t *testing.T, r release) {
 	s.restart("fra-1", r.build(t))
 	s.fill()
 	stored := s.readSettled()
-	writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
 	s.do("backup create --to backups --key backup.key")
 	token := strings.TrimSpace(s.do("token alice --app demo"))
 	old := s.hello("fra-1", &wire.Hello{Token: token}).GetWelcome().GetResumeToken()

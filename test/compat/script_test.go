@@ -70,6 +70,7 @@ func (s *scenario) setUp(regions string) {
 		"replay.jsonl":     `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
 		"secret.txt":       "the-secret",
 		"smtp.password":    emailtest.Password,
+		"backup.key":       s.do("backup key"),
 		"manual.md":        "# Refunds\n\nA refund takes five days.\n",
 		"apns.p8":          signingKey(t),
 		"mattermost.jsonl": readFile(t, "testdata", "mattermost.jsonl"),
