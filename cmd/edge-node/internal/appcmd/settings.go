@@ -297,25 +297,6 @@ the read scope.`,
 			return a.keys(cmd.Context(), admin.AppKeys.Query(admin.AppArgs{App: args[0]}))
 		},
 	}
-	var scopes []string
-	create := &cobra.Command{
-		Use: "create APP KEY", Short: "Create a signing key",
-		Long: `Create a signing key and print its secret. The secret is shown only once. Use it as a
-raw string to sign tokens; do not base64-decode it.
-
-KEY is the key ID, which must be unique in the app (below feature level 2, in the
-cluster). Put it in the "kid" header of each token.`,
-		Example: "  edge-node apps keys create demo backend\n  edge-node apps keys create demo search-indexer --scopes read,act_as --json",
-		Args:    cli.RequireArgs("APP", "KEY"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("scopes") && len(scopes) == 0 { // an unset shell variable must not give all scopes
-				return cli.Usagef("invalid --scopes: must not be empty; omit the flag for a key with all scopes")
-			}
-			return a.keys(cmd.Context(), admin.PutAppKey.Query(admin.PutAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Scopes: scopes}))
-		},
-	}
-	create.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes that the key's tokens can have: "+strings.Join(grant.Scopes, ", ")+" (default: all)")
-	cli.Must(create.RegisterFlagCompletionFunc("scopes", cobra.FixedCompletions(grant.Scopes, cobra.ShellCompDirectiveNoFileComp)))
 	var leaked bool
 	remove := &cobra.Command{
 		Use: "delete APP KEY", Short: "Delete a signing key",
@@ -341,8 +322,31 @@ deletion. Below feature level 3, it only deletes the key, and the command fails.
 		},
 	}
 	remove.Flags().BoolVar(&leaked, "leaked", false, "also drop the scheduled messages, accepted sends and push devices of the key's tokens")
-	cmd.AddCommand(list, a.keysShowCommand(), create, remove)
+	cmd.AddCommand(list, a.keysShowCommand(), a.createKeyCommand(), remove)
 	return cmd
+}
+
+func (a *app) createKeyCommand() *cobra.Command {
+	var scopes []string
+	create := &cobra.Command{
+		Use: "create APP KEY", Short: "Create a signing key",
+		Long: `Create a signing key and print its secret. The secret is shown only once. Use it as a
+raw string to sign tokens; do not base64-decode it.
+
+KEY is the key ID, which must be unique in the app (below feature level 2, in the
+cluster). Put it in the "kid" header of each token.`,
+		Example: "  edge-node apps keys create demo backend\n  edge-node apps keys create demo search-indexer --scopes read,act_as --json",
+		Args:    cli.RequireArgs("APP", "KEY"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("scopes") && len(scopes) == 0 { // an unset shell variable must not give all scopes
+				return cli.Usagef("invalid --scopes: must not be empty; omit the flag for a key with all scopes")
+			}
+			return a.keys(cmd.Context(), admin.PutAppKey.Query(admin.PutAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Scopes: scopes}))
+		},
+	}
+	create.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes that the key's tokens can have: "+strings.Join(grant.Scopes, ", ")+" (default: all)")
+	cli.Must(create.RegisterFlagCompletionFunc("scopes", cobra.FixedCompletions(grant.Scopes, cobra.ShellCompDirectiveNoFileComp)))
+	return create
 }
 
 // warnUnknownDevices says how to remove the push devices that marking a key as leaked does not end.
