@@ -1216,6 +1216,8 @@ export interface SetBotRequest {
     bot?: Bot;
     /** Keeps no stored key, header or tool secret. */
     clearKeys: boolean;
+    /** Gives a new bot the ID and the conversations of an existing user, such as a bot that was deleted below feature level 8. */
+    takeOver: boolean;
 }
 /** DeleteBotRequest identifies a bot. */
 export interface DeleteBotRequest {
@@ -1856,6 +1858,8 @@ export interface DeleteRuleRequest {
     app: string;
     /** The rule's pattern, exactly as it was set. */
     pattern: string;
+    /** Accepts that rooms to which a residency rule then applies no longer survive the failure of a node once they have moved. */
+    fewerCopies: boolean;
 }
 /** GetMeshRequest requests the current state of the cluster. */
 export interface GetMeshRequest {

@@ -1307,6 +1307,8 @@ export interface SetBotRequest {
   bot?: Bot
   /** Keeps no stored key, header or tool secret. */
   clearKeys: boolean
+  /** Gives a new bot the ID and the conversations of an existing user, such as a bot that was deleted below feature level 8. */
+  takeOver: boolean
 }
 
 /** DeleteBotRequest identifies a bot. */
@@ -2005,6 +2007,8 @@ export interface DeleteRuleRequest {
   app: string
   /** The rule's pattern, exactly as it was set. */
   pattern: string
+  /** Accepts that rooms to which a residency rule then applies no longer survive the failure of a node once they have moved. */
+  fewerCopies: boolean
 }
 
 /** GetMeshRequest requests the current state of the cluster. */

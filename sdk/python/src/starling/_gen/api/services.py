@@ -1090,6 +1090,7 @@ class BotService:
         app: str = "",
         bot: pb.Bot | Mapping[str, Any] | None = None,
         clear_keys: bool = False,
+        take_over: bool = False,
     ) -> pb.Bot:
         """Creates a bot, or replaces all settings of the bot with the same name. It also requires the scopes read
         and send.
@@ -1098,8 +1099,10 @@ class BotService:
             bot: An empty or omitted key, header or tool secret keeps the stored one, unless the scheme, host or
                 port of its URL changes.
             clear_keys: Keeps no stored key, header or tool secret.
+            take_over: Gives a new bot the ID and the conversations of an existing user, such as a bot that was
+                deleted below feature level 8.
         """
-        return self._transport.call(Method("starling.api.v1.BotService/SetBot", pb.Bot, "once"), _build(pb.SetBotRequest, app=app, bot=bot, clear_keys=clear_keys))
+        return self._transport.call(Method("starling.api.v1.BotService/SetBot", pb.Bot, "once"), _build(pb.SetBotRequest, app=app, bot=bot, clear_keys=clear_keys, take_over=take_over))
 
     def delete_bot(
         self,
@@ -1453,14 +1456,17 @@ class AppService:
         *,
         app: str = "",
         pattern: str = "",
+        fewer_copies: bool = False,
     ) -> pb.ListRulesResponse:
         """Deletes a placement rule. Existing rooms move only if they then break the allow or forbid of another
         rule. Operators only.
 
         Args:
             pattern: The rule's pattern, exactly as it was set.
+            fewer_copies: Accepts that rooms to which a residency rule then applies no longer survive the failure
+                of a node once they have moved.
         """
-        return self._transport.call(Method("starling.api.v1.AppService/DeleteRule", pb.ListRulesResponse, "once"), _build(pb.DeleteRuleRequest, app=app, pattern=pattern))
+        return self._transport.call(Method("starling.api.v1.AppService/DeleteRule", pb.ListRulesResponse, "once"), _build(pb.DeleteRuleRequest, app=app, pattern=pattern, fewer_copies=fewer_copies))
 
 
 class MeshService:
@@ -4322,6 +4328,7 @@ class AsyncBotService:
         app: str = "",
         bot: pb.Bot | Mapping[str, Any] | None = None,
         clear_keys: bool = False,
+        take_over: bool = False,
     ) -> pb.Bot:
         """Creates a bot, or replaces all settings of the bot with the same name. It also requires the scopes read
         and send.
@@ -4330,8 +4337,10 @@ class AsyncBotService:
             bot: An empty or omitted key, header or tool secret keeps the stored one, unless the scheme, host or
                 port of its URL changes.
             clear_keys: Keeps no stored key, header or tool secret.
+            take_over: Gives a new bot the ID and the conversations of an existing user, such as a bot that was
+                deleted below feature level 8.
         """
-        return await self._transport.call(Method("starling.api.v1.BotService/SetBot", pb.Bot, "once"), _build(pb.SetBotRequest, app=app, bot=bot, clear_keys=clear_keys))
+        return await self._transport.call(Method("starling.api.v1.BotService/SetBot", pb.Bot, "once"), _build(pb.SetBotRequest, app=app, bot=bot, clear_keys=clear_keys, take_over=take_over))
 
     async def delete_bot(
         self,
@@ -4685,14 +4694,17 @@ class AsyncAppService:
         *,
         app: str = "",
         pattern: str = "",
+        fewer_copies: bool = False,
     ) -> pb.ListRulesResponse:
         """Deletes a placement rule. Existing rooms move only if they then break the allow or forbid of another
         rule. Operators only.
 
         Args:
             pattern: The rule's pattern, exactly as it was set.
+            fewer_copies: Accepts that rooms to which a residency rule then applies no longer survive the failure
+                of a node once they have moved.
         """
-        return await self._transport.call(Method("starling.api.v1.AppService/DeleteRule", pb.ListRulesResponse, "once"), _build(pb.DeleteRuleRequest, app=app, pattern=pattern))
+        return await self._transport.call(Method("starling.api.v1.AppService/DeleteRule", pb.ListRulesResponse, "once"), _build(pb.DeleteRuleRequest, app=app, pattern=pattern, fewer_copies=fewer_copies))
 
 
 class AsyncMeshService:
