@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/starling-im/starling/directory"
@@ -24,6 +25,12 @@ func (rt *Router) dropDeadRedirects(ctx context.Context, id room.ID) {
 		if err != nil || holder != 0 || len(chain) == 0 {
 			continue
 		}
+		// A move into a group that still has an old redirect looks like a loop. That loop can end at a
+		// group without data, whose redirect is the only way to the room.
+		last := len(chain) - 1
+		if slices.Contains(chain[:last], chain[last]) && rt.anyHasData(ctx, id, chain[:last]) {
+			continue
+		}
 		// Backwards, so that a group that is sending or receiving the room refuses first.
 		for _, g := range slices.Backward(chain) {
 			if _, err := rt.ProposeWait(ctx, g, room.DropRedirect(id, state.Placement())); err != nil {
@@ -31,6 +38,20 @@ func (rt *Router) dropDeadRedirects(ctx context.Context, id room.ID) {
 			}
 		}
 	}
+}
+
+// anyHasData reports whether one of the groups has a part of a room, or does not deny it. An import of
+// no events changes nothing, and its acknowledgement tells how many the group has.
+func (rt *Router) anyHasData(ctx context.Context, id room.ID, groups []uint32) bool {
+	const laterThanAnyMove = math.MaxUint32 - 1 // a group refuses a generation that has already left it
+	question := room.Command{ID: id, Kind: room.Adopt, Access: room.Open, Group: laterThanAnyMove}
+	return slices.ContainsFunc(groups, func(group uint32) bool {
+		if g, _ := rt.cfg.Cluster.State().Group(group); g.Lifted() { // it has no rooms, and refuses imports
+			return false
+		}
+		ack, err := rt.ProposeWait(ctx, group, question)
+		return err != nil || ack.Seq > 0
+	})
 }
 
 // followRedirects returns the groups on the chain of redirects that starts at a group, and the group
