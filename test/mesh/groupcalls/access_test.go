@@ -196,6 +196,7 @@ func TestListeningCountsAgainstQuota(t *testing.T) {
 func TestResidency(t *testing.T) {
 	inWorld(t, threePoPs, func(t *testing.T, w *world) {
 		stays, leaves := w.join("cy", "eu/older", 0), w.join("dee", "eu/older", 1)
+		w.expectHearing("cy:dee dee:cy", stays, leaves)
 		w.Add("fra", "forbid=iad", "survive=none")
 		ok(t, w.Put("eu/*", "fra", "forbid=iad", "survive=none"))
 		time.Sleep(10 * time.Second)
@@ -207,9 +208,7 @@ func TestResidency(t *testing.T) {
 		}
 		w.expectHearing("ann:bob bob:ann", ann, w.join("bob", "eu/lobby", 2))
 
-		// A room from before the rule is restricted once it has moved.
-		w.expectHearing("cy:dee dee:cy", stays, leaves)
-		w.MoveDemoRoom("eu/older", "fra")
+		// The rule has moved the older room, which restricts its call too.
 		time.Sleep(accessDelay)
 		w.expectHearing("cy: dee:", stays, leaves)
 		stays.expectLeft("")

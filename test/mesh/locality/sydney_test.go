@@ -78,6 +78,7 @@ func TestNearerFollowerMustKeepUp(t *testing.T) {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			inWorld(t, []string{"fra", "iad", "lhr", "syd"}, prepare, func(t *testing.T, w *world) {
 				time.Sleep(time.Minute) // until the regions have borrowed their voters
+				w.SetProfileSetting("user_search=users")
 				w.expectNoStaleReads(trip)
 			})
 		})

@@ -1,6 +1,7 @@
 package messaging_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -95,9 +96,14 @@ func TestSearchShowsOnlyWhatTheCallerMayRead(t *testing.T) {
 		for want, p := range map[string]relay.Peer{
 			"team": {User: "alice", Rooms: limited}, "team ": {User: "shop", ActAs: true, Rooms: limited},
 			"lobby": {User: "alice", Guest: true}, direct + " team lobby": {User: "shop", ActAs: true},
+			"": {User: "alice", Guest: true},
 		} {
 			p.App = "demo"
-			answer, err := w.First().Asked(t.Context(), p, admin.SearchMessages.Query(admin.SearchMessagesArgs{Query: "quokka"}))
+			search := admin.SearchMessagesArgs{Query: "quokka"}
+			if p.Guest { // a guest must name the room, and does not get alice's
+				search.Query += " in:" + cmp.Or(want, "team")
+			}
+			answer, err := w.First().Asked(t.Context(), p, admin.SearchMessages.Query(search))
 			ok(t, err)
 			page, err := admin.SearchMessages.Decode(answer)
 			ok(t, err)

@@ -203,8 +203,8 @@ func expectBackendRefused(w *simcluster.HomesWorld, node int) {
 	desk := w.SignInDesk(node)
 	for method, fields := range map[string]string{
 		"SendMessage": `"content":"early"`, "ListMessages": `"pageSize":1`, "SearchMessages": `"query":"others"`,
-	} {
-		body := desk.Calls("503", "", method, `{"room":"lobby","actAs":"`+reusedID+`",`+fields+`}`)
+	} { // the API retries a retryable refusal until its deadline
+		body := desk.Calls("504", "", method, `{"room":"lobby","actAs":"`+reusedID+`",`+fields+`}`)
 		if !strings.Contains(body, "still being erased") {
 			w.T.Errorf("%s for an ID that is being erased returns %s", method, body)
 		}

@@ -53,6 +53,7 @@ func TestUnsealedBeforeTheFirstKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewSealed(t, seal.NewKey("demo", time.Now().Add(time.Minute)))
 		defer w.StopAll()
+		time.Sleep(15 * time.Second)
 		_, err := w.First().Operate(t.Context(), "apps.set", "1", "demo", "sealed=no")
 		ok(t, err)
 		time.Sleep(90 * time.Second) // until the key is active
