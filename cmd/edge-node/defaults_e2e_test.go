@@ -289,6 +289,7 @@ func mcpByDefault(t *testing.T, s *shop) {
 
 func pushByDefault(t *testing.T, s *shop) {
 	const register = " phone --app shop --provider other --address the-work-phone"
+	s.must(t, "push setup other --app shop")
 	s.must(t, "push register olga"+register)
 	if !strings.Contains(s.must(t, "push list olga --app shop --json"), "phone") {
 		t.Fatal("the phone is not registered")
