@@ -112,7 +112,7 @@ func planMachines(o devcmd.Options, network *lan) (p machinesPlan, err error) {
 
 func (p machinesPlan) addApp(i int) error {
 	k, cfg := p.Keys[otherApp], p.Configs[i]
-	cfg.Apps[0].Calls = false // older releases also start from this file
+	cfg.Apps[0].Calls, cfg.Apps[0].UserSearch = false, false // older releases also start from this file
 	cfg.Apps = append(cfg.Apps, starling.App{
 		Name: otherApp, Open: true, Homes: p.Regions, Keys: []starling.AppKey{{ID: k.ID, Secret: base64.StdEncoding.EncodeToString(k.Secret)}},
 	})

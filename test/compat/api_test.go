@@ -42,7 +42,9 @@ func TestGoAPI(t *testing.T) {
 		}
 		u := generateUses(objects)
 		for _, problem := range slices.Concat(u.compile(now), compareShapes(objects, now[path])) {
-			t.Errorf("%s: %s", path, problem)
+			if name, _, _ := strings.Cut(problem, ": "); !isIntended(apidiffName(path, name) + ": removed") {
+				t.Errorf("%s: %s", path, problem)
+			}
 		}
 		for name := range u.exact {
 			verified[apidiffName(path, name)] = true
@@ -110,7 +112,7 @@ func unexplained(report string, verified, private map[string]bool) (changes []st
 		change := strings.TrimPrefix(line, "- ")
 		name, what, _ := strings.Cut(receiver.Replace(change), ": ")
 		switch {
-		case change == "", private[topLevelName.FindString(name)]:
+		case change == "", isIntended(change), private[topLevelName.FindString(name)]:
 		case strings.HasPrefix(name, "package "): // TestGoAPI reports the removal of one with public declarations
 		case strings.HasPrefix(what, "changed from ") && verified[name]:
 		default:

@@ -42,7 +42,8 @@ func (s *scenario) checkStored(stored, folderOnly []result) {
 }
 
 // readSettled plays read.txt until two passes agree, so that background work has finished.
-func (s *scenario) readSettled() (results []result) {
+func (s *scenario) readSettled() []result {
+	results := s.play("read") // on a busy machine, one pass can take as long as eventually waits
 	eventually(s.t, "stored data to settle", func() error {
 		previous := results
 		if results = s.play("read"); !reflect.DeepEqual(previous, results) {

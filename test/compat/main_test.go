@@ -189,6 +189,8 @@ func breaks(old, now surface) []string {
 //go:embed testdata/intended.txt
 var intendedBreaks string
 
+func isIntended(change string) bool { return slices.Contains(strings.Split(intendedBreaks, "\n"), change) }
+
 // requireKept fails t for every break that testdata/intended.txt does not list. It also fails if old has fewer
 // than atLeast entries, because an extractor that finds nothing would accept everything.
 func requireKept(t *testing.T, old, now surface, atLeast int) {
@@ -197,7 +199,7 @@ func requireKept(t *testing.T, old, now surface, atLeast int) {
 		t.Fatalf("found %d entries in the released build, want at least %d", len(old), atLeast)
 	}
 	for _, b := range breaks(old, now) {
-		if !slices.Contains(strings.Split(intendedBreaks, "\n"), b) {
+		if !isIntended(b) {
 			t.Error(b)
 		}
 	}
