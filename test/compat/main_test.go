@@ -189,7 +189,9 @@ func breaks(old, now surface) []string {
 //go:embed testdata/intended.txt
 var intendedBreaks string
 
-func isIntended(change string) bool { return slices.Contains(strings.Split(intendedBreaks, "\n"), change) }
+func isIntended(change string) bool {
+	return slices.Contains(strings.Split(intendedBreaks, "\n"), change)
+}
 
 // requireKept fails t for every break that testdata/intended.txt does not list. It also fails if old has fewer
 // than atLeast entries, because an extractor that finds nothing would accept everything.
