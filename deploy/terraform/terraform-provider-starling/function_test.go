@@ -46,7 +46,7 @@ resource "starling_app" "shop" {
 			return nil
 		})
 	}
-	const settings = `"hosts":["api.example.test"],"rooms":["lob"],"secrets":["KEY"]`
+	const settings = `"hosts":["api.example.test"],"rooms":["lob"],"fail_open":true,"secrets":["KEY"]`
 	terraformed(t, m.context, resource.TestCase{
 		CheckDestroy: func(*terraform.State) error {
 			if got := m.run("functions", "list", "demo", "--json"); got != "[]\n" {

@@ -34,6 +34,7 @@ func TestUpgrade(t *testing.T) {
 		block("function", "hello", `app = "demo"`, `name = "hello"`, `file = "hello.js"`) +
 		block("site", "plant", `name = "plant"`, `apps = ["demo"]`, fmt.Sprintf("signer = %q", w.run("sites", "signer", "plant", "--offline", data)))
 	config = strings.ReplaceAll(config, "https://crm.example.org", "http://127.0.0.1:1")
+	config = strings.Replace(config, "fail_open   = true", "", 1) // the released provider lacks it
 	w.useProvider(released)
 	w.apply(config)
 
