@@ -95,6 +95,7 @@ func (m *searchModel) change() string {
 		change.Kind, old.recalled = client.KindRecall, true
 	case n == 1:
 		change.Kind, change.Detail.Undo, old.pinned = client.KindPin, old.pinned, !old.pinned
+		change.ActAs = "" // a plain member may not pin
 		m.publish(change)
 		return "is:pinned"
 	case n == 2:
