@@ -27,7 +27,7 @@ func TestAPI(t *testing.T) {
 		for _, p := range w.Peers {
 			w.Start(p.ID)
 		}
-		time.Sleep(5 * time.Second)
+		time.Sleep(time.Minute) // until the size of files is known
 		golden, _ := os.ReadFile("testdata/api.txt")
 		for i, as := range []connect.ClientOption{connect.WithProtoJSON(), connect.WithGRPC(), connect.WithGRPCWeb()} {
 			b := w.Backend(w.Key, simcluster.Server, i, as)

@@ -93,6 +93,7 @@ func (m *searchModel) change() string {
 	switch n := m.rng.IntN(6); {
 	case n == 0:
 		change.Kind, old.recalled = client.KindRecall, true
+		change.ActAs = "" // the author may not delete an old message
 	case n == 1:
 		change.Kind, change.Detail.Undo, old.pinned = client.KindPin, old.pinned, !old.pinned
 		change.ActAs = "" // a plain member may not pin

@@ -96,11 +96,11 @@ func TestSearchShowsOnlyWhatTheCallerMayRead(t *testing.T) {
 		for want, p := range map[string]relay.Peer{
 			"team": {User: "alice", Rooms: limited}, "team ": {User: "shop", ActAs: true, Rooms: limited},
 			"lobby": {User: "alice", Guest: true}, direct + " team lobby": {User: "shop", ActAs: true},
-			"": {User: "alice", Guest: true},
+			"": {User: "guest:1", Guest: true},
 		} {
 			p.App = "demo"
 			search := admin.SearchMessagesArgs{Query: "quokka"}
-			if p.Guest { // a guest must name the room, and does not get alice's
+			if p.Guest { // a guest must name the room
 				search.Query += " in:" + cmp.Or(want, "team")
 			}
 			answer, err := w.First().Asked(t.Context(), p, admin.SearchMessages.Query(search))

@@ -54,7 +54,9 @@ func TestReturningRoomKeepsItsRedirects(t *testing.T) {
 func TestLoopOfDeadRedirectsIsDropped(t *testing.T) {
 	t.Parallel()
 	simcluster.Travel(t, func(w *simcluster.Travelling) {
-		w.Moves(simcluster.Lobby, "sin") // redirects need a placement
+		// Redirects need a placement.
+		w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "sin/*", Homes: []string{"sin"}}}})
+		time.Sleep(15 * time.Second)
 		id, node := room.ID{App: "demo", Room: "~fra/lost"}, w.First()
 		fra, _ := node.Directory().Home(id.App, id.Room, "fra")
 		iad, _ := node.Directory().Home(id.App, id.Room, "iad")
