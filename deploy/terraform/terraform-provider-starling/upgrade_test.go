@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -33,7 +35,10 @@ func TestUpgrade(t *testing.T) {
 	config := strings.Replace(shop, "keep_s = 86400", "keep_s = 86400\nguests = true", 1) + plainBot +
 		block("function", "hello", `app = "demo"`, `name = "hello"`, `file = "hello.js"`) +
 		block("site", "plant", `name = "plant"`, `apps = ["demo"]`, fmt.Sprintf("signer = %q", w.run("sites", "signer", "plant", "--offline", data)))
-	config = strings.ReplaceAll(config, "https://crm.example.org", "http://127.0.0.1:1")
+	// The pre-send hook must accept the room's settings.
+	backend := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer backend.Close()
+	config = strings.ReplaceAll(config, "https://crm.example.org", backend.URL)
 	config = strings.Replace(config, "fail_open   = true", "", 1) // the released provider lacks it
 	w.useProvider(released)
 	w.apply(config)
