@@ -66,7 +66,11 @@ func (c Check) Chosen() bool { return c.Closed || c.Open || c.OpenAtSites }
 
 // FailsOpen reports whether a node accepts a message that the check has failed to examine.
 func (c Check) FailsOpen(atSite bool) bool {
-	return c.Open || atSite && (c.OpenAtSites || c.CallsOut && !c.Closed)
+	if !atSite {
+		return c.Open
+	}
+	undecided := c.CallsOut && !c.Closed
+	return c.Open || c.OpenAtSites || undecided
 }
 
 // BypassedAt reports whether a site can accept unchecked messages, although the operator has not allowed it.

@@ -111,7 +111,8 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 	}
 	// Below level 8, an app with several accounts could not turn the default off.
 	shared := a.Registration.Shared || settings.SharedDevices || !s.cfg.Cluster.Supports(directory.LevelRelease08)
-	if r.exclusive = a.Registration.Exclusive || !shared && !r.repeats; r.exclusive || !r.repeats {
+	r.exclusive = a.Registration.Exclusive || !shared && !r.repeats
+	if r.exclusive || !r.repeats {
 		info.Incomplete, err = s.store(ctx, r)
 	}
 	return info, err

@@ -120,7 +120,9 @@ func (s *Service) clearGroup(ctx context.Context, app string, group uint32) (mov
 		if err != nil {
 			return moved, err.Error()
 		}
-		if moved, failed = moved+progress.Moved, failed+progress.Failed; progress.Error != "" {
+		moved += progress.Moved
+		failed += progress.Failed
+		if progress.Error != "" {
 			problem = progress.Error
 		}
 		// A room that is still moving must not hold up other jobs. The next pass joins its move.

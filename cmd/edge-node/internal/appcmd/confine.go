@@ -205,7 +205,7 @@ func (a *app) putRule(ctx context.Context, request admin.PutRuleArgs, dryRun boo
 	if restricts := len(request.Allow)+len(request.Forbid) > 0; restricts || dryRun {
 		var err error
 		plan, err = cli.CallOp(ctx, a.App, admin.PlanRule, request)
-		if wire.Code(err) == wire.CodeNotFound && !dryRun { // an earlier release, or else the change fails likewise
+		if wire.Code(err) == wire.CodeNotFound && !dryRun { // a node of 0.7.0 cannot plan; an unknown app fails below too
 			return a.putRuleUnplanned(ctx, request)
 		}
 		if err != nil {

@@ -84,7 +84,8 @@ func (r *resetList) Type() string   { return "strings" }
 
 func (r *resetList) Set(text string) error {
 	for name := range strings.SplitSeq(text, ",") {
-		if name = strings.TrimPrefix(name, "--"); !slices.Contains(r.valid, name) {
+		name = strings.TrimPrefix(name, "--")
+		if !slices.Contains(r.valid, name) {
 			return fmt.Errorf("must be one of %s", strings.Join(r.valid, ", "))
 		}
 		r.names = append(r.names, name)

@@ -85,7 +85,8 @@ func (a *app) printInbox(events []client.Event) error {
 			is := cli.ExportConversation(c)
 			if e.Kind == client.KindLater {
 				is.User, is.Text, is.Preview, is.Later = e.User, e.Content, e.Preview(), e.Detail.Until.UnixMilli()
-				if is.Seq = e.Seq; e.Detail.Undo {
+				is.Seq = e.Seq
+				if e.Detail.Undo {
 					is.Refusal = e.Detail.Key
 				}
 			}

@@ -158,7 +158,8 @@ func (t table) personOf(cells []string) (who Person, _ Reason) {
 	who.Name = cmp.Or(t.nameOf(cells), who.Name)
 	who.Status = inactiveStatus(cellAt(t.headings, t.taken.Status), cellAt(cells, t.taken.Status))
 	// A row that lacks cells may have moved a later column's address into this one.
-	who.DoubtfulAddress = t.hasLaterAddresses && len(cells) < t.width && cell != "" && !spells(who.Address, who.Name)
+	mayHaveShifted := t.hasLaterAddresses && len(cells) < t.width
+	who.DoubtfulAddress = mayHaveShifted && cell != "" && !spells(who.Address, who.Name)
 	return who, ""
 }
 
