@@ -3428,7 +3428,11 @@ type Follow struct {
 	List *ListOptions `protobuf:"bytes,10,opt,name=list,proto3" json:"list,omitempty"`
 	// The msg_id of the event at after_seq, if the client knows it. If the room
 	// has another event there, Followed.recovered is false.
-	AfterMsgId    string `protobuf:"bytes,11,opt,name=after_msg_id,json=afterMsgId,proto3" json:"after_msg_id,omitempty"`
+	AfterMsgId string `protobuf:"bytes,11,opt,name=after_msg_id,json=afterMsgId,proto3" json:"after_msg_id,omitempty"`
+	// Also delivers early copies: Pending frames with messages that the room's
+	// leader has checked and not yet committed. Nodes of 0.7.0 skip this field in
+	// protobuf, and refuse it in JSON.
+	Early         bool `protobuf:"varint,12,opt,name=early,proto3" json:"early,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3538,6 +3542,13 @@ func (x *Follow) GetAfterMsgId() string {
 		return x.AfterMsgId
 	}
 	return ""
+}
+
+func (x *Follow) GetEarly() bool {
+	if x != nil {
+		return x.Early
+	}
+	return false
 }
 
 // ListOptions asks for a live conversation list. If Followed.list is set, the
@@ -3866,7 +3877,12 @@ type Pending struct {
 	Events []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
 	// Events that are no longer pending. Only user, client_msg_id and seq are
 	// set. seq is 0 if the room rejected the event.
-	Ended         []*Event `protobuf:"bytes,3,rep,name=ended,proto3" json:"ended,omitempty"`
+	Ended []*Event `protobuf:"bytes,3,rep,name=ended,proto3" json:"ended,omitempty"`
+	// The frame is about early copies, not about sends that the node has queued.
+	// The committed event with the same user and client_msg_id replaces a copy.
+	// ended then lists only copies whose commit has failed; their senders may
+	// still resend them. A copy may be dropped, and so may its end.
+	Early         bool `protobuf:"varint,4,opt,name=early,proto3" json:"early,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3920,6 +3936,13 @@ func (x *Pending) GetEnded() []*Event {
 		return x.Ended
 	}
 	return nil
+}
+
+func (x *Pending) GetEarly() bool {
+	if x != nil {
+		return x.Early
+	}
+	return false
 }
 
 // History requests a page of a room's events in seq order.
@@ -7163,7 +7186,7 @@ const file_im_proto_rawDesc = "" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
-	"\x04mine\x18\x03 \x01(\bR\x04mine\"\xbc\x02\n" +
+	"\x04mine\x18\x03 \x01(\bR\x04mine\"\xd2\x02\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1b\n" +
 	"\tafter_seq\x18\x02 \x01(\x04R\bafterSeq\x12\x14\n" +
@@ -7178,7 +7201,8 @@ const file_im_proto_rawDesc = "" +
 	"\x04list\x18\n" +
 	" \x01(\v2\x18.starling.v1.ListOptionsR\x04list\x12 \n" +
 	"\fafter_msg_id\x18\v \x01(\tR\n" +
-	"afterMsgId\"B\n" +
+	"afterMsgId\x12\x14\n" +
+	"\x05early\x18\f \x01(\bR\x05early\"B\n" +
 	"\vListOptions\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x04R\x05known\x12\x1d\n" +
 	"\n" +
@@ -7200,11 +7224,12 @@ const file_im_proto_rawDesc = "" +
 	"\x06follow\x18\x01 \x01(\x04R\x06follow\"L\n" +
 	"\x06Events\x12\x16\n" +
 	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12*\n" +
-	"\x06events\x18\x02 \x03(\v2\x12.starling.v1.EventR\x06events\"w\n" +
+	"\x06events\x18\x02 \x03(\v2\x12.starling.v1.EventR\x06events\"\x8d\x01\n" +
 	"\aPending\x12\x16\n" +
 	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12*\n" +
 	"\x06events\x18\x02 \x03(\v2\x12.starling.v1.EventR\x06events\x12(\n" +
-	"\x05ended\x18\x03 \x03(\v2\x12.starling.v1.EventR\x05ended\"\xfd\x04\n" +
+	"\x05ended\x18\x03 \x03(\v2\x12.starling.v1.EventR\x05ended\x12\x14\n" +
+	"\x05early\x18\x04 \x01(\bR\x05early\"\xfd\x04\n" +
 	"\aHistory\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1b\n" +
 	"\tafter_seq\x18\x02 \x01(\x04R\bafterSeq\x12\x14\n" +

@@ -3620,7 +3620,7 @@ last_reply\x07 (
 \bReaction\v
 key (	\r
 count (\r\f
-mine (\b"\xAB
+mine (\b"\xBA
 Follow\f
 room (	
 	after_seq (\r
@@ -3630,7 +3630,8 @@ last_reply\x07 (
 \x07pending	 (\b&
 list
  (\v2.starling.v1.ListOptions
-\fafter_msg_id\v (	"0
+\fafter_msg_id\v (	\r
+early\f (\b"0
 \vListOptions\r
 known (
 
@@ -3652,11 +3653,12 @@ no_signals (\b\f
 follow ("<
 Events
 follow ("
-events (\v2.starling.v1.Event"\`
+events (\v2.starling.v1.Event"o
 \x07Pending
 follow ("
 events (\v2.starling.v1.Event!
-ended (\v2.starling.v1.Event"\xC2
+ended (\v2.starling.v1.Event\r
+early (\b"\xC2
 \x07History\f
 room (	
 	after_seq (\r

@@ -914,7 +914,7 @@ final class Reaction extends WireMessage {
 }
 
 final class Follow extends WireMessage {
-  Follow({this.room = '', this.afterSeq = 0, this.epoch = 0, this.fromHead = false, this.app = '', this.asRelay = false, this.toReplica = false, this.signals = false, this.pending = false, this.list, this.afterMsgId = ''});
+  Follow({this.room = '', this.afterSeq = 0, this.epoch = 0, this.fromHead = false, this.app = '', this.asRelay = false, this.toReplica = false, this.signals = false, this.pending = false, this.list, this.afterMsgId = '', this.early = false});
 
   String room;
   int afterSeq;
@@ -927,6 +927,7 @@ final class Follow extends WireMessage {
   bool pending;
   ListOptions? list;
   String afterMsgId;
+  bool early;
 
   @override
   void readField(Reader r, int number) {
@@ -942,6 +943,7 @@ final class Follow extends WireMessage {
       case 9: pending = r.boolean();
       case 10: list = r.message(list ?? ListOptions());
       case 11: afterMsgId = r.string();
+      case 12: early = r.boolean();
       default: r.skip();
     }
   }
@@ -959,6 +961,7 @@ final class Follow extends WireMessage {
     if (pending) w.boolean(9, pending);
     if (list case final v?) w.message(10, v);
     if (afterMsgId.isNotEmpty) w.string(11, afterMsgId);
+    if (early) w.boolean(12, early);
   }
 }
 
@@ -1085,11 +1088,12 @@ final class Events extends WireMessage {
 }
 
 final class Pending extends WireMessage {
-  Pending({this.follow = 0, this.events = const [], this.ended = const []});
+  Pending({this.follow = 0, this.events = const [], this.ended = const [], this.early = false});
 
   int follow;
   List<Event> events;
   List<Event> ended;
+  bool early;
 
   @override
   void readField(Reader r, int number) {
@@ -1097,6 +1101,7 @@ final class Pending extends WireMessage {
       case 1: follow = r.int64();
       case 2: events = append(events, r.message(Event()));
       case 3: ended = append(ended, r.message(Event()));
+      case 4: early = r.boolean();
       default: r.skip();
     }
   }
@@ -1106,6 +1111,7 @@ final class Pending extends WireMessage {
     if (follow != 0) w.int64(1, follow);
     for (final v in events) { w.message(2, v); }
     for (final v in ended) { w.message(3, v); }
+    if (early) w.boolean(4, early);
   }
 }
 

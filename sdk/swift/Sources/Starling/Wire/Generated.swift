@@ -870,6 +870,7 @@ extension Wire {
         var pending: Bool = false
         @Indirect var list: Wire.ListOptions? = nil
         var afterMsgId: String = ""
+        var early: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&room)
@@ -883,6 +884,7 @@ extension Wire {
             case 9: try r.bool(&pending)
             case 10: try r.message(&list)
             case 11: try r.string(&afterMsgId)
+            case 12: try r.bool(&early)
             default: try r.skip()
             }
         }
@@ -898,6 +900,7 @@ extension Wire {
             w.bool(9, pending)
             w.message(10, list)
             w.string(11, afterMsgId)
+            w.bool(12, early)
         }
     }
 
@@ -1002,11 +1005,13 @@ extension Wire {
         var follow: Int = 0
         var events: [Wire.Event] = []
         var ended: [Wire.Event] = []
+        var early: Bool = false
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.int64(&follow)
             case 2: try r.messageList(&events)
             case 3: try r.messageList(&ended)
+            case 4: try r.bool(&early)
             default: try r.skip()
             }
         }
@@ -1014,6 +1019,7 @@ extension Wire {
             w.int64(1, follow)
             w.messageList(2, events)
             w.messageList(3, ended)
+            w.bool(4, early)
         }
     }
 
