@@ -26,6 +26,7 @@ type Follow struct {
 	room      string
 	signals   signals
 	pending   pending
+	copies    earlyCopies
 	list      *liveList     // nil without WithConversations
 	woken     chan struct{} // holds a token when queue or err has changed
 	confirmed chan struct{} // closed when the first Follow was answered
@@ -220,6 +221,7 @@ func (f *Follow) failLocked(err error) {
 		f.timer.Stop()
 	}
 	f.detach()
+	f.copies.discard()
 	f.started()
 	f.wake()
 	f.wakeStreams()

@@ -104,7 +104,11 @@ func (s *signals) notify(now Signals) {
 // signals dispatches a Signals, Pending or ListUpdate frame to its subscription and to the presence watchers.
 func (l *link) signals(f *wire.Frame) {
 	if p := f.GetPending(); p != nil {
-		if s := l.sub(p.Follow); s != nil {
+		switch s := l.sub(p.Follow); {
+		case s == nil:
+		case p.Early:
+			s.receiveCopies(p)
+		default:
 			s.f.pending.receive(s, p)
 		}
 		return

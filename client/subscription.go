@@ -33,7 +33,7 @@ func (f *Follow) attach(l *link) {
 	f.sub = &subscription{f: f, link: l}
 	l.follow(f.sub, &wire.Follow{
 		Room: f.room, AfterSeq: f.last, AfterMsgId: f.lastID, Epoch: f.cursorEpoch(), FromHead: f.fromHead,
-		Signals: f.signals.wanted(), Pending: f.pending.each != nil, List: f.list.options(),
+		Signals: f.signals.wanted(), Pending: f.pending.each != nil, Early: f.copies.each != nil, List: f.list.options(),
 	})
 }
 
@@ -83,6 +83,7 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 	if current {
 		f.pending.begin(s)
 	}
+	defer f.reportCopies()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s.live = true
@@ -124,6 +125,7 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 // retryable error.
 func (s *subscription) ended(e *wire.Error) {
 	f := s.f
+	defer f.reportCopies()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s.link.forget(s.id)
@@ -155,6 +157,7 @@ func (f *Follow) terminalError(e *wire.Error) error {
 // events handles events from the link. It never waits for the reader.
 func (s *subscription) events(events [][]byte) {
 	f := s.f
+	defer f.reportCopies()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
@@ -206,6 +209,7 @@ func (s *subscription) append(seq uint64, event []byte) {
 	f.wake()
 	f.showStreams(event)
 	f.list.applyEvent(event)
+	f.copies.noteCommitted(event)
 	if wire.EventKind(event) == wire.Kind_KIND_DELETE {
 		f.failLocked(wire.Errorf(wire.CodeDeleted, "room %q was deleted", f.room))
 		return
@@ -248,6 +252,7 @@ func (s *subscription) fill() {
 // filled applies a page of history. closed means that fill is done, and more that it made progress.
 func (s *subscription) filled(frame *wire.Frame, err error) (closed, more bool) {
 	f := s.f
+	defer f.reportCopies()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
