@@ -40,7 +40,7 @@ func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A)
 		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage, StreamUnchecked: &i.StreamUnchecked,
 			UserSearch: &userSearch, LockProfiles: &i.LockProfiles, IgnoreProfileClaims: &i.IgnoreProfileClaims, LinkPreviews: &i.LinkPreviews, Calls: &i.Calls, TurnUrls: &i.TURNURLs,
 			Locality: &i.Locality, DefaultRooms: &i.DefaultRooms, UserInvites: &i.UserInvites, E2Ee: &i.E2EE,
-			GuestSearch: &guestSearch},
+			GuestSearch: &guestSearch, NoEarlyDelivery: &i.NoEarlyDelivery},
 	}, nil
 }
 

@@ -89,7 +89,7 @@ func (a App) needsLevel7() bool {
 }
 
 func (s Settings) needsLevel8() bool {
-	return s.Unsealed || s.Confining != "" || s.UserSearch == SearchByUsersAlways
+	return s.Unsealed || s.Confining != "" || s.UserSearch == SearchByUsersAlways || s.NoEarlyDelivery
 }
 
 // needsFormat7 reports whether the app has a setting that releases below

@@ -88,6 +88,9 @@ type Settings struct {
 	// GuestSearch says which rooms a guest's search covers: GuestSearchNamed, GuestSearchAll, or "" for
 	// the former. It needs feature level 7.
 	GuestSearch string `json:"guest_search,omitzero"`
+	// NoEarlyDelivery keeps messages from their readers until they are committed. It needs feature level 8,
+	// so nodes make no early copies below that level.
+	NoEarlyDelivery bool `json:"no_early_delivery,omitzero"`
 }
 
 // Quota limits an app's use of resources across the cluster. A zero field means no limit.

@@ -64,6 +64,8 @@ type AppInfo struct {
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
 	// LinkPreviews reports whether nodes fetch previews of the links in messages.
 	LinkPreviews bool `json:"link_previews,omitzero"`
+	// NoEarlyDelivery reports whether readers see messages only once they are committed.
+	NoEarlyDelivery bool `json:"no_early_delivery,omitzero"`
 	// E2EE reports whether users can create end-to-end encrypted rooms.
 	E2EE bool `json:"e2ee,omitzero"`
 	// Calls reports whether users can call each other, and TURNURLs names an external relay for that.

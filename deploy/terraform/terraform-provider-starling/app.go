@@ -47,6 +47,7 @@ type appSettings struct {
 	IgnoreProfileClaims *bool   `tfsdk:"ignore_profile_claims" json:"ignoreProfileClaims,omitempty"`
 	LinkPreviews        *bool   `tfsdk:"link_previews" json:"linkPreviews,omitempty"`
 	E2EE                *bool   `tfsdk:"e2ee" json:"e2ee,omitempty"`
+	NoEarlyDelivery     *bool   `tfsdk:"no_early_delivery" json:"noEarlyDelivery,omitempty"`
 	Calls               *bool   `tfsdk:"calls" json:"calls,omitempty"`
 	TURNURLs            *string `tfsdk:"turn_urls" json:"turnUrls,omitempty"`
 	Locality            *bool   `tfsdk:"locality" json:"locality,omitempty"`
@@ -71,7 +72,7 @@ func newApp() resource.Resource {
 			"homes": "Existing rooms do not move. Use a starling_rule to place new rooms.",
 			"open":  "It can be set only when the app is created.",
 		},
-		kept: []string{"sealed"},
+		kept: []string{"sealed", "no_early_delivery"},
 		defaults: map[string]attr.Value{
 			"open": off, "edit_s": zero, "recall_s": types.Int64Value(120), "keep_s": zero, "keep_messages": zero, "guests": off,
 			"devices": types.StringValue("any"), "origins": empty, "reserved_rooms": empty, "chat_page": off,
@@ -99,6 +100,7 @@ func newApp() resource.Resource {
 				"stream_unchecked":      yes("Shows streamed messages as they grow, before a pre-send hook has checked them."),
 				"user_search":           text("Who may list and search users: `users`, `backend`, or `auto`, which means `users` in a team chat and `backend` in any other app."),
 				"lock_profiles":         yes("Prevents users from changing their own profiles."),
+				"no_early_delivery":     yes("Shows messages only once they are committed. Removing the attribute keeps the stored value."),
 				"ignore_profile_claims": yes("Does not copy the name and picture claims of tokens into profiles."),
 				"link_previews":         yes("Lets nodes fetch the pages that messages link to, for previews."),
 				"e2ee":                  yes("Lets users create end-to-end encrypted rooms. Experimental."),

@@ -70,14 +70,14 @@ func TestRemovedAppSettings(t *testing.T) {
 	}
 }
 
-// TestRemovedSealed requires that only an explicit false turns encryption at rest off.
-func TestRemovedSealed(t *testing.T) {
+// TestRemovedProtections requires that only an explicit false turns encryption at rest off, or early delivery on.
+func TestRemovedProtections(t *testing.T) {
 	w := newWorkspace(startMesh(t, "--regions", "fra"))
-	w.apply(shopApp("sealed = true"))
+	w.apply(shopApp("sealed = true", "no_early_delivery = true"))
 	w.apply(shopApp("guests = true"))
-	w.shows("apps show shop", `"sealed":true`, `"guests":true`)
-	w.apply(shopApp("sealed = false"))
-	w.shows("apps show shop", `"sealed":false`)
+	w.shows("apps show shop", `"sealed":true`, `"no_early_delivery":true`, `"guests":true`)
+	w.apply(shopApp("sealed = false", "no_early_delivery = false"))
+	w.shows("apps show shop", `"sealed":false`, `!"no_early_delivery"`)
 }
 
 // TestUnmanagedAppSettings changes settings outside Terraform.

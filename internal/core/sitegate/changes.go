@@ -47,6 +47,6 @@ func operatorSettings(s directory.Settings) directory.Settings {
 	s.Guests, s.StreamUnchecked, s.LockProfiles, s.IgnoreProfileClaims, s.LinkPreviews = false, false, false, false, false
 	s.Calls, s.E2EE, s.E2EEUsed, s.DefaultRooms = false, false, false, ""
 	s.Devices, s.Origins, s.ReservedRooms, s.StoreVersion, s.UserSearch = "", "", "", "", ""
-	s.BeforeSendFunctions, s.GuestSearch = "", ""
+	s.BeforeSendFunctions, s.GuestSearch, s.NoEarlyDelivery = "", "", false
 	return s
 }

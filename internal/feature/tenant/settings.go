@@ -44,6 +44,7 @@ func (s *Service) appInfo(a directory.App) admin.AppInfo {
 		UserSearch: s.cfg.Cluster.State().UserSearch(a), LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims, Restoring: a.Restoring,
 		LinkPreviews: a.LinkPreviews, Calls: a.Calls, TURNURLs: a.TURNURLs, Locality: a.Locality, AnyRegion: a.AnyRegion,
 		DefaultRooms: a.DefaultRooms, UserInvites: a.UserInvites, E2EE: a.E2EE, GuestSearch: a.EffectiveGuestSearch(),
+		NoEarlyDelivery: a.NoEarlyDelivery,
 	}
 }
 
@@ -164,7 +165,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, guest_search=named|all, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, e2ee=yes|no, locality=yes|no, any_region=yes|no, user_invites=yes|no, team_domain=HOST, default_rooms=ROOM,…, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, guest_search=named|all, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, link_previews=yes|no, calls=yes|no, e2ee=yes|no, no_early_delivery=yes|no, locality=yes|no, any_region=yes|no, user_invites=yes|no, team_domain=HOST, default_rooms=ROOM,…, turn_urls=URL,…, turn_secret=SECRET, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", query.SettingName(setting))
 	}
 	return nil
 }
@@ -175,6 +176,7 @@ func boolSetting(s *directory.Settings, name string) *bool {
 		"guests": &s.Guests, "sealed": &s.Sealed, "chat_page": &s.ChatPage, "stream_unchecked": &s.StreamUnchecked,
 		"lock_profiles": &s.LockProfiles, "ignore_profile_claims": &s.IgnoreProfileClaims, "link_previews": &s.LinkPreviews,
 		"calls": &s.Calls, "locality": &s.Locality, "any_region": &s.AnyRegion, "user_invites": &s.UserInvites, "e2ee": &s.E2EE,
+		"no_early_delivery": &s.NoEarlyDelivery,
 	}[name]
 }
 

@@ -10360,9 +10360,12 @@ type AppSettings struct {
 	// Which rooms a guest's search covers: named, which means only the rooms that
 	// it names, or all open and live rooms. The default is named, and all needs
 	// feature level 7.
-	GuestSearch   *string `protobuf:"bytes,22,opt,name=guest_search,json=guestSearch,proto3,oneof" json:"guest_search,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	GuestSearch *string `protobuf:"bytes,22,opt,name=guest_search,json=guestSearch,proto3,oneof" json:"guest_search,omitempty"`
+	// Readers see a message only once it is committed, even if they ask for early
+	// copies. Needs feature level 8.
+	NoEarlyDelivery *bool `protobuf:"varint,23,opt,name=no_early_delivery,json=noEarlyDelivery,proto3,oneof" json:"no_early_delivery,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AppSettings) Reset() {
@@ -10547,6 +10550,13 @@ func (x *AppSettings) GetGuestSearch() string {
 		return *x.GuestSearch
 	}
 	return ""
+}
+
+func (x *AppSettings) GetNoEarlyDelivery() bool {
+	if x != nil && x.NoEarlyDelivery != nil {
+		return *x.NoEarlyDelivery
+	}
+	return false
 }
 
 // Quota limits an app's resource use. 0 means unlimited, or the default in the
@@ -14271,7 +14281,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xf2\b\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xb9\t\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -14297,7 +14307,8 @@ const file_api_proto_rawDesc = "" +
 	"\rdefault_rooms\x18\x13 \x01(\tH\x12R\fdefaultRooms\x88\x01\x01\x12&\n" +
 	"\fuser_invites\x18\x14 \x01(\bH\x13R\vuserInvites\x88\x01\x01\x12\x17\n" +
 	"\x04e2ee\x18\x15 \x01(\bH\x14R\x04e2ee\x88\x01\x01\x12&\n" +
-	"\fguest_search\x18\x16 \x01(\tH\x15R\vguestSearch\x88\x01\x01B\t\n" +
+	"\fguest_search\x18\x16 \x01(\tH\x15R\vguestSearch\x88\x01\x01\x12/\n" +
+	"\x11no_early_delivery\x18\x17 \x01(\bH\x16R\x0fnoEarlyDelivery\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -14323,7 +14334,8 @@ const file_api_proto_rawDesc = "" +
 	"\x0e_default_roomsB\x0f\n" +
 	"\r_user_invitesB\a\n" +
 	"\x05_e2eeB\x0f\n" +
-	"\r_guest_search\"\xda\x05\n" +
+	"\r_guest_searchB\x14\n" +
+	"\x12_no_early_delivery\"\xda\x05\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +

@@ -75,6 +75,10 @@ they see the text as it grows, even if the hook rejects it in the end.
 their profiles: "users", only the "backend", or "auto", which means users while the app
 is a team chat with its chat page on, and otherwise the backend.
 
+--early-delivery=false shows messages only once they are committed. By default, the chat
+page and the React kit show them sooner if the commit waits for a distant node. After a
+failure, a reader can then have seen a message that is never stored.
+
 --reserved-rooms with the pattern dm/* lets only the backend start direct conversations.
 
 --sealed requires encryption at rest. A node without a content key for the app rejects
@@ -83,7 +87,7 @@ on. With --sealed=false it stays off, and nodes without a key store plain text.`
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var devices, origins, reserved, userSearch, guestSearch, turnURLs, turnSecretFile string
-	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims, linkPreviews, calls, e2ee bool
+	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims, linkPreviews, calls, e2ee, early bool
 	var messages uint32
 	var team teamFlags
 	cmd := &cobra.Command{
@@ -106,7 +110,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 				{"stream-unchecked", "stream_unchecked=" + yesNo(streamUnchecked)}, {"user-search", "user_search=" + userSearch},
 				{"lock-profiles", "lock_profiles=" + yesNo(lockProfiles)}, {"ignore-profile-claims", "ignore_profile_claims=" + yesNo(ignoreClaims)},
 				{"link-previews", "link_previews=" + yesNo(linkPreviews)}, {"calls", "calls=" + yesNo(calls)}, {"turn-urls", "turn_urls=" + turnURLs},
-				{"e2ee", "e2ee=" + yesNo(e2ee)}, {"guest-search", "guest_search=" + guestSearch},
+				{"e2ee", "e2ee=" + yesNo(e2ee)}, {"guest-search", "guest_search=" + guestSearch}, {"early-delivery", "no_early_delivery=" + yesNo(!early)},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
@@ -116,7 +120,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 				return err
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --guest-search, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews, --calls, --e2ee, --team, --default-rooms, --user-invites, --turn-urls or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --guest-search, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims, --link-previews, --calls, --e2ee, --early-delivery, --team, --default-rooms, --user-invites, --turn-urls or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -146,6 +150,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&turnURLs, "turn-urls", "", "relay calls through this TURN server instead of the nodes, such as turn:turn.example.org:3478")
 	cmd.Flags().StringVar(&turnSecretFile, "turn-secret-file", "", "file with the shared secret of that server")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
+	cmd.Flags().BoolVar(&early, "early-delivery", true, "show messages before their commit to the readers that ask for it")
 	addGuestFlags(cmd, &guests, &guestSearch)
 	team.add(cmd)
 	completeSettings(cmd)
@@ -263,13 +268,13 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS E2EE USER-INVITES GUEST-SEARCH DEFAULT-ROOMS RESERVED", func(i admin.AppInfo) []any {
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS LINK-PREVIEWS CALLS E2EE USER-INVITES GUEST-SEARCH EARLY-DELIVERY DEFAULT-ROOMS RESERVED", func(i admin.AppInfo) []any {
 		if i.Restoring != "" {
 			a.Warn("the restore of backup " + cli.Printable(i.Restoring) + " is unfinished: the app's bots, functions and scheduled messages wait")
 		}
 		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked),
 			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), yesNo(i.LinkPreviews), yesNo(i.Calls), yesNo(i.E2EE),
-			yesNo(i.UserInvites), cmp.Or(i.GuestSearch, "all"), cli.Printable(cmp.Or(i.DefaultRooms, "-")), cli.Printable(i.ReservedRooms)}
+			yesNo(i.UserInvites), cmp.Or(i.GuestSearch, "all"), yesNo(!i.NoEarlyDelivery), cli.Printable(cmp.Or(i.DefaultRooms, "-")), cli.Printable(i.ReservedRooms)}
 	})
 }
 
