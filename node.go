@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/space"
@@ -117,6 +118,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 		Admit: a.space.AdmitReplication, Lazy: a.cluster.IsSiteCopy, Reachable: a.cluster.Reachable, DiskReservePercent: a.cfg.DiskReservePercent,
 		Trust: a.gate, RTT: a.mesh.LeastRTT, Metered: a.cluster.BeyondUplink, Now: a.cluster.Clock.Stamp, Log: a.log,
 		CommitWindow: a.pressure.CommitWindow, Deferrable: replica.IsReceipt,
+		Upgraded: func() bool { return a.cluster.Level() >= directory.LevelRelease08 },
 		Diverged: func(group uint32, node string) { a.recovery.Diverged(group, node) },
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)

@@ -59,6 +59,7 @@ func allowForLoss(timeout, rtt time.Duration) time.Duration {
 type timing struct {
 	heartbeat atomic.Int64 // see Host.SetHeartbeat
 	farthest  atomic.Int64 // the round trip to the farthest voter
+	distant   atomic.Int64 // see distantRTT
 	reloadMu  sync.Mutex   // held while Raft's timeouts are changed
 }
 
@@ -72,14 +73,26 @@ func (h *Host) SetHeartbeat(id uint32, heartbeat time.Duration) {
 // heartbeat returns the current Group.Heartbeat. g.cfg keeps the first one, which fixes Raft's lease.
 func (g *group) heartbeat() time.Duration { return time.Duration(g.timing.heartbeat.Load()) }
 
-// measureVoters updates farthestRTT.
+// measureVoters updates farthestRTT and distantRTT.
 func (g *group) measureVoters() {
 	var farthest time.Duration
-	for _, node := range g.voters() {
+	voters := g.voters()
+	for _, node := range voters {
 		farthest = max(farthest, g.h.rtt(node))
 	}
 	g.timing.farthest.Store(int64(farthest))
+	distant := quorumRTT(voters, g.h.cfg.Node, g.h.rtt)
+	if distant < pacingMinRTT || g.h.cfg.Upgraded == nil || !g.h.cfg.Upgraded() {
+		distant = 0
+	}
+	g.timing.distant.Store(int64(distant))
 }
+
+// distantRTT returns the round trip to the nearest quorum. It is 0 below pacingMinRTT, and until
+// Config.Upgraded.
+func (g *group) distantRTT() time.Duration { return time.Duration(g.timing.distant.Load()) }
+
+func (g *group) isDistant() bool { return g.distantRTT() > 0 }
 
 func (g *group) farthestRTT() time.Duration { return time.Duration(g.timing.farthest.Load()) }
 

@@ -73,6 +73,9 @@ func (g *group) leaderTimeLeft(share float64) (left time.Duration, follows bool)
 		// and another fifth is for a stream that is opened again.
 		left = min(left, timeout*3/5-now.Sub(broke))
 	}
+	if promised := g.promise.left(); promised > 0 {
+		left = max(left, promised)
+	}
 	return left, true
 }
 

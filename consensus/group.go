@@ -31,6 +31,8 @@ type group struct {
 	lags     lagTracker
 	timing   timing
 	lease    leaseState
+	promise  promise  // as a voter
+	promises promises // as the leader
 
 	epoch         uint64       // see epochs
 	epochProbed   atomic.Bool  // set once probeEpochs no longer prevents voting
@@ -40,8 +42,9 @@ type group struct {
 	empty         emptyReplicas
 	removal       removalState
 	candidacy     candidacy
-	startMu       sync.Mutex // held while start checks ctx and adds to running
-	changeMu      sync.Mutex // held during a membership change or leadership transfer
+	startMu       sync.Mutex  // held while start checks ctx and adds to running
+	changeMu      sync.Mutex  // held during a membership change or leadership transfer
+	changing      atomic.Bool // set while changeMu is held
 
 	ctx     context.Context // ends with the Host, or when the group is dropped
 	cancel  context.CancelFunc
@@ -134,6 +137,9 @@ func (h *Host) open(cfg Group) (*group, error) {
 		return nil, err
 	}
 	if err := g.forfeitVotes(); err != nil {
+		return nil, err
+	}
+	if err := g.resumePromise(); err != nil {
 		return nil, err
 	}
 	g.epochProbed.Store(g.lossState() == lossEmpty) // an empty replica queries the voters anyway

@@ -45,14 +45,17 @@ func newHeartbeatBatcher(p *peer) *heartbeatBatcher {
 }
 
 // add queues a request without entries.
-func (b *heartbeatBatcher) add(group uint32, epoch uint64, r *raft.AppendEntriesRequest, done beatDone) {
+func (b *heartbeatBatcher) add(group uint32, epoch uint64, r *raft.AppendEntriesRequest, promiseMs uint32, done beatDone) {
 	if !b.p.h.cfg.Trust.Shares(b.p.node, group) {
 		go done(nil, errNotShared) // asynchronously, as in flush
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.out = append(b.out, &wire.Beat{Group: group, Epoch: epoch, Term: r.Term, PrevLogIndex: r.PrevLogEntry, PrevLogTerm: r.PrevLogTerm, LeaderCommit: r.LeaderCommitIndex})
+	b.out = append(b.out, &wire.Beat{
+		Group: group, Epoch: epoch, Term: r.Term, PrevLogIndex: r.PrevLogEntry, PrevLogTerm: r.PrevLogTerm,
+		LeaderCommit: r.LeaderCommitIndex, PromiseMs: promiseMs,
+	})
 	b.waiting[b.next] = done
 	b.next++
 	if len(b.out) >= maxHeartbeatBatch {

@@ -167,7 +167,7 @@ func TestBatchedHeartbeatsKeepSendOrder(t *testing.T) {
 		x := c.host("a").peer("x")
 		ended := make(chan error, 2)
 		for _, bulk := range []bool{true, false} {
-			x.beats.add(1, 0, &raft.AppendEntriesRequest{Term: 9}, func(_ *wire.BeatReply, err error) { ended <- err })
+			x.beats.add(1, 0, &raft.AppendEntriesRequest{Term: 9}, 0, func(_ *wire.BeatReply, err error) { ended <- err })
 			_ = x.send(appendMessage(1, 0, &raft.AppendEntriesRequest{Term: 9}), bulk)
 			if m := p.receive(); len(m.GetBeats().GetBeats()) != 1 {
 				t.Errorf("bulk %v: first came %v", bulk, m)

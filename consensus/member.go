@@ -198,7 +198,9 @@ func (g *group) runExclusive(ctx context.Context, fn func() error) error {
 	}
 	done := make(chan error, 1)
 	if !g.start(func() {
+		g.changing.Store(true)
 		err := fn()
+		g.changing.Store(false)
 		g.changeMu.Unlock() // before the result, so that the caller can start the next change at once
 		done <- err
 	}) {

@@ -107,6 +107,7 @@ func (g *group) forceSingleVoter(epoch uint64, command []byte) error {
 	_ = b.Set(key(tableStable, g.cfg.ID, currentTermKey), stableUint64(term), nil)
 	_ = b.Set(key(tableMeta, g.cfg.ID, epochKey), encodeEpoch(epoch), nil)
 	_ = b.Set(key(tableEpoch, g.cfg.ID, ""), encodeEpoch(epoch), nil)
+	_ = b.Delete(key(tableStable, g.cfg.ID, promiseKey), nil) // it was made to a leader of the old epoch
 	g.logs.put(b, entries)
 	g.h.s.failpoints.reach(beforeEpochWrite)
 	if err := g.logs.append(b, entries); err != nil {

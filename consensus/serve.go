@@ -219,11 +219,14 @@ func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
 		b.g.logs.rebase(r)
 	}
 	cut, d := false, b.g.lossState()
-	if err == nil {
+	if resp.Response = b.g.keepPromise(it, c); err == nil && resp.Response == nil {
 		resp.Response, cut, err = b.g.filterRequest(d, c)
 	}
 	if err == nil && appends {
 		err = b.g.admitEntries(r)
+	}
+	if err == nil && appends {
+		err = b.g.makePromise(it.from.node, r.Term, it.askedPromise())
 	}
 	if err == nil && resp.Response == nil {
 		if appends {
@@ -307,8 +310,12 @@ func (it queuedRequest) respond(epoch uint64, response any, err error, doubtful,
 // deliver gives an RPC to the group's Raft and waits for the response.
 func (g *group) deliver(rpc raft.RPC, ch <-chan raft.RPCResponse) (raft.RPCResponse, error) {
 	stopped := g.instance().stopped
-	if _, elects := rpc.Command.(*raft.TimeoutNowRequest); elects && g.lossState() != lossNone {
+	_, elects := rpc.Command.(*raft.TimeoutNowRequest)
+	if elects && g.lossState() != lossNone {
 		return raft.RPCResponse{}, errCannotCampaign // detected since the caller's check, such as during a pre-vote
+	}
+	if elects && g.promise.left() > 0 {
+		return raft.RPCResponse{}, errPromised
 	}
 	select {
 	case g.trans.rpc <- rpc:

@@ -95,18 +95,27 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 	}
 	p.count(r)
 	ranges, complete := t.historyFor(p.node, r.Term)
+	g := t.ownGroup()
+	promise, sentAt := g.promiseFor(p.node), time.Now()
+	finish := func(reply *wire.AppendEntriesReply, err error) {
+		if promise > 0 && err == nil && reply.Success && reply.Term == r.Term && !reply.Doubtful {
+			g.promises.add(p.node, r.Term, sentAt, promise)
+		}
+		done(t.handleReply(p.node, r, to, reply, err))
+	}
 	if len(r.Entries) == 0 && !t.isFirstProbe(p.node, r) && len(ranges) == 0 && !t.transferring.Load() {
-		p.beats.add(t.group, t.epoch, r, func(m *wire.BeatReply, err error) {
+		p.beats.add(t.group, t.epoch, r, uint32(promise.Milliseconds()), func(m *wire.BeatReply, err error) {
 			var reply *wire.AppendEntriesReply
 			if err == nil {
 				reply = &wire.AppendEntriesReply{Term: m.Term, LastLog: m.LastLog, Success: m.Success, NoRetryBackoff: m.NoRetryBackoff, Doubtful: m.Doubtful}
 			}
-			done(t.handleReply(p.node, r, to, reply, err))
+			finish(reply, err)
 		})
 		return
 	}
 	request := appendMessage(t.group, t.epoch, r)
 	request.GetAppend().History = ranges
+	request.GetAppend().PromiseMs = uint32(promise.Milliseconds())
 	p.call(request, true, func(m *wire.RaftMessage, err error) {
 		reply := m.GetAppendReply()
 		switch {
@@ -119,9 +128,17 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 		case complete && reply.Term == r.Term:
 			t.noteAgreement(p.node, r.Term)
 		}
-		done(t.handleReply(p.node, r, to, reply, err))
+		finish(reply, err)
 	})
 	t.hints.appended(p.node, r)
+}
+
+// ownGroup returns the transport's group, or nil unless it is running.
+func (t *transport) ownGroup() *group {
+	if g := t.h.group(t.group); g != nil && g.trans == t {
+		return g
+	}
+	return nil
 }
 
 var errReplaced = errors.New("consensus: entries were read while the log changed")
@@ -217,6 +234,12 @@ func (t *transport) askVoter(id raft.ServerID, request *wire.RaftMessage) (*wire
 	if g == nil || g.lossState() != lossNone {
 		return nil, errCannotCampaign
 	}
+	if g.promise.left() > 0 { // a candidate counts its own vote
+		return nil, errPromised
+	}
+	if vote := request.GetVote(); vote != nil {
+		vote.ReleasedTerm = g.promise.released()
+	}
 	reply, err := t.h.peer(string(id)).callWait(request, false)
 	if g.lossState() != lossNone {
 		return nil, errCannotCampaign
@@ -231,7 +254,8 @@ func preVote(group uint32, epoch, term, lastIndex, lastTerm uint64) *wire.RaftMe
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, to *raft.TimeoutNowResponse) error {
-	_, err := t.h.peer(string(id)).callWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{}}}, false)
+	body := &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{ReleasedTerm: t.ownGroup().releaseLease()}}
+	_, err := t.h.peer(string(id)).callWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: body}, false)
 	to.RPCHeader = header(string(id))
 	return err
 }

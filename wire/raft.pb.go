@@ -395,9 +395,16 @@ type AppendEntries struct {
 	Entries      []*LogEntry            `protobuf:"bytes,5,rep,name=entries,proto3" json:"entries,omitempty"`
 	// The leader's history, until the replica has accepted it in this term. The
 	// last range is the leader's own term, whose last_index is 0.
-	History       []*TermRange `protobuf:"bytes,6,rep,name=history,proto3" json:"history,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	History []*TermRange `protobuf:"bytes,6,rep,name=history,proto3" json:"history,omitempty"`
+	// A voter that accepts the request neither votes nor campaigns for this long.
+	// From feature level 8.
+	PromiseMs uint32 `protobuf:"varint,7,opt,name=promise_ms,json=promiseMs,proto3" json:"promise_ms,omitempty"`
+	// The last entry of this request is committed once the receiver has synced it:
+	// it is of the leader's term and on the leader's disk, and the two nodes are a
+	// quorum. From feature level 8.
+	CompletesQuorum bool `protobuf:"varint,8,opt,name=completes_quorum,json=completesQuorum,proto3" json:"completes_quorum,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AppendEntries) Reset() {
@@ -470,6 +477,20 @@ func (x *AppendEntries) GetHistory() []*TermRange {
 		return x.History
 	}
 	return nil
+}
+
+func (x *AppendEntries) GetPromiseMs() uint32 {
+	if x != nil {
+		return x.PromiseMs
+	}
+	return 0
+}
+
+func (x *AppendEntries) GetCompletesQuorum() bool {
+	if x != nil {
+		return x.CompletesQuorum
+	}
+	return false
 }
 
 // TermRange is a run of committed entries that one leader wrote. Replicas
@@ -727,7 +748,9 @@ type RequestVote struct {
 	LastLogTerm        uint64                 `protobuf:"varint,3,opt,name=last_log_term,json=lastLogTerm,proto3" json:"last_log_term,omitempty"`
 	LeadershipTransfer bool                   `protobuf:"varint,4,opt,name=leadership_transfer,json=leadershipTransfer,proto3" json:"leadership_transfer,omitempty"`
 	// The candidate's history. Pre-votes omit it.
-	History       []*TermRange `protobuf:"bytes,5,rep,name=history,proto3" json:"history,omitempty"`
+	History []*TermRange `protobuf:"bytes,5,rep,name=history,proto3" json:"history,omitempty"`
+	// The latest TimeoutNow.released_term that the candidate knows.
+	ReleasedTerm  uint64 `protobuf:"varint,6,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -797,6 +820,13 @@ func (x *RequestVote) GetHistory() []*TermRange {
 	return nil
 }
 
+func (x *RequestVote) GetReleasedTerm() uint64 {
+	if x != nil {
+		return x.ReleasedTerm
+	}
+	return 0
+}
+
 // RequestVoteReply is the response to RequestVote.
 type RequestVoteReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -852,7 +882,9 @@ func (x *RequestVoteReply) GetGranted() bool {
 
 // TimeoutNow tells the leader's chosen successor to start an election.
 type TimeoutNow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The leader's term. Promises made in it, or earlier, are void.
+	ReleasedTerm  uint64 `protobuf:"varint,1,opt,name=released_term,json=releasedTerm,proto3" json:"released_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -885,6 +917,13 @@ func (x *TimeoutNow) ProtoReflect() protoreflect.Message {
 // Deprecated: Use TimeoutNow.ProtoReflect.Descriptor instead.
 func (*TimeoutNow) Descriptor() ([]byte, []int) {
 	return file_raft_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *TimeoutNow) GetReleasedTerm() uint64 {
+	if x != nil {
+		return x.ReleasedTerm
+	}
+	return 0
 }
 
 // TimeoutNowReply is the response to TimeoutNow.
@@ -1429,7 +1468,9 @@ type Beat struct {
 	PrevLogTerm  uint64                 `protobuf:"varint,4,opt,name=prev_log_term,json=prevLogTerm,proto3" json:"prev_log_term,omitempty"`
 	LeaderCommit uint64                 `protobuf:"varint,5,opt,name=leader_commit,json=leaderCommit,proto3" json:"leader_commit,omitempty"`
 	// As in RaftMessage.
-	Epoch         uint64 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint64 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// As in AppendEntries.
+	PromiseMs     uint32 `protobuf:"varint,7,opt,name=promise_ms,json=promiseMs,proto3" json:"promise_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1502,6 +1543,13 @@ func (x *Beat) GetLeaderCommit() uint64 {
 func (x *Beat) GetEpoch() uint64 {
 	if x != nil {
 		return x.Epoch
+	}
+	return 0
+}
+
+func (x *Beat) GetPromiseMs() uint32 {
+	if x != nil {
+		return x.PromiseMs
 	}
 	return 0
 }
@@ -1679,14 +1727,17 @@ const file_raft_proto_rawDesc = "" +
 	"\x05beats\x18\x19 \x01(\v2\x12.starling.v1.BeatsH\x00R\x05beats\x12=\n" +
 	"\fbeat_replies\x18\x1a \x01(\v2\x18.starling.v1.BeatRepliesH\x00R\vbeatReplies\x12\x14\n" +
 	"\x05epoch\x18\x1b \x01(\x04R\x05epochB\x06\n" +
-	"\x04body\"\xf5\x01\n" +
+	"\x04body\"\xbf\x02\n" +
 	"\rAppendEntries\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
 	"\x0eprev_log_index\x18\x02 \x01(\x04R\fprevLogIndex\x12\"\n" +
 	"\rprev_log_term\x18\x03 \x01(\x04R\vprevLogTerm\x12#\n" +
 	"\rleader_commit\x18\x04 \x01(\x04R\fleaderCommit\x12/\n" +
 	"\aentries\x18\x05 \x03(\v2\x15.starling.v1.LogEntryR\aentries\x120\n" +
-	"\ahistory\x18\x06 \x03(\v2\x16.starling.v1.TermRangeR\ahistory\"z\n" +
+	"\ahistory\x18\x06 \x03(\v2\x16.starling.v1.TermRangeR\ahistory\x12\x1d\n" +
+	"\n" +
+	"promise_ms\x18\a \x01(\rR\tpromiseMs\x12)\n" +
+	"\x10completes_quorum\x18\b \x01(\bR\x0fcompletesQuorum\"z\n" +
 	"\tTermRange\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1f\n" +
 	"\vfirst_index\x18\x02 \x01(\x04R\n" +
@@ -1709,18 +1760,20 @@ const file_raft_proto_rawDesc = "" +
 	"\asuccess\x18\x03 \x01(\bR\asuccess\x12(\n" +
 	"\x10no_retry_backoff\x18\x04 \x01(\bR\x0enoRetryBackoff\x12\x1a\n" +
 	"\bdoubtful\x18\x05 \x01(\bR\bdoubtful\x12\x1a\n" +
-	"\bdiverged\x18\x06 \x01(\bR\bdiverged\"\xce\x01\n" +
+	"\bdiverged\x18\x06 \x01(\bR\bdiverged\"\xf3\x01\n" +
 	"\vRequestVote\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x02 \x01(\x04R\flastLogIndex\x12\"\n" +
 	"\rlast_log_term\x18\x03 \x01(\x04R\vlastLogTerm\x12/\n" +
 	"\x13leadership_transfer\x18\x04 \x01(\bR\x12leadershipTransfer\x120\n" +
-	"\ahistory\x18\x05 \x03(\v2\x16.starling.v1.TermRangeR\ahistory\"@\n" +
+	"\ahistory\x18\x05 \x03(\v2\x16.starling.v1.TermRangeR\ahistory\x12#\n" +
+	"\rreleased_term\x18\x06 \x01(\x04R\freleasedTerm\"@\n" +
 	"\x10RequestVoteReply\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
-	"\agranted\x18\x02 \x01(\bR\agranted\"\f\n" +
+	"\agranted\x18\x02 \x01(\bR\agranted\"1\n" +
 	"\n" +
-	"TimeoutNow\"\x11\n" +
+	"TimeoutNow\x12#\n" +
+	"\rreleased_term\x18\x01 \x01(\x04R\freleasedTerm\"\x11\n" +
 	"\x0fTimeoutNowReply\"\x8c\x02\n" +
 	"\x0fInstallSnapshot\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
@@ -1755,14 +1808,16 @@ const file_raft_proto_rawDesc = "" +
 	"\fconfig_index\x18\x01 \x01(\x04R\vconfigIndex\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\bR\x06member\"0\n" +
 	"\x05Beats\x12'\n" +
-	"\x05beats\x18\x01 \x03(\v2\x11.starling.v1.BeatR\x05beats\"\xb5\x01\n" +
+	"\x05beats\x18\x01 \x03(\v2\x11.starling.v1.BeatR\x05beats\"\xd4\x01\n" +
 	"\x04Beat\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
 	"\x0eprev_log_index\x18\x03 \x01(\x04R\fprevLogIndex\x12\"\n" +
 	"\rprev_log_term\x18\x04 \x01(\x04R\vprevLogTerm\x12#\n" +
 	"\rleader_commit\x18\x05 \x01(\x04R\fleaderCommit\x12\x14\n" +
-	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\"?\n" +
+	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12\x1d\n" +
+	"\n" +
+	"promise_ms\x18\a \x01(\rR\tpromiseMs\"?\n" +
 	"\vBeatReplies\x120\n" +
 	"\areplies\x18\x01 \x03(\v2\x16.starling.v1.BeatReplyR\areplies\"\xc8\x01\n" +
 	"\tBeatReply\x12\x16\n" +

@@ -534,6 +534,21 @@ func (m *AppendEntries) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.CompletesQuorum {
+		i--
+		if m.CompletesQuorum {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x40
+	}
+	if m.PromiseMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PromiseMs))
+		i--
+		dAtA[i] = 0x38
+	}
 	if len(m.History) > 0 {
 		for iNdEx := len(m.History) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.History[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
@@ -814,6 +829,11 @@ func (m *RequestVote) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReleasedTerm != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReleasedTerm))
+		i--
+		dAtA[i] = 0x30
+	}
 	if len(m.History) > 0 {
 		for iNdEx := len(m.History) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.History[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
@@ -931,6 +951,11 @@ func (m *TimeoutNow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.ReleasedTerm != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReleasedTerm))
+		i--
+		dAtA[i] = 0x8
 	}
 	return len(dAtA) - i, nil
 }
@@ -1423,6 +1448,11 @@ func (m *Beat) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.PromiseMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PromiseMs))
+		i--
+		dAtA[i] = 0x38
+	}
 	if m.Epoch != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Epoch))
 		i--
@@ -1880,6 +1910,12 @@ func (m *AppendEntries) SizeVT() (n int) {
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
+	if m.PromiseMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.PromiseMs))
+	}
+	if m.CompletesQuorum {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1988,6 +2024,9 @@ func (m *RequestVote) SizeVT() (n int) {
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
+	if m.ReleasedTerm != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReleasedTerm))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2014,6 +2053,9 @@ func (m *TimeoutNow) SizeVT() (n int) {
 	}
 	var l int
 	_ = l
+	if m.ReleasedTerm != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReleasedTerm))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2208,6 +2250,9 @@ func (m *Beat) SizeVT() (n int) {
 	}
 	if m.Epoch != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Epoch))
+	}
+	if m.PromiseMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.PromiseMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3287,6 +3332,45 @@ func (m *AppendEntries) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PromiseMs", wireType)
+			}
+			m.PromiseMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PromiseMs |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 8:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CompletesQuorum", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.CompletesQuorum = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -3972,6 +4056,25 @@ func (m *RequestVote) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReleasedTerm", wireType)
+			}
+			m.ReleasedTerm = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReleasedTerm |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4129,6 +4232,25 @@ func (m *TimeoutNow) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 			return fmt.Errorf("proto: TimeoutNow: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
+		case 1:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReleasedTerm", wireType)
+			}
+			m.ReleasedTerm = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReleasedTerm |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -5339,6 +5461,25 @@ func (m *Beat) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Epoch |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PromiseMs", wireType)
+			}
+			m.PromiseMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PromiseMs |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

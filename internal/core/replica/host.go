@@ -28,6 +28,7 @@ type Host interface {
 	Disk() consensus.Disk
 	DiskUsage(id uint32, from, to []byte) uint64
 	Drop(id uint32) error
+	EarlyTerm(id uint32) (term uint64, ok bool)
 	Epoch(id uint32) uint64
 	Fresh(id uint32) time.Time
 	Has(id uint32) bool
