@@ -381,7 +381,14 @@ func (c Config) sharedSettings() map[string]string {
 }
 
 func (a *assembly) buildPressure() {
-	a.pressure = add(a, pressure.New(pressure.Config{Sends: a.admission.Completed, LimitSends: a.admission.Shed, Delay: a.hooks.SchedulingDelay}))
+	cfg := pressure.Config{Sends: a.admission.Completed, LimitSends: a.admission.Shed, Delay: a.hooks.SchedulingDelay}
+	if a.env.Usage != nil {
+		cfg.CPUTime = func() pressure.CPUTime {
+			process, _ := a.env.Usage()
+			return pressure.ReadCPUTime(process)
+		}
+	}
+	a.pressure = add(a, pressure.New(cfg))
 	a.replicas.Observe(replica.Observer{Event: func(uint32, room.Published) { a.pressure.Applied() }})
 }
 

@@ -39,7 +39,8 @@ type Env struct {
 	// Short, if set, reports whether memory is low. New clients are then sent to other nodes.
 	Short func() bool
 	// Usage, if set, returns the CPU time that the process has used and the bytes of
-	// memory that it holds, or 0 if unknown. Without it, the load history lacks both.
+	// memory that it holds, or 0 if unknown. Without it, the load history lacks both,
+	// and a busy group collects commands for 25 ms even if there is CPU to spare.
 	Usage func() (cpu time.Duration, memory uint64)
 	// Broken, if set, is called once when the disk has failed, and must not
 	// block. Run then returns the same error, unless a component is stuck in the

@@ -1,8 +1,10 @@
 // Package pressure makes a node's background work yield to chat when the node is short of CPU.
 //
-// A [Monitor] measures how long a goroutine waits for a processor. While that is long and the node is
-// busy, its level rises. The node first batches, which delays little: the commit window grows, and then the
-// intervals of updates. Only a lasting queue for the processors raises the level further. Background tasks
+// The commit window is zero while the node and its machine have CPU to spare, and grows with their use.
+//
+// A [Monitor] also measures how long a goroutine waits for a processor. While that is long and the node is
+// busy, its level rises. The node first batches, which delays little: the commit window's limit grows, and then
+// the intervals of updates. Only a lasting queue for the processors raises the level further. Background tasks
 // then get a shrinking share of the node's work. At the highest level the monitor also limits the sends in
 // flight to what the node completes within maxQueueTime, so that further ones are refused at once and the
 // accepted ones stay fast.
@@ -31,13 +33,13 @@ const (
 	minDelay, maxDelay = 3 * time.Millisecond, 22 * time.Millisecond
 	// The level goes from 0 to maxLevel. A slow sample adds rise, and a fast one takes away one.
 	maxLevel, rise = 100, 4
-	// The commit window is longest from windowLevel, and batches are from batchLevel.
+	// The limit of the commit window is highest from windowLevel, and batches are from batchLevel.
 	windowLevel, batchLevel, highLevel = 8, 20, 25
 	// Beyond batchLevel, only a run of lastingSamples slow samples raises the level. A host that stalls, or a
 	// burst, delays single samples although the node has time to spare, and throttling would gain nothing.
 	lastingSamples = 4
-	// The commit window grows from minWindow to maxWindow.
-	minWindow, maxWindow = 25 * time.Millisecond, 40 * time.Millisecond
+	// With fully used processors, the commit window is fullWindow at level 0, and grows to maxWindow.
+	fullWindow, maxWindow = 25 * time.Millisecond, 40 * time.Millisecond
 	// maxStretch is the factor on intervals at the highest level. At batchLevel, batchStretch is that on
 	// batches, and updateStretch that on clients' updates.
 	maxStretch, batchStretch, updateStretch = 8, 5, 3
@@ -54,6 +56,8 @@ type Config struct {
 	Sends func() uint64
 	// LimitSends limits the sends in flight; 0 lifts the limit.
 	LimitSends func(inFlight int)
+	// CPUTime reads the CPU use; see ReadCPUTime. If it is nil, the processors count as fully used.
+	CPUTime func() CPUTime
 	// Delay replaces the measurement of the wait for a processor. For tests.
 	Delay func() time.Duration
 }
@@ -63,13 +67,19 @@ type Monitor struct {
 	cfg    Config
 	events atomic.Uint64
 	level  atomic.Int32
-	turn   chan struct{} // a lock with a fair queue, for tasks
-	tasks  *rate.Limiter
+	// windowPermille is the share of its limit that the commit window has.
+	windowPermille atomic.Int32
+	turn           chan struct{} // a lock with a fair queue, for tasks
+	tasks          *rate.Limiter
 }
 
 // New returns a Monitor at level 0.
 func New(cfg Config) *Monitor {
-	return &Monitor{cfg: cfg, turn: make(chan struct{}, 1), tasks: rate.NewLimiter(rate.Inf, 1)}
+	m := &Monitor{cfg: cfg, turn: make(chan struct{}, 1), tasks: rate.NewLimiter(rate.Inf, 1)}
+	if cfg.CPUTime == nil {
+		m.windowPermille.Store(1000)
+	}
+	return m
 }
 
 // Applied counts an event of a local replica.
@@ -90,10 +100,15 @@ func (m *Monitor) BatchInterval(d time.Duration) time.Duration {
 	return max(m.Stretch(d), m.ramp(d, d*batchStretch, 0, batchLevel))
 }
 
-// CommitWindow returns the least time between the Raft entries of a busy group. It grows first.
-func (m *Monitor) CommitWindow() time.Duration { return m.ramp(minWindow, maxWindow, 0, windowLevel) }
+// CommitWindow returns the least time between the Raft entries of a busy group. It follows the CPU use.
+// A lasting queue for the processors raises it too, because the use misses some limits of a container.
+func (m *Monitor) CommitWindow() time.Duration {
+	byUse := m.ramp(fullWindow, maxWindow, 0, windowLevel) * time.Duration(m.windowPermille.Load()) / 1000
+	byQueue := m.ramp(0, maxWindow, batchLevel, highLevel)
+	return max(byUse, byQueue).Truncate(time.Millisecond) // a shorter timer would cost more than it saves
+}
 
-// UpdateInterval returns the interval of a client's updates. It grows once the commit window is longest.
+// UpdateInterval returns the interval of a client's updates. It grows after the commit window.
 func (m *Monitor) UpdateInterval(d time.Duration) time.Duration {
 	return m.ramp(d, d*updateStretch, windowLevel, batchLevel)
 }
@@ -120,6 +135,7 @@ func (m *Monitor) Wait(ctx context.Context) {
 // Run adjusts the level until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
 	var sends, work meter
+	var use useMeter
 	slowSamples := 0 // in a row
 	for interval := idleInterval; ctx.Err() == nil; {
 		delay := m.measureDelay(ctx, interval)
@@ -132,11 +148,25 @@ func (m *Monitor) Run(ctx context.Context) error {
 		}
 		level = nextLevel(level, slowSamples)
 		m.setLevel(level, sendRate, workRate)
+		m.adjustWindow(&use, busy, now)
 		if interval = idleInterval; busy || level > 0 {
 			interval = sampleInterval
 		}
 	}
 	return nil
+}
+
+// adjustWindow reads the CPU use when that is due. A node that is not busy has too few entries to save any.
+func (m *Monitor) adjustWindow(use *useMeter, busy bool, now time.Time) {
+	switch {
+	case m.cfg.CPUTime == nil:
+		return
+	case !busy:
+		*use = useMeter{}
+	case now.Sub(use.at) >= useInterval:
+		use.update(m.cfg.CPUTime(), now)
+	}
+	m.windowPermille.Store(int32(1000 * use.windowShare()))
 }
 
 func nextLevel(level int32, slowSamples int) int32 {

@@ -100,7 +100,7 @@ func TestBatchingComesBeforeThrottling(t *testing.T) {
 	for level := int32(maxLevel); level >= 0; level-- {
 		m.setLevel(level, 1000, 1000)
 		for what, active := range map[string]bool{
-			"window":  m.CommitWindow() > minWindow,
+			"window":  m.CommitWindow() > fullWindow,
 			"updates": m.UpdateInterval(time.Second) > time.Second,
 			"tasks":   m.tasks.Limit() != rate.Inf,
 		} {
