@@ -170,7 +170,7 @@ type Config struct {
 	// smaller entries cost more than waiting for one.
 	Depth int
 	// CommitWindow returns the least time between the entries of a busy group with nearby voters; default
-	// 10 ms. It must return quickly.
+	// 10 ms. It may be 0, and must return quickly.
 	CommitWindow func() time.Duration
 	// Deferrable, if not nil, reports whether a command may wait up to 250 ms to share an entry with a
 	// command that may not. Commands keep their order.

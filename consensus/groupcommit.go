@@ -94,9 +94,8 @@ func (l *proposer) awaitMoreCommands() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
-		delay := l.commit.delay(l.queueSize(), time.Now())
-		hasSpace := l.bytes < EntryBytes/2
-		if delay == 0 || !hasSpace || l.paused || l.quorumRTT() >= pacingMinRTT { // nextWorker paces distant voters
+		delay := l.entryDelay()
+		if delay == 0 {
 			return
 		}
 		changed := make(chan struct{})
@@ -115,6 +114,16 @@ func (l *proposer) awaitMoreCommands() {
 		}
 		return
 	}
+}
+
+// entryDelay returns how much longer the next entry waits for commands. The caller holds mu.
+func (l *proposer) entryDelay() time.Duration {
+	delay := l.commit.delay(l.queueSize(), time.Now())
+	hasSpace := l.bytes < EntryBytes/2
+	if delay == 0 || !hasSpace || l.paused || l.quorumRTT() >= pacingMinRTT { // nextWorker paces distant voters
+		return 0
+	}
+	return delay
 }
 
 // queueSize is called with mu held.

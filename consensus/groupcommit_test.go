@@ -135,3 +135,21 @@ func TestDeferralDoesNotSlowALoneSender(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowersOfABusyGroupApplyEachCommitAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, leader := startNearbyVoters(t)
+		defer c.stopAll()
+		for i := range 500 {
+			c.host(leader).Propose(1, fmt.Append(nil, i), func(any, error) {})
+			committed := appliedIndex(c, leader)
+			time.Sleep(nearbyRTT * 7 / 10)
+			synctest.Wait()
+			for _, node := range c.names {
+				if got := appliedIndex(c, node); got < committed {
+					t.Fatalf("over one way after the commit of entry %d, %s has applied only %d", committed, node, got)
+				}
+			}
+		}
+	})
+}

@@ -153,7 +153,7 @@ func (l *proposer) run() {
 			return
 		}
 		o, err := l.await(future)
-		if err == nil && !l.more() {
+		if err == nil && !l.nextCarriesCommit(b) {
 			l.g.hint(o.index, o.term)
 		}
 		<-b.prev
@@ -223,11 +223,14 @@ var closedChannel = func() chan struct{} {
 	return c
 }()
 
-// more reports whether another entry follows soon, and so brings the followers the commit index.
-func (l *proposer) more() bool {
+// nextCarriesCommit records that b is committed, and reports whether its hint can be saved because the next
+// entry leaves at once. A follower syncs that entry before it applies b, so a node with CPU to spare, which
+// has no commit window, always sends the hint.
+func (l *proposer) nextCarriesCommit(b *batch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.urgent > 0
+	l.commit.expected = min(countUrgent(b.proposals)+l.urgent, fullEntry)
+	return l.urgent > 0 && !l.paused && l.commit.window() > 0 && l.entryDelay() == 0
 }
 
 // await waits for an entry's outcome. It has a timeout, because Raft may abandon a future when it
@@ -291,7 +294,6 @@ func (l *proposer) complete(b *batch, o *outcome, err error) {
 		l.newChain()
 	} else {
 		l.refused = time.Time{}
-		l.commit.expected = min(countUrgent(b.proposals)+l.urgent, fullEntry)
 	}
 	l.mu.Unlock()
 	for i, p := range b.proposals {
