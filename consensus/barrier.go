@@ -25,10 +25,10 @@ type barrierRound struct {
 	err  error
 }
 
-// Barrier waits until a Read on this node will see every command of the group that was acknowledged
-// before the call, which makes that Read linearizable. It works only on the leader. The error is a
-// *wire.Error: not_leader (naming the leader, if known), shutting_down, or unavailable if no quorum
-// responds in time.
+// Barrier waits until a Read on this node will see every command of the group that was acknowledged,
+// or applied by any replica, before the call. That makes the Read linearizable. It works only on the
+// leader. The error is a *wire.Error: not_leader (naming the leader, if known), shutting_down, or
+// unavailable if no quorum responds in time.
 func (h *Host) Barrier(ctx context.Context, id uint32) error {
 	g := h.group(id)
 	if g == nil {
@@ -97,8 +97,12 @@ func (g *group) barrier() error {
 		// A new leader knows the commit index only after it commits an entry of its own term.
 		return g.barrierEntry(ctx, r)
 	}
+	marked := g.marks.lastIn(term) // a follower may have applied it already
 	if err := g.confirmLeadership(ctx, term); err != nil {
 		return err
+	}
+	if err := g.fsm.wait(ctx, marked); err != nil {
+		return wire.Errorf(wire.CodeUnavailable, "barrier: timed out waiting for entry %d to be committed", marked)
 	}
 	// Raft's internal entries never reach the fsm, so wait for the last entry that does.
 	for e.Type != raft.LogCommand && e.Type != raft.LogConfiguration {

@@ -203,6 +203,7 @@ func (g *group) restartForfeitingVotes(term uint64) bool {
 
 // handleFindTip responds to queryPositions.
 func (g *group) handleFindTip(p *peer, m *wire.RaftMessage) {
+	g.marks.doubt(p.node, m.GetFindTip().Term)
 	g.respondAsync(p, m, func() (*wire.RaftMessage, error) {
 		reply, err := g.logPosition()
 		// The request carries the sender's position, so one exchange informs both sides.

@@ -135,7 +135,8 @@ func (c *cluster) open(name string) (*Host, error) {
 			n.machines[group] = &counter{}
 			return n.machines[group]
 		},
-		Dial: func(ctx context.Context, to string, snapshot bool) (Stream, error) { return c.dial(name, to, snapshot) },
+		Dial:     func(ctx context.Context, to string, snapshot bool) (Stream, error) { return c.dial(name, to, snapshot) },
+		Upgraded: func() bool { return true },
 		Fatal: func(err error) {
 			n.mu.Lock()
 			defer n.mu.Unlock()

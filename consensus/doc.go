@@ -21,6 +21,10 @@
 // replica's [Machine] applies the entry to a write buffer, which is flushed to the store later.
 // [Host.Read] reads the local replica; after [Host.Barrier], that read is linearizable.
 //
+// With three distant voters, the leader syncs first, and a follower commits an entry by storing it.
+// So a follower may apply an entry before its leader does. A distant leader also holds a lease, which
+// [Host.EarlyTerm] reports.
+//
 // # Membership and failover
 //
 // Replicas are added, promoted, demoted and removed one at a time (see [Host.AddLearner]). A change

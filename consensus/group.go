@@ -33,6 +33,7 @@ type group struct {
 	lease    leaseState
 	promise  promise  // as a voter
 	promises promises // as the leader
+	marks    quorumMarks
 
 	epoch         uint64       // see epochs
 	epochProbed   atomic.Bool  // set once probeEpochs no longer prevents voting
@@ -106,7 +107,10 @@ func (h *Host) open(cfg Group) (*group, error) {
 	g.timing.heartbeat.Store(int64(cfg.Heartbeat))
 	g.proposer.order = make(chan struct{}, 1)
 	g.proposer.newChain()
-	logs.leading = func() bool { r := g.instance(); return r != nil && r.State() == raft.Leader }
+	logs.sendsUnsynced = func() bool {
+		r := g.instance()
+		return r != nil && r.State() == raft.Leader && !g.commitsInPairs()
+	}
 	if err := g.snaps.load(); err != nil {
 		return nil, err
 	}
@@ -279,13 +283,7 @@ func (g *group) leader() string {
 }
 
 func (g *group) voters() []string {
-	var v []string
-	for _, s := range g.instance().GetConfiguration().Configuration().Servers {
-		if s.Suffrage == raft.Voter {
-			v = append(v, string(s.ID))
-		}
-	}
-	return v
+	return configuration{servers: g.instance().GetConfiguration().Configuration().Servers}.voters()
 }
 
 func (g *group) status() Status {

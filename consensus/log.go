@@ -37,8 +37,11 @@ type logStore struct {
 	// lineage is nil unless the log belongs to a running replica.
 	lineage *lineage
 
-	leading  func() bool // reports whether this replica is the leader; may be nil
-	unsynced atomic.Pointer[unsynced]
+	// sendsUnsynced reports whether this replica is a leader that replicates while it syncs. It may be nil.
+	sendsUnsynced func() bool
+	unsynced      atomic.Pointer[unsynced]
+	// newestConfig is the last membership that was appended since the start, or nil. It may have been replaced.
+	newestConfig atomic.Pointer[logID]
 	// committed is the index for committedKey until it is written, and then 0.
 	committed atomic.Uint64
 }
@@ -179,6 +182,9 @@ func (l *logStore) StoreLogs(entries []*raft.Log) error {
 	size := 64 // for the committed index
 	for _, e := range entries {
 		size += logSize(e) + 32
+		if e.Type == raft.LogConfiguration {
+			l.newestConfig.Store(&logID{e.Term, e.Index})
+		}
 	}
 	b := l.s.db.NewBatchWithSize(size)
 	l.put(b, entries)

@@ -271,6 +271,16 @@ func (c configuration) has(node string) bool {
 	return slices.ContainsFunc(c.servers, func(s raft.Server) bool { return string(s.ID) == node })
 }
 
+func (c configuration) voters() []string {
+	var voters []string
+	for _, s := range c.servers {
+		if s.Suffrage == raft.Voter {
+			voters = append(voters, string(s.ID))
+		}
+	}
+	return voters
+}
+
 func (c configuration) String() string { return fmt.Sprintf("entry %d: %v", c.index, c.servers) }
 
 // withholdDemotion truncates r before an uncommitted configuration in which node has no vote, and

@@ -22,7 +22,7 @@ type unsynced struct {
 // entries than commands by itself. The first entry of a term is one of those, so whatever
 // precedes an unsynced write is of the same term, and can be committed without it.
 func (l *logStore) mayOverlap(entries []*raft.Log) bool {
-	return l.s.watermarks != nil && l.leading != nil && l.leading() &&
+	return l.s.watermarks != nil && l.sendsUnsynced != nil && l.sendsUnsynced() &&
 		!slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
 }
 
@@ -50,6 +50,12 @@ func (l *logStore) appendUnsynced(b *pebble.Batch, entries []*raft.Log) error {
 	case <-s.failed:
 	}
 	return s.err()
+}
+
+// isSynced reports whether the log's entries up to index are on this node's disk.
+func (l *logStore) isSynced(index uint64) bool {
+	w := l.unsynced.Load()
+	return w == nil || index < w.first
 }
 
 // awaitSync returns when the entries up to index are on this node's disk.

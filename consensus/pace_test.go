@@ -58,6 +58,11 @@ func (l *delayedStream) deliver() {
 }
 
 func (l *delayedStream) Write(b []byte) (int, error) {
+	select {
+	case <-l.done: // the select below could pick the buffer instead
+		return 0, errCut
+	default:
+	}
 	after := l.after
 	if l.extra != nil {
 		after += l.extra()

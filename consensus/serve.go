@@ -248,6 +248,9 @@ func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
 	if b.g.h.down() == nil {
 		it.respond(b.g.epoch, resp.Response, err, d.mustCatchUp(), cut)
 	}
+	if answered && err == nil && result.Success && it.m.GetAppend().GetCompletesQuorum() {
+		err = b.g.commitStored(it.from.node, r, ch)
+	}
 	return err == nil
 }
 

@@ -116,6 +116,7 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 	request := appendMessage(t.group, t.epoch, r)
 	request.GetAppend().History = ranges
 	request.GetAppend().PromiseMs = uint32(promise.Milliseconds())
+	request.GetAppend().CompletesQuorum = g.markRequest(p.node, r)
 	p.call(request, true, func(m *wire.RaftMessage, err error) {
 		reply := m.GetAppendReply()
 		switch {
