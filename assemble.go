@@ -1,15 +1,11 @@
 package starling
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -74,7 +70,6 @@ import (
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/catchup"
 	"github.com/starling-im/starling/internal/ops/drain"
-	"github.com/starling-im/starling/internal/ops/health"
 	"github.com/starling-im/starling/internal/ops/locality"
 	"github.com/starling-im/starling/internal/ops/migration"
 	"github.com/starling-im/starling/internal/ops/nearest"
@@ -307,6 +302,7 @@ func (a *assembly) buildCore() {
 	a.replicas = add(a, replica.New(replica.Config{
 		Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log, Space: a.space,
 		FeedsFrom: func(id room.ID, group uint32) bool { return a.upstream.FeedsFrom(id, group) },
+		IsQueued:  func(id room.ID, user, msg string) bool { return a.router.Pending().HoldsSend(id, user, msg) },
 	}))
 	a.buildPressure()
 	a.buildIndex()
@@ -350,7 +346,7 @@ func (a *assembly) buildAccess() {
 func (a *assembly) buildHub() *struct{ relay.Feed } {
 	feed := new(struct{ relay.Feed })
 	a.hub = relay.NewHub(relay.HubConfig{
-		Feed: feed, Traced: a.tracer.Wrote, Queued: a.countFanOut,
+		Feed: feed, Traced: a.tracer.Wrote, Queued: a.countFanOut, ShortOfCPU: func() bool { return a.pressure.High() },
 		LatestHead: func(ctx context.Context, id room.ID, seq uint64) (relay.Head, string, error) {
 			return a.upstream.LatestHead(ctx, id, seq)
 		},
@@ -365,19 +361,6 @@ func (a *assembly) buildStreams() {
 		Account:    func(user string) (string, bool) { return a.usage.Users().Account(user) },
 		MaxPerUser: func(app string) int { return a.usage.Users().MaxStreams(app) },
 	}))
-}
-
-// sharedSettings returns the settings that should be equal on all nodes, in a normal form and without secrets.
-func (c Config) sharedSettings() map[string]string {
-	return map[string]string{
-		"survive": c.Survive, "limits": c.Limits, "no_sync": fmt.Sprint(c.NoSync), "files": c.withoutSecrets().Files, "files_region": c.FilesRegion,
-		"replace_after": c.grace().String(), "cert_life": c.certLife().String(), "key_set_life": c.keySetLife().String(),
-		"hook_networks":             strings.Join(slices.Sorted(slices.Values(c.HookNetworks)), ","),
-		"scaling_sessions_per_node": fmt.Sprint(cmp.Or(c.ScalingSessionsPerNode, predict.DefaultSessionsPerNode)),
-		"scaling_min_nodes":         fmt.Sprint(max(c.ScalingMinNodes, 1)),
-		"scaling_lead":              cmp.Or(c.scalingLead(), predict.DefaultLead).String(),
-		health.ShiftSetting:         fmt.Sprint(c.ShiftLeaders),
-	}
 }
 
 func (a *assembly) buildPressure() {

@@ -1,6 +1,7 @@
 package starling
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net"
@@ -17,6 +18,8 @@ import (
 	"github.com/starling-im/starling/internal/connlimit/realip"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/space/budget"
+	"github.com/starling-im/starling/internal/ops/health"
+	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 )
@@ -259,4 +262,17 @@ func isClientAddr(addr string) bool {
 		return false
 	}
 	return u.Hostname() != "" && u.Port() != "0" && !net.ParseIP(u.Hostname()).IsUnspecified()
+}
+
+// sharedSettings returns the settings that should be equal on all nodes, in a normal form and without secrets.
+func (c Config) sharedSettings() map[string]string {
+	return map[string]string{
+		"survive": c.Survive, "limits": c.Limits, "no_sync": fmt.Sprint(c.NoSync), "files": c.withoutSecrets().Files, "files_region": c.FilesRegion,
+		"replace_after": c.grace().String(), "cert_life": c.certLife().String(), "key_set_life": c.keySetLife().String(),
+		"hook_networks":             strings.Join(slices.Sorted(slices.Values(c.HookNetworks)), ","),
+		"scaling_sessions_per_node": fmt.Sprint(cmp.Or(c.ScalingSessionsPerNode, predict.DefaultSessionsPerNode)),
+		"scaling_min_nodes":         fmt.Sprint(max(c.ScalingMinNodes, 1)),
+		"scaling_lead":              cmp.Or(c.scalingLead(), predict.DefaultLead).String(),
+		health.ShiftSetting:         fmt.Sprint(c.ShiftLeaders),
+	}
 }

@@ -252,4 +252,12 @@ func (q *Queue) Holds(id room.ID, user string) bool {
 	return l.paused || l.backedUp() || l.parked[user] > 0 || l.next < l.end() || l.publishing.isOpenSendOf(user)
 }
 
+// HoldsSend reports whether the queue has a user's send with this client_msg_id.
+func (q *Queue) HoldsSend(id room.ID, user, clientMsgID string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	l := q.rooms[id]
+	return l != nil && l.byKey[keyOf(user, clientMsgID)] != nil
+}
+
 func (q *Queue) afterUnlock(f func()) { q.callbacks = append(q.callbacks, f) }

@@ -33,8 +33,12 @@ type cursor struct {
 	early    bool   // the room did not exist when the subscription began
 	ahead    bool   // the cursor was in a room that did not exist, so it is checked once the room does
 	denied   bool   // the user may not read the room, so no event is sent
-	unwatch  func() // stops the Pending and ListUpdate frames, or nil; guarded by the session's lock
-	gone     bool   // must not wait in the topic again; guarded by the topic's lock
+
+	wantsCopies bool   // gets early copies; set under the topic's lock before delivery starts, then constant
+	lastCopy    uint32 // the number of the last earlyFrame that was sent or skipped
+
+	unwatch func() // stops the Pending and ListUpdate frames, or nil; guarded by the session's lock
+	gone    bool   // must not wait in the topic again; guarded by the topic's lock
 
 	// final is set in a cursor that only carries the error of an ended subscription: see
 	// endAfterEvent.

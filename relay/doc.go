@@ -17,6 +17,10 @@
 // may change that access ends the subscription, so that the client subscribes,
 // and is checked, again.
 //
+// A subscriber can ask for early copies, which show a message before its commit
+// ([Hub.AddEarly]). They travel with the events, and only to a cursor that has
+// passed all of them, so they need no access check of their own.
+//
 // # Sends
 //
 // A [Session] authorizes each frame. A send must then pass the session's

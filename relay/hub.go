@@ -63,6 +63,8 @@ type HubConfig struct {
 	Traced func(event []byte, to Peer, begun time.Time)
 	// Queued, if not nil, is called once for each new event that clients subscribe to. It must not block.
 	Queued func(id room.ID, event []byte, clients int)
+	// ShortOfCPU, if not nil, reports whether to do without early copies. It must not block.
+	ShortOfCPU func() bool
 }
 
 // A Hub caches the recent events of every room that has subscribers on this node, and delivers new
@@ -77,6 +79,8 @@ type Hub struct {
 
 	// fetched counts the bytes of history that sessions hold.
 	fetched atomic.Int64
+	// earlyReaders counts the subscriptions that get early copies.
+	earlyReaders atomic.Int64
 
 	mu          sync.Mutex
 	topics      map[room.ID]*topic
@@ -236,6 +240,11 @@ func (h *Hub) Close() {
 // admitted. The topic exists before the feed is read, so every event is either returned by the feed
 // or appended later.
 func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
+	return h.acquireFor(id, duty, client, false)
+}
+
+// acquireFor is acquire for a subscriber who may ask for early copies. A new feed then knows that at once.
+func (h *Hub) acquireFor(id room.ID, duty Duty, client, early bool) (*topic, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.ctx.Err() != nil {
@@ -258,6 +267,9 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 		t.duty = duty
 		t.stop()
 		h.run(t)
+	}
+	if early {
+		t.noteEarlyAsked()
 	}
 	t.refs++
 	if client {

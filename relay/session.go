@@ -118,6 +118,8 @@ type SessionConfig struct {
 	CheckStamp func(*wire.Frame) error
 	// Limited reports whether the peer, a node, may subscribe only as Backend.Admit allows. It may be nil.
 	Limited func() bool
+	// RelaysEarly reports whether the peer, a node, may subscribe to early copies. It may be nil.
+	RelaysEarly func() bool
 	// LongPolls names the queries that limit their own duration.
 	LongPolls []string
 	// Defers reports whether a send gets the ack level "accepted" although it asked for a commit. It

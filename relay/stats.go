@@ -12,6 +12,7 @@ type stats struct {
 	events, writes, bytes atomic.Uint64
 	hits, misses          atomic.Uint64
 	pages, full           atomic.Uint64
+	earlyCopies           atomic.Uint64
 	readers               atomic.Int64
 	waited, took, lag     times.Counter
 }
@@ -26,6 +27,8 @@ type Stats struct {
 	// Events counts the events sent to subscribers, Writes the writes that carried them, and Bytes
 	// the total size of those writes.
 	Events, Writes, Bytes uint64
+	// EarlyCopies counts the messages that this node, as their leader, has shown before their commit.
+	EarlyCopies uint64
 	// Hits counts the reads served from cached events, and Misses those that needed history.
 	Hits, Misses uint64
 	// Readers is the number of subscribers now waiting for history. Pages counts the history reads.
@@ -46,7 +49,7 @@ func (h *Hub) Stats() Stats {
 	topics, followers := len(h.topics), h.subscribers
 	h.mu.Unlock()
 	return Stats{
-		Topics: topics, Followers: followers, Full: s.full.Load(),
+		Topics: topics, Followers: followers, Full: s.full.Load(), EarlyCopies: s.earlyCopies.Load(),
 		Events: s.events.Load(), Writes: s.writes.Load(), Bytes: s.bytes.Load(),
 		Hits: s.hits.Load(), Misses: s.misses.Load(), Readers: s.readers.Load(), Pages: s.pages.Load(),
 		Waited: s.waited.Now(), Took: s.took.Now(), Lag: s.lag.Now(),

@@ -76,6 +76,9 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		head.MsgID = ""
 	}
 	s.recordAccess(c, entry, head)
+	if s.asksEarly(f) && !c.denied && !c.limited {
+		c.topic.addEarlyReader(c)
+	}
 	noSignals := s.listen(c, f.Signals && !c.denied && !entry.Silenced)
 	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
 		Recovered: recovered, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals, List: live, HeadMsgId: head.MsgID,
@@ -180,7 +183,7 @@ func (s *Session) attach(ctx context.Context, c *cursor, f *wire.Follow, absent 
 	if err != nil {
 		return Head{}, err
 	}
-	t, err := s.cfg.Hub.acquire(where, s.duty(f), s.cfg.Peer.Node == "")
+	t, err := s.cfg.Hub.acquireFor(where, s.duty(f), s.cfg.Peer.Node == "", s.asksEarly(f))
 	if err != nil {
 		return Head{}, err
 	}

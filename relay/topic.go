@@ -34,6 +34,7 @@ type topic struct {
 	redactedAt uint64
 	moderated  moderationLog
 	public     publicRoom
+	early      *earlyFrames // nil until a cursor wants early copies, then constant
 
 	waiting []*cursor
 	spare   []*cursor // an empty list, for reuse
@@ -47,6 +48,9 @@ type topic struct {
 	refs    int
 	clients int // the part of refs that clients hold
 	duty    Duty
+	// See Hub.EarlyAsked.
+	earlyAsked   bool
+	onEarlyAsked chan struct{}
 }
 
 // append adds an event and reports whether it was new. After a gap the tail restarts at seq, and
@@ -66,6 +70,7 @@ func (t *topic) append(seq uint64, event []byte) bool {
 	t.add(event)
 	kind := wire.EventKind(event)
 	t.public.noteEvent(seq, kind, event)
+	t.early.settle(kind, event)
 	switch kind {
 	case wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE, wire.Kind_KIND_NEWS, wire.Kind_KIND_MARK: // inbox updates supersede earlier ones
 		t.redactedAt = seq
@@ -118,6 +123,7 @@ func (t *topic) restart(seq uint64) {
 	t.account(-t.bytes)
 	t.blocks, t.next, t.redactedAt = nil, seq, 0
 	t.moderated.skipTo(max(seq, 1) - 1)
+	t.early.dropCopies() // the gap may hold their commits
 }
 
 // begin implements Hub.Begin. If head is beyond the tail, the tail restarts there and waiting
@@ -324,6 +330,9 @@ func (t *topic) lags(after uint64) bool {
 func (t *topic) forget(c *cursor) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if c.wantsCopies && !c.gone {
+		t.countEarlyReaders(-1)
+	}
 	c.gone = true
 	if i := slices.Index(t.waiting, c); i >= 0 {
 		last := len(t.waiting) - 1

@@ -149,6 +149,9 @@ func (s *Session) write(buf *[]byte) {
 		if recheck {
 			more, err = false, c.finalError(got.run)
 		}
+		if c.wantsCopies && err == nil { // a change of access has set err
+			out = c.topic.appendEarly(out, c)
+		}
 		if len(got.traced) > 0 && !c.denied {
 			s.recordTraced(got.traced)
 		}

@@ -19,6 +19,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/ai.md":              tryAI,
 	"docs/guide/blocking.md":        blockUsers,
 	"docs/guide/channels.md":        func(*testing.T, *document) {}, // no commands
+	"docs/guide/early-delivery.md":  func(*testing.T, *document) {}, // no commands
 	"docs/guide/email.md":           func(*testing.T, *document) {}, // web/e2e runs its command against Mailpit
 	"docs/guide/external-users.md":  func(*testing.T, *document) {}, // no commands
 	"docs/guide/support-widget.md":  func(*testing.T, *document) {}, // sdk/react/test/recipes runs it

@@ -24,7 +24,8 @@ type Link struct {
 // subscription is one room subscribed to over a link.
 type subscription struct {
 	onEvents func(events [][]byte)
-	ended    chan struct{} // closed if the other node ends the subscription
+	onEarly  func(*wire.Pending) // nil unless the subscription asks for early copies
+	ended    chan struct{}       // closed if the other node ends the subscription
 }
 
 // Gone returns a channel that is closed when the link has ended.
@@ -32,9 +33,15 @@ func (l *Link) Gone() <-chan struct{} { return l.gone }
 
 // Follow subscribes to a room at the other node. The session's reading goroutine
 // calls onEvents with consecutive events until the link is gone, stop is called,
-// or the other node ends the subscription, which closes ended.
-func (l *Link) Follow(ctx context.Context, request *wire.Follow, onEvents func(events [][]byte)) (answer *wire.Followed, ended <-chan struct{}, stop func(), err error) {
+// or the other node ends the subscription, which closes ended. If the request asks
+// for early copies, that goroutine passes them to onEarly.
+func (l *Link) Follow(
+	ctx context.Context, request *wire.Follow, onEvents func(events [][]byte), onEarly func(*wire.Pending),
+) (answer *wire.Followed, ended <-chan struct{}, stop func(), err error) {
 	sub := &subscription{onEvents: onEvents, ended: make(chan struct{})}
+	if request.Early {
+		sub.onEarly = onEarly
+	}
 	type result struct {
 		id     uint64
 		answer *wire.Followed
@@ -84,6 +91,15 @@ func (l *Link) deliver(id uint64, events [][]byte) {
 	l.mu.Unlock()
 	if sub != nil {
 		sub.onEvents(events)
+	}
+}
+
+func (l *Link) deliverEarly(p *wire.Pending) {
+	l.mu.Lock()
+	sub := l.subscriptions[p.Follow]
+	l.mu.Unlock()
+	if sub != nil && sub.onEarly != nil {
+		sub.onEarly(p)
 	}
 }
 

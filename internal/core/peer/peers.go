@@ -167,7 +167,9 @@ func (p *Peers) runLink(ctx context.Context, node string, s consensus.Stream) {
 		Commands: p.watched(node, s), MaxFrame: wire.NodeFrame, MaxUnsent: maxUnsentBytes, Packer: p.packer(node),
 		OnEvents: link.deliver, OnError: link.endSubscription,
 		OnSignals: func(f *wire.Frame) {
-			if p.admit(node, f) == nil {
+			if early := f.GetPending(); early.GetEarly() {
+				link.deliverEarly(early)
+			} else if p.admit(node, f) == nil {
 				p.cfg.OnAggregate(node, f.GetAggregate())
 			}
 		},

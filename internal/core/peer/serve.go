@@ -47,6 +47,7 @@ func (p *Peers) sessionHandler(limits relay.Limits) StreamHandler {
 			cfg.Backend = containedBackend{cfg.Backend, p.cfg.Log}
 		}
 		cfg.Peer, cfg.Limits, cfg.Packer = relay.Peer{Node: node}, limits, p.packer(node)
+		cfg.RelaysEarly = func() bool { return p.isNeighbor(node) }
 		stream := p.watched(node, s)
 		cfg.Frames, cfg.Replies, cfg.LongPolls = wire.NewReader(stream, wire.NodeFrame), stream, longPolls
 		cfg.Stamp, cfg.CheckStamp = p.stamp, func(f *wire.Frame) error { return p.admit(node, f) }
@@ -59,6 +60,12 @@ func (p *Peers) sessionHandler(limits relay.Limits) StreamHandler {
 		err := relay.NewSession(cfg).Run(ctx)
 		p.cfg.Log.Debug("relay stream ended", "peer", node, "err", err)
 	}
+}
+
+// isNeighbor reports whether a node is in this node's region. A site counts as a region.
+func (p *Peers) isNeighbor(node string) bool {
+	member, known := p.cfg.Cluster.View().Member(node)
+	return known && member.Region == p.cfg.Cluster.Region && !p.cfg.Gate.Confined(node)
 }
 
 func (p *Peers) countSent(node string, events int) {

@@ -30,6 +30,8 @@ type Config struct {
 
 	// FeedsFrom reports whether a room's subscribers get its events from a group.
 	FeedsFrom func(id room.ID, group uint32) bool
+	// IsQueued reports whether this node's queue of pending sends holds a send. It may be nil.
+	IsQueued func(id room.ID, user, clientMsgID string) bool
 }
 
 // Replicas is the set of Raft replicas on this node.
@@ -50,6 +52,7 @@ type Replicas struct {
 	applyTimes sync.Map // see applyTime
 	held       sync.Map // group to the time.Time at which its HoldEvents ends
 	searched   sync.Map // group to the epoch of its MarkSearched
+	inFlight   sync.Map // group to *inFlight
 }
 
 // New returns a Replicas without a store; see [Replicas.Attach].
@@ -128,21 +131,23 @@ func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, er
 			return
 		}
 	}
-	r.Host().ProposeTold(group, command, r.cfg.Tracer.Proposed(command), func(result any, err error) {
-		if err != nil {
-			done(nil, err)
-			return
-		}
-		res := result.(room.Result)
-		if res.Refusal != nil {
-			e := wire.Errorf(res.Refusal.Code, "%s", res.Refusal.Message).WithReason(res.Refusal.Reason)
-			e.Group, e.Stay, e.Limit = res.Refusal.Group, res.Refusal.Stay, res.Refusal.Limit
-			e.RetryAfterMs = uint32(min(res.Refusal.After, math.MaxUint32))
-			done(nil, e)
-			return
-		}
-		done(&wire.Ack{MsgId: res.Ack.MsgID, Seq: res.Ack.Seq, Epoch: res.Ack.Epoch, TsMs: res.Ack.TS, Duplicate: res.Ack.Duplicate}, nil)
-	})
+	r.submit(group, command, done)
+}
+
+// ackOf converts the outcome of a proposal to the answer for its sender.
+func ackOf(result any, err error) (*wire.Ack, error) {
+	if err != nil {
+		return nil, err
+	}
+	res := result.(room.Result)
+	if res.Refusal != nil {
+		e := wire.Errorf(res.Refusal.Code, "%s", res.Refusal.Message).WithReason(res.Refusal.Reason)
+		e.Group, e.Stay, e.Limit = res.Refusal.Group, res.Refusal.Stay, res.Refusal.Limit
+		e.RetryAfterMs = uint32(min(res.Refusal.After, math.MaxUint32))
+		return nil, e
+	}
+	ack := &res.Ack
+	return &wire.Ack{MsgId: ack.MsgID, Seq: ack.Seq, Epoch: ack.Epoch, TsMs: ack.TS, Duplicate: ack.Duplicate}, nil
 }
 
 // departures holds a channel for each replica whose removal is awaited.

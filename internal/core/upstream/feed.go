@@ -116,6 +116,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	if err != nil {
 		return nil, err
 	}
+	early, earlyWanted := u.wantsEarly(id, way)
 	refreshed := time.Now()
 	stillBest := func() bool {
 		if cl.CheckTransit(id, at.Group) != nil {
@@ -144,6 +145,8 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 			case <-directoryChanged:
 			case <-placementChanged:
 				return nil
+			case <-earlyWanted:
+				return nil
 			case <-relocated.Done():
 				return nil
 			case <-ended:
@@ -156,7 +159,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 		}
 	}
 	if way.To.Node != "" {
-		return nil, u.subscribeRemote(ctx, id, c, way, last, watch)
+		return nil, u.subscribeRemote(ctx, id, c, way, early, last, watch)
 	}
 	departed := u.cfg.Replicas.Departed(at.Group)
 	if err := u.beginLocal(ctx, id, at); err != nil {
@@ -181,7 +184,9 @@ func (u *Upstream) locate(ctx context.Context, id room.ID) (router.Location, err
 }
 
 // subscribeRemote feeds a room from another node until watch returns.
-func (u *Upstream) subscribeRemote(ctx context.Context, id room.ID, c *choice, way geo.Way, last func() (uint64, bool), watch watchFunc) error {
+func (u *Upstream) subscribeRemote(
+	ctx context.Context, id room.ID, c *choice, way geo.Way, early bool, last func() (uint64, bool), watch watchFunc,
+) error {
 	node := way.To.Node
 	link := u.cfg.Peers.Link(node)
 	if link == nil {
@@ -191,8 +196,9 @@ func (u *Upstream) subscribeRemote(ctx context.Context, id room.ID, c *choice, w
 	epoch := u.cfg.Hub.Epoch(id)
 	request := &wire.Follow{
 		App: id.App, Room: id.Room, AfterSeq: after, AfterMsgId: c.newest.idAt(after), FromHead: !resuming, Epoch: epoch,
-		AsRelay: way.Asks() >= geo.RelayDuty, ToReplica: way.Asks() == geo.LastDuty,
+		AsRelay: way.Asks() >= geo.RelayDuty, ToReplica: way.Asks() == geo.LastDuty, Early: early,
 	}
+	copies := &earlyRelay{hub: u.cfg.Hub, id: id}
 	followCtx, cancel := u.cfg.Peers.WithTimeout(ctx, node, subscribeTimeout)
 	answer, ended, stop, err := link.Follow(followCtx, request, func(events [][]byte) {
 		if u.cfg.OnEventsReceived != nil {
@@ -204,13 +210,15 @@ func (u *Upstream) subscribeRemote(ctx context.Context, id room.ID, c *choice, w
 		}
 		if n := len(events); n > 0 {
 			c.newest.set(wire.EventSeq(events[n-1]), string(wire.EventMsgID(events[n-1])))
+			copies.after.Store(wire.EventSeq(events[n-1]))
 		}
-	})
+	}, copies.pass)
 	cancel()
 	if err != nil {
 		return err
 	}
 	defer stop()
+	copies.begin(request, answer)
 	if resuming && !answer.Recovered && answer.Epoch <= epoch { // the room was rolled back, or this limited site has lost its access
 		u.cfg.Hub.End(id)
 	}
