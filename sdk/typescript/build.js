@@ -19,6 +19,15 @@ const utf8 = {
   name: 'utf8',
   setup: (bundler) => bundler.onResolve({ filter: /\/text-encoding\.js$/ }, () => ({ path: resolve('src/utf8.ts') })),
 }
+// It decodes base64 only to read the schema, for which the SDK's own function is enough.
+const base64 = {
+  name: 'base64',
+  setup(bundler) {
+    const loadsSchema = (importer) => /codegenv2[/\\]file\.js$/.test(importer)
+    bundler.onResolve({ filter: /\/base64-encoding\.js$/ }, ({ importer }) => (loadsSchema(importer) ? { path: 'decode', namespace: 'base64' } : undefined))
+    bundler.onLoad({ filter: /^decode$/, namespace: 'base64' }, () => ({ contents: "export { fromBase64 as base64Decode } from './src/bytes.ts'", resolveDir: resolve('.') }))
+  },
+}
 
 // Only nodes and backup tools use these messages and fields, so the bundle omits them.
 const nodeMessages = ['Copy', 'Part', 'Parts', 'Propose', 'Compression', 'Aggregate', 'Talk', 'Share']
@@ -46,7 +55,7 @@ const schema = {
     loader: 'ts',
   })),
 }
-await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', external: ['./mls-wasm.js'], plugins: [siblings, utf8, schema] })
+await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', external: ['./mls-wasm.js'], plugins: [siblings, utf8, base64, schema] })
 
 // The WebAssembly is a module of its own, which every bundler can load on demand.
 writeFileSync(`${outdir}/mls-wasm.js`, `export default '${readFileSync('../mls/mls.wasm.gz').toString('base64')}'\n`)

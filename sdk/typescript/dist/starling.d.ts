@@ -722,6 +722,11 @@ export interface RoomEvent extends Detail {
 	uncounted: number;
 	/** The message's current state. Only {@link Room.messages} sets it. */
 	fold?: Fold;
+	/**
+	 * Set in the room's `pending` list for an early copy, which has no `seq` and no `msgId`. The event with the same `user`
+	 * and `id` replaces it. It also leaves the list if its commit fails, after 15 seconds, or when the subscription ends.
+	 */
+	early?: boolean;
 	/** The event was imported from another system. */
 	imported?: boolean;
 	/** The event belongs to an end-to-end encrypted room. Without {@link Options.encryption}, the content only says so. */
@@ -1097,6 +1102,11 @@ export interface SubscribeOptions extends From {
 	afterMsgId?: string;
 	/** Also report the room's `pending` events. With `after`, a direct conversation can then be subscribed to while it is unreachable. */
 	pending?: boolean;
+	/**
+	 * Also report early copies in the room's `pending` list: messages that the room's leader has checked, but not yet
+	 * committed. After a failure, a copy's message may never be stored. See {@link RoomEvent.early}.
+	 */
+	early?: boolean;
 }
 /** Ephemeral activity in a room. */
 export interface Signals {
@@ -1135,7 +1145,7 @@ export interface RoomEvents {
 	outgoing: Outgoing;
 	/**
 	 * All users' events that the client's node has accepted but not yet delivered, oldest first. Each list replaces the
-	 * previous one. The room may still reject them. See {@link SubscribeOptions.pending}.
+	 * previous one. The room may still reject them. See {@link SubscribeOptions.pending} and {@link SubscribeOptions.early}.
 	 */
 	pending: readonly RoomEvent[];
 	/** The typing users or the number of subscribers changed. */

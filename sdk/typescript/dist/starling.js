@@ -1288,100 +1288,21 @@ function wktValueToReflect(json) {
   return value;
 }
 
-// node_modules/@bufbuild/protobuf/dist/esm/wire/base64-encoding.js
-var nativeSetFromBase64 = Uint8Array.prototype.setFromBase64;
-function base64Decode(base64Str) {
-  const len = base64Str.length;
-  let size = len - (len + 3 >> 2);
-  if ((len & 3) == 0 && base64Str[len - 1] == "=") {
-    size -= base64Str[len - 2] == "=" ? 2 : 1;
-  }
-  const bytes = new Uint8Array(size);
-  let written = -1;
-  if (nativeSetFromBase64) {
-    try {
-      const result = nativeSetFromBase64.call(bytes, base64Str);
-      if (result.read == len) {
-        written = result.written;
-      }
-    } catch (_a) {
-    }
-  }
-  if (written < 0) {
-    written = setFromBase64(bytes, base64Str);
-  }
-  return written == size ? bytes : bytes.subarray(0, written);
+// src/bytes.ts
+async function bytesOf(blob) {
+  const buffer = await (blob.arrayBuffer?.() ?? new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result);
+    reader.onerror = () => reject(reader.error);
+    reader.readAsArrayBuffer(blob);
+  }));
+  return new Uint8Array(buffer);
 }
-function setFromBase64(bytes, base64Str) {
-  const table = getDecodeTable();
-  let bytePos = 0, groupPos = 0, b, p = 0;
-  for (let i = 0; i < base64Str.length; i++) {
-    b = table[base64Str.charCodeAt(i)];
-    if (b === void 0) {
-      switch (base64Str[i]) {
-        // @ts-ignore TS7029: Fallthrough case in switch -- ignore instead of expect-error for compiler settings without noFallthroughCasesInSwitch: true
-        case "=":
-          groupPos = 0;
-        // reset state when padding found
-        case "\n":
-        case "\r":
-        case "	":
-        case " ":
-          continue;
-        // skip white-space, and padding
-        default:
-          throw Error("invalid base64 string");
-      }
-    }
-    switch (groupPos) {
-      case 0:
-        p = b;
-        groupPos = 1;
-        break;
-      case 1:
-        bytes[bytePos++] = p << 2 | (b & 48) >> 4;
-        p = b;
-        groupPos = 2;
-        break;
-      case 2:
-        bytes[bytePos++] = (p & 15) << 4 | (b & 60) >> 2;
-        p = b;
-        groupPos = 3;
-        break;
-      case 3:
-        bytes[bytePos++] = (p & 3) << 6 | b;
-        groupPos = 0;
-        break;
-    }
-  }
-  if (groupPos == 1)
-    throw Error("invalid base64 string");
-  return bytePos;
+function toBase64(bytes) {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
-var nativeToBase64 = Uint8Array.prototype.toBase64;
-var encodeTableStd;
-var encodeTableUrl;
-var decodeTable;
-function getEncodeTable(encoding) {
-  if (!encodeTableStd) {
-    encodeTableStd = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".split("");
-    encodeTableUrl = encodeTableStd.slice(0, -2).concat("-", "_");
-  }
-  return encoding == "url" ? (
-    // biome-ignore lint/style/noNonNullAssertion: TS fails to narrow down
-    encodeTableUrl
-  ) : encodeTableStd;
-}
-function getDecodeTable() {
-  if (!decodeTable) {
-    decodeTable = [];
-    const encodeTable = getEncodeTable("std");
-    for (let i = 0; i < encodeTable.length; i++)
-      decodeTable[encodeTable[i].charCodeAt(0)] = i;
-    decodeTable["-".charCodeAt(0)] = encodeTable.indexOf("+");
-    decodeTable["_".charCodeAt(0)] = encodeTable.indexOf("/");
-  }
-  return decodeTable;
+function fromBase64(text) {
+  return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
 }
 
 // node_modules/@bufbuild/protobuf/dist/esm/reflect/names.js
@@ -3002,7 +2923,7 @@ function compileScalarReader(type, utf8Validation, longAsString) {
 // node_modules/@bufbuild/protobuf/dist/esm/codegenv2/file.js
 function fileDesc(b64, imports) {
   var _a;
-  const root = fromBinary(FileDescriptorProtoSchema, base64Decode(b64));
+  const root = fromBinary(FileDescriptorProtoSchema, fromBase64(b64));
   root.messageType.forEach(restoreJsonNames);
   root.dependency = (_a = imports === null || imports === void 0 ? void 0 : imports.map((f) => f.proto.name)) !== null && _a !== void 0 ? _a : [];
   const reg = createEmbeddedFileRegistry(root, (protoFileName) => imports === null || imports === void 0 ? void 0 : imports.find((f) => f.proto.name === protoFileName));
@@ -4685,23 +4606,6 @@ function ackOf(a) {
   return { level: levels.of(a.level) ?? "committed", msgId: a.msgId, seq: Number(a.seq), epoch: Number(a.epoch), time: new Date(Number(a.tsMs)), duplicate: a.duplicate };
 }
 
-// src/bytes.ts
-async function bytesOf(blob) {
-  const buffer = await (blob.arrayBuffer?.() ?? new Promise((resolve, reject) => {
-    const reader = new FileReader();
-    reader.onload = () => resolve(reader.result);
-    reader.onerror = () => reject(reader.error);
-    reader.readAsArrayBuffer(blob);
-  }));
-  return new Uint8Array(buffer);
-}
-function toBase64(bytes) {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-}
-function fromBase64(text) {
-  return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
-}
-
 // src/events.ts
 var post = 90 << 10;
 function serverSentEvents() {
@@ -5912,6 +5816,7 @@ var ahead = 1e3;
 var Follow = class {
   constructor(room, from, follower) {
     this.room = room;
+    this.from = from;
     this.follower = follower;
     this.#known = from.after !== void 0;
     this.last = from.after ?? 0;
@@ -5924,6 +5829,7 @@ var Follow = class {
     });
   }
   room;
+  from;
   follower;
   /** The last event that was told. */
   last;
@@ -5959,7 +5865,8 @@ var Follow = class {
       epoch: BigInt(this.last ? this.epoch : 0),
       fromHead: !this.#known,
       signals: true,
-      pending: !!this.follower.pending,
+      pending: this.from.pending,
+      early: this.from.early,
       list: this.follower.list?.options()
     };
     now.id = session.call({ case: "follow", value }, (error, answer) => {
@@ -6055,6 +5962,7 @@ var Follow = class {
     this.#over = true;
     this.#now?.session.unfollow(this.#now.id);
     this.#now = void 0;
+    this.follower.pending?.end();
     this.#refuse(why ?? new StarlingError("closed", `the subscription to room ${this.room} was closed`));
     if (why) this.follower.ended(why);
   }
@@ -6075,6 +5983,8 @@ function newId() {
 
 // src/pending.ts
 var maxEvents = 1e3;
+var copyLifetime = 15e3;
+var keyOf = (user, id) => `${user}\0${id}`;
 var PendingEvents = class {
   constructor(room, changed) {
     this.room = room;
@@ -6083,26 +5993,53 @@ var PendingEvents = class {
   room;
   changed;
   #events = [];
-  /** Starts over for a new subscription, whose node reports its pending events again. */
+  /** The keys of the latest delivered events, which may have overtaken their copies. */
+  #delivered = [];
+  #expiries = /* @__PURE__ */ new Map();
+  /** Starts over for a new subscription, whose node reports its queued events again, but no copies. */
   reset(last2) {
-    this.#set(this.#events.filter(({ seq }) => seq > last2));
+    this.#set(this.#events.filter((e) => e.early || e.seq > last2));
   }
-  /** Applies a frame. `last` is the last seq that was delivered. */
-  apply({ events, ended }, last2) {
-    const all = new Map([...this.#events, ...events.map((e) => eventOf(this.room, e))].map((e) => [`${e.user}\0${e.id}`, e]));
+  /** Applies a frame. `last` is the last seq that was delivered. A queued event outranks its copy, because the node retries it. */
+  apply({ events, ended, early }, last2) {
+    const all = new Map(this.#events.map((e) => [keyOf(e.user, e.id), e]));
+    for (const e of events) {
+      const key = keyOf(e.user, e.clientMsgId);
+      const event = eventOf(this.room, e);
+      if (early) {
+        if (all.has(key) || this.#delivered.includes(key)) continue;
+        event.early = true;
+        this.#expiries.set(event, setTimeout(() => this.#keep((e2) => e2 !== event), copyLifetime));
+      }
+      all.set(key, event);
+    }
     for (const { user, clientMsgId, seq } of ended) {
-      const key = `${user}\0${clientMsgId}`;
+      const key = keyOf(user, clientMsgId);
       const event = all.get(key);
-      if (event && seq > last2) all.set(key, { ...event, seq: Number(seq) });
+      if (!event || !!event.early !== early) continue;
+      if (seq > last2) all.set(key, { ...event, seq: Number(seq) });
       else all.delete(key);
     }
     this.#set([...all.values()].slice(-maxEvents));
   }
   delivered({ user, id, seq }) {
-    const rest = this.#events.filter((e) => e.seq ? e.seq > seq : e.user !== user || e.id !== id);
+    if (this.#delivered.push(keyOf(user, id)) > maxEvents) this.#delivered.shift();
+    this.#keep((e) => e.seq ? e.seq > seq : e.user !== user || e.id !== id);
+  }
+  /** Drops the copies, which nothing can confirm after the end of the subscription. */
+  end() {
+    this.#keep((e) => !e.early);
+  }
+  #keep(wanted) {
+    const rest = this.#events.filter(wanted);
     if (rest.length < this.#events.length) this.#set(rest);
   }
   #set(events) {
+    for (const [copy, timer] of this.#expiries) {
+      if (events.includes(copy)) continue;
+      clearTimeout(timer);
+      this.#expiries.delete(copy);
+    }
     this.#events = events;
     this.changed(events);
   }
@@ -6191,7 +6128,7 @@ var Room = class extends Emitter {
     if (this.client.state === "closed") throw new StarlingError("closed", "the client was closed");
     this.unsubscribe();
     this.#signals.begin();
-    const follow = this.#follow = new Follow(this.name, from, {
+    const follow = this.#follow = new Follow(this.name, { ...from }, {
       event: (event) => this.emit("event", event),
       signals: (is) => this.#signals.hear(is),
       ended: (why) => {
@@ -6202,7 +6139,7 @@ var Room = class extends Emitter {
         if (noSignals) this.#signals.refused();
         this.emit("confirmed", liveList);
       },
-      pending: from.pending ? new PendingEvents(this.name, (events) => this.emit("pending", events)) : void 0,
+      pending: from.pending || from.early ? new PendingEvents(this.name, (events) => this.emit("pending", events)) : void 0,
       list: this.list,
       hooks: this.client.hooks
     });

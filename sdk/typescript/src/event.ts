@@ -110,6 +110,11 @@ export interface RoomEvent extends Detail {
   uncounted: number
   /** The message's current state. Only {@link Room.messages} sets it. */
   fold?: Fold
+  /**
+   * Set in the room's `pending` list for an early copy, which has no `seq` and no `msgId`. The event with the same `user`
+   * and `id` replaces it. It also leaves the list if its commit fails, after 15 seconds, or when the subscription ends.
+   */
+  early?: boolean
   /** The event was imported from another system. */
   imported?: boolean
   /** The event belongs to an end-to-end encrypted room. Without {@link Options.encryption}, the content only says so. */

@@ -30,6 +30,11 @@ export interface SubscribeOptions extends From {
   afterMsgId?: string
   /** Also report the room's `pending` events. With `after`, a direct conversation can then be subscribed to while it is unreachable. */
   pending?: boolean
+  /**
+   * Also report early copies in the room's `pending` list: messages that the room's leader has checked, but not yet
+   * committed. After a failure, a copy's message may never be stored. See {@link RoomEvent.early}.
+   */
+  early?: boolean
 }
 
 /** Who is told of a room. */
@@ -75,7 +80,7 @@ export class Follow {
   #head = 0
   readonly #early = new Map<number, Event>()
 
-  constructor(readonly room: string, from: SubscribeOptions, private readonly follower: Follower) {
+  constructor(readonly room: string, private readonly from: SubscribeOptions, private readonly follower: Follower) {
     this.#known = from.after !== undefined
     this.last = from.after ?? 0
     this.#lastId = from.afterMsgId ?? ''
@@ -94,7 +99,7 @@ export class Follow {
     const now = { session, id: 0n }
     const value = {
       room: this.room, afterSeq: BigInt(this.last), afterMsgId: this.#lastId, epoch: BigInt(this.last ? this.epoch : 0),
-      fromHead: !this.#known, signals: true, pending: !!this.follower.pending, list: this.follower.list?.options(),
+      fromHead: !this.#known, signals: true, pending: this.from.pending, early: this.from.early, list: this.follower.list?.options(),
     }
     now.id = session.call({ case: 'follow', value }, (error, answer) => {
       if (this.#now !== now) return
@@ -197,6 +202,7 @@ export class Follow {
     this.#over = true
     this.#now?.session.unfollow(this.#now.id)
     this.#now = undefined
+    this.follower.pending?.end()
     this.#refuse(why ?? new StarlingError('closed', `the subscription to room ${this.room} was closed`))
     if (why) this.follower.ended(why)
   }

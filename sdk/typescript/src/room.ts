@@ -27,7 +27,7 @@ export interface RoomEvents {
   outgoing: Outgoing
   /**
    * All users' events that the client's node has accepted but not yet delivered, oldest first. Each list replaces the
-   * previous one. The room may still reject them. See {@link SubscribeOptions.pending}.
+   * previous one. The room may still reject them. See {@link SubscribeOptions.pending} and {@link SubscribeOptions.early}.
    */
   pending: readonly RoomEvent[]
   /** The typing users or the number of subscribers changed. */
@@ -170,7 +170,7 @@ export class Room extends Emitter<RoomEvents> {
     if (this.client.state === 'closed') throw new StarlingError('closed', 'the client was closed')
     this.unsubscribe()
     this.#signals.begin()
-    const follow = (this.#follow = new Follow(this.name, from, {
+    const follow = (this.#follow = new Follow(this.name, { ...from }, {
       event: (event) => this.emit('event', event),
       signals: (is: WireSignals) => this.#signals.hear(is),
       ended: (why) => { this.#follow = undefined; this.emit('end', why) },
@@ -178,7 +178,7 @@ export class Room extends Emitter<RoomEvents> {
         if (noSignals) this.#signals.refused()
         this.emit('confirmed', liveList)
       },
-      pending: from.pending ? new PendingEvents(this.name, (events) => this.emit('pending', events)) : undefined,
+      pending: from.pending || from.early ? new PendingEvents(this.name, (events) => this.emit('pending', events)) : undefined,
       list: this.list,
       hooks: this.client.hooks,
     }))
