@@ -37,8 +37,12 @@ export interface ChatMessage {
   text: string
   /** When it was sent, or for an imported message when it was written. It is the device's time until the commit. */
   time: Date
-  /** `accepted`: the node has stored the message, but cannot reach the room yet. */
-  status: 'pending' | 'accepted' | 'sent' | 'failed'
+  /**
+   * `accepted`: the node has stored the message, but cannot reach the room yet. `early`: it is an early copy, which the
+   * room has checked but not yet committed. Without a commit, a copy is `unconfirmed` after one second, and `undelivered`
+   * after 15. It is then also `deleted`, and has no text.
+   */
+  status: 'pending' | 'accepted' | 'sent' | 'failed' | 'early' | 'unconfirmed' | 'undelivered'
   /** Why sending failed. */
   error?: StarlingError
   /** While it waits for slow mode: when it is sent again, in Unix milliseconds. `discard` then cancels it. */

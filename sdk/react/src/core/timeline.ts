@@ -1,6 +1,7 @@
 import type { Client, Page, Range, Room, RoomEvent, StarlingError } from '@starling-im/client'
 import type { CachedRoom, MessageCache } from '@starling-im/client/cache'
 import { caches, watchView } from './cache.js'
+import { EarlyCopies, wantsEarly } from './early.js'
 import { onEncryptionChange, onRestore } from './encryption.js'
 import { affects, type ChatMessage, isWritten, keyOf, toMessage } from './message.js'
 import { needsReload, Store } from './store.js'
@@ -19,7 +20,7 @@ const refreshDelay = 50
 const offlineRetry = 5000
 
 export interface TimelineState {
-  /** In the order of the room, followed by the direct messages that wait on the node and the user's unsent messages. */
+  /** In the order of the room, followed by early copies, the direct messages that wait on the node, and the user's unsent messages. */
   messages: readonly ChatMessage[]
   /** The room has earlier messages, which `loadOlder` adds. */
   hasOlder: boolean
@@ -73,6 +74,7 @@ export class Timeline extends Store<TimelineState> {
   readonly #outgoing = new Map<string, { source: UnsentMessage; message: ChatMessage }>()
   /** The messages of a direct conversation that wait on the node. In other rooms, nobody has checked their senders. */
   #pending: ChatMessage[] = []
+  readonly #copies = new EarlyCopies(() => this.#publish())
   readonly #direct: boolean
   /** The messages that have changed since they were loaded. */
   readonly #stale = new Set<number>()
@@ -131,6 +133,7 @@ export class Timeline extends Store<TimelineState> {
     this.#stop.abort()
     clearTimeout(this.#refreshTimer)
     clearTimeout(this.#retryTimer)
+    this.#copies.clear()
     for (const undo of this.#cleanup.splice(0)) undo()
     if (!this.#root) this.#room.unsubscribe()
   }
@@ -210,6 +213,7 @@ export class Timeline extends Store<TimelineState> {
     let page = await this.#read({})
     // The reader may have scrolled up in the stored messages.
     if (page && this.state.cached && this.#window.length > pageSize) page = await this.#read({ limit: maxPageSize })
+    this.#copies.clear() // their commits may lie before the page
     if (page)
       this.#show(this.#messagesOf(page), page.first, page.head, page, {
         loading: false,
@@ -223,7 +227,8 @@ export class Timeline extends Store<TimelineState> {
 
   async #subscribe({ head, epoch }: Pick<Page, 'head' | 'epoch'>): Promise<void> {
     if (this.#root || this.#stop.signal.aborted) return
-    await this.#room.subscribe({ after: head, epoch, pending: this.#direct }).catch(() => {}) // the room's `end` event has the reason
+    const early = wantsEarly.get(this.#client) ?? true
+    await this.#room.subscribe({ after: head, epoch, pending: this.#direct, early }).catch(() => {}) // the room's `end` event has the reason
   }
 
   #fail(error: Error): void {
@@ -232,8 +237,9 @@ export class Timeline extends Store<TimelineState> {
       this.#window = []
       this.#from = 0
       this.#to = this.#head
-      this.#publish()
     }
+    this.#copies.clear() // the user may have lost the room
+    this.#publish()
     this.update({ loading: false, error })
     clearTimeout(this.#retryTimer)
     if (!('offlineSite' in error && error.offlineSite)) return
@@ -280,6 +286,7 @@ export class Timeline extends Store<TimelineState> {
     this.#head = Math.max(this.#head, event.seq)
     if (this.#recent.push(event) > maxRecentEvents) this.#recent.shift()
     this.#settle(keyOf(event))
+    this.#copies.removeObsolete()
     if (this.state.loading || this.state.cached) return
     this.#apply(event)
     this.#publish()
@@ -345,19 +352,28 @@ export class Timeline extends Store<TimelineState> {
 
   #onPending(events: readonly RoomEvent[]): void {
     const old = new Map(this.#pending.map((message) => [message.key, message]))
-    this.#pending = events
-      .filter((event) => event.kind === 'message' && this.#belongs(event))
+    const shown = events.filter((event) => this.#belongs(event))
+    for (const event of shown) if (event.early) this.#copies.add(event)
+    this.#pending = shown
+      .filter((event) => event.kind === 'message' && !event.early)
       .map((event) => old.get(keyOf(event)) ?? toMessage({ ...event, seq: 0 }, { state: 'accepted', error: undefined }))
-    if (old.size + this.#pending.length > 0) this.#publish()
+    if (old.size + shown.length > 0) this.#publish()
   }
 
-  /** Returns the messages that follow the window: the acknowledged ones, then the node's queue, then the rest. */
-  #uncommitted(): ChatMessage[] {
-    const byKey = new Map(this.#pending.map((message) => [message.key, message]))
+  /** Returns the messages that follow the window: the acknowledged ones, early copies, the node's queue, then the rest. */
+  #uncommitted(hasNewer: boolean): ChatMessage[] {
+    const copies = this.#copies.byKey
+    // A message that is also queued or the user's own keeps its copy's place, which is that in the room's log.
+    const byKey = new Map<string, ChatMessage>()
+    if (!hasNewer) for (const [key, { message }] of copies) byKey.set(key, message)
+    for (const message of this.#pending) byKey.set(message.key, message)
     if (byKey.size > 0) for (const { key } of this.#window) byKey.delete(key)
     for (const [key, { message }] of this.#outgoing) byKey.set(key, message)
     // An ack can arrive before its event, and the timeline may have learned of the messages in another order.
-    const place = ({ seq }: ChatMessage) => seq || Number.MAX_SAFE_INTEGER
+    const place = ({ key, seq, status }: ChatMessage) => {
+      if (status === 'undelivered') return Number.MAX_VALUE // so that no later message passes it at its commit
+      return seq && !copies.has(key) ? seq : Number.MAX_SAFE_INTEGER
+    }
     return [...byKey.values()].sort((a, b) => place(a) - place(b))
   }
 
@@ -374,14 +390,16 @@ export class Timeline extends Store<TimelineState> {
       this.#onOutgoing(message)
       if (this.state.hasNewer && change === 'sent') this.jumpTo().catch((error: Error) => this.#fail(error))
     } else if (this.#outgoing.delete(keyOf(message.event))) {
+      this.#copies.remove(keyOf(message.event))
       this.#publish()
     }
   }
 
-  /** Forgets an outgoing message that the room has. Even a failed one can get there, if its outcome was unknown. */
+  /** Forgets the outgoing message and the copy of an event. Even a failed message can be committed, if its outcome was unknown. */
   #settle(key: string): void {
     const source = this.#outgoing.get(key)?.source
     this.#outgoing.delete(key)
+    this.#copies.remove(key)
     if (source?.state === 'failed') this.#unsent.discard({ room: source.room, key })
   }
 
@@ -391,11 +409,11 @@ export class Timeline extends Store<TimelineState> {
     const { loading, cached } = { ...this.state, ...change }
     const hasOlder = cached ? this.state.hasOlder : this.#from > this.#floor
     const hasNewer = this.#to < this.#head && !loading && !cached
-    if (this.#outgoing.size > 0) for (const { key } of this.#window) this.#settle(key)
+    if (this.#outgoing.size + this.#copies.byKey.size > 0) for (const { key } of this.#window) this.#settle(key)
     for (const [key, { message }] of this.#outgoing) {
       if (message.status === 'sent' && (hasNewer || message.seq <= this.#to)) this.#outgoing.delete(key)
     }
-    const messages = [...this.#window, ...this.#uncommitted()]
+    const messages = [...this.#window, ...this.#uncommitted(hasNewer)]
     const old = this.state.messages
     const same = messages.length === old.length && messages.every((message, i) => message === old[i])
     this.update({ messages: same ? old : messages, hasOlder, hasNewer, ...change })

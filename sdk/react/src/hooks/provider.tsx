@@ -3,6 +3,7 @@ import { onSignOut, signOut } from '@starling-im/client/account'
 import { type CacheOptions, type MessageCache, openCache } from '@starling-im/client/cache'
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { caches } from '../core/cache.js'
+import { wantsEarly } from '../core/early.js'
 import { unsentOf } from '../core/unsent.js'
 
 /** The provider's own connection. It takes the options of `connect`. */
@@ -29,6 +30,8 @@ interface ClientProps {
 export type StarlingProviderProps = (ConnectProps | ClientProps) & {
   /** The presence that others see. Default: `online`. With `null`, the provider reports none, and replaces its earlier report with `offline`. */
   presence?: 'online' | 'away' | 'offline' | null
+  /** Shows messages before their commit, as early copies. Default: true. A change applies to the rooms that are opened later. */
+  early?: boolean
   /** Called in each tab after the user has signed out in one of them, and their data is deleted. */
   onSignedOut?(): void
   /** The part of your app that uses the hooks and components. It is rendered before the client has connected. */
@@ -63,7 +66,7 @@ interface OwnedSession extends Session {
 const SessionContext = createContext<OwnedSession | undefined>(undefined)
 
 /** Connects to Starling, and gives the client to the hooks and components below it. It connects only after mounting, never on a server. */
-export function StarlingProvider({ children, presence = 'online', onSignedOut, ...props }: StarlingProviderProps): ReactNode {
+export function StarlingProvider({ children, presence = 'online', early = true, onSignedOut, ...props }: StarlingProviderProps): ReactNode {
   const own = useOwnSession('client' in props ? undefined : props)
   const given = useGivenSession(props.client, 'onRetry' in props ? props.onRetry : undefined)
   // Children start their stores before an effect of the provider would run.
@@ -72,6 +75,7 @@ export function StarlingProvider({ children, presence = 'online', onSignedOut, .
     'client' in props ? props.client && given.identity : JSON.stringify([props.app ?? props.guestOf ?? props.servers, props.user])
   const session = useUntilSignOut(own ?? given, owner, onSignedOut)
   const { client } = session
+  if (client) wantsEarly.set(client, early)
   const reportedTo = useRef<Client>(undefined)
   useEffect(() => {
     if (presence || client === reportedTo.current) client?.setPresence(presence ?? 'offline')

@@ -11,6 +11,10 @@ export const teamLabels = {
   storageCleared: 'The browser’s storage was cleared',
   /** Replaces texts of encrypted rooms, which are Chinese if `locale` is, and otherwise English. */
   encryption: {} as Partial<EncryptionLabels>,
+  /** Below an early copy that has waited for its commit for a second. */
+  unconfirmed: 'Not confirmed yet',
+  /** In place of an early copy that has waited for 15 seconds. */
+  undelivered: 'Not delivered',
   groupCall: 'Group call',
   /** Replaces the other texts of group calls, which are Chinese if `locale` is, and otherwise English. */
   groupCalls: {} as Partial<GroupCallLabels>,

@@ -5,6 +5,8 @@ export const chineseTeamLabels: typeof teamLabels = {
   encryptedRoom: '此会话已端到端加密。此应用无法阅读或发送其中的消息。',
   storageCleared: '浏览器的存储已被清除',
   encryption: {},
+  unconfirmed: '尚未确认',
+  undelivered: '未送达',
   groupCall: '群组通话',
   groupCalls: {},
   voiceMessages: {},

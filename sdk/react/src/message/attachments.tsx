@@ -34,6 +34,7 @@ export interface AttachmentProps {
 const isMedia = ({ mime }: Attachment) => /^(audio|video)\//.test(mime)
 const isImage = (file: Attachment) => !!file.w && !isMedia(file)
 
+/** Nodes serve the files of an early copy only after its commit. Until then they keep their place, but do not load or open. */
 export function Attachments({ message }: { message: ChatMessage }): ReactNode {
   return (
     <div className="starling-files">
@@ -56,7 +57,7 @@ function FileButton({ message, file }: AttachmentProps): ReactNode {
   const labels = useLabels()
   const { failed, open } = useFile(message.room, file, false)
   return (
-    <button type="button" className="starling-file" onClick={open}>
+    <button type="button" className="starling-file" disabled={message.event.early} onClick={open}>
       <Icon name="file" />
       <bdi>{file.name}</bdi>{' '}
       {failed ? <small role="alert">{labels.fileUnavailable}</small> : <small dir="auto">{formatSize(file.size, labels.locale)}</small>}
@@ -75,7 +76,7 @@ function Thumbnail({ message, file }: AttachmentProps): ReactNode {
   const { show } = useOverlays()
   const [ref, appeared] = useAppeared()
   const [broken, setBroken] = useState<FileLinks>()
-  const { links, failed, setLoaded } = useFile(message.room, file, appeared)
+  const { links, failed, setLoaded } = useFile(message.room, file, appeared && !message.event.early)
   const unusable = links && (links === broken || !links.thumbnail)
   if (failed || unusable) return <FileButton message={message} file={file} />
   const { w = 1, h = 1 } = file
@@ -88,6 +89,7 @@ function Thumbnail({ message, file }: AttachmentProps): ReactNode {
       className="starling-picture"
       style={{ width: `${width}px`, aspectRatio: `${width} / ${height}` }}
       aria-label={file.name}
+      disabled={message.event.early}
       onClick={() => show(<Lightbox message={message} file={file} />)}
     >
       {links && (
@@ -106,7 +108,7 @@ function Thumbnail({ message, file }: AttachmentProps): ReactNode {
 function Player({ message, file }: AttachmentProps): ReactNode {
   const [ref, appeared] = useAppeared()
   const [broken, setBroken] = useState(false)
-  const { links, failed, renew, setLoaded } = useFile(message.room, file, appeared)
+  const { links, failed, renew, setLoaded } = useFile(message.room, file, appeared && !message.event.early)
   const resume = useRef({ renewedAt: 0, position: 0, playing: false })
   // The URL can expire during playback. If a new one fails too, the browser cannot play the format.
   const onError = ({ currentTarget: player }: SyntheticEvent<HTMLMediaElement>) => {

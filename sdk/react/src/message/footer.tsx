@@ -18,12 +18,13 @@ import { Reactions } from './reactions.js'
 export const MessageStatus = replaceable('MessageStatus', function MessageStatus({ message, read }): ReactNode {
   const labels = useLabels()
   const status = useClient()?.user === message.user && message.status
+  const isSending = status === 'pending' || (status && message.event.early)
   return (
     <span className="starling-meta">
       {!!message.event.fold?.pinnedBy && <Mark icon="pin" label={labels.pinned} />}
       {message.edited && <span>{labels.edited}</span>}
       <Time of={message.time} as="clock" />
-      {status === 'pending' && <Mark icon="clock" label={labels.sending} />}
+      {isSending && <Mark icon="clock" label={labels.sending} />}
       {status === 'sent' && <Mark icon={read ? 'seen' : 'sent'} label={read ? labels.read : labels.sent} />}
     </span>
   )
@@ -73,6 +74,7 @@ export function Footer({ message }: { message: ChatMessage }): ReactNode {
       {onOpenThread && !!event.thread && seq > 0 && link(labels.thread, () => onOpenThread(event.thread ?? seq, seq))}
       {(event.encrypted || event.unencrypted) && <EncryptionRemarks message={message} />}
       {status === 'accepted' && <span className="starling-sending">{labels.accepted}</span>}
+      {status === 'unconfirmed' && <span className="starling-sending">{labels.unconfirmed}</span>}
       {!!retryAt && <Countdown until={retryAt} />}
       {status === 'pending' && !!(message.uploads || retryAt) && link(labels.cancel, () => discard(message))}
       {status === 'failed' && (

@@ -67,6 +67,7 @@ export const Message = replaceable('Message', function Message(props): ReactNode
   const [own, continued] = [user === me, !!props.continued && !revealed]
   const mentioned = event.mentions?.includes(me) || event.everyone === 'member'
   const highlighted = mentioned && !own && !deleted
+  const absence = status === 'undelivered' ? labels.undelivered : labels.deleted
   const headed = !continued && !own
   const author = <bdi title={handleOf(user)}>{own ? labels.you : name}</bdi>
   return (
@@ -96,7 +97,7 @@ export const Message = replaceable('Message', function Message(props): ReactNode
         {!own && <UserBadge user={user} />}
       </div>
       <div className="starling-line">
-        {deleted ? <div className="starling-bubble starling-deleted">{labels.deleted}</div> : <Bubble {...props} />}
+        {deleted ? <div className="starling-bubble starling-deleted">{absence}</div> : <Bubble {...props} />}
         {openMenu && <MessageToolbar message={message} onOpenMenu={openMenu} />}
       </div>
       <Footer message={message} />

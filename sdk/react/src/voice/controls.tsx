@@ -31,7 +31,7 @@ export function Control({ shape, ...props }: ControlProps): ReactNode {
 }
 
 /** The controls of a playback, which ends with them. `fallback` is shown if the audio cannot be played. */
-export function Player({ playback, fallback }: { playback: Playback; fallback?: ReactNode }): ReactNode {
+export function Player({ playback, fallback, disabled }: { playback: Playback; fallback?: ReactNode; disabled?: boolean }): ReactNode {
   const labels = useLabels()
   const words = voiceLabelsOf(labels)
   const { phase, position, duration } = useStateOf(playback)
@@ -46,7 +46,7 @@ export function Player({ playback, fallback }: { playback: Playback; fallback?: 
   }
   return (
     <>
-      <fieldset className="starling-voice" dir="ltr" aria-label={labels.voiceMessage} data-phase={phase}>
+      <fieldset className="starling-voice" dir="ltr" aria-label={labels.voiceMessage} data-phase={phase} disabled={disabled}>
         <Control shape={playback.active ? 'pause' : 'play'} onClick={() => (playback.active ? playback.pause() : playback.play())} />
         <input
           type="range"

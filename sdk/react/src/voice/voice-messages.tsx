@@ -8,7 +8,8 @@ import { Playback } from './playback.js'
 export { Recorder, startRecording } from './recorder.js'
 
 /** `children` are shown if the browser cannot play it. */
-export function VoiceMessage({ message: { room }, file: { id, durationMs = 0 }, children }: AttachmentProps & { children: ReactNode }) {
+export function VoiceMessage({ message, file: { id, durationMs = 0 }, children }: AttachmentProps & { children: ReactNode }) {
+  const { room, event } = message
   const client = useClient()
   const playback = useMemo(
     () => new Playback(async () => connected(client).room(room).file(id), durationMs),
@@ -17,7 +18,7 @@ export function VoiceMessage({ message: { room }, file: { id, durationMs = 0 }, 
   useEffect(() => client?.on('node', () => playback.renew()), [client, playback])
   return (
     <div className="starling-player">
-      <Player playback={playback} fallback={children} />
+      <Player playback={playback} fallback={children} disabled={event.early} />
     </div>
   )
 }
