@@ -98,17 +98,21 @@ func TestLeaseEndsBeforeAnotherLeaderIsElected(t *testing.T) {
 		"a voter is impatient": func(c *farCluster) { c.hold("c", "a"); c.forceElection("c") },
 		"a voter that is cut off campaigns": func(c *farCluster) {
 			c.hold("ac", "ac")
-			time.Sleep(maxPromise)
+			c.watchLeases(maxPromise)
 			c.forceElection("c")
 		},
 		"the only bound voter restarts": func(c *farCluster) {
 			c.hold("ac", "ac")
-			time.Sleep(maxPromise)
+			c.watchLeases(maxPromise)
+			<-c.replica("a").startHeartbeat("b", c.replica("a").instance().CurrentTerm()) // renews the lease
 			c.hold("ab", "ab")
 			c.stop("b")
 			c.start("b", threeVoters)
 			c.replica("b").epochProbed.Store(true)
-			time.Sleep(2 * minRedialDelay)
+			for range 4 { // c notices that its stream has broken, and opens another
+				c.host("c").peer("b").probe()
+				time.Sleep(farRTT * 6 / 10)
+			}
 			c.forceElection("c")
 		},
 	} {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -63,6 +65,7 @@ type attack struct {
 	rng       *rand.Rand
 	delivered *deliveries
 	off       map[string]*atomic.Bool // of each node's current process
+	full      atomic.Value            // the name of a node that refuses entries
 	calls     sync.WaitGroup
 	reads     atomic.Int32 // barriers that succeeded
 	proposed  int
@@ -71,7 +74,8 @@ type attack struct {
 // Paths are held up, nodes lose power or their disk, and leaders and voters change. No applied command may
 // be lost or missed by a linearizable read, and no lease may overlap a later leader.
 func TestDistantVotersUnderRandomFaults(t *testing.T) {
-	rounds := 40
+	const roundsPerSize = 8
+	rounds := 4 * roundsPerSize
 	if os.Getenv("STARLING_LONG") != "" {
 		rounds = 600
 	}
@@ -86,11 +90,13 @@ func TestDistantVotersUnderRandomFaults(t *testing.T) {
 				a.work(time.Duration(rng.Int64N(int64(3 * time.Second))))
 			}
 			a.releaseAll()
+			a.full.Store("")
 			a.work(time.Second)
-			if round%10 == 9 {
+			if round%roundsPerSize == roundsPerSize-1 {
 				a.settle()
 				a.replaceDisk()
 				a.settle()
+				a.resize([]int{5, 3, 4, 3}[round/roundsPerSize%4])
 			}
 		}
 		a.calls.Wait()
@@ -106,6 +112,12 @@ func (a *attack) configure(cfg *Config) {
 	cfg.SnapshotEvery, cfg.TrailingLogs, cfg.SnapshotInterval = 40, 20, time.Second
 	node, machine, off := cfg.Node, cfg.Machine, new(atomic.Bool)
 	a.off[node] = off
+	cfg.Admit = func(uint32, uint64, bool) error {
+		if a.full.Load() == node {
+			return errCut
+		}
+		return nil
+	}
 	cfg.Machine = func(group uint32) Machine { return witness{machine(group), node, off, a.delivered} }
 }
 
@@ -156,7 +168,12 @@ func (a *attack) inflict() {
 		leader = all[a.rng.IntN(len(all))]
 	}
 	h, ctx := a.host(leader), context.Background()
-	switch a.rng.IntN(10) {
+	voters := slices.DeleteFunc(h.group(1).voters(), func(node string) bool { return node == leader })
+	follower := other
+	if len(voters) > 0 {
+		follower = voters[a.rng.IntN(len(voters))]
+	}
+	switch a.rng.IntN(15) {
 	case 0:
 		a.hold(leader, "abcde")
 	case 1:
@@ -177,11 +194,33 @@ func (a *attack) inflict() {
 			time.Sleep(5 * farRTT)
 			_ = h.Promote(ctx, 1, other, 0)
 		})
+	case 8, 9, 10:
+		a.splitOff(leader + follower)
+	case 11, 12, 13: // one follower confirms the leader for reads, but the answers that commit are late
+		a.full.Store(follower)
+		a.hold(a.without(follower), leader)
 	default:
-		if len(h.group(1).voters()) > 3 {
+		if len(voters) >= 3 {
 			a.calls.Go(func() { _ = h.Demote(ctx, 1, other, 0) })
 		}
 	}
+}
+
+// without returns the names of all nodes but the given ones.
+func (a *attack) without(nodes string) (others string) {
+	for _, name := range a.names {
+		if !strings.Contains(nodes, name) {
+			others += name
+		}
+	}
+	return others
+}
+
+// splitOff separates some nodes for so long that the others can elect a leader.
+func (a *attack) splitOff(nodes string) {
+	a.hold(nodes, a.without(nodes))
+	a.hold(a.without(nodes), nodes)
+	a.work(4 * time.Second)
 }
 
 func (a *attack) powerLossOf(node string) vfs.FS {
@@ -211,6 +250,19 @@ func (a *attack) replaceDisk() {
 	a.work(3 * farRTT)
 	a.restart(leader, func(string) vfs.FS { return vfs.NewCrashableMem() })
 	a.releaseAll()
+}
+
+// resize promotes or demotes random nodes until the group has n voters.
+func (a *attack) resize(n int) {
+	for voters := a.voters(); len(voters) != n; voters = a.voters() {
+		node := a.anyNode()
+		switch isVoter := slices.Contains(voters, node); {
+		case len(voters) < n && !isVoter:
+			a.addVoter(node)
+		case len(voters) > n && isVoter:
+			a.atLeader("demote "+node, func(h *Host) error { return h.Demote(context.Background(), 1, node, 0) })
+		}
+	}
 }
 
 // settle waits until the group has every delivered command, and no voter has a loss.
