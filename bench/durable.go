@@ -35,7 +35,7 @@ each: 1, 16 and 4,096 in flight; 1, 8, 64 and 256 groups (starling and
 raft-bare); and disks that take 1 and 5 ms longer to sync, by strace.
 
 With --rate, starling and jetstream instead deliver that many messages per second
-to 800 clients in rooms of four. That shows what a quiet cluster costs.
+to 800 clients in rooms of four. The latencies are then those of the deliveries.
 
 The result is a table, or with --json a line per turn; progress goes to standard
 error. Nothing else should run meanwhile.`

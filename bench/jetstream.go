@@ -99,7 +99,8 @@ func sendToJetStream(ctx context.Context, s senderSpec) (measured, error) {
 				return measured{}, err
 			}
 		}
-		send, err := natsSender(c, s.Work)
+		content := make([]byte, s.Work.Size)
+		send, err := natsSender(c, s.Work, func() []byte { return content })
 		if err != nil {
 			return measured{}, err
 		}
@@ -160,7 +161,7 @@ func subject(room int) string { return fmt.Sprintf("room.%d", room) }
 
 // natsSender publishes as the library's guide has it for many at once:
 // asynchronously, each with its own ack.
-func natsSender(c *nats.Conn, w workload) (send, error) {
+func natsSender(c *nats.Conn, w workload, content func() []byte) (send, error) {
 	var mu sync.Mutex
 	open := make(map[*nats.Msg]func(error), w.Window)
 	ended := func(m *nats.Msg, err error) {
@@ -190,12 +191,11 @@ func natsSender(c *nats.Conn, w workload) (send, error) {
 	for i := range subjects {
 		subjects[i] = subject(i)
 	}
-	content := make([]byte, w.Size)
 	idPrefix := rand.Text()[:12]
 	var sent atomic.Uint64
 	return func(room int, done func(error)) {
 		id := idPrefix + strconv.FormatUint(sent.Add(1), 10) // for deduplication, like a client_msg_id
-		m := &nats.Msg{Subject: subjects[room], Data: content, Header: nats.Header{jetstream.MsgIDHeader: {id}}}
+		m := &nats.Msg{Subject: subjects[room], Data: content(), Header: nats.Header{jetstream.MsgIDHeader: {id}}}
 		mu.Lock()
 		open[m] = done
 		mu.Unlock()

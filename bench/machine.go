@@ -49,8 +49,8 @@ type measured struct {
 	P99      float64 `json:"p99_ms"`
 	Messages int     `json:"messages"`
 	Seconds  float64 `json:"seconds"`
-	// Ack has the latencies of edge-node bench messenger.
-	Ack *measured `json:"ack,omitempty"`
+	// Delivery has the latencies of edge-node bench messenger.
+	Delivery *measured `json:"delivery,omitempty"`
 }
 
 // A cluster is a system that has been started for a turn.
@@ -150,8 +150,8 @@ func (c *cluster) measure(ctx context.Context, w workload, servers, client *stop
 		client.take(begins)
 		disk.take(begins)
 	})
-	if got.Ack != nil {
-		got.P50, got.P99, got.Seconds = got.Ack.P50, got.Ack.P99, w.Seconds
+	if got.Delivery != nil {
+		got.P50, got.P99, got.Seconds = got.Delivery.P50, got.Delivery.P99, w.Seconds
 	}
 	if err == nil && got.Messages == 0 {
 		err = errors.New("nothing was acknowledged while it counted")

@@ -33,7 +33,7 @@ func root() *cobra.Command {
 		Example:       "  go run . fanout --help",
 		SilenceErrors: true, SilenceUsage: true,
 	}
-	cmd.AddCommand(durableCommand(), idleCommand(), fanoutCommand(), roomsCommand(), smallRoomsCommand(), reconnectCommand(), harmCommand(), coresCommand(), turnComparison.command("turn"))
+	cmd.AddCommand(durableCommand(), idleCommand(), fanoutCommand(), roomsCommand(), smallRoomsCommand(), reconnectCommand(), harmCommand(), coresCommand(), neighborsCommand(), turnComparison.command("turn"))
 	cmd.AddCommand(partCommands()...)
 	return cmd
 }

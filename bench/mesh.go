@@ -32,9 +32,10 @@ type meshPlan struct {
 	groups  int           // 0 = as many as dev makes by itself
 	fsync   time.Duration // that every sync takes longer
 	one     bool          // all nodes have the first processor, and no other
+	distant []string      // regions with simulated distances, each with that many nodes; nil = one region
 }
 
-// A mesh is edge-node dev with nodes of one region, each a process of its own.
+// A mesh is edge-node dev, with each node a process of its own.
 type mesh struct {
 	edgeNode, data, home string
 	limits               string
@@ -51,7 +52,12 @@ func (m *machine) startMesh(ctx context.Context, dir string, p meshPlan) (*mesh,
 			return nil, err
 		}
 	}
-	line, err := slowed(p.fsync, m.edgeNode, "dev", "--processes", "--regions", "fra", "--nodes", strconv.Itoa(p.nodes), "--json",
+	regions := []string{"fra"}
+	if p.distant != nil {
+		regions = p.distant
+	}
+	line, err := slowed(p.fsync, m.edgeNode, "dev", "--processes", "--regions", strings.Join(regions, ","),
+		"--wan="+strconv.FormatBool(p.distant != nil), "--nodes", strconv.Itoa(p.nodes), "--json",
 		"--limits", p.limits, "--data", s.data, "--restart-after", p.restart.String())
 	if err != nil {
 		return nil, err
@@ -74,7 +80,7 @@ func (m *machine) startMesh(ctx context.Context, dir string, p meshPlan) (*mesh,
 		return nil, err
 	}
 	s.devPID = s.cmd.Process.Pid
-	if err := s.await(ctx, out, p.nodes); err != nil {
+	if err := s.await(ctx, out, p.nodes*len(regions)); err != nil {
 		s.stop()
 		return nil, fmt.Errorf("%w: %s", err, said)
 	}

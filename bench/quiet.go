@@ -53,11 +53,16 @@ func quietArgs(w workload) []string {
 type quietClients struct {
 	senders     []send
 	undelivered atomic.Int64
+	began       time.Time
+	due         time.Duration // of the message that is being sent, since began
+
+	mu     sync.Mutex
+	delays []float64 // from when a message was due until a delivery, in ms
 }
 
 // sendQuietly runs a workload with a rate against JetStream.
 func sendQuietly(ctx context.Context, s senderSpec) (measured, error) {
-	var clients quietClients
+	clients := quietClients{began: time.Now()}
 	for i := range s.Work.Rooms * smallRoomMembers {
 		c, err := nats.Connect("tls://"+s.Addrs[i%len(s.Addrs)], nats.RootCAs(filepath.Join(s.Certificates, caFile)), nats.PingInterval(quietHeartbeat))
 		if err != nil {
@@ -94,18 +99,30 @@ func makeRepublishingStream(ctx context.Context, c *nats.Conn) error {
 
 func (q *quietClients) add(c *nats.Conn, w workload) error {
 	room := len(q.senders) / smallRoomMembers
-	if _, err := c.Subscribe(deliveryPrefix+subject(room), func(*nats.Msg) { q.undelivered.Add(-1) }); err != nil {
+	if _, err := c.Subscribe(deliveryPrefix+subject(room), q.delivered); err != nil {
 		return err
 	}
-	send, err := natsSender(c, w)
+	send, err := natsSender(c, w, func() []byte { return stamp{sent: q.due}.write(w.Size) })
 	q.senders = append(q.senders, send)
 	return errors.Join(err, c.Flush())
+}
+
+func (q *quietClients) delivered(m *nats.Msg) {
+	s, err := readStamp(m.Data)
+	if err != nil {
+		return // it counts as missing
+	}
+	delay := time.Since(q.began) - s.sent
+	q.mu.Lock()
+	q.delays = append(q.delays, delay.Seconds()*1000)
+	q.mu.Unlock()
+	q.undelivered.Add(-1)
 }
 
 // sendFor sends as random clients, and waits for all acks and deliveries.
 func (q *quietClients) sendFor(ctx context.Context, rate, seconds float64) (measured, error) {
 	total, began := max(1, int(rate*seconds)), time.Now()
-	delays, failures := make([]float64, total), make([]error, total)
+	failures := make([]error, total)
 	var acks sync.WaitGroup
 	for i := range total {
 		due, client := began.Add(time.Duration(float64(i)/rate*float64(time.Second))), rand.N(len(q.senders))
@@ -114,17 +131,24 @@ func (q *quietClients) sendFor(ctx context.Context, rate, seconds float64) (meas
 		case <-ctx.Done():
 			return measured{}, ctx.Err()
 		}
+		q.due = due.Sub(q.began)
 		acks.Add(1)
 		q.undelivered.Add(smallRoomMembers)
 		q.senders[client](client/smallRoomMembers, func(err error) {
-			delays[i], failures[i] = time.Since(due).Seconds()*1000, err
+			failures[i] = err
 			acks.Done()
 		})
 	}
 	acks.Wait()
-	slices.Sort(delays)
-	result := measured{PerS: rate, P50: delays[total/2], P99: delays[total*99/100], Messages: total, Seconds: seconds}
-	return result, errors.Join(append(failures, q.awaitDeliveries())...)
+	if err := errors.Join(append(failures, q.awaitDeliveries())...); err != nil {
+		return measured{}, err
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	result := measured{PerS: rate, Messages: total, Seconds: seconds}
+	result.P50, result.P99 = percentiles(q.delays)
+	q.delays = nil
+	return result, nil
 }
 
 func (q *quietClients) awaitDeliveries() error {

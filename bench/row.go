@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // A row is what came of one turn; it has the figures that its workload has. Times
 // of acks are in ms, processor times in s per 100,000 messages.
@@ -68,6 +71,12 @@ func (r row) String() string {
 			r.DeliveriesPerS, r.P50, r.P99, seconds(r.CPUPerM), seconds(r.ClientCPUPerM), *r.Lost)
 	}
 	return text + fmt.Sprintf("%.0f/s, p50 %.2f ms, p99 %.2f ms, processor %s s per 100,000", r.PerS, r.P50, r.P99, seconds(r.CPU))
+}
+
+// percentiles sorts samples, and returns their median and 99th percentile.
+func percentiles(samples []float64) (p50, p99 float64) {
+	slices.Sort(samples)
+	return samples[len(samples)/2], samples[len(samples)*99/100]
 }
 
 func seconds(v *float64) string {

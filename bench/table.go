@@ -30,6 +30,10 @@ var (
 		{"CLIENT", "%.2f", func(r row) *float64 { return r.ClientCPU }},
 		{"DISK B/MESSAGE", "%.0f", func(r row) *float64 { return r.DiskBytes }},
 	}
+	waitColumns = []column{
+		{"P50 MS", "%.1f", known(func(r row) float64 { return r.P50 })},
+		{"P99 MS", "%.1f", known(func(r row) float64 { return r.P99 })},
+	}
 	deliveryColumns = []column{
 		{"DELIVERIES/S", "%.0f", known(func(r row) float64 { return r.DeliveriesPerS })},
 		{"CPU S/MILLION", "%.2f", func(r row) *float64 { return r.CPUPerM }},

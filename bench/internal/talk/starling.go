@@ -26,6 +26,7 @@ const (
 	frameFollow  = 8
 	frameEvents  = 11
 	framePing    = 21
+	framePending = 25
 
 	helloToken = 1
 
@@ -44,6 +45,7 @@ const (
 	followRoom     = 1
 	followAfter    = 2
 	followFromHead = 4
+	followEarly    = 12
 
 	pingPadding = 1
 
@@ -77,11 +79,12 @@ type starlingConn struct {
 	once   sync.Once
 	prefix string // of the ids of messages
 	follow uint64 // the id of the next follow
+	early  bool
 	buffer []byte
 }
 
 func (d *Dialer) newStarling() *starlingConn {
-	return &starlingConn{prefix: d.prefix, follow: firstFollow}
+	return &starlingConn{prefix: d.prefix, follow: firstFollow, early: d.target.Early}
 }
 
 // hello says who the client is and waits for the welcome.
@@ -141,6 +144,9 @@ func (s *starlingConn) Follow(rooms []string, after uint64, h *Handler) error {
 		} else {
 			body = protowire.AppendVarint(protowire.AppendTag(body, followAfter, protowire.VarintType), after)
 		}
+		if s.early {
+			body = protowire.AppendVarint(protowire.AppendTag(body, followEarly, protowire.VarintType), 1)
+		}
 		id := s.follow
 		s.follow++
 		if err := s.send(id, frameFollow, body); err != nil {
@@ -187,7 +193,7 @@ func (s *starlingConn) Read(h *Handler) error {
 		switch {
 		case err != nil:
 			return err
-		case f.field == frameEvents:
+		case f.field == frameEvents, f.field == framePending:
 			err = messages(f.body, h)
 		case f.id == heartbeatFrame:
 		case f.field == frameError && f.id >= firstSend:
@@ -259,7 +265,7 @@ func fields(b []byte, got func(n protowire.Number, v uint64, body []byte) error)
 	return nil
 }
 
-// messages hands over the messages of an Events.
+// messages hands over the messages of an Events, or of a Pending, which has them in the same field.
 func messages(b []byte, h *Handler) error {
 	return fields(b, func(n protowire.Number, _ uint64, event []byte) error {
 		if n != eventsEvents {

@@ -35,6 +35,7 @@ type Target struct {
 	CA       string // PEM
 	Name     string // that the certificate is for
 	Token    string // of Starling
+	Early    bool   // Starling is asked for early copies, which come with the position 0
 	UserHost string // what follows the user's name and @ in MQTT; "" = no user is named
 }
 
