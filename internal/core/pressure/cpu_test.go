@@ -56,7 +56,7 @@ func TestWindowFollowsCPUUse(t *testing.T) {
 				time.Sleep(1200 * time.Millisecond)
 				for range 100 {
 					if got := m.CommitWindow(); got < step.least || got > step.most {
-						t.Fatalf("shared: %v; at %d%%, the window is %v, want %v to %v", isShared, step.baseUse, got, step.least, step.most)
+						t.Fatalf("shared: %v; the window is %v, want %+v", isShared, got, step)
 					}
 					time.Sleep(useInterval)
 				}

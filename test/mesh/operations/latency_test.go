@@ -60,6 +60,7 @@ func (b *bounds) way(i, k int) time.Duration {
 // home describes where a room's events are committed.
 type home struct {
 	leader int
+	voters []int
 	quorum time.Duration // the round trip from the leader to the voter that completes a quorum
 }
 
@@ -75,6 +76,7 @@ func (b *bounds) home(room string) home {
 	h := home{leader: index(b.w.Nodes[voters[0]].Node.Holds("demo", room)[group])}
 	var trips []time.Duration
 	for _, v := range voters {
+		h.voters = append(h.voters, index(v))
 		trips = append(trips, 2*b.way(h.leader, index(v)))
 	}
 	slices.Sort(trips)
@@ -82,8 +84,15 @@ func (b *bounds) home(room string) home {
 	return h
 }
 
-// least returns the lower bound on a delivery's latency.
+// distantQuorum is the round trip from which a follower among three voters commits what it stores.
+const distantQuorum = 10 * time.Millisecond
+
+// least returns the lower bound on the latency of a delivery from the leader, or at another voter.
 func (b *bounds) least(from, to int, h home) time.Duration {
+	completesQuorum := to != h.leader && slices.Contains(h.voters, to) && len(h.voters) <= 3
+	if completesQuorum && h.quorum >= distantQuorum {
+		return b.way(from, h.leader) + b.way(h.leader, to)
+	}
 	return b.way(from, h.leader) + h.quorum + b.best[h.leader][to]
 }
 
@@ -239,6 +248,7 @@ func (r *chatRun) bound(rooms map[string]string) {
 
 // TestLatency replays real chat across twelve regions and compares delivery latency with its lower
 // bound: the route to the leader, a round trip to a quorum, and the best route to the subscriber.
+// At another voter, the bound is the route to the leader and one way from there.
 // All links lose packets. The single-stream case models all traffic between two nodes sharing one
 // TCP connection.
 func TestLatency(t *testing.T) {

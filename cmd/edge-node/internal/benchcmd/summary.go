@@ -122,7 +122,8 @@ func (a *app) homes(ctx context.Context, o *replayOptions) map[string]string {
 
 // withBounds adds lower bounds to a pair's latencies: half a round trip to the room's home, one
 // round trip from there to the nearest other voter, and half a round trip back or to the
-// subscriber. Without --wan, the bounds are 0.
+// subscriber. A subscriber in another region may be at a voter, which does not wait for that round
+// trip. Without --wan, the bounds are 0.
 func withBounds(p replay.Pair, mesh *home.Context) pair {
 	b := pair{Pair: p, DeliverBound: make(map[string]float64)}
 	rtt := func(x, y string) float64 {
@@ -144,7 +145,11 @@ func withBounds(p replay.Pair, mesh *home.Context) pair {
 	b.RTT = round(rtt(p.From, p.Home))
 	b.AckBound = round(b.RTT + quorum)
 	for to := range p.Deliver {
-		b.DeliverBound[to] = round(b.RTT/2 + quorum + rtt(p.Home, to)/2)
+		fromHome := rtt(p.Home, to) / 2
+		if to == p.Home {
+			fromHome += quorum
+		}
+		b.DeliverBound[to] = round(b.RTT/2 + fromHome)
 	}
 	return b
 }

@@ -29,6 +29,9 @@ func TestBounds(t *testing.T) {
 	if got, want := b.DeliverBound["fra"], round(b.RTT/2+near); got != want {
 		t.Errorf("deliveries to fra: %v, want %v", got, want)
 	}
+	if got, want := b.DeliverBound["iad"], round(b.RTT/2+near/2); got != want {
+		t.Errorf("deliveries to a voter in iad: %v, want %v", got, want)
+	}
 }
 
 func TestCopies(t *testing.T) {
