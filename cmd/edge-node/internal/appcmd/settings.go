@@ -140,7 +140,6 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&origins, "origins", "", "allowed browser origins, such as https://app.example.org,http://localhost:3000 (default: all)")
 	cmd.Flags().StringVar(&reserved, "reserved-rooms", "", "rooms that only the app's backend can create and delete, such as 'order-*,support'; '*' reserves all but direct rooms, and 'dm/*' those")
 	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
-	cmd.Flags().BoolVar(&streamUnchecked, "stream-unchecked", false, "show streamed messages as they grow, before the app's before_send hook has checked them")
 	cmd.Flags().StringVar(&userSearch, "user-search", admin.UserSearchAuto, "who can list and search users: auto, users or backend")
 	cmd.Flags().BoolVar(&lockProfiles, "lock-profiles", false, "forbid users to change their own profiles")
 	cmd.Flags().BoolVar(&ignoreClaims, "ignore-profile-claims", false, "do not copy the name and picture claims of tokens into profiles, and ignore an issuer's home claim")
@@ -150,11 +149,17 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&turnURLs, "turn-urls", "", "relay calls through this TURN server instead of the nodes, such as turn:turn.example.org:3478")
 	cmd.Flags().StringVar(&turnSecretFile, "turn-secret-file", "", "file with the shared secret of that server")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
-	cmd.Flags().BoolVar(&early, "early-delivery", true, "show messages before their commit to the readers that ask for it")
+	addDeliveryFlags(cmd, &early, &streamUnchecked)
 	addGuestFlags(cmd, &guests, &guestSearch)
 	team.add(cmd)
 	completeSettings(cmd)
 	return cmd
+}
+
+// addDeliveryFlags adds the flags that let readers see text before it is final.
+func addDeliveryFlags(cmd *cobra.Command, early, streamUnchecked *bool) {
+	cmd.Flags().BoolVar(early, "early-delivery", true, "show messages before their commit to the readers that ask for it")
+	cmd.Flags().BoolVar(streamUnchecked, "stream-unchecked", false, "show streamed messages as they grow, before the app's before_send hook has checked them")
 }
 
 func addGuestFlags(cmd *cobra.Command, guests *bool, search *string) {
