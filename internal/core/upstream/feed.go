@@ -117,18 +117,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 		return nil, err
 	}
 	early, earlyWanted := u.wantsEarly(id, way)
-	refreshed := time.Now()
-	stillBest := func() bool {
-		if cl.CheckTransit(id, at.Group) != nil {
-			return false
-		}
-		if way.To.Region != cl.Region && time.Since(refreshed) > carriersInterval {
-			u.refreshCarriers(ctx, c, id, at.Group)
-			refreshed = time.Now()
-		}
-		best, err := u.choose(c, id, at.Group)
-		return err != nil || best.To == way.To && best.Asks() == way.Asks()
-	}
+	stillBest := u.reviewer(ctx, id, c, at.Group, way)
 	// The choice is reviewed whenever nodes, replicas or link statistics change,
 	// and when a better alternative has lasted long enough to switch to.
 	watch := func(ended, gone <-chan struct{}) error {
@@ -166,6 +155,23 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 		return nil, err
 	}
 	return &localFeed{at.Group, relocated, departed, placementChanged, stillBest}, nil
+}
+
+// reviewer returns a function that reports whether a way is still the best source of a room.
+func (u *Upstream) reviewer(ctx context.Context, id room.ID, c *choice, group uint32, way geo.Way) func() bool {
+	cl := u.cfg.Cluster
+	refreshed := time.Now()
+	return func() bool {
+		if cl.CheckTransit(id, group) != nil {
+			return false
+		}
+		if way.To.Region != cl.Region && time.Since(refreshed) > carriersInterval {
+			u.refreshCarriers(ctx, c, id, group)
+			refreshed = time.Now()
+		}
+		best, err := u.choose(c, id, group)
+		return err != nil || best.To == way.To && best.Asks() == way.Asks()
+	}
 }
 
 // locate finds a room's group. If the room's content must not pass through this
