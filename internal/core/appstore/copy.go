@@ -41,9 +41,10 @@ type localCopy struct {
 	current atomic.Pointer[savedIndex] // never nil
 	// stranded is set while downloads keep failing because the node is cut off.
 	stranded atomic.Bool
-	// settled is set once a first download is loaded, or keeps failing. incoming is its index, if known.
+	// settled is set once a first index is loaded, or while its download keeps failing. incoming is the
+	// index that was read last.
 	settled  atomic.Bool
-	incoming atomic.Pointer[index]
+	incoming atomic.Pointer[savedIndex]
 	transfer transfer // guarded by busy
 	// lost names the values that the copy had at the last download, but the room did not.
 	lost atomic.Pointer[[]string]
@@ -72,8 +73,32 @@ func openCopy(cfg *Config, app string) *localCopy {
 		saved = new(savedIndex)
 	}
 	c.current.Store(saved)
-	c.settled.Store(saved.Version != "")
+	c.incoming.Store(saved)
+	c.settle(0)
 	return c
+}
+
+// settle records the outcome of a download. An empty copy does not count as the first one: a restore
+// announces a version before it imports the room.
+func (c *localCopy) settle(failures int) {
+	if failures >= strandedAfterFailures {
+		c.settled.Store(true)
+	} else if failures == 0 {
+		c.settled.Store(c.current.Load().Index.Revision > 0)
+	}
+}
+
+// expects is [Store.Expects], given the version that the directory announces.
+func (c *localCopy) expects(name, version string) bool {
+	if c.settled.Load() {
+		return false
+	}
+	incoming := c.incoming.Load()
+	if incoming.Index.Revision == 0 {
+		return incoming.Version != version
+	}
+	_, listed := incoming.Index.find(name)
+	return listed
 }
 
 // serves reports whether readers use a saved index although the directory announces a version. A

@@ -161,15 +161,8 @@ func (s *Store) Expects(app, name string) bool {
 	if a, _ := s.cfg.Cluster.State().App(app); a.StoreVersion == "" { // spares most sends the lock
 		return false
 	}
-	c, _ := s.copyOf(app)
-	if c == nil || c.settled.Load() {
-		return false
-	}
-	if ix := c.incoming.Load(); ix != nil {
-		_, listed := ix.find(name)
-		return listed
-	}
-	return true
+	c, version := s.copyOf(app)
+	return c != nil && c.expects(name, version)
 }
 
 // Sync returns once this node's copy has all writes that completed before the call.

@@ -110,9 +110,7 @@ func (s *Store) follow(ctx context.Context, c *localCopy) {
 				s.cfg.Log.Warn("cannot update an app's stored values; using this node's copy and retrying", "app", c.app, "err", err)
 			}
 		}
-		if failures == 0 || failures >= strandedAfterFailures {
-			c.settled.Store(true)
-		}
+		c.settle(failures)
 		c.stranded.Store(failures >= strandedAfterFailures && s.cutOff(c.app))
 		select {
 		case <-time.After(backoff.Jitter(delay)):
@@ -151,7 +149,7 @@ func (s *Store) download(ctx context.Context, c *localCopy) error {
 	} else if ix.seq == 0 { // a restore has not reached the room yet, or the room was lost
 		ix = old.Index
 	}
-	c.incoming.Store(&ix)
+	c.incoming.Store(&savedIndex{Version: version, Index: ix})
 	reencrypt := c.outdated()
 	changed := reencrypt || !slices.Equal(ix.Entries, old.Index.Entries)
 	for _, e := range ix.Entries {

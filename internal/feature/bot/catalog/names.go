@@ -50,7 +50,9 @@ func (s *Service) AwaitFirstCopy(app string) error {
 }
 
 func (s *Service) endSessionsOfPeople(app string, previous, current document) {
-	if slices.ContainsFunc(current.Bots, func(b admin.Bot) bool { return !previous.reserves(b.Name) }) {
+	isNew := func(name string) bool { return !previous.reserves(name) }
+	hasNewBot := slices.ContainsFunc(current.Bots, func(b admin.Bot) bool { return isNew(b.Name) })
+	if hasNewBot || slices.ContainsFunc(current.Former, isNew) { // a restore can add deleted bots
 		s.cfg.Recheck(app)
 	}
 }
