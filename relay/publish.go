@@ -43,7 +43,8 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
 		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room().WithoutNodeFields(),
-		Rank: s.rank(p.Kind, p.Room, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt),
+		Rank: s.rank(p.Kind, p.Room, p.ActAs), Access: access,
+		Sender: s.cfg.Peer.User, Caller: s.callerOf(p.Attempt, p.ActAs),
 	}
 	if p.Detail.GetSentMs() != 0 { // imported history does not depend on current membership
 		c.Rank = room.Owner
@@ -57,7 +58,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 // checkPublish refuses a misspelled setting, and keeps a backend that acts as a user from what no
 // user may do, whatever their role. Imported history has already happened.
 func (s *Session) checkPublish(p *wire.Publish, user string) error {
-	acts := user != s.cfg.Peer.User
+	acts := s.actsAs(p.ActAs)
 	switch {
 	case p.Detail.GetSentMs() != 0:
 	case p.Kind == wire.Kind_KIND_SET && acts && p.Detail.GetKey() == room.SettingHold:
@@ -82,9 +83,9 @@ func (s *Session) authorizeImport(sentMs int64, to string) error {
 // rank returns the role that the token gives regardless of membership. A backend that may manage
 // the room is an owner. When it acts as a user it has only that user's rights, except in a join,
 // which is how a backend adds a member.
-func (s *Session) rank(kind wire.Kind, name, user string) room.Role {
+func (s *Session) rank(kind wire.Kind, name, actAs string) room.Role {
 	switch p := s.peer.Load(); {
-	case !p.ActAs, user != p.User && kind != wire.Kind_KIND_JOIN, !p.Grants(grant.Manage, name):
+	case !p.ActAs, s.actsAs(actAs) && kind != wire.Kind_KIND_JOIN, !p.Grants(grant.Manage, name):
 		return 0
 	}
 	return room.Owner
@@ -107,17 +108,18 @@ func (s *Session) create(id uint64, c *wire.Create) {
 	made := &wire.Detail{SentMs: c.SentMs, Encrypted: c.Encrypted}
 	s.send(id, c.Attempt, wire.AckLevel_ACK_LEVEL_COMMITTED, room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: c.Room}, User: user, ClientMsgID: c.ClientMsgId,
-		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(), Sender: s.cfg.Peer.User, Caller: s.callerOf(c.Attempt),
+		Kind: room.Create, Access: room.Access(c.Access), Detail: made.Room(),
+		Sender: s.cfg.Peer.User, Caller: s.callerOf(c.Attempt, c.ActAs),
 	})
 }
 
 // callerOf returns the Caller of a command. Only the reading goroutine calls it.
-func (s *Session) callerOf(attempt uint32) *origin.Caller {
-	last, peer := s.caller, s.peer.Load()
-	if last != nil && last.Attempt == attempt && last.Peer == peer {
+func (s *Session) callerOf(attempt uint32, actAs string) *origin.Caller {
+	last, peer, acts := s.caller, s.peer.Load(), s.actsAs(actAs)
+	if last != nil && last.Attempt == attempt && last.Peer == peer && last.ActsAs == acts {
 		return last
 	}
-	s.caller = &origin.Caller{Origin: origin.Origin{Attempt: attempt}, Peer: peer}
+	s.caller = &origin.Caller{Origin: origin.Origin{Attempt: attempt}, Peer: peer, ActsAs: acts}
 	_, carriesCalls := s.cfg.Replies.(origin.CallStream)
 	if last == nil || carriesCalls && last.Attempt != attempt {
 		s.caller.Scope = origin.NewScope()
@@ -126,6 +128,9 @@ func (s *Session) callerOf(attempt uint32) *origin.Caller {
 	}
 	return s.caller
 }
+
+// actsAs reports whether a backend names a user. Its own ID is no exception, since a person can have it.
+func (s *Session) actsAs(actAs string) bool { return s.cfg.Peer.ActAs && actAs != "" }
 
 // actingUser returns the user of a send: the token's user, or actAs if the token allows it.
 func (s *Session) actingUser(actAs string) (string, error) {

@@ -83,7 +83,7 @@ func (s *Session) append(frameID uint64, a *wire.Append) {
 		var held *wire.Appended
 		id, user, err := s.streamTarget(a.App, a.Room, a.ActAs)
 		if s.cfg.Peer.Node == "" {
-			a.Rank = wire.Role(s.rank(wire.Kind_KIND_EDIT, a.Room, user))
+			a.Rank = wire.Role(s.rank(wire.Kind_KIND_EDIT, a.Room, a.ActAs))
 			if s.cfg.Peer.Reader() == "" {
 				a.Rank = max(a.Rank, wire.Role(room.Outsider))
 			}
@@ -131,7 +131,7 @@ func (s *Session) cancelStream(ctx context.Context, c *wire.CancelStream) (*wire
 	}
 	p, rank := s.peer.Load(), room.Role(c.Rank)
 	if p.Node == "" {
-		rank = s.rank(wire.Kind_KIND_EDIT, c.Room, user)
+		rank = s.rank(wire.Kind_KIND_EDIT, c.Room, c.ActAs)
 	}
 	state, err := s.cfg.Streams.CancelStream(ctx, room.StreamID{ID: id, Seq: c.Seq}, user, rank, p.Node != "")
 	return &wire.Frame{Body: &wire.Frame_Appended{Appended: &wire.Appended{State: wire.StreamState(state)}}}, err

@@ -28,6 +28,14 @@ func (o Origin) CommandOrigin() Origin { return o }
 type Caller struct {
 	Origin
 	Peer any // a *relay.Peer
+	// ActsAs is set if a backend has named the command's user, whose ID may equal its own.
+	ActsAs bool
+}
+
+// ActsAs reports whether a room.Command.Caller is a backend that has named the command's user.
+func ActsAs(caller any) bool {
+	c, ok := caller.(*Caller)
+	return ok && c.ActsAs
 }
 
 // Of returns the origin in a room.Command.Caller.

@@ -7,4 +7,5 @@ import "github.com/starling-im/starling/relay"
 type Forwarder struct {
 	Peer   *relay.Peer // the session's identity
 	Source string      // the room that the content was read from, with the sender's rights
+	ActsAs bool        // see origin.Caller
 }

@@ -42,7 +42,7 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	c.Detail = s.withTags(&c)
 	if sender := senderOf(&c); sender.Peer != nil && destination(&c).Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
-		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" || isRestricted(&c) {
+		if p := sender.Peer; p.Reader() == "" && !sendsForUser(p, &c) && sender.Source == "" || isRestricted(&c) {
 			// A backend reads every room, and may be quoting a user's text. Only a file
 			// message or an attachment shows that it means to share the file.
 			refs = slices.DeleteFunc(refs, func(r reference) bool { return !r.explicit })
@@ -81,7 +81,7 @@ func isRestricted(c *room.Command) bool {
 // senderOf returns the session that sent a command, if any, and the source if it is a forward.
 func senderOf(c *room.Command) router.Forwarder {
 	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok {
-		return router.Forwarder{Peer: p}
+		return router.Forwarder{Peer: p, ActsAs: origin.ActsAs(c.Caller)}
 	}
 	if isStored(c) {
 		return router.Forwarder{Peer: &relay.Peer{App: c.ID.App, User: c.User}}
@@ -89,6 +89,9 @@ func senderOf(c *room.Command) router.Forwarder {
 	forwarder, _ := c.Caller.(router.Forwarder)
 	return forwarder
 }
+
+// sendsForUser reports whether p is a backend that sends a command as one of its users.
+func sendsForUser(p *relay.Peer, c *room.Command) bool { return c.User != p.User || senderOf(c).ActsAs }
 
 // errFilesHidden means that a file was not found during an outage. Its room may well have it.
 var errFilesHidden = wire.Errorf(wire.CodeUnavailable, "the nodes or the bucket that may have it are unreachable").After(time.Second)
@@ -140,7 +143,7 @@ func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Co
 		args.After = *ref.after
 	}
 	user := p
-	if c.User != p.User { // a backend sends for a user, with that user's access
+	if sendsForUser(&p, &c) { // with that user's access
 		user.User, user.ActAs, user.Operator = c.User, false, false
 	}
 	var r files.Record

@@ -159,6 +159,9 @@ func (s *Service) linkLater(sender router.Forwarder, c room.Command, ref referen
 		Peer: *sender.Peer, AppID: s.appID(c.ID.App), Room: c.ID.Room, User: c.User, Source: sender.Source, File: ref,
 		Sent: s.cfg.Cluster.Now().UnixMilli(), Stored: isStored(&c), Restricted: isRestricted(&c),
 	}
+	if sender.ActsAs && c.User == l.Peer.User { // the record could not tell that user from the backend
+		l.Peer.ActAs, l.Peer.Operator = false, false
+	}
 	if c.Detail != nil {
 		l.Origin = c.Detail.Forward
 	}

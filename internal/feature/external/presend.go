@@ -41,7 +41,8 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 		return plan, wire.Errorf(wire.CodeForbidden,
 			"%s is an external user: an administrator must give them this channel", c.Detail.Subject)
 	}
-	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok && p.Reader() == "" && p.User == c.User {
+	p, ok := origin.Peer(c.Caller).(*relay.Peer)
+	if ok && p.Reader() == "" && p.User == c.User && !origin.ActsAs(c.Caller) {
 		return plan, nil // the backend speaks as itself
 	}
 	if s.cfg.Access.IsExternal(id.App, c.User) {

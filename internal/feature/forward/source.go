@@ -6,6 +6,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -25,7 +26,7 @@ type source struct {
 // resolve returns the copy that a forward stands for.
 func (s *Service) resolve(ctx context.Context, session *relay.Peer, c room.Command) (room.Command, error) {
 	p := *session
-	if c.User != p.User { // a backend sends for a user, with that user's access
+	if c.User != p.User || origin.ActsAs(c.Caller) { // a backend sends for a user, with that user's access
 		p.User, p.ActAs, p.Operator = c.User, false, false
 	}
 	from := room.ID{App: c.ID.App, Room: c.Detail.Forward.Room}
@@ -44,7 +45,7 @@ func (s *Service) resolve(ctx context.Context, session *relay.Peer, c room.Comma
 	if err != nil {
 		return c, err
 	}
-	c.Caller = router.Forwarder{Peer: session, Source: from.Room}
+	c.Caller = router.Forwarder{Peer: session, Source: from.Room, ActsAs: origin.ActsAs(c.Caller)}
 	src.keepSubject = s.cfg.Cluster.Supports(directory.LevelLifecycle)
 	return src.copyInto(c, s.cfg.Cluster.Now().UnixMilli())
 }

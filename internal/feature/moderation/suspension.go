@@ -32,7 +32,9 @@ const (
 // with their role. The backend can still manage a suspended user's memberships and data, import
 // history, and end a streamed message.
 func isUserContent(c *room.Command) bool {
-	if p, ok := origin.Peer(c.Caller).(*relay.Peer); ok && p.ActAs && p.User == c.User || c.Detail != nil && c.Detail.Sent != 0 {
+	p, ok := origin.Peer(c.Caller).(*relay.Peer)
+	byBackendItself := ok && p.ActAs && p.User == c.User && !origin.ActsAs(c.Caller)
+	if byBackendItself || c.Detail != nil && c.Detail.Sent != 0 {
 		return false
 	}
 	switch c.Kind {

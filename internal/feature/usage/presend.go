@@ -2,6 +2,7 @@ package usage
 
 import (
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/origin"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 )
@@ -14,7 +15,7 @@ func (u *Users) PreSend(rt *router.Router) router.Step {
 		app, _ := u.meter.cfg.Cluster.State().App(c.ID.App)
 		hasStore := app.StoreVersion != "" // bots and functions are kept there
 		if router.FromBackend(&c) || isExempt(c.User) {
-			if hasStore && c.Sender == c.User {
+			if hasStore && c.Sender == c.User && !origin.ActsAs(c.Caller) {
 				u.ledger.noteBackend(u.key(app.Name, c.User))
 			}
 			return router.Plan{Command: c}, nil

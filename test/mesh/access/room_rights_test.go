@@ -61,6 +61,40 @@ func TestActAsHasTheUsersRights(t *testing.T) {
 	})
 }
 
+// A person can have the ID that is also the sub of the backend's token.
+func TestActAsOwnIDHasTheUsersRights(t *testing.T) {
+	inTeam(t, func(t *testing.T, w team) {
+		backend := w.backend()
+		namesake := backend.User()
+		seq := simcluster.Say(t, w.bob, client.Message{Room: "board", Content: "minutes"})
+		forward := client.Forwarding("board", seq, "lobby")
+		expectCode(t, backend, as(namesake, forward), wire.CodeNotFound)
+		expectCode(t, backend, forward, "")
+
+		expectCode(t, backend, as(namesake, client.Message{Room: "board", Kind: client.KindJoin}), "")
+		promotion := &client.Detail{Subject: namesake, Role: client.RoleOwner}
+		for _, m := range []client.Message{
+			{Room: "board", Kind: client.KindAppoint, Detail: promotion}, {Room: "board", Kind: client.KindDelete},
+			simcluster.Recalling("board", seq), setting("board", "hold", "case 7"),
+		} {
+			expectCode(t, backend, as(namesake, m), wire.CodeForbidden)
+		}
+		stream, err := w.bob.OpenStream(t.Context(), client.Message{Room: "board"})
+		ok(t, err)
+		if _, err := backend.CancelStreamAs(t.Context(), namesake, "board", stream.Seq()); err == nil {
+			t.Error("a member has cancelled another's stream")
+		}
+		ok(t, stream.End(t.Context(), client.StreamEnd{}))
+
+		hello := client.Message{Room: "board", Content: "hello"}
+		expectCode(t, backend, as(namesake, hello), "")
+		w.SetSuspended(namesake, true)
+		expectCode(t, backend, as(namesake, hello), wire.CodeForbidden)
+		expectCode(t, backend, hello, "")
+		expectCode(t, backend, simcluster.Recalling("board", seq), "")
+	})
+}
+
 func TestMisspelledSettingIsRefused(t *testing.T) {
 	inTeam(t, func(t *testing.T, w team) {
 		w.SignInDesk(0).Calls("400.*history_visibility", "", "CreateRoom",
