@@ -34,7 +34,8 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 		s.refuse(id, errReserved(p.Room))
 		return
 	}
-	if s.cfg.Peer.Guest || reserved {
+	passedOn := s.actsAs(p.ActAs) && p.Kind != wire.Kind_KIND_CREATE && s.isReservedID(p.Room)
+	if s.cfg.Peer.Guest || reserved || passedOn {
 		access = room.Members // so that the send creates no room
 	}
 	if m := p.Detail.GetMentions(); m != nil && m.SizeVT() == 0 && p.Kind != wire.Kind_KIND_EDIT {

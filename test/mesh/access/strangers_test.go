@@ -52,6 +52,20 @@ func TestOnlyTheBackendStartsReservedConversations(t *testing.T) {
 	})
 }
 
+// The app is open, so a message to an unused ID would create a public room.
+func TestMessageWithActAsCreatesNoReservedRoom(t *testing.T) {
+	inTeam(t, func(t *testing.T, w team) {
+		backend := w.backend()
+		ok(t, setDemo(w.World, "reserved_rooms=order-*"))
+		early := client.Message{Room: "order-1", Content: "mine"}
+		expectCode(t, backend, as("bob", early), wire.CodeNotFound)
+		expectCode(t, backend, as("bob", client.Message{Room: "lobby", Content: "not reserved"}), "")
+		creation := client.Message{Room: "order-1", Kind: client.KindCreate, Access: client.AccessGroup}
+		expectCode(t, backend, as("bob", creation), "")
+		expectCode(t, backend, as("bob", early), "")
+	})
+}
+
 func TestReservedConversationsNeedLevel8(t *testing.T) {
 	inOneNodeKeys(t, int(directory.LevelRelease07), func(t *testing.T, w *simcluster.World) {
 		if err := setDemo(w, "reserved_rooms=dm/*"); wire.Code(err) != wire.CodeUnavailable {
