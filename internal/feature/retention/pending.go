@@ -80,7 +80,12 @@ func (s *Service) checkPending(c room.Command, accepted time.Time) error {
 			backoff.Sleep(ctx, erasureLogGrace)
 			erased, err = s.log.Since(ctx, c.ID.App, since)
 		}
-		if err != nil { // a site's own rooms must not depend on its uplink
+		// The rooms of a site or region must work while it is cut off. Otherwise the send can wait.
+		log := room.ID{App: c.ID.App, Room: room.ErasedRoom}
+		if err != nil && wire.AsError(err).Retryable && !s.cfg.Router.RoomCutOff(log) {
+			return wire.Errorf(wire.CodeStale, "cannot read the erasure log of app %q: %v", c.ID.App, err)
+		}
+		if err != nil {
 			s.cfg.Log.Warn("cannot read the erasure log; committing pending sends unchecked", "app", c.ID.App, "err", err)
 		}
 		s.log.Cache(c.ID.App, since, erased)
