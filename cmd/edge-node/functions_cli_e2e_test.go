@@ -69,7 +69,7 @@ func TestFunctionCommands(t *testing.T) {
 		{"functions logs demo f", "Error: bad \ufffd[2J\n    3 | throw new Error('bad ' + text)\n    at check (check.ts:3:"},
 		{"functions logs demo --json", `"text":"check.ts:3:`},
 		{"functions show demo f", "count.js"},
-		{"functions rollback demo f", "version 1 of f is active"},
+		{"functions rollback demo f", "version 1 of f is active (beforeSend, onMessage; rooms: all)"},
 		{"functions list demo", "beforeSend,onMessage"},
 	})
 	if line, err := followed.ReadString('\n'); !strings.Contains(line, "f v2 onCall lobby: check.ts:3:") {

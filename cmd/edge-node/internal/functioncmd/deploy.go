@@ -145,6 +145,15 @@ func (a *app) deploy(ctx context.Context, c admin.Caller, request admin.DeployFu
 	}
 	a.warnAll(result.Warnings)
 	f := result.Function
+	details := detailsOf(request.App, f.Function)
+	if result.Unchanged {
+		return a.report(result, "%s is unchanged at version %d (%s)", f.Name, f.Version, details)
+	}
+	return a.report(result, "deployed %s version %d (%s)", f.Name, f.Version, details)
+}
+
+// detailsOf describes what triggers a function and what it may do.
+func detailsOf(appName string, f admin.Function) string {
 	details := strings.Join(f.Exports, ", ") + "; rooms: " + roomsText(f.Rooms)
 	if len(f.Hosts) > 0 {
 		details += "; hosts: " + strings.Join(f.Hosts, ",")
@@ -155,10 +164,7 @@ func (a *app) deploy(ctx context.Context, c admin.Caller, request admin.DeployFu
 		}
 	}
 	if f.Has(admin.ExportFetch) {
-		details += "; path: " + requestPath(request.App, f.Name)
+		details += "; path: " + requestPath(appName, f.Name)
 	}
-	if result.Unchanged {
-		return a.report(result, "%s is unchanged at version %d (%s)", f.Name, f.Version, details)
-	}
-	return a.report(result, "deployed %s version %d (%s)", f.Name, f.Version, details)
+	return details
 }

@@ -134,7 +134,8 @@ rolled back. State and secrets do not change. "functions show" lists the version
 				if err != nil {
 					return err
 				}
-				return a.report(f, "version %d of %s is active", f.Version, f.Name)
+				details := detailsOf(request.App, f.Function)
+				return a.report(f, "version %d of %s is active (%s)", f.Version, f.Name, details)
 			})
 		},
 	}
