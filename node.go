@@ -321,7 +321,7 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		FunctionChecks: a.functions.Checks,
 		ProcessUsage:   a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease, Files: a.attachments.Health, Sites: sites.Describe,
 		Refusals: a.refusals, Unindexed: a.index.Backlog, NoCallAddress: a.cfg.lacksCallAddress(), DiskReservePercent: a.cfg.DiskReservePercent,
-		LoginWithoutRule: a.sso.LoginWithoutRule,
+		LoginWithoutRule: a.sso.LoginWithoutRule, Bots: a.bots.Bots,
 		LoadAnomalies: func() (list []peerop.Anomaly) {
 			for _, x := range a.predict.Anomalies() {
 				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})

@@ -40,6 +40,7 @@ var catalog = []kind{
 	{"key_stolen", guide + "stolen-keys", false},
 	{"issuer_without_audience", guide + "issuers-without-an-audience", false},
 	{"login_without_rule", guide + "logins-without-a-rule", false},
+	{"tool_unsigned", guide + "unsigned-tools", false},
 	{"site_offline", runbooks + "StarlingSiteOffline.md", false},
 	{"disk_full", runbooks + "StarlingDiskFull.md", false},
 	{"disk_filling", runbooks + "StarlingDiskFilling.md", false},
@@ -107,7 +108,7 @@ var rules = []func(*snapshot) []admin.Finding{
 	missingKeys, stolenKeys, unfinishedRestores, unreachableRelays, failingWork, differentSettings, mixedVersions, anomalies,
 	filesAtRisk, unreachableBucket, failedBucketProbes, distantRooms, brokenResidency, uncheckedResidency,
 	unspreadRegions, unsettledPlacement, regionsNeedingRootKey, exceededHomes, goneLenders, farLenders,
-	issuersWithoutAudience, loginsWithoutRule,
+	issuersWithoutAudience, loginsWithoutRule, unsignedTools,
 }
 
 // explainedBy lists, by code, the findings that make it a mere consequence.

@@ -205,6 +205,9 @@ var diagnoses = []struct {
 	{"an erasure that waits", "warning erasure_unfinished: app shop", func(c *snapshot) {
 		c.nodes[0].report.Erasures = []peerop.UnfinishedErasures{{App: "shop", Users: 1, CutOff: []uint32{2}}}
 	}},
+	{"a tool of an earlier release", "warning tool_unsigned: app shop", func(c *snapshot) {
+		c.unsignedBots = []unsignedBot{{app: "shop", name: "clerk", tools: []string{"refund"}}}
+	}},
 	{"a disabled webhook", "warning webhook_failing: app shop", func(c *snapshot) { c.apps[0].disabledHooks = []string{"crm"} }},
 	{"a hook of an earlier release", "warning presend_bypassed: app shop; warning presend_timeout_short: app shop",
 		func(c *snapshot) {

@@ -38,7 +38,8 @@ type snapshot struct {
 	cutOff         bool
 	queuedForSites int
 
-	signIns signInGaps
+	signIns      signInGaps
+	unsignedBots []unsignedBot
 
 	ambiguous map[string]string // see Config.Ambiguous
 	rehearsal bool              // see directory.State.Rehearsal
@@ -79,7 +80,7 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 	cluster := s.cfg.Cluster
 	c := &snapshot{self: cluster.Node, now: cluster.Clock.Status().System, atSite: cluster.AtSite(), ambiguous: s.cfg.Ambiguous()}
 	c.rehearsal = cluster.State().Rehearsal()
-	c.signIns = s.findSignInGaps()
+	c.signIns, c.unsignedBots = s.findSignInGaps(), s.findUnsignedBots()
 	omitted := func(region string) bool {
 		return c.atSite && region != cluster.Region || !withSites && cluster.State().IsSite(region)
 	}

@@ -52,6 +52,8 @@ type Config struct {
 	Erasures func() []peerop.UnfinishedErasures
 	// LoginWithoutRule is sso.Service.LoginWithoutRule.
 	LoginWithoutRule func(app string) (admin.SSOSettings, bool)
+	// Bots is catalog.Service.Bots.
+	Bots func(app string) []admin.Bot
 	// Web is webcert.Service.Health.
 	Web func() peerop.WebHealth
 	// Ambiguous is nearest.Service.Ambiguous.
