@@ -53,6 +53,7 @@ type life struct {
 	revokedUntil  atomic.Int64      // Unix ms; see noteRevocation
 	lastGroups    map[string]uint32 // where checkPlaces last saw each room
 
+	early           earlyLog
 	regions         regionLog
 	newRooms        newRoomLog
 	hadFullStrength bool // see awaitsVoters
@@ -187,6 +188,7 @@ func (l *life) run() {
 		_ = r.c.Close()
 	}
 	l.Talk.Wait()
+	l.checkEarlyCopies()
 	for _, s := range l.stewards {
 		_ = s.c.Close()
 	}
@@ -277,6 +279,7 @@ func (l *life) whole() {
 	time.Sleep(5 * time.Second)
 	l.reap()
 	l.settled()
+	l.checkLevel()
 	l.wholes++
 	heads := map[simcluster.Place]uint64{}
 	for _, r := range l.readers {

@@ -203,7 +203,7 @@ func (p *person) hear(c *client.Client, at simcluster.Place, observer string, af
 		is.Until = time.Now().UnixNano()
 		p.l.Rec.Add(is)
 	}()
-	f, err := c.Follow(p.l.T.Context(), at.Room, after)
+	f, err := c.Follow(p.l.T.Context(), at.Room, after, p.earlyOptions(at)...)
 	for err == nil {
 		var e client.Event
 		if e, err = f.Next(p.l.T.Context()); err == nil {
