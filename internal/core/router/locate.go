@@ -32,6 +32,8 @@ type Location struct {
 	// Unconfirmed means that the room has left for Group, or is returning to
 	// it, and has not been seen there yet.
 	Unconfirmed bool
+	// expectedStay, if not 0, lets one send go to Group before the room was seen there; see sendAhead.
+	expectedStay uint32
 }
 
 // movingTo returns the location of a room that is reported to have left for a group.
@@ -102,6 +104,11 @@ func (rt *Router) preferOwnRoom(state *directory.State, id room.ID) {
 func (rt *Router) Remember(id room.ID, loc Location) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
+	if loc.Unconfirmed {
+		if cached, _ := rt.locations.get(id, 0); cached.Group == loc.Group {
+			loc.expectedStay = cached.expectedStay // subscribers report the same departure
+		}
+	}
 	rt.locations.put(id, loc)
 }
 

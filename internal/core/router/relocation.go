@@ -54,6 +54,9 @@ func (rt *Router) NotifyRelocated(id room.ID) {
 // relocate caches a room's new location and sends its subscribers there.
 func (rt *Router) relocate(id room.ID, loc Location) {
 	rt.Remember(id, loc)
+	if !loc.Unconfirmed {
+		rt.notifyArrived(id, loc)
+	}
 	rt.NotifyRelocated(id)
 }
 

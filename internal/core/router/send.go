@@ -14,8 +14,9 @@ import (
 // search is a running lookup of a room or, if err is set, a short period in
 // which every send to the room fails with err.
 type search struct {
-	queued []queuedSend
-	err    error
+	queued  []queuedSend
+	arrived chan Location // receives when this node learns by itself where the room has moved
+	err     error
 }
 
 // queuedSend is a send that waits for its room to be found.
@@ -95,7 +96,7 @@ func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 		loc, located = cached, !cached.Unconfirmed
 	}
 	if !located || mayCreateAgainstRule(state, id, loc) {
-		s := &search{queued: []queuedSend{{c, generation, done}}}
+		s := &search{queued: []queuedSend{{c, generation, done}}, arrived: make(chan Location, 1)}
 		rt.searches[id] = s
 		rt.mu.Unlock()
 		rt.cfg.Tasks.Go(func() { rt.runSearch(id, s) })
@@ -120,7 +121,7 @@ func (rt *Router) runSearch(id room.ID, s *search) {
 	defer cancel()
 	loc, err := rt.findForWrite(ctx, id)
 	if err == nil && loc.Unconfirmed {
-		loc, err = rt.awaitArrival(ctx, id, loc)
+		loc, err = rt.confirmArrival(ctx, id, s, loc)
 	}
 	if err != nil {
 		rt.refuse(id, s, wire.AsError(err))
@@ -211,7 +212,7 @@ func (rt *Router) sendTo(found Location, c room.Command, generation uint64, done
 		case err == nil && loc.Placement > 0 && !loc.Exists:
 			rt.Remember(id, Location{Group: loc.Group, Exists: true})
 		case wire.Code(err) == wire.CodeMoved, wire.Code(err) == wire.CodeStale:
-			err = rt.correctLocation(id, loc.Group, wire.AsError(err))
+			err = rt.correctLocation(id, loc, wire.AsError(err))
 		case isRetryable(err):
 			rt.recheck(id, loc.Group)
 		}
@@ -258,10 +259,12 @@ func (rt *Router) endSend(id room.ID) {
 
 // correctLocation updates the cache after a group answered moved or stale, and
 // returns the error for the sender.
-func (rt *Router) correctLocation(id room.ID, group uint32, e *wire.Error) error {
+func (rt *Router) correctLocation(id room.ID, used Location, e *wire.Error) error {
+	moved := Location{Group: e.Group, Exists: true, Stay: e.Stay, Unconfirmed: e.Group != used.Group}
+	moved.expectedStay = rt.expectedStay(id, used, e.Group)
 	rt.mu.Lock()
 	if e.Code == wire.CodeMoved {
-		rt.locations.put(id, Location{Group: e.Group, Exists: true, Stay: e.Stay, Unconfirmed: e.Group != group})
+		rt.locations.put(id, moved)
 	} else {
 		rt.locations.remove(id)
 	}

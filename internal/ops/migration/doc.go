@@ -8,7 +8,7 @@
 //
 // The migrator replays the room's history into the next group (room.Part, room.Arrival;
 // docs/adr/0012-room-moves-by-replay.md). router.Router.Relocated makes subscribers find the room
-// again, and sends wait until it has arrived.
+// again, and sends wait until it has arrived; one may follow the arrival into the target's log.
 //
 // The delegator lets a site create its rooms while it is cut off, and moves inboxes and direct
 // conversations to their users' homes (docs/adr/0041-homes-and-delegation.md).
