@@ -18,14 +18,14 @@ func TestExplanationNamesTheNextCheck(t *testing.T) {
 			}
 		}
 		expect("after a new event")
-		s.note(key, false)
+		s.note(key, routine)
 		<-s.due
 		expect("now")
 		s.finish(key, 5*time.Minute, false)
 		expect("after a new event, but not before its next check in 5m0s")
 		for range 114 {
 			time.Sleep(time.Second)
-			s.note(key, false)
+			s.note(key, routine)
 		}
 		expect("at its next check, in 3m6s")
 		began := time.Now()

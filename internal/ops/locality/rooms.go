@@ -34,6 +34,10 @@ const (
 	groupSetupTime = 10 * time.Minute
 	// firstRecordTime is how long a new room waits for the first record of any of its users.
 	firstRecordTime = 5 * time.Second
+	// A room is being set up during its first setupEvents events. That limits the extra checks that it gets.
+	setupEvents = 2 * evidence.MaxMembers
+	// setupRetryDelay replaces minRetryDelay while such a room waits for its first record.
+	setupRetryDelay = 250 * time.Millisecond
 )
 
 // committed plans a check of a room that this node leads. It runs on the apply path.
@@ -42,7 +46,23 @@ func (s *Service) committed(group uint32, e room.Published) {
 	if !c.HasLocality(e.ID.App) || s.cfg.Replicas.Host().Leader(group) != c.Node {
 		return
 	}
-	s.schedule.note(groupRoom{group, e.ID}, wire.EventKind(e.Data) == wire.Kind_KIND_RECORD)
+	s.schedule.note(groupRoom{group, e.ID}, s.urgencyOf(group, e))
+}
+
+// urgencyOf returns how soon an event calls for a check. A backend's room usually has its first check before
+// it has members.
+func (s *Service) urgencyOf(group uint32, e room.Published) urgency {
+	kind := wire.EventKind(e.Data)
+	if kind == wire.Kind_KIND_RECORD {
+		return newRecord
+	}
+	addsMember := kind == wire.Kind_KIND_JOIN || kind == wire.Kind_KIND_INVITE
+	if addsMember && e.Seq <= setupEvents {
+		if g, _ := s.cfg.Cluster.Group(group); g.Region == directory.GlobalRegion {
+			return earlyMember
+		}
+	}
+	return routine
 }
 
 // verdict is the result of a check.
@@ -68,6 +88,8 @@ func (s *Service) checkRoom(ctx context.Context, key groupRoom) {
 		s.cfg.Log.Debug("cannot check where a room belongs", "app", key.id.App, "code", wire.Code(err))
 		mayStaySilent := v.use.Inbox || v.use.Age < time.Hour // other rooms get a check with their next event
 		s.schedule.finish(key, min(interval, outageRetryDelay), mayStaySilent && wire.AsError(err).Retryable)
+	case v.premature && awaitsFirstRecord(v.use) && v.use.Sends <= setupEvents:
+		s.schedule.finish(key, s.schedule.retryDelay(key, setupRetryDelay, outageRetryDelay), true)
 	case v.premature:
 		s.schedule.finish(key, s.schedule.retryDelay(key, minRetryDelay, outageRetryDelay), true)
 	case v.region == "" && v.use.Provisional: // its first member may be about to join

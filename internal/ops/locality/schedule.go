@@ -55,12 +55,21 @@ const (
 	rerunSoon        // likewise, and that event was urgent
 )
 
+// urgency says whether an event waits for its room's interval. Only a routine one does.
+type urgency uint8
+
+const (
+	routine     urgency = iota
+	earlyMember         // one of the first members of a room that has no region yet
+	newRecord           // an inbox's record of where its user connects
+)
+
 func newSchedule() *schedule {
 	return &schedule{due: make(chan groupRoom, maxQueuedRooms), rooms: map[groupRoom]*scheduled{}}
 }
 
-// note plans a check after an event. An urgent one does not wait for the room's interval.
-func (s *schedule) note(key groupRoom, urgent bool) {
+// note plans a check after an event.
+func (s *schedule) note(key groupRoom, u urgency) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.rooms[key]
@@ -71,13 +80,16 @@ func (s *schedule) note(key groupRoom, urgent bool) {
 		r = new(scheduled)
 		s.rooms[key] = r
 	}
+	urgent := u != routine
 	switch {
 	case r.phase >= running && urgent:
 		r.phase = rerunSoon
 	case r.phase >= running:
 		r.phase = max(r.phase, rerunLater)
-	case urgent && r.next.IsZero(): // a new user's inbox needs no further event
+	case u == newRecord && r.next.IsZero(): // a new user's inbox needs no further event
 		s.planLocked(key, r, 0)
+	case u == earlyMember && r.phase == waiting && time.Until(r.fires) <= firstCheckDelay:
+		// A series of joins must not put the check off.
 	case urgent:
 		s.planLocked(key, r, firstCheckDelay)
 	case r.phase == idle:
