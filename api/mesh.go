@@ -27,7 +27,10 @@ func (service) GetMesh(ctx context.Context, _ *apiv1.GetMeshRequest) (*apiv1.Mes
 		m.Nodes = append(m.Nodes, node)
 	}
 	for _, g := range is.Groups {
-		m.Groups = append(m.Groups, &apiv1.Group{Group: g.ID, Region: g.Region, Leader: g.Leader, Rooms: uint32(g.Rooms), Replicas: g.Replicas, Missing: g.Missing})
+		m.Groups = append(m.Groups, &apiv1.Group{
+			Group: g.ID, Region: g.Region, Leader: g.Leader, Rooms: uint32(g.Rooms),
+			Replicas: g.Replicas, Missing: g.Missing, QuorumRttMs: g.QuorumRTT,
+		})
 	}
 	for _, l := range is.Links {
 		m.Links = append(m.Links, &apiv1.Link{From: l.From, To: l.To, Path: l.Path, RttMs: l.RTT, SentBytes: l.Sent})

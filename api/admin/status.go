@@ -101,6 +101,8 @@ type GroupOverview struct {
 	Rooms    int      `json:"rooms"`
 	Replicas []string `json:"replicas"`
 	Missing  []string `json:"missing,omitempty"`
+	// QuorumRTT is the round trip in milliseconds that each commit waits for, or nil if that is unknown.
+	QuorumRTT *float64 `json:"quorum_rtt_ms,omitempty"`
 }
 
 // LinkOverview is a link between two nodes.

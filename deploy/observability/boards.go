@@ -23,7 +23,7 @@ var boards = []board{
 				{"over 62 ms", `1 - sum(rate(starling_ack_seconds_bucket{job="$job", le="0.0625"}[$__rate_interval])) / sum(rate(starling_ack_seconds_count{job="$job"}[$__rate_interval]))`},
 				{"over 0.5 s", `1 - sum(rate(starling_ack_seconds_bucket{job="$job", le="0.5"}[$__rate_interval])) / sum(rate(starling_ack_seconds_count{job="$job"}[$__rate_interval]))`},
 			}},
-			{"Sends that stayed in their region", "percentunit", []query{{"{{region}}", `sum by (region) (rate(starling_region_sends_total{job="$job", room="local"}[$__rate_interval])) / sum by (region) (rate(starling_region_sends_total{job="$job"}[$__rate_interval]))`}}},
+			{"Sends to a room in their region", "percentunit", []query{{"{{region}}", `sum by (region) (rate(starling_region_sends_total{job="$job", room="local"}[$__rate_interval])) / sum by (region) (rate(starling_region_sends_total{job="$job"}[$__rate_interval]))`}}},
 			{"Average durable write time", "s", []query{{"{{instance}}", `rate(starling_disk_write_seconds_sum{job="$job"}[$__rate_interval]) / rate(starling_disk_write_seconds_count{job="$job"}[$__rate_interval])`}}},
 		}},
 		{"Scaling", []panel{

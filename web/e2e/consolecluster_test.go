@@ -95,7 +95,7 @@ func (c console) showsForecast() {
 }
 
 func (c console) managesCluster() {
-	c.visit("overview", "3 / 3", "Frankfurt")
+	c.visit("overview", "3 / 3", "Frankfurt", "To the readers", "To the ack")
 	c.inspect("overview")
 	c.visit("groups", "Directory", "fra-3")
 	c.inspect("groups")

@@ -38,6 +38,11 @@ func TestMeshPage(t *testing.T) {
 			t.Errorf("group %v of %v", row, groups)
 		}
 	}
+	operator.until("sees that readers wait less than the ack", `() => {
+		const rows = [...document.querySelectorAll('#waits tbody tr')]
+		const ms = (row, column) => parseInt(row.cells[column].innerText)
+		return rows.length === 3 && rows.some((row) => ms(row, 1) === 3 && ms(row, 2) > 80)
+	}`)
 	operator.until("chooses a message", `() => {
 		const message = [...document.querySelectorAll('.traced')].find((b) => b.innerText.includes('lobby') && b.innerText.includes('#1'))
 		message?.click()
@@ -53,6 +58,7 @@ func TestMeshPage(t *testing.T) {
 	m.signal(t, m.Nodes[1].PID, syscall.SIGKILL)
 	m.signal(t, m.Nodes[2].PID, syscall.SIGKILL)
 	operator.until("is told that nothing is known", `() => document.querySelectorAll('.map .dot.gone').length === 3 && document.querySelectorAll('#nodes .bad').length === 3`)
+	operator.until("sees no times", `() => !/\d ms/.test(document.querySelector('#waits tbody').innerText)`)
 }
 
 // hasWay holds the way on the page to that of the command line. The last hops may come to one of them later.

@@ -12593,7 +12593,10 @@ type Group struct {
 	// respond.
 	Replicas []string `protobuf:"bytes,5,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	// The assigned nodes that do not respond.
-	Missing       []string `protobuf:"bytes,6,rep,name=missing,proto3" json:"missing,omitempty"`
+	Missing []string `protobuf:"bytes,6,rep,name=missing,proto3" json:"missing,omitempty"`
+	// The leader's round trip to a quorum of voters, which each commit waits for.
+	// It is 0 for a lone voter, and unset if it is not known.
+	QuorumRttMs   *float64 `protobuf:"fixed64,7,opt,name=quorum_rtt_ms,json=quorumRttMs,proto3,oneof" json:"quorum_rtt_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12668,6 +12671,13 @@ func (x *Group) GetMissing() []string {
 		return x.Missing
 	}
 	return nil
+}
+
+func (x *Group) GetQuorumRttMs() float64 {
+	if x != nil && x.QuorumRttMs != nil {
+		return *x.QuorumRttMs
+	}
+	return 0
 }
 
 // Link is the connection between two nodes.
@@ -14489,14 +14499,16 @@ const file_api_proto_rawDesc = "" +
 	"deliveries\x12\x1f\n" +
 	"\vlocal_sends\x18\x05 \x01(\x04R\n" +
 	"localSends\x12!\n" +
-	"\fremote_sends\x18\x06 \x01(\x04R\vremoteSends\"\x99\x01\n" +
+	"\fremote_sends\x18\x06 \x01(\x04R\vremoteSends\"\xd4\x01\n" +
 	"\x05Group\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\tR\x06leader\x12\x14\n" +
 	"\x05rooms\x18\x04 \x01(\rR\x05rooms\x12\x1a\n" +
 	"\breplicas\x18\x05 \x03(\tR\breplicas\x12\x18\n" +
-	"\amissing\x18\x06 \x03(\tR\amissing\"t\n" +
+	"\amissing\x18\x06 \x03(\tR\amissing\x12'\n" +
+	"\rquorum_rtt_ms\x18\a \x01(\x01H\x00R\vquorumRttMs\x88\x01\x01B\x10\n" +
+	"\x0e_quorum_rtt_ms\"t\n" +
 	"\x04Link\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x12\n" +
@@ -15222,6 +15234,7 @@ func file_api_proto_init() {
 	file_api_proto_msgTypes[87].OneofWrappers = []any{}
 	file_api_proto_msgTypes[128].OneofWrappers = []any{}
 	file_api_proto_msgTypes[131].OneofWrappers = []any{}
+	file_api_proto_msgTypes[157].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -16,7 +16,8 @@ import (
 // healthy returns the nodes a, b, c and so on. Groups 0 and 1 are on the first three, and a leads them.
 func healthy(nodes int) *snapshot {
 	voters := []string{"a", "b", "c"}
-	c := &snapshot{self: "a", now: time.Unix(1e9, 0), apps: []app{{name: "shop"}}, groups: []group{{0, "node", voters, nil}, {1, "node", voters, nil}}}
+	groups := []group{{0, "node", voters, nil, "fra"}, {1, "node", voters, nil, "fra"}}
+	c := &snapshot{self: "a", now: time.Unix(1e9, 0), apps: []app{{name: "shop"}}, groups: groups}
 	for i := range nodes {
 		n := &node{MemberInfo: admin.MemberInfo{ID: string(rune('a' + i)), Region: "fra", State: "alive", Version: "1"}, report: &peerop.HealthReport{
 			Clock: c.now, Disk: peerop.DiskHealth{Free: 50 << 30, Size: 100 << 30, Sync: 2 * time.Millisecond}, Settings: map[string]string{ShiftSetting: "true"},
@@ -72,7 +73,7 @@ func (c *snapshot) each(change func(n *node)) {
 func (c *snapshot) addSite() *node {
 	e := c.node("e")
 	e.Region, e.Site = "plant", true
-	c.groups = append(c.groups, group{2, "node", []string{"e"}, []string{"a"}})
+	c.groups = append(c.groups, group{2, "node", []string{"e"}, []string{"a"}, "plant"})
 	c.sites = []admin.SiteInfo{{Name: "plant", Apps: []string{"works"}, Nodes: []admin.MemberInfo{e.MemberInfo}, Link: "udp", Groups: []uint32{2}}}
 	return e
 }

@@ -62,6 +62,7 @@ type group struct {
 	id               uint32
 	survive          string
 	voters, learners []string
+	home             string // its region
 }
 
 type app struct {
@@ -89,7 +90,8 @@ func (s *Service) examine(ctx context.Context, withSites bool) *snapshot {
 			continue
 		}
 		replicas := g.Replicas()
-		c.groups = append(c.groups, group{g.ID, string(cluster.Policy(g).Survive), replicas.Voters, replicas.Learners})
+		survive := string(cluster.Policy(g).Survive)
+		c.groups = append(c.groups, group{g.ID, survive, replicas.Voters, replicas.Learners, g.Region})
 	}
 	for _, a := range cluster.State().Apps() {
 		entry := app{name: a.Name, sealed: a.Sealed, restoring: a.Restoring, relaysCalls: a.Calls && a.TURNURLs == "", stolenKeys: cluster.State().StolenKeys(a.Name)}

@@ -142,10 +142,11 @@ func distantRooms(c *snapshot) (findings []admin.Finding) {
 		if p.Sends >= minMeasuredSends && p.SavedMs >= minSavedMs {
 			findings = append(findings, admin.Finding{
 				Code: "locality_off", Severity: admin.SeverityInfo, Subject: "app " + p.App,
-				Command:  shellcmd.Format("edge-node apps locality %s", p.App),
-				Summary:  fmt.Sprintf("Locality would make the sends of app %s faster by %.0f ms on average.", p.App, p.SavedMs),
-				Evidence: []string{fmt.Sprintf("of %d recent sends, %d%% stayed in their region, and %d%% would", p.Sends, 100*p.Local/p.Sends, 100*p.LocalAfter/p.Sends)},
-				Cause:    "The app's rooms are placed by a hash of their IDs. The command shows where they would move; add --enable to start.",
+				Command: shellcmd.Format("edge-node apps locality %s", p.App),
+				Summary: fmt.Sprintf("Locality would make the sends of app %s faster by %.0f ms on average.", p.App, p.SavedMs),
+				Evidence: []string{fmt.Sprintf("of %d recent sends, %d%% went to a room in their region, and %d%% would",
+					p.Sends, 100*p.Local/p.Sends, 100*p.LocalAfter/p.Sends)},
+				Cause: "The app's rooms are placed by a hash of their IDs. The command shows where they would move; add --enable to start.",
 			})
 		}
 	}

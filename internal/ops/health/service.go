@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -130,7 +131,7 @@ func (s *Service) doctor(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (adm
 	findings := diagnose(c)
 	left := query.MaxListBytes
 	d := admin.Diagnosis{Findings: query.FitWithin(findings, &left), Node: c.self, Nodes: len(c.nodes)}
-	d.Notes = query.FitWithin(c.regions.Reasons, &left)
+	d.Notes = query.FitWithin(slices.Concat(c.regions.Reasons, secondMachineNotes(c)), &left)
 	d.Omitted = len(findings) - len(d.Findings)
 	for _, n := range c.nodes {
 		if n.responds() {

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
@@ -30,6 +32,7 @@ func (r *Reporter) overview(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (
 		for _, replica := range g.Replicas {
 			group.Replicas = append(group.Replicas, replica.Node)
 		}
+		group.QuorumRTT = r.quorumRTT(g, reports)
 		o.Groups = append(o.Groups, group)
 	}
 	slices.SortStableFunc(o.Links, func(a, b admin.LinkOverview) int { return cmp.Compare(b.Sent, a.Sent) })
@@ -39,6 +42,24 @@ func (r *Reporter) overview(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (
 	o.Links = query.FitWithin(o.Links, &budget)
 	o.Cut = len(o.Nodes)+len(o.Groups)+len(o.Links) < total
 	return o, nil
+}
+
+// quorumRTT returns admin.GroupOverview.QuorumRTT, from the links that the group's leader has reported.
+func (r *Reporter) quorumRTT(g admin.GroupInfo, reports []peerop.NodeOverview) *float64 {
+	leader := slices.IndexFunc(reports, func(report peerop.NodeOverview) bool { return report.Node == g.Leader })
+	if leader < 0 {
+		return nil
+	}
+	rtts := map[string]time.Duration{}
+	for _, l := range reports[leader].Links {
+		rtts[l.To] = cluster.FromMillis(l.RTT)
+	}
+	voters := r.cluster.Replicas(g.ID).Voters
+	rtt, known := geo.QuorumRTT(g.Leader, voters, func(voter string) time.Duration { return rtts[voter] })
+	if !known {
+		return nil
+	}
+	return new(cluster.Millis(rtt))
 }
 
 // localOverview returns this node's part of the overview, as a list for query.Gather.

@@ -49,7 +49,7 @@ const closest = 5
 const margin = 44
 
 /** written is how wide that is. */
-export const written = 150
+export const written = 190
 
 /** Lays a mesh out on a map of a size. Regions without a place stand in a circle at the lower left, in the ocean. */
 export function layOut(nodes: Node[], width: number, height: number): Geography {

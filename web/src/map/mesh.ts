@@ -22,6 +22,8 @@ export interface Group {
   rooms: number
   replicas: string[]
   missing: string[]
+  /** Absent if it is not known. */
+  quorumRttMs?: number
 }
 export interface Link {
   from: string

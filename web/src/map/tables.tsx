@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { type Mesh, linkName } from './mesh'
-import { compact, millis, rate, say } from './words'
+import { waitsOf } from './waits'
+import { compact, estimate, millis, percent, rate, say } from './words'
 
 /** All that the map shows, and more, to be read. */
 export function Tables({ mesh, traffic }: { mesh: Mesh; traffic: Map<string, number> }) {
@@ -43,14 +44,30 @@ export function Tables({ mesh, traffic }: { mesh: Mesh; traffic: Map<string, num
           </tr>
         ))}
       </Table>
+      <Table
+        id="waits"
+        name="What users wait for"
+        note="Estimates for each region’s own rooms: the measured round trips, plus 3 ms for the node and its disk. Readers without early delivery wait as long as the ack."
+        columns={['Region', 'To the readers', 'To the ack', 'Sends to its own rooms']}
+      >
+        {waitsOf(mesh).map((w) => (
+          <tr key={w.region}>
+            <th scope="row">{w.region}</th>
+            <td>{estimate(w.readers)}</td>
+            <td>{estimate(w.ack)}</td>
+            <td>{percent(w.ownRooms)}</td>
+          </tr>
+        ))}
+      </Table>
       {mesh.cut && <p>{say('Some groups or links are not shown.')}</p>}
     </div>
   )
 }
 
-function Table({ name, columns, note, children }: { name: string; columns: string[]; note?: string; children: ComponentChildren }) {
+function Table(props: { name: string; id?: string; columns: string[]; note?: string; children: ComponentChildren }) {
+  const { name, id = name.toLowerCase(), columns, note, children } = props
   return (
-    <section class="card" id={name.toLowerCase()}>
+    <section class="card" id={id}>
       <table>
         <caption>{say(name)}</caption>
         <thead>

@@ -13,7 +13,13 @@ const chinese: Record<string, string> = {
   regions: '个地区',
   region: '个地区',
   'leads {}': '领导 {} 组',
-  '{}% of sends local': '{}% 的消息在本地提交',
+  'readers {} · ack {}': '读者 {} · 确认 {}',
+  'What users wait for': '用户的等待时间',
+  'To the readers': '送达读者',
+  'To the ack': '收到确认',
+  'Sends to its own rooms': '发往本地区房间的消息',
+  'Estimates for each region’s own rooms: the measured round trips, plus 3 ms for the node and its disk. Readers without early delivery wait as long as the ack.':
+    '针对各地区自有房间的估算：实测往返时间，加上节点和磁盘的 3 ms。未启用提前投递的读者，等待时间与确认相同。',
   'not responding': '无响应',
   'Map of the cluster': '集群地图',
   'Message traces': '消息追踪',
@@ -85,4 +91,6 @@ const whole = new Intl.NumberFormat(language, { maximumFractionDigits: 0 })
 const short = new Intl.NumberFormat(language, { notation: 'compact', maximumFractionDigits: 1 })
 export const compact = (n: number) => short.format(n)
 export const millis = (ms: number) => (ms ? `${ms < 10 ? ms.toFixed(1) : whole.format(ms)} ms` : '–')
+export const estimate = (ms?: number) => (ms === undefined ? say('unknown') : `${whole.format(ms)} ms`)
+export const percent = (n?: number) => (n === undefined ? '–' : `${n}%`)
 export const rate = (bytes: number) => `${(bytes / 1000).toFixed(1)} kB/s`

@@ -2,7 +2,8 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { type Site, colourOf, layOut, way, written } from './geography'
 import { type Hop, type Mesh, linkName } from './mesh'
 import { movesOf } from './moves'
-import { count, millis, say } from './words'
+import { waitsIn } from './waits'
+import { count, estimate, millis, say } from './words'
 import './worldmap.css'
 
 /** The mesh on a map of the world, and the way of a message if one is chosen. */
@@ -74,19 +75,12 @@ const legs = (hops: Hop[], sites: Site[]) =>
     return a && b && a !== b ? [[[a.region, b.region].sort().join(), way(a, b).line]] : []
   })
 
-/** The percentage of a region's sends whose room was in that region, or undefined without sends. */
-function localPercent(site: Site): number | undefined {
-  const total = (figure: 'localSends' | 'remoteSends') => site.nodes.reduce((sum, n) => sum + (n.load?.[figure] ?? 0), 0)
-  const all = total('localSends') + total('remoteSends')
-  return all ? Math.floor((100 * total('localSends')) / all) : undefined
-}
-
-/** A region: a dot for each node, how many groups are led there, and when a chosen message came or else its share of local sends. */
+/** A region: a dot for each node, how many groups are led there, and when a chosen message came or else what its users wait for. */
 function Mark({ site, mesh, hops, regions }: { site: Site; mesh: Mesh; hops: Hop[]; regions: string[] }) {
   const [x, y] = site.at
   const leads = mesh.groups.filter((g) => isIn(site, g.leader)).length
   const came = hops.find((h) => isIn(site, h.node))
-  const local = hops.length ? undefined : localPercent(site)
+  const { readers, ack } = waitsIn(mesh, site.region)
   const around = site.nodes.length > 1 ? 9 : 0
   const text = { x: site.side * (around + 14), 'text-anchor': site.side > 0 ? 'start' : 'end' } as const
   return (
@@ -107,9 +101,9 @@ function Mark({ site, mesh, hops, regions }: { site: Site; mesh: Mesh; hops: Hop
         {site.nodes.length > 1 ? count(site.nodes.length, 'node', 'nodes') : site.nodes[0]!.node}
         {leads > 0 && ` · ${say('leads {}', leads)}`}
       </text>
-      {local !== undefined && (
-        <text {...text} y="26" class="local">
-          {say('{}% of sends local', local)}
+      {!hops.length && ack !== undefined && (
+        <text {...text} y="26" class="waits">
+          {say('readers {} · ack {}', estimate(readers), estimate(ack))}
         </text>
       )}
       {came && (

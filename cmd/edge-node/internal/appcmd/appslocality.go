@@ -87,7 +87,8 @@ func (a *app) showPlannedMoves(p admin.LocalityPreview) error {
 		_, err := fmt.Fprintln(a.Stdout, "The nodes have counted no sends of this app yet.")
 		return err
 	}
-	fmt.Fprintf(a.Stdout, "With the rooms where they are now, %d%% of %d recent sends stay in their region.\n", 100*p.Local/p.Sends, p.Sends)
+	fmt.Fprintf(a.Stdout, "With the rooms where they are now, %d%% of %d recent sends go to a room in their region.\n",
+		100*p.Local/p.Sends, p.Sends)
 	if len(p.Moves) == 0 {
 		return nil
 	}

@@ -1,5 +1,7 @@
 import { Charts } from '../../map/charts'
 import { type Mesh, linkName } from '../../map/mesh'
+import { waitsOf } from '../../map/waits'
+import { estimate, percent } from '../../map/words'
 import { WorldMap } from '../../map/worldmap'
 import { bytes, number, sum } from '../format'
 import { part } from '../query'
@@ -25,6 +27,7 @@ export function Overview() {
               <WorldMap mesh={data} traffic={watch.traffic.value} hops={[]} />
               <TopFindings />
             </div>
+            <Waits mesh={data} />
             <Charts history={watch.history.value} regions={regionsOf(data.nodes)} />
             <Card title="Links" about={data.cut ? 'Only the busiest links are shown.' : undefined}>
               <Table
@@ -61,6 +64,26 @@ function Totals({ mesh }: { mesh: Mesh }) {
         ['Sessions', number(sum(nodes.map((n) => n.load?.sessions)))],
       ]}
     />
+  )
+}
+
+function Waits({ mesh }: { mesh: Mesh }) {
+  return (
+    <Card
+      title="What users wait for"
+      about="Estimates for each region’s own rooms: the measured round trips, plus 3 ms for the node and its disk. Readers without early delivery wait as long as the ack."
+    >
+      <Table
+        list={part({ data: mesh }, waitsOf)}
+        name={(w) => w.region}
+        columns={[
+          ['Region', (w) => w.region],
+          ['To the readers', (w) => estimate(w.readers), 'number'],
+          ['To the ack', (w) => estimate(w.ack), 'number'],
+          ['Sends to its own rooms', (w) => percent(w.ownRooms), 'number'],
+        ]}
+      />
+    </Card>
   )
 }
 

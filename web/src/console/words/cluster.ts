@@ -4,6 +4,12 @@ export const cluster = {
   'Diagnosed by {0}. Nodes responding: {1} of {2}.': '由 {0} 诊断。{2} 个节点中有 {1} 个响应。',
   'Further findings omitted: {0}.': '另有 {0} 条结果未显示。',
   'No problems found.': '未发现问题。',
+  'What users wait for': '用户的等待时间',
+  'To the readers': '送达读者',
+  'To the ack': '收到确认',
+  'Sends to its own rooms': '发往本地区房间的消息',
+  'Estimates for each region’s own rooms: the measured round trips, plus 3 ms for the node and its disk. Readers without early delivery wait as long as the ack.':
+    '针对各地区自有房间的估算：实测往返时间，加上节点和磁盘的 3 ms。未启用提前投递的读者，等待时间与确认相同。',
   Critical: '严重',
   Warning: '警告',
   Info: '提示',
