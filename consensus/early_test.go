@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 )
 
@@ -191,5 +192,26 @@ func TestLateTransferRequestFindsNoLease(t *testing.T) {
 		}
 		c.mustPropose("a", 1, 1, "m")
 		holdsFor(t, "a has no lease", 2*time.Second, func() bool { return !c.hasLease("a") })
+	})
+}
+
+func TestStalledLeaderVoidsPromises(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newStallingDisk(vfs.NewMem(), ".log")
+		c := newFarCluster(t, farRTT, threeVoters, func(cfg *Config) {
+			if cfg.Node == "a" {
+				cfg.FS = disk
+			}
+		}, "a", "b", "c")
+		defer c.stopAll()
+		disk.stall()
+		defer disk.resume()
+		start := time.Now()
+		c.submit("a", "m")
+		c.leader(1, "a")
+		if took, limit := time.Since(start), stallTimeout+diskCheckInterval+2*farRTT; took > limit {
+			t.Errorf("another node leads after %v, want at most %v", took, limit)
+		}
+		c.checkLeases()
 	})
 }

@@ -107,10 +107,7 @@ func (h *Host) open(cfg Group) (*group, error) {
 	g.timing.heartbeat.Store(int64(cfg.Heartbeat))
 	g.proposer.order = make(chan struct{}, 1)
 	g.proposer.newChain()
-	logs.sendsUnsynced = func() bool {
-		r := g.instance()
-		return r != nil && r.State() == raft.Leader && !g.commitsInPairs()
-	}
+	logs.leading = func() bool { r := g.instance(); return r != nil && r.State() == raft.Leader }
 	if err := g.snaps.load(); err != nil {
 		return nil, err
 	}

@@ -37,9 +37,8 @@ type logStore struct {
 	// lineage is nil unless the log belongs to a running replica.
 	lineage *lineage
 
-	// sendsUnsynced reports whether this replica is a leader that replicates while it syncs. It may be nil.
-	sendsUnsynced func() bool
-	unsynced      atomic.Pointer[unsynced]
+	leading  func() bool // reports whether this replica is the leader; may be nil
+	unsynced atomic.Pointer[unsynced]
 	// newestConfig is the last membership that was appended since the start, or nil. It may have been replaced.
 	newestConfig atomic.Pointer[logID]
 	// committed is the index for committedKey until it is written, and then 0.

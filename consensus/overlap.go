@@ -22,7 +22,7 @@ type unsynced struct {
 // entries than commands by itself. The first entry of a term is one of those, so whatever
 // precedes an unsynced write is of the same term, and can be committed without it.
 func (l *logStore) mayOverlap(entries []*raft.Log) bool {
-	return l.s.watermarks != nil && l.sendsUnsynced != nil && l.sendsUnsynced() &&
+	return l.s.watermarks != nil && l.leading != nil && l.leading() &&
 		!slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
 }
 

@@ -3,6 +3,7 @@ package consensus
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -23,20 +24,43 @@ type quorumMarks struct {
 	doubted map[string]uint64
 }
 
-// commitsInPairs reports whether the group's leader should sync entries before it sends them, so that
-// it can mark them.
-func (g *group) commitsInPairs() bool { return g.isDistant() && len(g.voters()) <= maxPairVoters }
+// delayForMark waits for the leader's own sync, if r can be marked then. A disk that takes longer than one
+// way would cost the ack more than the mark saves, so the request then leaves unmarked.
+func (g *group) delayForMark(node string, r *raft.AppendEntriesRequest) {
+	if !g.mayMark(node, r) {
+		return
+	}
+	w := g.logs.unsynced.Load()
+	if w == nil || r.Entries[len(r.Entries)-1].Index < w.first {
+		return
+	}
+	limit := time.NewTimer(g.distantRTT() / 2)
+	defer limit.Stop()
+	select {
+	case <-w.done:
+	case <-limit.C:
+	case <-g.ctx.Done():
+	}
+}
 
-// markRequest reports whether node completes a quorum for the last entry of r by storing it. If so, later
-// barriers wait for that entry.
-func (g *group) markRequest(node string, r *raft.AppendEntriesRequest) bool {
+// mayMark reports whether the last entry of r is committed once this leader and node have synced it.
+func (g *group) mayMark(node string, r *raft.AppendEntriesRequest) bool {
 	if g == nil || len(r.Entries) == 0 || !g.isDistant() {
 		return false
 	}
 	last := r.Entries[len(r.Entries)-1]
 	isOwnCommand := last.Term == r.Term && last.Type == raft.LogCommand
-	isDurable := g.logs.isSynced(last.Index) && g.lossState() == lossNone
-	if !isOwnCommand || !isDurable || !g.formsQuorumWith(node, r.Term) {
+	return isOwnCommand && g.lossState() == lossNone && g.formsQuorumWith(node, r.Term)
+}
+
+// markRequest reports whether node completes a quorum for the last entry of r by storing it. If so, later
+// barriers wait for that entry.
+func (g *group) markRequest(node string, r *raft.AppendEntriesRequest) bool {
+	if !g.mayMark(node, r) {
+		return false
+	}
+	last := r.Entries[len(r.Entries)-1]
+	if !g.logs.isSynced(last.Index) {
 		return false
 	}
 	m := &g.marks

@@ -79,13 +79,16 @@ func TestFollowerCommitsNothingThatItsLeaderMayLose(t *testing.T) {
 			}
 		}, "a", "b", "c")
 		defer c.stopAll()
-		const sync = 3 * farRTT
-		if err := disk.Inflict(simdisk.Slow{Sync: sync}); err != nil {
-			t.Fatal(err)
-		}
 		defer disk.Heal()
-		if took := c.timeToApply("b"); took != sync+farRTT/2 {
-			t.Errorf("b applies a command after %v, want the leader's sync of %v and one way", took, sync)
+		for _, sync := range []time.Duration{farRTT / 10, 3 * farRTT} {
+			disk.Heal()
+			if err := disk.Inflict(simdisk.Slow{Sync: sync}); err != nil {
+				t.Fatal(err)
+			}
+			if took := c.timeToApply("b"); took != sync+farRTT/2 {
+				t.Errorf("b applies a command after %v, want the leader's sync of %v and one way", took, sync)
+			}
+			time.Sleep(time.Second)
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/starling-im/starling/internal/times"
-	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -113,7 +112,6 @@ func (g *group) requestTakeover() {
 		}
 	}
 	if target.Node != "" {
-		m := &wire.RaftMessage{Group: g.cfg.ID, Epoch: g.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{}}}
-		_ = g.h.peer(target.Node).send(m, false) // no ID, so no response
+		_ = g.h.peer(target.Node).send(g.trans.takeoverRequest(), false) // no ID, so no response
 	}
 }

@@ -77,6 +77,8 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raf
 
 // append sends a request, stores the response in to, and calls done.
 func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, done func(error)) {
+	g := t.ownGroup()
+	g.delayForMark(p.node, r)
 	if err := t.h.s.err(); err != nil { // Raft has not seen the error if a leader's own sync failed
 		done(err)
 		return
@@ -95,7 +97,6 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 	}
 	p.count(r)
 	ranges, complete := t.historyFor(p.node, r.Term)
-	g := t.ownGroup()
 	promise, sentAt := g.promiseFor(p.node), time.Now()
 	finish := func(reply *wire.AppendEntriesReply, err error) {
 		if promise > 0 && err == nil && reply.Success && reply.Term == r.Term && !reply.Doubtful {
@@ -255,10 +256,15 @@ func preVote(group uint32, epoch, term, lastIndex, lastTerm uint64) *wire.RaftMe
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, to *raft.TimeoutNowResponse) error {
-	body := &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{ReleasedTerm: t.ownGroup().releaseLease()}}
-	_, err := t.h.peer(string(id)).callWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: body}, false)
+	_, err := t.h.peer(string(id)).callWait(t.takeoverRequest(), false)
 	to.RPCHeader = header(string(id))
 	return err
+}
+
+// takeoverRequest gives up the leader's lease, and returns the request that makes a voter campaign.
+func (t *transport) takeoverRequest() *wire.RaftMessage {
+	request := &wire.TimeoutNow{ReleasedTerm: t.ownGroup().releaseLease()}
+	return &wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: request}}
 }
 
 // AppendEntriesPipeline lets the leader send requests without waiting for earlier responses.
