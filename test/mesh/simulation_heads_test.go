@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
@@ -50,4 +51,10 @@ func (l *life) behind(heads map[simcluster.Place]uint64) (all []string) {
 		p.mu.Unlock()
 	}
 	return all
+}
+
+// checkLevel requires the newest feature level. Below it, distant followers wait for their leader's commit,
+// and the simulation would not test the rule by which they deliver first.
+func (l *life) checkLevel() {
+	l.AwaitDirectory("the highest feature level", func(s *directory.State) bool { return s.Level() == directory.MaxLevel })
 }
