@@ -1735,6 +1735,8 @@ export interface AppSettings {
   e2ee?: boolean
   /** Which rooms a guest's search covers: named, which means only the rooms that it names, or all open and live rooms. The default is named, and all needs feature level 7. */
   guestSearch?: string
+  /** Readers see a message only once it is committed, even if they ask for early copies. Needs feature level 8. */
+  noEarlyDelivery?: boolean
 }
 
 /** Quota limits an app's resource use. 0 means unlimited, or the default in the fields that limit users and guests. */
@@ -2083,6 +2085,8 @@ export interface Group {
   replicas: string[]
   /** The assigned nodes that do not respond. */
   missing: string[]
+  /** The leader's round trip to a quorum of voters, which each commit waits for. It is 0 for a lone voter, and unset if it is not known. */
+  quorumRttMs?: number
 }
 
 /** Link is the connection between two nodes. */
