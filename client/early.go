@@ -14,7 +14,7 @@ import (
 // 15 seconds. Only some messages get a copy, and after a failure a copy may never be committed. The
 // subscription's events are the same with and without this option.
 //
-// each must not block. It is never called concurrently, but may be called once more after Close.
+// each must not block, and is never called concurrently. After Close, disregard the list and any further call.
 func WithEarly(each func([]Event)) FollowOption {
 	return func(f *Follow) { f.copies.each = each }
 }

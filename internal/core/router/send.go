@@ -263,9 +263,12 @@ func (rt *Router) correctLocation(id room.ID, used Location, e *wire.Error) erro
 	moved := Location{Group: e.Group, Exists: true, Stay: e.Stay, Unconfirmed: e.Group != used.Group}
 	moved.expectedStay = rt.expectedStay(id, used, e.Group)
 	rt.mu.Lock()
-	if e.Code == wire.CodeMoved {
+	switch {
+	case e.Code == wire.CodeMoved:
 		rt.locations.put(id, moved)
-	} else {
+	case used.Unconfirmed: // the next send asks that group, which also repairs a dead redirect
+		rt.locations.put(id, movingTo(used.Group))
+	default:
 		rt.locations.remove(id)
 	}
 	rt.mu.Unlock()

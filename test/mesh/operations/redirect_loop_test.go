@@ -70,3 +70,20 @@ func TestLoopOfDeadRedirectsIsDropped(t *testing.T) {
 		}
 	})
 }
+
+// Nobody reads the room, and the sender's node has no replica that would show it the redirect.
+func TestSendsDropADeadRedirect(t *testing.T) {
+	t.Parallel()
+	simcluster.Travel(t, func(w *simcluster.Travelling) {
+		w.MustChange(directory.Change{SetApp: directory.AppSettings{App: "demo", Settings: directory.Settings{Locality: true}}})
+		w.MustChange(directory.Change{PutRule: directory.AppRule{App: "demo", Rule: directory.Rule{Pattern: "sin/*", Homes: []string{"sin"}}}})
+		time.Sleep(15 * time.Second)
+		id, node := room.ID{App: "demo", Room: "~fra/lost"}, w.First()
+		fra, _ := node.Directory().Home(id.App, id.Room, "fra")
+		iad, _ := node.Directory().Home(id.App, id.Room, "iad")
+		simcluster.OK(w.T, node.CommitIn(w.T.Context(), fra, room.UpdateRedirect(id, iad, 1)))
+		bob := w.Dial("bob", 2)
+		defer bob.Close()
+		w.ExpectNextSeq(bob, id.Room, 1)
+	})
+}
