@@ -37,24 +37,22 @@ const (
 )
 
 type neighborOptions struct {
-	rounds, messages, nodes int
-	warmUp                  time.Duration
-	edgeNode, baseline      string
+	rounds, messages   int
+	warmUp             time.Duration
+	edgeNode, baseline string
 }
 
 func neighborsCommand() *cobra.Command {
 	o := neighborOptions{warmUp: neighborWarmUp}
 	cmd := &cobra.Command{
 		Use: "neighbors", Short: "Measure deliveries within and between three distant PoPs", Long: neighborsLong,
-		Example: "  go run . neighbors\n  go run . neighbors --nodes 2 --rounds 1", Args: cobra.NoArgs,
+		Example: "  go run . neighbors\n  go run . neighbors --rounds 1 --baseline ./old-edge-node", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case o.rounds < 1 || o.rounds > maxRounds:
 				return fmt.Errorf("--rounds is %d, not 1 to %d", o.rounds, maxRounds)
 			case o.messages < 1 || o.messages > maxNeighborMessages:
 				return fmt.Errorf("--messages is %d, not 1 to %d", o.messages, maxNeighborMessages)
-			case o.nodes < 1 || o.nodes > 3:
-				return fmt.Errorf("--nodes is %d, not 1 to 3", o.nodes)
 			}
 			rows, err := neighbors(cmd.Context(), o, cmd.ErrOrStderr())
 			if err != nil {
@@ -66,7 +64,6 @@ func neighborsCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&o.rounds, "rounds", 3, "turns of each build")
 	f.IntVar(&o.messages, "messages", 30, "messages of each PoP in a turn")
-	f.IntVar(&o.nodes, "nodes", 1, "machines per PoP")
 	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
 	f.StringVar(&o.baseline, "baseline", "", baselineHelp)
 	return cmd
@@ -106,7 +103,7 @@ func (m *machine) neighborsTurn(ctx context.Context, dir string, o neighborOptio
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	s, err := m.startMesh(ctx, dir, meshPlan{nodes: o.nodes, limits: limitsProfile, distant: neighborRegions})
+	s, err := m.startMesh(ctx, dir, meshPlan{nodes: 1, limits: limitsProfile, distant: neighborRegions})
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +178,7 @@ func (c *conversation) arrive(ctx context.Context, wait string, number uint64, e
 	}
 }
 
-// connect signs a user in at a PoP's first node, and reads from it until ctx ends.
+// connect signs a user in at a PoP, and reads from it until ctx ends.
 func (c *conversation) connect(ctx context.Context, user, region string, rooms []string, h *talk.Handler) (talk.Conn, error) {
 	targets, nodes, err := c.mesh.readContext(ctx, talk.StarlingWS)
 	if err != nil {

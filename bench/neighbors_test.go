@@ -7,7 +7,7 @@ import (
 
 // TestNeighbors checks only lower bounds, which a slow machine cannot break.
 func TestNeighbors(t *testing.T) {
-	rows, err := neighbors(t.Context(), neighborOptions{rounds: 1, messages: 2, nodes: 1}, io.Discard)
+	rows, err := neighbors(t.Context(), neighborOptions{rounds: 1, messages: 2}, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
