@@ -57,6 +57,9 @@ func (s *Service) departedEvents(ctx context.Context, id room.ID, old consensus.
 	if !departed {
 		return nil, nil
 	}
+	if removed, err := s.wasRemovedAtTarget(ctx, id, old); err != nil || removed {
+		return nil, err
+	}
 	// Unlike other reads, this one follows the redirects of a room that this node may not serve.
 	current, err := s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
 	if err != nil || current.HeadSeq == 0 || current.HeadMsgId == state.MsgID() {
@@ -70,6 +73,17 @@ func (s *Service) departedEvents(ctx context.Context, id room.ID, old consensus.
 		return nil, err // the room has been erased since, and must not be written to a disk again
 	}
 	return events, err
+}
+
+// wasRemovedAtTarget reports whether an erasure has removed a room since its arrival in its new group. A read
+// would take it for a room in transit, and the failed move would copy it there again.
+func (s *Service) wasRemovedAtTarget(ctx context.Context, id room.ID, old consensus.Reader) (bool, error) {
+	target, redirects := room.Moved(old, id)
+	if !redirects {
+		return false, nil
+	}
+	location, err := s.cfg.Router.Probe(ctx, target, id, true)
+	return err == nil && !location.Exists, err
 }
 
 // appendRecovered adds events to the file of a group and epoch, except those that an earlier attempt has added.

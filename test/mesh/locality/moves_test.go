@@ -184,6 +184,31 @@ func TestRecoveryLeavesNoRoomInTwoGroups(t *testing.T) {
 	})
 }
 
+// The move itself erases the inbox in its new group. A recovered group then compares its old copy with that one.
+func TestErasedInboxLeavesRecoveredGroup(t *testing.T) {
+	directoryInSingapore := func(w *world) { w.also(func(n *simcluster.NodeSetup) { n.Config.Regions = []string{"sin", "fra"} }) }
+	inWorld(t, []string{"sin", "sin", "sin", "fra", "fra", "fra"}, directoryInSingapore, func(t *testing.T, w *world) {
+		eve := w.named("eve", "fra", client.InboxRoom)
+		inbox := client.InboxRoom(eve)
+		w.connect(eve, "fra-3")
+		w.awaitIn("fra", inbox)
+		w.hangUp()
+		group, err := w.First().Directory().Locate("demo", inbox)
+		ok(t, err)
+		w.Kill("fra-1", 0)
+		w.Kill("fra-2", 0)
+		w.Recovers("fra-3", fmt.Sprint(group))
+		time.Sleep(20 * time.Second) // until the group has looked for rooms that had left it
+		simcluster.OperateFirst(w.World, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: "demo", User: eve})
+		_, err = w.First().Operate(t.Context(), "rooms.move", "demo", inbox, "sin", fmt.Sprint(group))
+		ok(t, err)
+		time.Sleep(30 * time.Second)
+		if regions := w.regionsOf(inbox); len(regions) > 0 || w.inTransit(inbox) {
+			t.Errorf("the erased inbox is in %v, and in transit: %v", regions, w.inTransit(inbox))
+		}
+	})
+}
+
 func TestRestoreKeepsPlaces(t *testing.T) {
 	inBothWorlds(t, threeRegions, nil, func(t *testing.T, w *world) {
 		user, moved, pinned := w.named("ann", "fra", client.InboxRoom), w.named("moved", "fra", itself), w.named("pinned", "fra", itself)
