@@ -58,6 +58,7 @@ func TestJSONKeysAndMetrics(t *testing.T) {
 	if !strings.Contains(run(t, "", "go", "version", "-m", current(t).binary), "vcs.revision=") {
 		maps.DeleteFunc(old.keys, func(key, _ string) bool { return vcsKey.MatchString(key) })
 	}
+	maps.DeleteFunc(old.metrics, func(name, _ string) bool { return loadHistoryMetric.MatchString(name) })
 	for i, s := range candidates {
 		now := seen[i+1]
 		if now == nil {
@@ -102,6 +103,10 @@ func observe(t *testing.T, with setup) *observed {
 // round-trip time until it has a network coordinate again. A new issuer has a failure only once its
 // first fetch has ended.
 var timingDependent = regexp.MustCompile(`^((leave|drain) .*: \.(leaving|replicas)|node revoke .*: \.(path|rtt_ms)|rtt.*: \[\]\.estimate_ms|apps issuers put .*: \[\]\.failure)$`)
+
+// loadHistoryMetric matches the metrics that have a sample only if an interval of the load history has ended
+// during the run, which depends on the time of day. TestDocumentedMetrics covers them.
+var loadHistoryMetric = regexp.MustCompile(`^starling_(region_load|load_forecast|load_forecast_error)(\{|$)`)
 
 // vcsKey matches the keys that a binary built with -buildvcs=false omits.
 var vcsKey = regexp.MustCompile(`^version: \.(revision|time)\b`)
