@@ -82,6 +82,8 @@ func TestBeforeSendKeepsOrder(t *testing.T) {
 		simcluster.Holds(t, simcluster.Scenario{Seed: seed, Told: b, Acts: []simcluster.Act{
 			simcluster.UntilAcked,
 			func(s *simcluster.Story) {
+				canFailOpen := func(d *directory.State) bool { return d.Level() >= directory.LevelRelease08 }
+				s.AwaitDirectory("the new cluster reaches feature level 8", canFailOpen)
 				s.PutHook("judge", directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://crm.example.com/ask", Secrets: [][]byte{b.Secret}, WithinMs: int(500 - 200*(seed%2)), FailOpen: seed%2 == 1})
 			},
 			simcluster.BusyChat(5 * time.Second), simcluster.Kill(simcluster.Leader, 50), simcluster.Chat(10 * time.Second), simcluster.Restart, simcluster.Chat(10 * time.Second),
