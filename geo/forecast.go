@@ -45,8 +45,9 @@ type Forecast struct {
 // configuration, or empty for a group that does not exist yet.
 //
 // In the model, a send goes directly to the leader, commits after a round trip to a quorum, and is
-// acknowledged directly. The event reaches each node over the route that NextRelay picks for a new
-// subscription. Disk time, CPU time and packet loss are ignored.
+// acknowledged directly. A distant follower among three voters does not wait for that round trip.
+// The event reaches each node over the route that NextRelay picks for a new subscription.
+// Disk time, CPU time and packet loss are ignored.
 func (f Forecast) Home(p Policy, now Config) Home {
 	h := Home{Region: p.Home}
 	if !p.Allows(p.Home) {
@@ -65,7 +66,7 @@ func (f Forecast) Home(p Policy, now Config) Home {
 		there := s.oneWay(x.Site, s.voters[0])
 		sent = append(sent, sample{there, x.Said})
 		acked = append(acked, sample{2 * there, x.Said})
-		delivered = append(delivered, sample{s.commit + s.arrival(x.Site, NoDuty), x.Heard})
+		delivered = append(delivered, sample{s.arrival(x.Site, NoDuty), x.Heard})
 	}
 	h.Sends, h.Deliveries = percentiles(acked, []sample{{s.commit, 1}}), percentiles(sent, delivered)
 	return h
@@ -78,12 +79,13 @@ type groupModel struct {
 	voters   []Site // reachable voters, leader first
 	replicas []Site // reachable replicas
 	alive    []Site
+	quorum   int
 	commit   time.Duration // from the leader to the voter that completes a quorum, and back
 	relays   map[Site]time.Duration
 }
 
 func (f Forecast) model(p Placement) *groupModel {
-	s := &groupModel{room: f.Room, links: f.Links, relays: map[Site]time.Duration{}}
+	s := &groupModel{room: f.Room, links: f.Links, quorum: quorum(len(p.Voters)), relays: map[Site]time.Duration{}}
 	at := map[string]Site{}
 	for _, n := range f.Nodes {
 		if n.State.Answers() {
@@ -107,7 +109,7 @@ func (f Forecast) model(p Placement) *groupModel {
 	}
 	slices.Sort(trips)
 	if len(trips) > 0 {
-		s.commit = trips[min(len(trips), quorum(len(p.Voters)))-1]
+		s.commit = trips[min(len(trips), s.quorum)-1]
 	}
 	return s
 }
@@ -119,7 +121,19 @@ func (s *groupModel) oneWay(a, b Site) time.Duration {
 	return s.links(a, b).RTT / 2
 }
 
-// arrival returns the time from an event's commit until it reaches a node.
+// distantQuorum is the round trip to a quorum from which a follower among three voters commits what it stores.
+const distantQuorum = 10 * time.Millisecond
+
+// commitWait returns how much longer than the way from the leader it takes until a replica applies an entry.
+func (s *groupModel) commitWait(replica Site) time.Duration {
+	completesQuorum := s.quorum == 2 && slices.Contains(s.voters[1:], replica)
+	if completesQuorum && s.commit >= distantQuorum {
+		return 0
+	}
+	return s.commit
+}
+
+// arrival returns the time from a command's arrival at the leader until its event reaches a node.
 func (s *groupModel) arrival(at Site, duty Duty) time.Duration {
 	if took, ok := s.relays[at]; ok {
 		return took
@@ -127,14 +141,15 @@ func (s *groupModel) arrival(at Site, duty Duty) time.Duration {
 	way := NextRelay(Hop{Self: at, Room: s.room, Replicas: s.replicas, Leader: s.voters[0], Alive: s.alive, Duty: duty, Links: s.links}, Decision{}, time.Time{}).Way
 	switch way.Role {
 	case NoRole: // it holds a replica
-		return s.oneWay(s.voters[0], at)
+		return s.commitWait(at) + s.oneWay(s.voters[0], at)
 	case NearReplica:
-		return s.oneWay(s.voters[0], way.To) + s.oneWay(way.To, at)
+		return s.commitWait(way.To) + s.oneWay(s.voters[0], way.To) + s.oneWay(way.To, at)
 	case RegionRelay:
 		return s.arrival(way.To, RelayDuty) + s.oneWay(way.To, at)
 	}
-	s.relays[at] = way.RTT / 2 // cached, because every node of a region needs its relay's value
-	return way.RTT / 2
+	source := cmp.Or(way.Then, way.To)
+	s.relays[at] = s.commitWait(source) + way.RTT/2 // cached, because every node of a region needs its relay's value
+	return s.relays[at]
 }
 
 // sample is a latency with a weight.
