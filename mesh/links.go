@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +73,10 @@ func (m *Mesh) maintainLink(ctx context.Context, id string) {
 			return
 		}
 		began := time.Now()
-		conn, _, err := m.dial(ctx, p.Addr, m.linkALPN(), id)
+		conn, err := m.dialLink(ctx, view, p)
+		if errors.Is(err, errReturned) {
+			continue
+		}
 		if err != nil {
 			m.log.Debug("link not up", "peer", id, "addr", p.Addr, "err", err)
 			conn = nil
@@ -92,22 +96,45 @@ func (m *Mesh) maintainLink(ctx context.Context, id string) {
 	}
 }
 
+var errReturned = errors.New("the node has returned during the dial")
+
+// dialLink dials a node, and gives up with errReturned if the node returns meanwhile. A handshake with its
+// previous process would otherwise hold up the link until dialTimeout.
+func (m *Mesh) dialLink(ctx context.Context, view *View, p Member) (*quic.Conn, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	m.wg.Go(func() {
+		m.awaitReturn(ctx, view, p)
+		cancel(errReturned)
+	})
+	conn, _, err := m.dial(ctx, p.Addr, m.linkALPN(), p.ID)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	return conn, nil
+}
+
 // pause waits for d, or until the node changes its address or comes back up.
 func (m *Mesh) pause(ctx context.Context, view *View, p Member, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	m.awaitReturn(ctx, view, p)
+}
+
+// awaitReturn waits until the node, which is p in view, changes its address or comes back up.
+func (m *Mesh) awaitReturn(ctx context.Context, view *View, p Member) {
 	for {
 		select {
-		case <-timer.C:
-			return
 		case <-ctx.Done():
 			return
 		case <-view.Next():
 		}
 		view = m.View()
-		if now, _ := view.Member(p.ID); now.Addr != p.Addr || now.State.Here() && !p.State.Here() {
+		now, _ := view.Member(p.ID)
+		if now.Addr != p.Addr || now.State.Here() && !p.State.Here() {
 			return
 		}
+		p = now
 	}
 }
 

@@ -120,6 +120,25 @@ func TestPartition(t *testing.T) {
 	}
 }
 
+// A node is linked as soon as it is known to be back, however far the dial to its previous process has got.
+func TestLinkFollowsReturn(t *testing.T) {
+	for phase := range 7 {
+		synctest.Test(t, func(t *testing.T) {
+			w := newSimCluster(t, simnet.Options{})
+			a, _, c := w.three()
+			c.kill()
+			a.wait(time.Minute, "c failed and unlinked", func(v *View) bool {
+				m, _ := v.Member("c")
+				return m.State == Failed && !m.Linked
+			})
+			time.Sleep(dialTimeout + time.Duration(phase)*time.Second) // the search for a better path has ended too
+			start(t, w.config("c", c.cfg.Advertise, addrB))
+			a.wait(time.Minute, "c alive", is("c", Alive))
+			a.wait(200*time.Millisecond, "c linked", linked("c"))
+		})
+	}
+}
+
 func TestRestartElsewhere(t *testing.T) {
 	for _, id := range []string{"a", "c"} { // the side that dials, and the one that waits
 		synctest.Test(t, func(t *testing.T) {
