@@ -40,15 +40,29 @@ func Better(homes []Home, current string) (region, why string) {
 	})
 	switch {
 	case i < 0:
+		best = quickestAck(eligible, best.total()+minMoveGain)
 		return best.Region, "the room is not allowed to stay in its region, and this is the best alternative"
 	case best.Region == current:
 		return current, "no other region that meets the room's policy is faster"
 	}
 	now := homes[i].total()
 	least := max(minMoveGain, time.Duration(minMoveFraction*float64(now)))
+	justified := now-best.total() >= least
+	if justified {
+		best = quickestAck(eligible, min(best.total()+minMoveGain, now-least))
+	}
 	why = fmt.Sprintf("the sum of p50 and p95 delivery latency is %s in %s and %s in %s", ms(best.total()), best.Region, ms(now), current)
-	if now-best.total() < least {
+	if !justified {
 		return current, fmt.Sprintf("%s; a gain of less than %s does not justify a move", why, ms(least))
 	}
 	return best.Region, why
+}
+
+// quickestAck returns the home that is best if acks count too, among those whose total is within limit. A region
+// whose follower serves the readers can deliver as fast as their own region, but senders wait longer for it.
+func quickestAck(homes []Home, limit time.Duration) Home {
+	near := slices.DeleteFunc(slices.Clone(homes), func(h Home) bool { return h.total() > limit })
+	return slices.MinFunc(near, func(a, b Home) int {
+		return cmp.Or(cmp.Compare(a.Sends.P50+a.total(), b.Sends.P50+b.total()), cmp.Compare(a.Region, b.Region))
+	})
 }

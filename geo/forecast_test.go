@@ -55,6 +55,20 @@ func TestBetter(t *testing.T) {
 	}
 }
 
+// A distant follower serves readers about as fast as a leader in their region, but their sends wait longer.
+func TestBetterPrefersQuickAcks(t *testing.T) {
+	home := func(region string, delivery, ack time.Duration) Home {
+		delivery *= time.Millisecond
+		return Home{Region: region, Deliveries: Took{delivery, delivery}, Sends: Took{P50: ack * time.Millisecond}}
+	}
+	homes := []Home{home("sin", 220, 440), home("fra", 91, 184), home("iad", 92, 92), home("gru", 120, 0)}
+	for _, current := range []string{"sin", "closed"} {
+		if got, why := Better(homes, current); got != "iad" {
+			t.Errorf("from %s: %s, since %s", current, got, why)
+		}
+	}
+}
+
 // In the leader's region, events come from the leader or through another replica.
 func TestForecastWithinARegion(t *testing.T) {
 	links := table("a b 2\na c 2\na d 2\nb c 2\nb d 2\nc d 2")
