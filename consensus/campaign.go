@@ -29,7 +29,8 @@ func (g *group) campaign() {
 	tick := time.NewTicker(campaignInterval)
 	defer tick.Stop()
 	for g.leader() == "" {
-		if g.lossState() == lossNone && g.promise.left() == 0 && g.electable("") && g.leader() == "" {
+		mayCampaign := g.lossState() == lossNone && g.promise.left() == 0
+		if mayCampaign && g.electable("") && g.leader() == "" {
 			ch := make(chan raft.RPCResponse, 1)
 			// If Raft restarts meanwhile, the next iteration retries.
 			_, _ = g.deliver(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header(g.h.cfg.Node)}, RespChan: ch}, ch)

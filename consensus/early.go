@@ -26,7 +26,10 @@ const (
 // Recover, whose caller asserts that the other voters are gone.
 func (h *Host) EarlyTerm(id uint32) (term uint64, ok bool) {
 	g := h.group(id)
-	if g == nil || !g.isDistant() || g.changing.Load() || h.s.stall.stalled() {
+	if g == nil || !g.isDistant() {
+		return 0, false
+	}
+	if g.changing.Load() || h.s.stall.stalled() {
 		return 0, false
 	}
 	r := g.instance()

@@ -119,8 +119,8 @@ func (l *proposer) awaitMoreCommands() {
 // entryDelay returns how much longer the next entry waits for commands. The caller holds mu.
 func (l *proposer) entryDelay() time.Duration {
 	delay := l.commit.delay(l.queueSize(), time.Now())
-	hasSpace := l.bytes < EntryBytes/2
-	if delay == 0 || !hasSpace || l.paused || l.quorumRTT() >= pacingMinRTT { // nextWorker paces distant voters
+	takesMore := l.bytes < EntryBytes/2 && !l.paused
+	if delay == 0 || !takesMore || l.quorumRTT() >= pacingMinRTT { // nextWorker paces distant voters
 		return 0
 	}
 	return delay

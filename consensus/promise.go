@@ -55,7 +55,8 @@ func (g *group) makePromise(leader string, term uint64, length time.Duration) er
 		return nil
 	}
 	p := &g.promise
-	if length = min(length, maxPromise); length > p.stored {
+	length = min(length, maxPromise)
+	if length > p.stored {
 		longest := (length + promiseStep - 1).Truncate(promiseStep)
 		b := g.h.s.db.NewBatch()
 		_ = b.Set(key(tableStable, g.cfg.ID, promiseKey), stableUint64(uint64(longest)), nil)

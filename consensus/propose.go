@@ -230,7 +230,8 @@ func (l *proposer) nextCarriesCommit(b *batch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.commit.expected = min(countUrgent(b.proposals)+l.urgent, fullEntry)
-	return l.urgent > 0 && !l.paused && l.commit.window() > 0 && l.entryDelay() == 0
+	hasNext := l.urgent > 0 && !l.paused
+	return hasNext && l.commit.window() > 0 && l.entryDelay() == 0
 }
 
 // await waits for an entry's outcome. It has a timeout, because Raft may abandon a future when it

@@ -219,7 +219,8 @@ func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
 		b.g.logs.rebase(r)
 	}
 	cut, d := false, b.g.lossState()
-	if resp.Response = b.g.keepPromise(it, c); err == nil && resp.Response == nil {
+	resp.Response = b.g.keepPromise(it, c)
+	if err == nil && resp.Response == nil {
 		resp.Response, cut, err = b.g.filterRequest(d, c)
 	}
 	if err == nil && appends {
@@ -241,14 +242,15 @@ func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
 	if theirs := it.m.GetAppend().GetHistory(); len(theirs) > 0 && answered && err == nil && result.Term == r.Term {
 		b.g.logs.lineage.adopt(theirs)
 	}
-	if answered && err == nil && result.Success && it.expectsResponse() {
+	accepted := answered && err == nil && result.Success
+	if accepted && it.expectsResponse() {
 		b.g.observeCommit(r, it.sentAt())
 		b.g.observeLeader(it.from, r.Term)
 	}
 	if b.g.h.down() == nil {
 		it.respond(b.g.epoch, resp.Response, err, d.mustCatchUp(), cut)
 	}
-	if answered && err == nil && result.Success && it.m.GetAppend().GetCompletesQuorum() {
+	if accepted && it.m.GetAppend().GetCompletesQuorum() {
 		err = b.g.commitStored(it.from.node, r, ch)
 	}
 	return err == nil

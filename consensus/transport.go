@@ -99,7 +99,8 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 	ranges, complete := t.historyFor(p.node, r.Term)
 	promise, sentAt := g.promiseFor(p.node), time.Now()
 	finish := func(reply *wire.AppendEntriesReply, err error) {
-		if promise > 0 && err == nil && reply.Success && reply.Term == r.Term && !reply.Doubtful {
+		accepted := err == nil && reply.Success && reply.Term == r.Term
+		if promise > 0 && accepted && !reply.Doubtful {
 			g.promises.add(p.node, r.Term, sentAt, promise)
 		}
 		done(t.handleReply(p.node, r, to, reply, err))

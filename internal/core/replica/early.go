@@ -83,7 +83,8 @@ func (r *Replicas) showEarly(group uint32, c *room.Command, command []byte, now 
 	err := r.Read(group, func(store consensus.Reader) {
 		// Who may read a new room is not settled before its first event.
 		state, exists := room.Load(store, c.ID)
-		if !exists || state.Encrypted || state.Access == room.Inbox || state.Slow > 0 && behindOwnSend {
+		hasCopies := exists && !state.Encrypted && state.Access != room.Inbox
+		if !hasCopies || state.Slow > 0 && behindOwnSend {
 			return
 		}
 		head = relay.Head{Seq: state.Head, Epoch: room.Epoch(store, c.ID)}

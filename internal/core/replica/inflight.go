@@ -65,7 +65,8 @@ func (f *inFlight) aheadOf(c *room.Command) (a ahead) {
 	earlier := f.rooms[c.ID]
 	// A command that fails is counted in failures before it leaves unlisted, so the order of these matters.
 	unknown := f.unlisted.Load() > 0 || f.resolved.Load() < f.failures.Load()
-	if unknown || f.wider > 0 || f.claims > 0 && c.DependsOnPlacement() || len(earlier) >= maxRoomInFlight {
+	reached := f.wider > 0 || f.claims > 0 && c.DependsOnPlacement()
+	if unknown || reached || len(earlier) >= maxRoomInFlight {
 		return ahead{mayRefuse: true}
 	}
 	for _, l := range earlier {

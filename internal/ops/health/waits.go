@@ -36,7 +36,8 @@ func secondMachineNotes(c *snapshot) (notes []string) {
 // loneLeader returns the only node of a group's home region if it leads the group, and otherwise nil.
 func (c *snapshot) loneLeader(g group) *node {
 	atHome := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.Region != g.home })
-	if g.id == 0 || len(atHome) != 1 || atHome[0].Site || atHome[0].report == nil {
+	isAlone := len(atHome) == 1 && !atHome[0].Site
+	if g.id == 0 || !isAlone || atHome[0].report == nil {
 		return nil
 	}
 	for _, r := range atHome[0].report.Replicas {
