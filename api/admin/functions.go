@@ -20,6 +20,9 @@ const (
 	MaxFunctionInput = 32 << 10
 )
 
+// AllFunctionRooms is the entry of FunctionSpec.Rooms that covers every room. It needs feature level 8.
+const AllFunctionRooms = "*"
+
 // The kinds of a Function.
 const (
 	FunctionJavaScript = "js"
@@ -167,6 +170,7 @@ type FunctionSpec struct {
 	// Hosts lists what fetch may call, in lower case: HOST, HOST:PORT or *.DOMAIN.
 	Hosts []string `json:"hosts,omitempty"`
 	// Rooms lists prefixes of the names of the rooms that trigger the function; none = all.
+	// A function that exports fetch needs at least one, or AllFunctionRooms.
 	Rooms []string `json:"rooms,omitempty"`
 	// A send is refused if beforeSend fails. FailClosed says that this also holds at sites. FailOpen
 	// allows the send on every node, and FailOpenAtSites at sites; both need feature level 8.
@@ -201,6 +205,8 @@ type RollbackFunctionArgs struct {
 	// Version is the one to activate. 0 selects the one before the active version,
 	// so only a call with a number is safe to repeat.
 	Version uint32 `arg:"optional"`
+	// Widen allows a version that has permissions which the active one lacks.
+	Widen bool `arg:"flag=widen"`
 }
 
 // PutFunctionSecretArgs are the arguments of PutFunctionSecret.

@@ -70,6 +70,7 @@ func TestFunctionCommands(t *testing.T) {
 		{"functions logs demo --json", `"text":"check.ts:3:`},
 		{"functions show demo f", "count.js"},
 		{"functions rollback demo f", "version 1 of f is active (beforeSend, onMessage; rooms: all)"},
+		{"functions rollback demo f 2", "!version 2 may call api.example.com"},
 		{"functions list demo", "beforeSend,onMessage"},
 	})
 	if line, err := followed.ReadString('\n'); !strings.Contains(line, "f v2 onCall lobby: check.ts:3:") {

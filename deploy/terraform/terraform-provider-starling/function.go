@@ -60,7 +60,7 @@ func newFunction() resource.Resource {
 				"name":               required("Unique in the app."),
 				"file":               required("The path of a JavaScript or TypeScript file without imports, of a bundle, or of a WASI module. Up to 8 MiB."),
 				"hosts":              optionalSet("What `fetch` may call: `HOST`, `HOST:PORT` or `*.DOMAIN`."),
-				"rooms":              optionalSet("Prefixes of the names of the rooms that trigger the function. Defaults to all rooms."),
+				"rooms":              optionalSet("Prefixes of the names of the rooms that trigger the function, or `*` for all. Defaults to all rooms, but is required if the function receives HTTP requests."),
 				"fail_closed":        failure("Refuses a send if `beforeSend` fails, also at sites."),
 				"fail_open":          failure("Allows a send if `beforeSend` fails. By default it is refused."),
 				"fail_open_at_sites": failure("Like `fail_open`, but only at sites."),

@@ -50,7 +50,10 @@ func TestGitHubExamplePostsOnce(t *testing.T) {
 		defer w.Close()
 		source, err := examples.Files.ReadFile("github.ts")
 		ok(t, err)
-		w.DeploySpec("demo", "github", admin.FunctionSpec{Filename: "github.ts", Source: source, Secrets: map[string]string{"WEBHOOK_SECRET": "right"}})
+		w.DeploySpec("demo", "github", admin.FunctionSpec{
+			Filename: "github.ts", Source: source, Rooms: []string{"lobby"},
+			Secrets: map[string]string{"WEBHOOK_SECRET": "right"},
+		})
 		alice := w.User("alice", 0, 1, 2)
 		w.Post(alice, client.Message{Room: "lobby", Content: "hello"})
 		var posts []string
@@ -96,7 +99,7 @@ func TestFunctionRequestWaitsThroughAFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewFunctionWorld(t, "fra", "iad", "lhr")
 		defer w.Close()
-		w.Deploy("f", receivingFunction)
+		deployReceiver(w, receivingFunction, "lobby")
 		alice := w.User("alice", 0, 1, 2)
 		w.Post(alice, client.Message{Room: "lobby", Content: "hello"})
 		leader, node := leaderOf(w.BotWorld, "lobby"), 0
@@ -163,7 +166,7 @@ func TestFunctionRequestsCountByAddress(t *testing.T) {
 	simcluster.InProduction(t, []string{"fra"}, func(t *testing.T, w *simcluster.FunctionWorld) {
 		_, err := w.Hook("apps.set", "quota", "demo", admin.QuotaFunctionCalls+"=8")
 		ok(t, err)
-		w.Deploy("f", receivingFunction)
+		deployReceiver(w, receivingFunction, "lobby")
 		w.Post(w.User("alice", 0), client.Message{Room: "lobby", Content: "hello"})
 		expectResponse(w, 0, "f/lobby", "", "200 n=1")
 		stranger := w.Backend(w.Key, simcluster.Server, 0) // it keeps its address, and its token is ignored
@@ -187,7 +190,7 @@ func TestFunctionRequestsAtACutSite(t *testing.T) {
 		w := simcluster.NewFunctionWorld(t, "fra")
 		defer w.Close()
 		w.AddSite("plant", 1, "demo")
-		w.Deploy("f", receivingFunction)
+		deployReceiver(w, receivingFunction, "~plant/")
 		w.Post(w.User("alice", 0), client.Message{Room: "~plant/line", Content: "hello"})
 		expectResponse(w, 0, "f/~plant/line", "", "200 n=1", "Webhook-Id", "1")
 		w.CutSite("plant")
@@ -218,7 +221,8 @@ func TestFunctionRollbackToLastLive(t *testing.T) {
 			}
 			_, err := functions.RollbackFunction(t.Context(), request)
 			simcluster.Refuses(t, "a rollback of the first version", err, "not_found/not_found")
-			_, err = functions.DeployFunction(t.Context(), &apiv1.DeployFunctionRequest{Name: "f", Source: receivingFunction})
+			receiver := &apiv1.DeployFunctionRequest{Name: "f", Source: receivingFunction, Rooms: []string{"lobby"}}
+			_, err = functions.DeployFunction(t.Context(), receiver)
 			if (err == nil) != (level == 3) || err != nil && !strings.Contains(err.Error(), "level 3") {
 				t.Errorf("level %d, deploying fetch: %v", level, err)
 			}

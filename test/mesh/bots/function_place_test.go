@@ -62,7 +62,7 @@ func TestFetchStateFollowsItsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewFunctionWorld(t, "fra", "iad", "lhr")
 		defer w.Close()
-		w.Deploy("f", `export default { fetch() { return new Response('ok') } }`)
+		deployReceiver(w, `export default { fetch() { return new Response('ok') } }`, "lobby")
 		w.Post(w.User("alice", 0), client.Message{Room: "lobby", Content: "hello"})
 		region := "iad"
 		if leaderOf(w.BotWorld, "lobby") == "iad-1" {

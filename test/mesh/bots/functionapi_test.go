@@ -80,9 +80,10 @@ func TestAPIManagesFunctions(t *testing.T) {
 		}
 		demo, other, bob := clients[0], clients[1], clients[2]
 		const source = "export const onCall = (n: number, ctx) => [n + 1, ctx.user]"
-		for _, host := range []string{"first.test", "second.test"} {
+		for _, hosts := range [][]string{{"first.test"}, {"first.test", "second.test"}} {
 			_, err := demo.DeployFunction(ctx, &apiv1.DeployFunctionRequest{
-				Name: "next", Filename: "next.ts", Source: source, Hosts: []string{host}, Secrets: []*apiv1.FunctionSecret{{Name: "A", Value: simcluster.StoredSecret}},
+				Name: "next", Filename: "next.ts", Source: source, Hosts: hosts,
+				Secrets: []*apiv1.FunctionSecret{{Name: "A", Value: simcluster.StoredSecret}},
 			})
 			ok(t, err)
 		}

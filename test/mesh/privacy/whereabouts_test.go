@@ -166,7 +166,9 @@ func (w *whereabouts) addFeatures() {
 	w.SetUpMissedMail(20 * time.Second)
 	w.VerifyEmails("odo")
 	w.PutBot(admin.Bot{Name: "clerk"})
-	w.Deploy("notes", copyingFunction)
+	w.DeploySpec("demo", "notes", admin.FunctionSpec{
+		Filename: "notes.js", Source: []byte(copyingFunction), Rooms: []string{admin.AllFunctionRooms},
+	})
 	mira := admin.AdministratorArgs{App: "demo", User: "mira"}
 	ok(w.T, errOf(admin.AddAdministrator.Call(w.T.Context(), w.ServerOf("demo"), mira)))
 }

@@ -78,7 +78,9 @@ func (a *app) deployCommand() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&spec.Hosts, "allow-host", nil, "let ctx.fetch call this HOST, HOST:PORT or *.DOMAIN; repeatable (default: none)")
-	flags.StringArrayVar(&spec.Rooms, "room-prefix", nil, "run only for rooms whose names start with this, except on a schedule; repeatable (default: all rooms)")
+	flags.StringArrayVar(&spec.Rooms, "room-prefix", nil,
+		"run only for rooms whose names start with this, except on a schedule; repeatable; "+
+			"'*' = all, which is the default unless the function receives HTTP requests")
 	flags.BoolVar(&spec.FailClosed, "fail-closed", false, "refuse a send if beforeSend fails, also at sites")
 	flags.BoolVar(&spec.FailOpen, "fail-open", false, "allow a send if beforeSend fails")
 	flags.BoolVar(&spec.FailOpenAtSites, "fail-open-at-sites", false, "like --fail-open, but only at sites")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -100,7 +101,7 @@ func requestPath(appName, function string) string {
 }
 
 func roomsText(prefixes []string) string {
-	if len(prefixes) == 0 {
+	if len(prefixes) == 0 || slices.Contains(prefixes, admin.AllFunctionRooms) {
 		return "all"
 	}
 	return strings.Join(prefixes, "*,") + "*"
@@ -109,16 +110,19 @@ func roomsText(prefixes []string) string {
 func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 func (a *app) rollbackCommand() *cobra.Command {
-	var lastLive bool
+	var lastLive, widen bool
 	cmd := &cobra.Command{
 		Use: "rollback APP NAME [VERSION]", Short: "Activate an earlier version of a function",
 		Long: `Activate an earlier version of a function, with the settings that it was deployed with.
 The default is the version before the active one; --last-live skips versions that were
-rolled back. State and secrets do not change. "functions show" lists the versions.`,
+rolled back. State and secrets do not change. "functions show" lists the versions.
+
+Without --widen, a version is refused if it would add hosts or rooms, start to receive
+HTTP requests, or make beforeSend fail open.`,
 		Example: "  edge-node functions rollback demo poll --last-live\n  edge-node functions rollback demo poll 3",
 		Args:    optionalLast("APP", "NAME", "VERSION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request := admin.RollbackFunctionArgs{App: args[0], Name: args[1]}
+			request := admin.RollbackFunctionArgs{App: args[0], Name: args[1], Widen: widen}
 			if len(args) > 2 {
 				if lastLive {
 					return cli.Usagef("give either VERSION or --last-live, not both")
@@ -140,6 +144,7 @@ rolled back. State and secrets do not change. "functions show" lists the version
 		},
 	}
 	cmd.Flags().BoolVar(&lastLive, "last-live", false, "skip versions that were rolled back")
+	cmd.Flags().BoolVar(&widen, "widen", false, "allow a version with permissions that the active one lacks")
 	return cmd
 }
 

@@ -40,6 +40,11 @@ func (s *Service) newDeployment(a admin.DeployFunctionArgs) (d *deployment, err 
 			return nil, err
 		}
 	}
+	if slices.Contains(a.Spec.Rooms, admin.AllFunctionRooms) {
+		if err := s.cfg.Cluster.Require(directory.LevelRelease08, "the room prefix '*'"); err != nil {
+			return nil, err
+		}
+	}
 	if a.Spec.Upload != "" {
 		if d.source, err = s.uploads.file(a.App, a.Spec.Upload); err != nil {
 			return nil, err
@@ -118,6 +123,10 @@ func (d *deployment) build(ctx context.Context) (err error) {
 		if err := d.s.cfg.Cluster.Require(directory.LevelLifecycle, "a function that receives HTTP requests"); err != nil {
 			return badRequest("%s", wire.AsError(err).Message) // not retryable, because each attempt builds the file
 		}
+		if len(v.Rooms) == 0 {
+			return badRequest("%s receives HTTP requests, whose sender chooses the room: "+
+				"list its rooms with --room-prefix (rooms in the API), or give '*' for all rooms", v.Filename)
+		}
 	}
 	v.Code = peerop.FunctionCode{Kind: string(kind), Hash: hashOf(code), Bytes: len(code)}
 	if size := len(encode(v)); size > maxVersionBytes {
@@ -172,8 +181,7 @@ func (d *deployment) apply(ctx context.Context, doc *document) (*function, error
 
 // admitCheck returns an error if a site would bypass the beforeSend of a version that is to become active.
 func (s *Service) admitCheck(app string, f *function, v version) error {
-	next := (&function{Name: f.Name, Active: v.Number, Versions: []version{v}}).describe()
-	check, ok := sendcheck.OfFunction(&next.Function)
+	check, ok := sendcheck.OfFunction(new(v.describe(f.Name)))
 	if !ok {
 		return nil
 	}

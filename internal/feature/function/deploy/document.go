@@ -95,6 +95,11 @@ func (f *function) describe() admin.FunctionInfo {
 	return info
 }
 
+// describe returns what a function would be with v as its active version.
+func (v *version) describe(name string) admin.Function {
+	return (&function{Name: name, Active: v.Number, Versions: []version{*v}}).describe().Function
+}
+
 func decode(app string, value []byte) (d document, err error) {
 	err = json.Unmarshal(value, &d) // its error could quote a secret
 	switch {

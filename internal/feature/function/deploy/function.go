@@ -26,8 +26,16 @@ func (f *Function) Key() string { return fmt.Sprint(f.Name, "@", f.Created.UnixN
 func (f *Function) Author() string { return AuthorPrefix + f.Name }
 
 // Covers reports whether a room triggers the function.
-func (f *Function) Covers(name string) bool {
-	return len(f.Rooms) == 0 || slices.ContainsFunc(f.Rooms, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+func (f *Function) Covers(name string) bool { return covers(f.Rooms, name) }
+
+func covers(prefixes []string, name string) bool {
+	matches := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return !isLimited(prefixes) || slices.ContainsFunc(prefixes, matches)
+}
+
+// isLimited reports whether a list of room prefixes leaves out any rooms.
+func isLimited(prefixes []string) bool {
+	return len(prefixes) > 0 && !slices.Contains(prefixes, admin.AllFunctionRooms)
 }
 
 // HandlesEvents reports whether the function exports onMessage or onEvent.

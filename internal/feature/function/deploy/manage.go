@@ -115,6 +115,9 @@ func (s *Service) rollback(ctx context.Context, p relay.Peer, a admin.RollbackFu
 					if err := s.admitCheck(a.App, f, *v); err != nil {
 						return err
 					}
+					if err := refuseWider(f.describe().Function, v.describe(f.Name)); err != nil && !a.Widen {
+						return err
+					}
 					f.Active, v.Deployed, v.RolledBack = v.Number, s.now(), false
 					for newer := range i {
 						f.Versions[newer].RolledBack = s.cfg.Cluster.Supports(directory.LevelLifecycle)

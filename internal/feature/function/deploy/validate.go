@@ -87,6 +87,9 @@ func checkSpec(app, name string, spec admin.FunctionSpec) (s settings, err error
 		s.Hosts = append(s.Hosts, strings.ToLower(host))
 	}
 	for _, prefix := range spec.Rooms {
+		if prefix == admin.AllFunctionRooms {
+			continue
+		}
 		if strings.HasSuffix(prefix, "*") {
 			return s, badRequest("invalid room prefix %.80q: it is not a pattern, so leave out the '*'", prefix)
 		}
