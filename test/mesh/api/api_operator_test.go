@@ -26,6 +26,11 @@ func TestAPILooksAfterApps(t *testing.T) {
 		if err != nil || app.Quota.Sends != 7 || app.Quota.FileSize != 9 || app.Quota.Connections != 0 {
 			t.Errorf("the app is %v, %v", app, err)
 		}
+		settings := &apiv1.AppSettings{EditS: new(uint32(60))}
+		app, err = op.UpdateApp(ctx, &apiv1.UpdateAppRequest{App: "shop", Settings: settings})
+		if err != nil || app.Quota.Sends != 7 || app.Quota.FileSize != 9 {
+			t.Errorf("after an update without a quota, the app is %v, %v", app, err)
+		}
 		seesRules(t, op)
 
 		time.Sleep(time.Second) // the change reaches all nodes
