@@ -108,10 +108,43 @@ func (q *search) removedBefore(ctx context.Context, e room.Event, seq, cut uint6
 		message = e.Detail.Target
 	}
 	if message > cut {
-		by, err := q.deletedBy(ctx, e)
-		return by > 0 && by < seq, err
+		if by, err := q.deletedBy(ctx, e); by > 0 || e.Removed == "" || err != nil {
+			return by > 0 && by < seq, err
+		}
+	} else if expired, err := q.expiredBefore(ctx, message, seq); expired || err != nil {
+		return expired, err
 	}
-	// History omits an expired message's state, but each expiry starts where the previous one has ended.
+	// History omits the state of a message that has expired since, so only the log shows its deletion.
+	for after := e.Seq; after+1 < seq; {
+		page, err := q.page(ctx, after, uint32(min(seq-after-1, wire.PageEvents)))
+		if err != nil || len(page.Events) == 0 {
+			return false, err
+		}
+		for _, stored := range page.Events {
+			after = stored.Seq
+			if recalls(stored.Room(), message, e.User) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// recalls reports whether an event deletes a user's message, and not only reactions or settings.
+func recalls(e room.Event, message uint64, user string) bool {
+	d := e.Detail
+	if e.Kind != room.Recall || d == nil {
+		return false
+	}
+	covers := d.Target <= message && message <= max(d.Target, d.Upto)
+	ofMessages := !d.Undo && d.Key == ""
+	ofUser := d.Subject == "" || d.Subject == user
+	return covers && ofMessages && ofUser
+}
+
+// expiredBefore reports whether an expired message did so before seq. Each expiry starts where the
+// previous one has ended, so the first one after seq tells.
+func (q *search) expiredBefore(ctx context.Context, message, seq uint64) (bool, error) {
 	for after := seq; ; {
 		page, err := q.page(ctx, after, wire.PageEvents)
 		if err != nil {

@@ -125,3 +125,34 @@ func quoteExpiredFile(t *testing.T, traced bool) {
 		w.ExpectFile(bob, "team", kept)
 	})
 }
+
+// The messages are deleted, quoted and then expire, all before the store reviews their files.
+func TestExpiryDoesNotHideDeletionFromQuote(t *testing.T) {
+	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
+		bucket := w.UseBucket("fra")
+		w.StartAll()
+		alice, bob := w.Dial("alice", 0), w.Dial("bob", 0)
+		defer simcluster.CloseAll(alice, bob)
+		_, err := alice.Create(t.Context(), "team", client.AccessGroup)
+		ok(t, err)
+		simcluster.Say(t, alice, simcluster.Invitation("team", "bob"))
+		simcluster.Say(t, bob, client.Message{Room: "team", Kind: client.KindJoin})
+		kept, first := w.SendLabeled(alice, "team", "quoted in time")
+		gone, second := w.SendLabeled(alice, "team", "quoted too late")
+		time.Sleep(10 * time.Second)
+		bucket.Down.Store(true) // delays the review
+		simcluster.Say(t, alice, simcluster.Recalling("team", second))
+		simcluster.Say(t, bob, client.Message{Room: "team", Content: kept.ID + " " + gone.ID})
+		simcluster.Say(t, alice, simcluster.Recalling("team", first))
+		keepOne := &client.Detail{Key: room.SettingMessages}
+		simcluster.Say(t, alice, client.Message{Room: "team", Kind: client.KindSet, Content: "1", Detail: keepOne})
+		time.Sleep(11 * time.Minute)
+		bucket.Down.Store(false)
+		for range 2 { // before and after the review
+			time.Sleep(10 * time.Second)
+			w.ExpectNoFile(bob, "team", gone.ID, wire.CodeNotFound, "has no file")
+			w.ExpectFile(bob, "team", kept)
+			time.Sleep(time.Minute)
+		}
+	})
+}
