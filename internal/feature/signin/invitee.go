@@ -61,6 +61,7 @@ type invitee struct {
 
 	ref
 	version    uint64 // the seq of its event; 0 if it is not stored
+	written    int64  // the time of that event, in Unix milliseconds
 	hasInbox   bool
 	inboxEpoch uint64
 	// wasOnline finds users who have signed in with a token, or before there were such records.
@@ -106,6 +107,7 @@ func (s *Service) readInvitee(ctx context.Context, app, user string, linearizabl
 	}
 	seen := page.GetSeen()
 	v.version, v.hasInbox, v.inboxEpoch = e.Seq, page.GetHeadSeq() > 0, page.GetEpoch()
+	v.written = e.CommitTime()
 	v.wasOnline = seen.GetLastMs() > 0 || seen.GetHidden() || seen.GetRoomsOnly()
 	return v, err
 }
@@ -222,6 +224,20 @@ func (s *Service) invitationState(ctx context.Context, app, user, by string) (st
 func (v invitee) hasSignedIn(records []record) bool {
 	isDevice := func(rec record) bool { return rec.Used != 0 }
 	return v.Accepted != "" || v.wasOnline || slices.ContainsFunc(records, isDevice)
+}
+
+// FirstSignIn reports whether anybody is known to have signed in as a user, and when, in Unix milliseconds. A
+// backend's token shows only if its session has reported presence, and its time is 0.
+func (s *Service) FirstSignIn(ctx context.Context, app, user string) (at int64, signedIn bool, _ error) {
+	v, err := s.readInvitee(ctx, app, user, true)
+	if err != nil {
+		return 0, false, err
+	}
+	if v.Accepted != "" {
+		return v.written, true, nil
+	}
+	records, _, err := s.read(ctx, v.ref, true)
+	return 0, v.hasSignedIn(records), err
 }
 
 // hasLinkOnly reports whether an operator has invited an imported user by link, and nobody by mail.

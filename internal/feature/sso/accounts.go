@@ -26,9 +26,13 @@ const proofLife = 5 * time.Minute
 func (s *Service) binds() bool { return s.cfg.Cluster.Supports(directory.LevelRelease05) }
 
 func errTaken(user, subject string) error {
-	return refused("the user ID %.140q belongs to another account at an identity provider. "+
+	return errNeedsTransfer(user, "belongs to another account at an identity provider", subject)
+}
+
+func errNeedsTransfer(user, reason, subject string) error {
+	return refused("the user ID %.140q %s. "+
 		"If it is yours, an operator can run edge-node sso transfer, with your subject %s",
-		user, shellcmd.Format("%s", shellcmd.Flags{fmt.Sprintf("%.300s", subject)}))
+		user, reason, shellcmd.Format("%s", shellcmd.Flags{fmt.Sprintf("%.300s", subject)}))
 }
 
 // identify replaces the claimed user of a login with the one that its account is bound to. It changes nothing.
@@ -62,8 +66,22 @@ func (s *Service) identify(ctx context.Context, app string, p *provider, login *
 		if claimed.excludes(a) {
 			return errTaken(login.User, login.Subject)
 		}
-		return nil
+		return s.checkUnused(ctx, app, p, *login, claimed)
 	})
+}
+
+// checkUnused refuses a user who was never bound, but has signed in by another way. An address or a login name can
+// pass to a successor, so it does not show that this is the same person. A provider never reassigns a subject.
+func (s *Service) checkUnused(ctx context.Context, app string, p *provider, login peerop.Login, b binding) error {
+	if p.UserClaim == "sub" || !b.hasInbox || b.version > 0 {
+		return nil
+	}
+	at, signedIn, err := s.cfg.SignIns.FirstSignIn(ctx, app, login.User)
+	released := uint64(at) < p.Era // by a release of all users
+	if err != nil || !signedIn || released {
+		return err
+	}
+	return errNeedsTransfer(login.User, "belongs to somebody who has signed in by another way", login.Subject)
 }
 
 // proofOf shows that an ordinary node has verified a login. A limited site could make one up.

@@ -207,8 +207,8 @@ func TestSingleSignOnUsersGetNoRecoveryCode(t *testing.T) {
 		d := w.SignInDesk(0)
 		invited, contractor := d.Redeems(d.Invitation("ana", "")), d.Redeems(d.Invitation("cy", ""))
 		earlier := makeRecoveryCode(d, invited)
-		w.configure("demo", admin.SSOSettings{UserClaim: "uid"})
-		login := w.login(0, "1", oidcClaims{"uid": "ana"})
+		w.configure("demo", admin.SSOSettings{})
+		login := w.login(0, "ana", nil)
 		for _, secret := range []string{login.Secret, invited.Secret} {
 			d.Asks("403.*single sign-on", "recovery-code", secret)
 			d.Asks(`200 \{"other_devices":1,"single_sign_on":true\}`, "account", secret)

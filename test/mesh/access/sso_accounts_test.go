@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/room"
 )
@@ -31,6 +32,11 @@ func (w *ssoWorld) expectUser(subject, address, want string) ssoDevice {
 func (w *ssoWorld) expectTaken(subject, address string) {
 	w.T.Helper()
 	w.shows(0, 403, w.authorize(0, ssoChat, subject, withAddress(address)), "sso transfer, with your subject "+subject)
+}
+
+func (w *ssoWorld) expectInUse(subject, address string) {
+	w.T.Helper()
+	w.shows(0, 403, w.authorize(0, ssoChat, subject, withAddress(address)), "has signed in by another way")
 }
 
 func (w *ssoWorld) bind(user, subject string) {
@@ -80,6 +86,43 @@ func TestAccountBelongsToOnePerson(t *testing.T) {
 	})
 }
 
+func TestAddressTakesNoUserWhoHasSignedIn(t *testing.T) {
+	withSSO(t, []string{"fra"}, func(t *testing.T, w *ssoWorld) {
+		const left, byToken, moved = "left@example.com", "token@example.com", "moved@example.com"
+		const invited, suspended, later = "invited@example.com", "suspended@example.com", "later@example.com"
+		desk := w.SignInDesk(0)
+		w.configure("demo", admin.SSOSettings{UserClaim: "email"})
+		desk.Asks("204", "end", desk.Redeems(desk.Invitation(left, "")).Secret)
+		desk.Redeems(desk.Invitation(anaAddress, ""))
+		desk.Redeems(desk.Invitation(moved, ""))
+		desk.Invitation(invited, "")
+		desk.Invitation(suspended, "")
+		w.SetSuspended(suspended, true)
+		session := w.DialForTest(byToken, 0)
+		ok(t, session.Present(client.Presence{Own: client.Online}))
+		time.Sleep(time.Minute)
+		simcluster.CloseAll(session)
+		time.Sleep(time.Minute)
+
+		for _, address := range []string{left, byToken, anaAddress, moved} {
+			w.expectInUse("newcomer", address)
+		}
+		w.shows(0, 403, w.authorize(0, ssoChat, "newcomer", withAddress(suspended)), "suspended")
+		w.expectUser("1", invited, invited)
+		w.bind(anaAddress, "2")
+		w.expectUser("2", anaAddress, anaAddress)
+		w.bind(left, "")
+		w.expectUser("3", left, left)
+
+		simcluster.OperateFirst(w.World, admin.ReleaseAccounts, admin.SSOArgs{App: "demo"})
+		time.Sleep(time.Minute)
+		desk.Redeems(desk.Invitation(later, ""))
+		w.expectUser("4", moved, moved)
+		w.expectUser("5", byToken, byToken)
+		w.expectInUse("newcomer", later)
+	})
+}
+
 // unboundDevice signs in, and leaves the user as release 0.4.0 would.
 func (w *ssoWorld) unboundDevice(subject, address string) ssoDevice {
 	w.T.Helper()
@@ -96,7 +139,7 @@ func TestDormantDeviceTakesNoUser(t *testing.T) {
 		dormant := w.unboundDevice("1", anaAddress)
 		w.expectUser("1", "ana.berg@example.com", "ana.berg@example.com")
 		w.renew(0, 401, dormant)
-		w.expectUser("2", anaAddress, anaAddress)
+		w.expectInUse("2", anaAddress) // and not bound to the device's account
 		w.expectUser("1", "ana.berg@example.com", "ana.berg@example.com")
 	})
 }
