@@ -16,7 +16,7 @@ type SSOSettings struct {
 	// UserClaim holds the user's ID, or the name in the console; "" = sub.
 	UserClaim string `json:"user_claim,omitempty"`
 
-	// NameClaim, HomeClaim, Allow, Everyone and SiteGraceSeconds are for the chat.
+	// NameClaim, HomeClaim, Allow, Everyone and the grace periods are for the chat.
 	NameClaim string `json:"name_claim,omitempty"`
 	HomeClaim string `json:"home_claim,omitempty"`
 	// Allow admits the accounts that match one entry. Everyone admits all accounts, and needs feature level 8.
@@ -25,10 +25,15 @@ type SSOSettings struct {
 	Everyone bool       `json:"everyone,omitzero"`
 	// SiteGraceSeconds is how long a cut-off site relies on the provider's last answer; 0 = 10 days.
 	SiteGraceSeconds uint32 `json:"site_grace_seconds,omitzero"`
+	// OutageGraceSeconds is the same for a provider that does not answer; 0 = DefaultSSOOutageGrace.
+	OutageGraceSeconds uint32 `json:"outage_grace_seconds,omitzero"`
 
 	// Roles are for the console. The first match applies, and a person without one is refused.
 	Roles []SSORole `json:"roles,omitempty"`
 }
+
+// DefaultSSOOutageGrace is the default of SSOSettings.OutageGraceSeconds.
+const DefaultSSOOutageGrace = 4 * 60 * 60
 
 // SSOMatch matches the users whose claim is a value, or a list that contains it.
 type SSOMatch struct {

@@ -12,6 +12,8 @@ type Login struct {
 	// Confirmed is the time of that answer, in Unix ms.
 	Confirmed        int64  `json:"confirmed"`
 	SiteGraceSeconds uint32 `json:"site_grace_seconds"`
+	// OutageGraceSeconds is 0 for the default.
+	OutageGraceSeconds uint32 `json:"outage_grace_seconds,omitzero"`
 	// Refreshed is set once the refresh token has worked.
 	Refreshed bool `json:"refreshed,omitzero"`
 	// Bound is set once User is known to belong to Subject.

@@ -128,6 +128,7 @@ func (s *Service) admit(p *provider, c claims, user, refreshToken string) (_ pee
 	return peerop.Login{
 		Settings: p.ID, Subject: c.text("sub"), RefreshToken: refreshToken, User: user, Name: c.text(p.NameClaim), Home: c.text(p.HomeClaim),
 		Confirmed: s.cfg.Cluster.Clock.Latest().UnixMilli(), SiteGraceSeconds: p.SiteGraceSeconds,
+		OutageGraceSeconds: p.OutageGraceSeconds,
 	}, err
 }
 

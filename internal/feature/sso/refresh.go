@@ -1,6 +1,7 @@
 package sso
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 
 	"golang.org/x/oauth2"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/feature/signin"
 	"github.com/starling-im/starling/internal/peerop"
@@ -23,8 +25,8 @@ import (
 const (
 	// confirmInterval is how long the provider is not asked again.
 	confirmInterval = signin.ConfirmInterval
-	// outageGrace is how long a device gets tokens while the provider does not answer.
-	outageGrace = 24 * time.Hour
+	// homeOutageGrace is how long a device gets tokens while its inbox is cut off, so that no node may ask.
+	homeOutageGrace = 24 * time.Hour
 	// unrefreshableLifetime ends a login for which the provider gave no refresh token.
 	unrefreshableLifetime = 12 * time.Hour
 )
@@ -58,8 +60,9 @@ func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.P
 		if s.validID(e.App, &p.settings) != login.Settings {
 			return none, signin.ErrEnded
 		}
-		login.SiteGraceSeconds = p.SiteGraceSeconds
+		login.SiteGraceSeconds, login.OutageGraceSeconds = p.SiteGraceSeconds, p.OutageGraceSeconds
 	}
+	outageGrace := login.OutageGraceSeconds // the answer below may be an older one that a node has remembered
 	node := s.nodeFor(e.User, room.ID{App: e.App, Room: room.InboxID(e.User)})
 	cutOff := s.cfg.Cluster.InSite(node)
 	if login.RefreshToken == "" && !cutOff && s.age(login) > unrefreshableLifetime {
@@ -76,9 +79,14 @@ func (s *Service) confirm(ctx context.Context, e signin.Exchange) (none signin.P
 			login = next
 		}
 	}
-	grace := outageGrace
-	if cutOff {
+	grace := time.Duration(cmp.Or(outageGrace, admin.DefaultSSOOutageGrace)) * time.Second
+	switch {
+	case cutOff:
 		grace = time.Duration(login.SiteGraceSeconds) * time.Second
+	case login.RefreshToken == "":
+		grace = unrefreshableLifetime
+	case e.ReadOnly:
+		grace = max(grace, homeOutageGrace)
 	}
 	if age := s.age(login); age > max(grace, confirmInterval) {
 		return stored(login), wire.Errorf(wire.CodeUnavailable, "the identity provider has not confirmed this sign-in for %v; it works again once the provider and the user's home are reachable", age.Round(time.Minute))
@@ -182,7 +190,7 @@ type refreshed struct {
 
 func (r *refreshes) of(a peerop.RefreshLoginArgs) *refreshed {
 	same := a
-	same.Login.SiteGraceSeconds = 0 // nodes may differ in it
+	same.Login.SiteGraceSeconds, same.Login.OutageGraceSeconds = 0, 0 // nodes may differ in them
 	key := sha256.Sum256(fmt.Appendf(nil, "%#v", same))
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -248,8 +248,9 @@ func (s *Service) prepareChat(d *settings) error {
 }
 
 func (s *Service) prepareConsole(d *settings) error {
-	if d.NameClaim != "" || d.HomeClaim != "" || !d.lacksRule() || d.SiteGraceSeconds != 0 {
-		return invalid("the console's login has no name claim, home claim, allow rule or site grace period")
+	hasGrace := d.SiteGraceSeconds != 0 || d.OutageGraceSeconds != 0
+	if d.NameClaim+d.HomeClaim != "" || !d.lacksRule() || hasGrace {
+		return invalid("the console's login has no name claim, home claim, allow rule or grace period")
 	}
 	d.AppIDs = map[string]string{}
 	for _, r := range d.Roles {

@@ -106,11 +106,20 @@ func TestSSOFollowsTheProvider(t *testing.T) {
 
 		for _, status := range []int{500, 429, 401, 404} { // none of them is about the user
 			w.provider.change(func() { w.provider.failure = status })
-			w.skip(5 * time.Hour)
+			w.skip(55 * time.Minute)
 			w.renew(0, 200, ana)
 		}
-		w.skip(5 * time.Hour)
+		w.skip(30 * time.Minute)
 		w.renew(0, 503, ana)
+		settings.OutageGraceSeconds = 24 * 60 * 60
+		w.provider.fail("/token", 500)
+		w.configure("demo", settings)
+		w.skip(19 * time.Hour)
+		w.renew(0, 200, ana)
+		w.skip(time.Hour)
+		w.renew(0, 503, ana)
+		settings.OutageGraceSeconds = 0
+		w.provider.fail("", 0)
 		w.provider.change(func() { w.provider.failure = 0 })
 		w.renew(0, 200, ana)
 

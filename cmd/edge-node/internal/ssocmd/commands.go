@@ -2,6 +2,7 @@
 package ssocmd
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"text/tabwriter"
@@ -148,6 +149,8 @@ func (a *app) print(info admin.SSOInfo) error {
 			row("allow", "only the app's existing users (see --allow)")
 		}
 		row("site grace", fmt.Sprintf("%.6gh", float64(info.SiteGraceSeconds)/3600))
+		outageGrace := cmp.Or(info.OutageGraceSeconds, admin.DefaultSSOOutageGrace)
+		row("outage grace", fmt.Sprintf("%.6gh", float64(outageGrace)/3600))
 	}
 	for _, uri := range info.RedirectURIs {
 		row("redirect URI", uri)

@@ -1,6 +1,7 @@
 package ssocmd
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"slices"
@@ -16,8 +17,8 @@ import (
 
 const (
 	maxSecretBytes = 4 << 10
-	minSiteGrace   = 5 * time.Minute
-	maxSiteGrace   = 365 * 24 * time.Hour
+	minGrace       = 5 * time.Minute
+	maxGrace       = 365 * 24 * time.Hour
 )
 
 // allowEveryone is the value of --allow that admits every account of the provider.
@@ -30,6 +31,7 @@ type putFlags struct {
 	public       bool
 	allow, roles []string
 	siteGrace    time.Duration
+	outageGrace  time.Duration
 	keeper       *cli.Keeper
 }
 
@@ -51,8 +53,9 @@ A change of the issuer, client ID, user claim or roles ends the existing sign-in
 			if p.settings.Issuer = args[0]; a.console && !cmd.Flags().Changed("name-claim") {
 				p.settings.NameClaim = ""
 			}
-			if cmd.Flags().Changed("site-grace") && (p.siteGrace < minSiteGrace || p.siteGrace > maxSiteGrace) {
-				return cli.Usagef("invalid --site-grace %v: must be between %v and %v", p.siteGrace, minSiteGrace, maxSiteGrace)
+			err := cmp.Or(checkGrace(cmd, "site-grace", p.siteGrace), checkGrace(cmd, "outage-grace", p.outageGrace))
+			if err != nil {
+				return err
 			}
 			if err := p.complete(a.Stdin); err != nil {
 				return err
@@ -85,6 +88,8 @@ A change of the issuer, client ID, user claim or roles ends the existing sign-in
 	f.StringVar(&p.settings.HomeClaim, "home-claim", "", "chat: claim with the user's site or region")
 	f.StringArrayVar(&p.allow, "allow", nil, "chat: whom to admit, as CLAIM=VALUE or everyone; repeat for alternatives")
 	f.DurationVar(&p.siteGrace, "site-grace", 0, "chat: how long a cut-off site relies on the provider's last answer (default: 240h)")
+	f.DurationVar(&p.outageGrace, "outage-grace", 0,
+		"chat: how long nodes rely on the provider's last answer while it does not respond (default: 4h)")
 	f.StringArrayVar(&p.roles, "role", nil, "console: ROLE[@APP]:CLAIM=VALUE; repeat it, and the first match applies")
 	f.VisitAll(func(flag *pflag.Flag) { cli.Must(cmd.RegisterFlagCompletionFunc(flag.Name, cobra.NoFileCompletions)) })
 	f.BoolVar(&p.public, "public", false, "the client has no secret")
@@ -94,7 +99,16 @@ A change of the issuer, client ID, user claim or roles ends the existing sign-in
 	return cmd
 }
 
-var keptSettings = []string{"scopes", "prompt", "user-claim", "name-claim", "home-claim", "allow", "site-grace", "role"}
+func checkGrace(cmd *cobra.Command, flag string, grace time.Duration) error {
+	if cmd.Flags().Changed(flag) && (grace < minGrace || grace > maxGrace) {
+		return cli.Usagef("invalid --%s %v: must be between %v and %v", flag, grace, minGrace, maxGrace)
+	}
+	return nil
+}
+
+var keptSettings = []string{
+	"scopes", "prompt", "user-claim", "name-claim", "home-claim", "allow", "site-grace", "outage-grace", "role",
+}
 
 // defaultChatScopes are those that a node chooses for a chat without a rule on groups.
 var defaultChatScopes = []string{"openid", "profile", "email", "offline_access"}
@@ -117,6 +131,7 @@ func (p *putFlags) keepStored(stored admin.SSOSettings) {
 	cli.Keep(k, "allow", &s.Allow, stored.Allow)
 	cli.Keep(k, "allow", &s.Everyone, stored.Everyone)
 	cli.Keep(k, "site-grace", &s.SiteGraceSeconds, stored.SiteGraceSeconds)
+	cli.Keep(k, "outage-grace", &s.OutageGraceSeconds, stored.OutageGraceSeconds)
 	cli.Keep(k, "role", &s.Roles, stored.Roles)
 }
 
@@ -126,6 +141,7 @@ func (p *putFlags) complete(stdin io.Reader) error {
 		return cli.Usagef("pass either --secret-file or --public")
 	}
 	p.settings.SiteGraceSeconds = uint32(p.siteGrace.Seconds())
+	p.settings.OutageGraceSeconds = uint32(p.outageGrace.Seconds())
 	for _, text := range p.allow {
 		if text == allowEveryone {
 			p.settings.Everyone = true

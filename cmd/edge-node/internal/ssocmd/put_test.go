@@ -27,6 +27,7 @@ func TestParseRole(t *testing.T) {
 func TestPutKeepsRulesOnlyForTheSameIssuer(t *testing.T) {
 	stored := admin.SSOSettings{
 		Issuer: "https://id.test", ClientID: "chat", Everyone: true, SiteGraceSeconds: 600, Scopes: defaultChatScopes,
+		OutageGraceSeconds: 600,
 	}
 	for _, c := range []struct {
 		issuer string
@@ -49,6 +50,9 @@ func TestPutKeepsRulesOnlyForTheSameIssuer(t *testing.T) {
 		}
 		p.keepStored(stored)
 		s := p.settings
+		if s.OutageGraceSeconds != s.SiteGraceSeconds {
+			t.Errorf("%s: the outage grace is %d, want %d", c.issuer, s.OutageGraceSeconds, s.SiteGraceSeconds)
+		}
 		if got := fmt.Sprintf("%s %v %v %d %v", s.ClientID, s.Everyone, s.Allow, s.SiteGraceSeconds, s.Scopes); got != c.want {
 			t.Errorf("%s with %q: got %q, want %q", c.issuer, c.allow, got, c.want)
 		}
