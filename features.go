@@ -324,7 +324,7 @@ func (a *assembly) buildPush() {
 		Cluster: a.cluster, Access: a.access, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress, Pressure: a.pressure, Online: a.online,
 		Lists: a.lists, Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
-		Email: a.email,
+		Email: a.email, Local: a.local,
 	})
 	add(a, a.push)
 }

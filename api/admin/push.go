@@ -189,7 +189,7 @@ type PushDevice struct {
 	Address      string `json:"address,omitempty"`
 	RegisteredMs int64  `json:"registered_ms"`
 	// Incomplete means that an exclusive registration has not reached all users yet. The node keeps
-	// trying for an hour.
+	// trying until it has.
 	Incomplete bool `json:"incomplete,omitzero"`
 	// ThreadBadge means that the badge counts unread thread replies.
 	ThreadBadge bool `json:"thread_badge,omitzero"`

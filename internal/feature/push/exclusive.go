@@ -8,19 +8,14 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
 
-const (
-	// releaseTimeout limits one attempt to remove an address from all groups.
-	releaseTimeout = 2 * time.Second
-	// A node retries at most maxReleases exclusive registrations, each for releaseLifetime.
-	maxReleases, releaseLifetime = 1024, time.Hour
-)
+// releaseTimeout limits one attempt to remove an address from all groups.
+const releaseTimeout = 2 * time.Second
 
 func (r registration) releaseArgs() peerop.ReleaseDeviceArgs {
 	return peerop.ReleaseDeviceArgs{App: r.app, Address: r.key.addressHash(r.device), Keep: r.user}
@@ -29,61 +24,25 @@ func (r registration) releaseArgs() peerop.ReleaseDeviceArgs {
 // takeOver removes a device's address from all other users, and returns the groups that have not responded.
 // That is no error, so that one offline site does not fail every sign-in.
 func (s *Service) takeOver(ctx context.Context, r registration) (unreached []uint32, incomplete bool) {
-	state, groups := s.cfg.Cluster.State(), s.cfg.Cluster.GroupsOf(r.app)
-	own, _ := state.Site(s.cfg.Cluster.Region)
-	if own.Limited { // it may not ask for the devices of others
-		groups = slices.DeleteFunc(groups, func(group uint32) bool {
-			site, _ := state.SiteOfGroup(group)
-			return site.Name != own.Name
-		})
-	}
-	unreached = s.release(ctx, groups, r.releaseArgs())
-	return unreached, own.Limited || len(unreached) > 0
+	own, _ := s.cfg.Cluster.State().Site(s.cfg.Cluster.Region)
+	unreached, incomplete = s.release(ctx, s.releaseGroups(r.app), r.releaseArgs())
+	return unreached, own.Limited || incomplete
 }
 
-// continueTakeOver retries the groups that takeOver has not reached, in the background. It skips unchanged
-// registrations, whose daily renewals would fill all slots while a site is offline.
-func (s *Service) continueTakeOver(r registration, groups []uint32) {
-	if len(groups) == 0 || r.unchanged {
-		return
-	}
-	if s.releasing.Add(1) > maxReleases {
-		s.releasing.Add(-1)
-		return
-	}
-	args := r.releaseArgs()
-	args.BeforeMs = r.device.Registered.UnixMilli()
-	retries, cancel := s.cfg.Cluster.WithApp(s.cfg.Tasks.Context(), r.app)
-	s.cfg.Tasks.Go(func() {
-		defer s.releasing.Add(-1)
-		defer cancel()
-		s.retryRelease(retries, groups, args, r.key, r.device)
+// releaseGroups returns the groups in which this node can remove an address.
+func (s *Service) releaseGroups(app string) []uint32 {
+	state := s.cfg.Cluster.State()
+	own, _ := state.Site(s.cfg.Cluster.Region)
+	return slices.DeleteFunc(s.cfg.Cluster.GroupsOf(app), func(group uint32) bool {
+		site, _ := state.SiteOfGroup(group)
+		return own.Limited && site.Name != own.Name // it may not ask for the devices of others
 	})
 }
 
-// retryRelease repeats release while the user still has the device.
-func (s *Service) retryRelease(ctx context.Context, groups []uint32, args peerop.ReleaseDeviceArgs, key deviceKey, d device) {
-	ctx, cancel := context.WithTimeout(ctx, releaseLifetime)
-	defer cancel()
-	for attempt := 0; len(groups) > 0; attempt++ {
-		if backoff.Sleep(ctx, backoff.Exponential(time.Second, time.Minute, attempt)); ctx.Err() != nil {
-			return
-		}
-		read, cancel := context.WithTimeout(ctx, releaseTimeout)
-		devices, err := s.devices(read, args.App, args.Keep, key)
-		cancel()
-		switch {
-		case err != nil:
-		case !slices.ContainsFunc(devices, d.sameAddress):
-			return
-		default:
-			groups = s.release(ctx, groups, args)
-		}
-	}
-}
-
-// release asks the leaders of groups to remove an address, and returns the groups that failed.
-func (s *Service) release(ctx context.Context, groups []uint32, args peerop.ReleaseDeviceArgs) (failed []uint32) {
+// release asks the leaders of groups to remove an address, and returns the groups that are worth asking again.
+func (s *Service) release(
+	ctx context.Context, groups []uint32, args peerop.ReleaseDeviceArgs,
+) (failed []uint32, incomplete bool) {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -95,12 +54,15 @@ func (s *Service) release(ctx context.Context, groups []uint32, args peerop.Rele
 			if _, err := query.CallLeader(ctx, s.cfg.Registry, group, peerop.ReleaseDevice, args); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
-				failed = append(failed, group)
+				incomplete = true
+				if wire.Code(err) != wire.CodeTooMany { // a group that is too large to index stays so
+					failed = append(failed, group)
+				}
 			}
 		})
 	}
 	calls.Wait()
-	return failed
+	return failed, incomplete
 }
 
 // releaseInGroup handles peerop.ReleaseDevice.

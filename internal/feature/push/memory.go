@@ -83,8 +83,11 @@ func (m *memory) dropIf(match func(*inboxState) bool) {
 	maps.DeleteFunc(m.inboxes, func(_ consumer.Key, st *inboxState) bool { return match(st) })
 }
 
-// Run limits the memory until ctx ends.
+// Run limits the memory, and completes exclusive registrations, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	var releases sync.WaitGroup
+	defer releases.Wait()
+	releases.Go(func() { s.runReleases(ctx) })
 	for tick := time.Tick(sweepInterval); ; {
 		select {
 		case now := <-tick:

@@ -154,7 +154,9 @@ func (s *Service) store(ctx context.Context, r registration) (incomplete bool, e
 	if r.exclusive {
 		var unreached []uint32
 		unreached, incomplete = s.takeOver(ctx, r)
-		defer s.continueTakeOver(r, unreached) // after the write, because it ends if the user lacks the device
+		if err := s.queueRelease(r, unreached); err != nil {
+			return false, err
+		}
 	}
 	if r.repeats {
 		return incomplete, nil

@@ -51,9 +51,8 @@ func TestAnEqualRegistrationIsRenewedDaily(t *testing.T) {
 }
 
 func TestAnUnchangedRegistrationTakesNoRetrySlot(t *testing.T) {
-	s := &Service{}
-	s.continueTakeOver(registration{app: "demo", user: "bob", unchanged: true}, []uint32{2})
-	if n := s.releasing.Load(); n != 0 {
-		t.Errorf("%d retries are running", n)
+	s := &Service{} // without a local store, it could queue nothing
+	if err := s.queueRelease(registration{app: "demo", user: "bob", unchanged: true}, []uint32{2}); err != nil {
+		t.Error(err)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/conversations"
 	"github.com/starling-im/starling/internal/feature/email"
+	"github.com/starling-im/starling/internal/feature/home/localstore"
 	"github.com/starling-im/starling/internal/feature/online"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push/announce"
@@ -61,6 +62,7 @@ type Config struct {
 	Failures  *failures.Tracker
 	Log       *slog.Logger
 
+	Local    *localstore.Store
 	Setup    *setup.Service
 	Email    *email.Service
 	Profiles *profile.Service
@@ -93,7 +95,6 @@ type Service struct {
 	badTokens  badTokens
 	results    resultLog
 	addresses  addressIndexes
-	releasing  atomic.Int64                 // exclusive registrations that are being retried
 	requests   map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
 
 	gains    tasks.Batches[appGroup, string]

@@ -57,6 +57,45 @@ func TestExclusiveDevice(t *testing.T) {
 	})
 }
 
+// Phones change hands on both sides of a cut uplink, and all nodes restart before it is back.
+func TestTakeOverOutlastsOutageAndRestart(t *testing.T) {
+	simcluster.InPushWorld(t, []string{"fra"}, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		box := w.AddSite("plant", 1, "demo")[0]
+		w.SignInDesk(0).Invitation("alice", "plant") // makes the site her home
+		time.Sleep(30 * time.Second)
+		phone, returned := w.Device("alice", push.FCM), w.Device("alice", push.APNs)
+		tablet := w.Device("bob", push.WebPush)
+		w.CutSite("plant")
+		time.Sleep(2 * time.Minute)
+		registerAt := func(node, user, name string, d push.Device) {
+			t.Helper()
+			args := admin.RegisterPushArgs{Device: name, Registration: pushtest.Registration(d)}
+			caller := w.Nodes[node].Node.Parts.Registry.As(relay.Peer{App: "demo", User: user})
+			if got, err := admin.RegisterPush.Call(t.Context(), caller, args); err != nil || !got.Incomplete {
+				t.Fatalf("%s registers at %s: %+v, %v", user, node, got, err)
+			}
+		}
+		registerAt("fra-1", "bob", "phone", phone)
+		registerAt(box, "alice", "tablet", tablet)
+		registerAt("fra-1", "bob", "borrowed", returned)
+		time.Sleep(time.Minute)
+		registerAt(box, "alice", "again", returned) // the later registration wins
+
+		simcluster.CloseAll(w.Clients...)
+		w.StopAll()
+		time.Sleep(2 * time.Hour)
+		w.Net.Heal()
+		w.Start("fra-1")
+		w.Start(box)
+		time.Sleep(2 * time.Minute)
+		w.ExpectDevices("alice", "again", "tablet")
+		w.ExpectDevices("bob", "phone")
+		if calls := w.PeerCalls(func() { time.Sleep(time.Minute) })[peerop.ReleaseDevice.Name]; calls > 0 {
+			t.Errorf("the nodes still make %d requests", calls)
+		}
+	})
+}
+
 func TestRegistrationIsExclusiveByDefault(t *testing.T) {
 	simcluster.InPushWorld(t, simcluster.OnePushNode, nil, func(t *testing.T, w *simcluster.PushWorld) {
 		phone := w.Device("alice", push.FCM)

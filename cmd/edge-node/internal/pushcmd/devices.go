@@ -69,7 +69,7 @@ themselves, through an SDK.`,
 			case a.JSON:
 				return a.PrintJSON(d)
 			case d.Incomplete:
-				cmd.PrintErrln("Some users could not be checked for this address yet. The node keeps trying for an hour.")
+				cmd.PrintErrln("Some users could not be checked for this address yet. The node keeps trying.")
 			}
 			return a.printDevices(d)
 		},

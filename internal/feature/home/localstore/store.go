@@ -51,6 +51,7 @@ const (
 	ProfileChanges Kind = 'P'
 	HomeClaim      Kind = 'H'
 	SignOut        Kind = 'S'
+	PushReleases   Kind = 'R'
 )
 
 func (k Kind) isCopy() bool { return k >= 'a' }
