@@ -360,6 +360,8 @@ func (a *assembly) buildStreams() {
 		Policy:     func(app string) (streams.Preview, bool) { return a.webhooks.StreamPolicy(app) },
 		Account:    func(user string) (string, bool) { return a.usage.Users().Account(user) },
 		MaxPerUser: func(app string) int { return a.usage.Users().MaxStreams(app) },
+
+		FanOutCounter: func(app string) streams.FanOutCounter { return a.usage.StreamCounter(app) },
 	}))
 }
 

@@ -73,7 +73,7 @@ func (s *Session) streamTarget(app, name, actAs string) (id room.ID, user string
 
 // append serves an Append. Offsets make the order of concurrent appends irrelevant.
 func (s *Session) append(frameID uint64, a *wire.Append) {
-	if err := s.admitAppend(); err != nil {
+	if err := s.admitAppend(a); err != nil {
 		s.replyError(frameID, err)
 		return
 	}
@@ -102,7 +102,11 @@ func (s *Session) append(frameID uint64, a *wire.Append) {
 	})
 }
 
-func (s *Session) admitAppend() error {
+func (s *Session) admitAppend(a *wire.Append) error {
+	hasText := a.Text != "" || a.Reasoning != "" // an append without text only keeps the message open
+	if _, overEgress := s.cfg.Account.limitsOf(s.cfg.Peer.Reader()); overEgress != nil && hasText {
+		return overEgress
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	streams, err := s.useStreams()

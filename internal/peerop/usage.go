@@ -74,9 +74,16 @@ type Demand struct {
 	Readers UserRates `json:"readers,omitempty"`
 	// Authors is like Readers, by the user whose events were delivered.
 	Authors UserRates `json:"authors,omitempty"`
+	// SiteAuthors replaces Authors for the deliveries at a site that reports rarely.
+	SiteAuthors UserRates `json:"site_authors,omitempty"`
 	// EventOwners and FileOwners are the heaviest users' parts of Stored and Files, if the app has that quota.
 	EventOwners UserRates `json:"event_owners,omitempty"`
 	FileOwners  UserRates `json:"file_owners,omitempty"`
+	// StoredByGroup and FilesByNode are the parts of Stored and Files, if the app has that quota.
+	StoredByGroup map[uint32]uint64 `json:"stored_by_group,omitempty"`
+	FilesByNode   map[string]uint64 `json:"files_by_node,omitempty"`
+	// FilesUnknown is set if a node has yet to measure its files.
+	FilesUnknown bool `json:"files_unknown,omitzero"`
 }
 
 // UserRates holds rates or stored amounts by UserUse.Account.

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -20,6 +21,7 @@ type position struct {
 type feed struct {
 	// interval is the least time between two flushes that send new text.
 	interval time.Duration
+	author   atomic.Pointer[string] // see setAuthor
 
 	mu              sync.Mutex
 	attempt         uint32

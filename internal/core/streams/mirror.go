@@ -18,7 +18,9 @@ type mirror struct {
 }
 
 // readMirror attaches a reader to the mirror of a message, and starts the mirror if needed.
-func (s *Service) readMirror(id room.StreamID, to destination, from *wire.ReadStream, reader relay.StreamReader) (stop func(), err error) {
+func (s *Service) readMirror(
+	id room.StreamID, to destination, from *wire.ReadStream, reader relay.StreamReader, count FanOutCounter,
+) (stop func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := s.mirrors[id]
@@ -34,8 +36,11 @@ func (s *Service) readMirror(id room.StreamID, to destination, from *wire.ReadSt
 		s.mirrors[id] = m
 		request := &wire.ReadStream{App: id.App, Room: id.Room, Seq: id.Seq}
 		m.frameID = link.Call(&wire.Frame{Body: &wire.Frame_ReadStream{ReadStream: request}}, func(f *wire.Frame, err error) { s.receive(m, f.GetDelta(), err) })
+		if count != nil {
+			s.cfg.Tasks.Go(func() { s.findAuthor(m) })
+		}
 	}
-	return m.feed.attach(from, reader), nil
+	return m.feed.attachCounted(from, reader, count), nil
 }
 
 // receive handles one response of the source.

@@ -61,6 +61,8 @@ type Config struct {
 	// Account returns the name under which a user's open messages count, and MaxPerUser their limit.
 	Account    func(user string) (name string, guest bool)
 	MaxPerUser func(app string) int
+	// FanOutCounter returns nil for an app whose deliveries need not be attributed.
+	FanOutCounter func(app string) FanOutCounter
 }
 
 // Service serves the streamed messages of a node. It implements relay.Streams.
@@ -158,8 +160,12 @@ func (s *Service) Read(ctx context.Context, id room.ID, from *wire.ReadStream, r
 		return nil, err
 	}
 	message := room.StreamID{ID: id, Seq: from.Seq}
+	var count FanOutCounter
+	if !forwarded {
+		count = s.cfg.FanOutCounter(id.App)
+	}
 	if to.remote {
-		return s.readMirror(message, to, from, reader)
+		return s.readMirror(message, to, from, reader, count)
 	}
 	src, _, err := s.source(ctx, message, 0, false)
 	if err != nil {
@@ -169,7 +175,7 @@ func (s *Service) Read(ctx context.Context, id room.ID, from *wire.ReadStream, r
 		reader.End(nil)
 		return func() {}, nil
 	}
-	return src.feed.attach(from, reader), nil
+	return src.feed.attachCounted(from, reader, count), nil
 }
 
 // destination is the leader of a room's group.

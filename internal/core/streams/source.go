@@ -120,6 +120,7 @@ func (s *Service) register(id room.StreamID, group uint32, state room.StreamedMe
 func (s *Service) newSource(id room.StreamID, group uint32, state room.StreamedMessage) *source {
 	src := &source{id: id, group: group, author: state.User, policy: s.cfg.Policy, state: state, active: time.Now()}
 	src.feed.interval, src.feed.attempt = wire.DeltaInterval, state.Attempt
+	src.feed.setAuthor(state.User, state.Subject)
 	return src
 }
 

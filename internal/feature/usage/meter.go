@@ -126,7 +126,6 @@ func (m *Meter) AdmitMessage(id room.ID, user string) (done func(error), err err
 }
 
 // CountFanOut attributes the deliveries of an event to its author. It is relay.HubConfig.Queued.
-// Ephemeral messages and streamed text are not events, so they are not attributed to their author.
 func (m *Meter) CountFanOut(id room.ID, event []byte, clients int) {
 	if m.quota(id.App).Egress == 0 {
 		return
@@ -134,6 +133,16 @@ func (m *Meter) CountFanOut(id room.ID, event []byte, clients int) {
 	if e, err := wire.DecodeEvent(event); err == nil && id.Room != room.InboxID(e.User) { // others cause an inbox's events
 		m.account(id.App).shares.add(e.User, userUse{authored: clients * (len(event) + framingBytes)})
 	}
+}
+
+// StreamCounter returns a function that attributes the deliveries of streamed text to its author, or nil if
+// the app has no egress quota.
+func (m *Meter) StreamCounter(app string) func(author string, bytes int) {
+	if m.quota(app).Egress == 0 {
+		return nil
+	}
+	shares := &m.account(app).shares
+	return func(author string, bytes int) { shares.add(author, userUse{authored: bytes + framingBytes}) }
 }
 
 // CountAPICall counts one call of the HTTP API.
@@ -226,12 +235,14 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 			})
 		}
 	}
-	for app, size := range m.storedLocked(m.cfg.Replicas.Led()) {
+	led := m.cfg.Replicas.Led()
+	for app, size := range m.storedLocked(led) {
 		d := demand[app]
 		d.Stored, d.Files = size.events, size.fileBytes
 		d.EventOwners, d.FileOwners = m.ownersLocked(app, size)
 		demand[app] = d
 	}
+	m.addSizePartsLocked(demand, led)
 	m.addDailyDemandLocked(demand)
 	return demand
 }

@@ -126,6 +126,9 @@ func (m *Meter) shareQuotas(ctx context.Context, local map[string]peerop.Demand)
 	if total == nil {
 		return // the limits of a second ago are close enough
 	}
+	if !m.cfg.Cluster.BeyondUplink(coordinator) {
+		m.keepLastSizes(total) // a new coordinator may not know them
+	}
 	elapsed := m.quotas.setTotal(total)
 	for app, own := range local {
 		quota, nodes := m.quota(app), max(total[app].Nodes, len(m.cfg.Cluster.Serving(alive, app)))
@@ -192,15 +195,20 @@ func (q *quotaState) aggregate(node string, apps map[string]peerop.Demand) map[s
 			sum.Egress += d.Egress
 			sum.Stored += d.Stored
 			sum.Files += d.Files
+			sum.StoredByGroup = addParts(sum.StoredByGroup, d.StoredByGroup)
+			sum.FilesByNode = addParts(sum.FilesByNode, d.FilesByNode)
+			sum.FilesUnknown = sum.FilesUnknown || d.FilesUnknown
 			sum.Daily = mergeDaily(sum.Daily, apps[app].Daily, d.Daily)
 			sum.Senders, sum.Readers = addRates(sum.Senders, d.Senders, 1), addRates(sum.Readers, d.Readers, 1)
 			sum.Authors = addRates(sum.Authors, d.Authors, 1)
+			sum.SiteAuthors = addRates(sum.SiteAuthors, d.SiteAuthors, 1)
 			sum.EventOwners, sum.FileOwners = addRates(sum.EventOwners, d.EventOwners, 1), addRates(sum.FileOwners, d.FileOwners, 1)
 			total[app] = sum
 		}
 	}
 	for app, sum := range total {
 		sum.Senders, sum.Readers, sum.Authors = heaviest(sum.Senders), heaviest(sum.Readers), heaviest(sum.Authors)
+		sum.SiteAuthors = heaviest(sum.SiteAuthors)
 		sum.EventOwners, sum.FileOwners = heaviest(sum.EventOwners), heaviest(sum.FileOwners)
 		total[app] = sum
 	}

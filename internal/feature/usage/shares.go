@@ -27,6 +27,9 @@ const (
 	// authorGrace is how long events may follow once their author is refused. Later ones come from the
 	// backend or a bot, which only the app's debt can stop.
 	authorGrace = 2500 * time.Millisecond
+	// siteAuthorGrace is authorGrace for the deliveries at a site. One report starts the debt, the next has
+	// the events that were sent until then, and each applies until the following one.
+	siteAuthorGrace = 3 * siteChangeInterval
 )
 
 // shares implements relay.UserShares for one app. Nodes report their heaviest users with their
@@ -178,12 +181,15 @@ func (s *shares) chargeEgress(limit float64, total peerop.Demand, elapsed time.D
 	}
 	// Debtors repay from what the app leaves unused, and slowly even if that is nothing.
 	repaid := max(limit-total.Egress, limit/userShare) * elapsed.Seconds() / float64(max(1, len(s.debts)))
-	authors := maps.Clone(total.Authors)
+	authors, siteAuthors := maps.Clone(total.Authors), maps.Clone(total.SiteAuthors)
 	for account, d := range s.debts {
 		if d.bytes, d.age = d.bytes-repaid, d.age+elapsed; d.bytes <= 0 {
 			delete(s.debts, account)
 		} else if d.age > authorGrace {
 			delete(authors, account)
+			if d.age > siteAuthorGrace {
+				delete(siteAuthors, account)
+			}
 		}
 	}
 	charge := func(rates peerop.UserRates, asReader bool) {
@@ -197,7 +203,7 @@ func (s *shares) chargeEgress(limit float64, total peerop.Demand, elapsed time.D
 			}
 		}
 	}
-	charge(authors, false)
+	charge(addRates(authors, siteAuthors, 1), false)
 	charge(total.Readers, true)
 	return total.Egress
 }

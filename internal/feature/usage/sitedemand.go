@@ -31,6 +31,7 @@ type siteReport struct {
 
 	egress  map[string]float64          // by app, the sum of the samples since then
 	readers map[string]peerop.UserRates // likewise
+	authors map[string]peerop.UserRates // likewise
 	samples int
 }
 
@@ -39,6 +40,7 @@ type siteReport struct {
 func (r *siteReport) average(local map[string]peerop.Demand) map[string]peerop.Demand {
 	if r.samples++; r.egress == nil {
 		r.egress, r.readers = map[string]float64{}, map[string]peerop.UserRates{}
+		r.authors = map[string]peerop.UserRates{}
 	}
 	mean := maps.Clone(local)
 	for app, d := range local {
@@ -46,7 +48,8 @@ func (r *siteReport) average(local map[string]peerop.Demand) map[string]peerop.D
 		d.Egress = r.egress[app] / float64(r.samples)
 		r.readers[app] = heaviest(addRates(r.readers[app], d.Readers, 1))
 		d.Readers = addRates(nil, r.readers[app], 1/float64(r.samples))
-		d.Authors = nil // a report outlasts authorGrace
+		r.authors[app] = heaviest(addRates(r.authors[app], d.Authors, 1))
+		d.Authors, d.SiteAuthors = nil, addRates(nil, r.authors[app], 1/float64(r.samples))
 		mean[app] = d
 	}
 	return mean
@@ -83,7 +86,8 @@ func (r *siteReport) estimate(local map[string]peerop.Demand) map[string]peerop.
 		sum.Refused += now.Refused - was.Refused
 		sum.Sends += now.Sends - was.Sends
 		sum.Senders = addRates(addRates(maps.Clone(sum.Senders), was.Senders, -1), now.Senders, 1)
-		sum.Egress, sum.Readers, sum.Authors = now.Egress, now.Readers, now.Authors // the other nodes' sample holds for one second only
+		sum.Egress, sum.Readers = now.Egress, now.Readers // the other nodes' sample holds for one second only
+		sum.Authors, sum.SiteAuthors = nil, now.Authors
 		sum.Stored += now.Stored - was.Stored
 		sum.Files += now.Files - was.Files
 		total[app] = sum
@@ -116,10 +120,13 @@ func (m *Meter) exchangeDemand(ctx context.Context, coordinator string, local ma
 // serveDemand handles peerop.ReportDemand. A site gets the daily use of all other nodes as one number.
 func (m *Meter) serveDemand(_ context.Context, p relay.Peer, a peerop.ReportDemandArgs) (map[string]peerop.Demand, error) {
 	total := m.quotas.aggregate(p.Node, a.Apps)
+	m.keepLastSizes(total)
 	if !m.cfg.Cluster.BeyondUplink(p.Node) {
 		return total, nil
 	}
-	for _, sum := range total {
+	for app, sum := range total {
+		sum.StoredByGroup, sum.FilesByNode = nil, nil // they name other sites
+		total[app] = sum
 		for name, use := range sum.Daily {
 			var others uint64
 			for _, n := range use.ByNode {
