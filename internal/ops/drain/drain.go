@@ -135,6 +135,7 @@ func (d *Drainer) Run(ctx context.Context) error {
 		return nil
 	}
 	d.awaitQuorums(ctx)
+	d.awaitLinks(ctx)
 	d.setStage(admin.StageClients)
 	d.sessions.redirectAll(d.goaway)
 	d.awaitClients(ctx)

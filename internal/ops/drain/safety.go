@@ -40,15 +40,20 @@ func (d *Drainer) isAvailable(node string) bool {
 	return c.Reachable(node) && !c.Draining(node) && !c.State().IsRevoked(node)
 }
 
-// checkDrain returns an error if a group would lose its quorum without this node's vote or links.
-func (d *Drainer) checkDrain(ctx context.Context) error {
-	c, voters := d.cluster, map[uint32][]string{}
-	for _, g := range c.AllGroups() {
+func (d *Drainer) votersByGroup() map[uint32][]string {
+	voters := map[uint32][]string{}
+	for _, g := range d.cluster.AllGroups() {
 		voters[g.ID] = g.Replicas().Voters
 	}
+	return voters
+}
+
+// checkDrain returns an error if a group would lose its quorum without this node's vote or links.
+func (d *Drainer) checkDrain(ctx context.Context) error {
+	c := d.cluster
 	// The votes come last, because another node may start to drain while the links are gathered.
 	if len(d.dependentGroups()) == 0 {
-		if err := d.checkLinks(ctx, c.Node, voters); err != nil {
+		if err := d.checkLinks(ctx, c.Node, d.votersByGroup()); err != nil {
 			return err
 		}
 	}
