@@ -136,6 +136,9 @@ func (r *restoration) restoreApps(ctx context.Context, a *Archive, m *Manifest) 
 		if err := r.mergeStore(ctx, app, false); err != nil {
 			return err
 		}
+		if err := r.mergeKnowledge(ctx, a, m, existing[app.Name]); err != nil {
+			return fmt.Errorf("cannot restore the knowledge bases of app %s: %w", app.Name, err)
+		}
 		r.done.Settings[len(r.done.Settings)-1].Items, app.store = append(result.Items, app.report...), nil
 		if result.Action == admin.AppCreated || result.Action == admin.AppAdopted || appmerge.Same(app.identity(), existing[app.Name]) {
 			app.erased = r.erasedUsers(app.Name)

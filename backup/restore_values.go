@@ -71,28 +71,37 @@ func (r *restoration) conflictingStore(ctx context.Context, a *Archive, m *Manif
 	if _, err := call(ctx, r.caller, admin.RestoreValue, admin.RestoreValueArgs{App: id.App}); wire.Code(err) == wire.CodeNotFound {
 		return nil, nil // an earlier release
 	}
-	wanted, err := a.objectsOf(ctx, m, func(other room.ID) bool { return other == id })
-	if err != nil {
-		return nil, err
-	}
 	store := &archivedStore{chunks: map[string]string{}}
-	err = a.scan(ctx, m, wanted, func(p dataObject) error {
-		for _, part := range p.parts {
-			if (room.ID{App: part.App, Room: part.Room}) != id || !archived.in(p.layer) {
-				continue
-			}
-			for _, b := range part.Events {
-				if e, err := wire.DecodeEvent(b); err == nil && e.Kind == wire.Kind_KIND_MESSAGE {
-					store.add(e)
-				}
-			}
+	err = r.readRoom(ctx, a, m, id, func(e *wire.Event) {
+		if e.Kind == wire.Kind_KIND_MESSAGE {
+			store.add(e)
 		}
-		return p.err
 	})
 	if isDamaged(err) || err == nil && store.index.Entries == nil {
 		return nil, nil // the import reports the room
 	}
 	return store, err
+}
+
+// readRoom passes the events of one room in a backup to each, in order.
+func (r *restoration) readRoom(ctx context.Context, a *Archive, m *Manifest, id room.ID, each func(*wire.Event)) error {
+	wanted, err := a.objectsOf(ctx, m, func(other room.ID) bool { return other == id })
+	if err != nil {
+		return err
+	}
+	return a.scan(ctx, m, wanted, func(p dataObject) error {
+		for _, part := range p.parts {
+			if (room.ID{App: part.App, Room: part.Room}) != id || !r.archived[id].in(p.layer) {
+				continue
+			}
+			for _, b := range part.Events {
+				if e, err := wire.DecodeEvent(b); err == nil {
+					each(e)
+				}
+			}
+		}
+		return p.err
+	})
 }
 
 // unlessImporting drops the error of comparing a store that an interrupted restore has imported in part.

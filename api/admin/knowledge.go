@@ -67,6 +67,24 @@ type AddKnowledgeArgs struct {
 	Batch KnowledgeBatch `arg:"json"`
 }
 
+// RestoreKnowledgeArgs are the arguments of RestoreKnowledge.
+type RestoreKnowledgeArgs struct {
+	App, Base string
+	Mode      string         // RestorePlan or RestoreApply
+	Archived  ArchivedBase   `arg:"json"`
+	Batch     KnowledgeBatch `arg:"json"`
+}
+
+// ArchivedBase identifies a knowledge base of a backup.
+type ArchivedBase struct {
+	// Seq, MsgID and TimeMs are those of the event that created it.
+	Seq    uint64 `json:"seq"`
+	MsgID  string `json:"msg_id"`
+	TimeMs int64  `json:"time_ms"`
+	// Version is the message ID of the backup's last change to any knowledge base of the app.
+	Version string `json:"version"`
+}
+
 // KnowledgeAdded is the result of AddKnowledge. It counts a document in pieces at its last piece.
 type KnowledgeAdded struct {
 	Added     int `json:"added"`
@@ -171,6 +189,11 @@ type EmbeddingStatus struct {
 var (
 	// AddKnowledge stores documents, and creates the knowledge base if necessary. Repeating it is safe.
 	AddKnowledge = Define[AddKnowledgeArgs, KnowledgeAdded](Spec{Name: "knowledge.add", Permission: AppManage, Audit: AuditLeadingArgs})
+	// RestoreKnowledge adds documents of a backup's knowledge base, unless the app has one of that name or has
+	// removed it since. A call without documents completes it. The result is empty if it was complete before.
+	RestoreKnowledge = Define[RestoreKnowledgeArgs, RestoredItem](Spec{
+		Name: "restore.knowledge", Permission: OperatorManage, Audit: AuditLeadingArgs,
+	})
 	// RemoveKnowledge deletes documents or a whole knowledge base.
 	RemoveKnowledge = Define[RemoveKnowledgeArgs, KnowledgeRemoved](Spec{Name: "knowledge.remove", Permission: AppManage, Audit: AuditFirstArg})
 	// KnowledgeBases lists an app's knowledge bases by name.

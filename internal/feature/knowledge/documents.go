@@ -27,11 +27,7 @@ func (s *Service) add(ctx context.Context, _ relay.Peer, a admin.AddKnowledgeArg
 	if err := cmp.Or(checkBaseName(a.Base), checkDocuments(docs)); err != nil {
 		return result, err
 	}
-	for i, d := range docs {
-		if d.Piece == nil {
-			docs[i].Piece = &admin.KnowledgePiece{Upload: rand.Text(), Size: len(d.Text), SHA256: hashOf(d.Text)}
-		}
-	}
+	fillPieces(docs)
 	c, err := s.writable(ctx, a.App)
 	if err != nil {
 		return result, err
@@ -55,6 +51,15 @@ func (s *Service) add(ctx context.Context, _ relay.Peer, a admin.AddKnowledgeArg
 		}
 	}
 	return result, nil
+}
+
+// fillPieces makes each whole text the only piece of an upload.
+func fillPieces(docs []admin.KnowledgeDocument) {
+	for i, d := range docs {
+		if d.Piece == nil {
+			docs[i].Piece = &admin.KnowledgePiece{Upload: rand.Text(), Size: len(d.Text), SHA256: hashOf(d.Text)}
+		}
+	}
 }
 
 func isLast(d admin.KnowledgeDocument) bool { return d.Piece.Offset+len(d.Text) == d.Piece.Size }
@@ -142,6 +147,9 @@ func (s *Service) remove(ctx context.Context, _ relay.Peer, a admin.RemoveKnowle
 	garbage := c.state.garbage(s.cfg.Cluster.Clock.Cutoff(0))
 	ranges, result, err := c.state.planRemove(a)
 	c.mu.RUnlock()
+	if err == nil && a.All { // recalled records lose the name, which a restore needs
+		err = s.write(ctx, c, record{Kind: kindRemoved, Base: hashOf(a.Base)})
+	}
 	if err == nil {
 		err = s.recall(ctx, c, garbage) // first, or a replaced version would return
 	}

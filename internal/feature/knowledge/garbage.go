@@ -22,6 +22,8 @@ func (st *state) isGarbage(seq uint64, s *stored, now time.Time) bool {
 	switch s.kind {
 	case kindModel:
 		return seq != st.model.seq
+	case kindRemoved:
+		return s.superseded
 	case kindVectors:
 		return s.doc == nil || s.doc.gone || s.modelID != st.model.id
 	case kindText:

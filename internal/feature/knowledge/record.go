@@ -23,6 +23,7 @@ const (
 	kindText    = "text"    // the body is a part of a document's text
 	kindVectors = "vectors" // the body has embeddings of a document's passages
 	kindModel   = "model"   // the app's embedding model; the last one counts
+	kindRemoved = "removed" // Base is the hash of a name that was removed; earlier releases ignore it
 )
 
 // maxBodyBytes leaves room in a message for a header whose names are all escapes.
@@ -33,6 +34,8 @@ type record struct {
 	Format int    `json:"v"`
 	Kind   string `json:"kind"`
 	Base   string `json:"base,omitempty"`
+	// Restored is the admin.ArchivedBase.Version of a knowledge base that a restore has added.
+	Restored string `json:"restored,omitempty"`
 
 	// The parts of a text share Upload. The part that completes it makes it the document Source.
 	Source string `json:"source,omitempty"`

@@ -107,6 +107,7 @@ func New(cfg Config) *Service {
 		}
 	})
 	query.Handle(cfg.Registry, admin.AddKnowledge, s.add)
+	query.Handle(cfg.Registry, admin.RestoreKnowledge, s.restore)
 	query.Handle(cfg.Registry, admin.RemoveKnowledge, s.remove)
 	query.Handle(cfg.Registry, admin.KnowledgeBases, s.listBases)
 	query.Handle(cfg.Registry, admin.KnowledgeSources, s.listSources)

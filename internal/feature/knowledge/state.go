@@ -26,6 +26,7 @@ type state struct {
 	uploads   map[string]*document
 	documents map[uint64]*document // by document.seq
 	bases     map[string]*base
+	removals  map[string]*stored // the last record of kindRemoved, by the hash of the name
 	model     model
 
 	textBytes, vectorBytes int
@@ -38,6 +39,9 @@ type stored struct {
 	doc     *document
 	modelID uint64
 	hashes  []uint64 // of its embeddings
+
+	removedMs  int64 // the time of a kindRemoved
+	superseded bool  // by a later kindRemoved
 }
 
 // model is the app's embedding model. Its id is 0 if there is none.
@@ -48,9 +52,10 @@ type model struct {
 }
 
 type base struct {
-	name    string
-	records int // of kindBase
-	sources map[string]*document
+	name     string
+	records  int    // of kindBase
+	restored string // see record.Restored
+	sources  map[string]*document
 
 	index textindex.Index[*passage]
 	added []*document // not in index yet
@@ -81,7 +86,10 @@ type passage struct {
 }
 
 func newState(epoch uint64) *state {
-	return &state{epoch: epoch, live: map[uint64]*stored{}, uploads: map[string]*document{}, documents: map[uint64]*document{}, bases: map[string]*base{}}
+	return &state{
+		epoch: epoch, live: map[uint64]*stored{}, uploads: map[string]*document{}, documents: map[uint64]*document{},
+		bases: map[string]*base{}, removals: map[string]*stored{},
+	}
 }
 
 // apply adds the next event.
@@ -108,6 +116,12 @@ func (st *state) store(r record, e *wire.Event) *stored {
 	case kindBase:
 		s.base = st.baseOf(r.Base)
 		s.base.records++
+		s.base.restored = r.Restored
+	case kindRemoved:
+		if earlier := st.removals[r.Base]; earlier != nil {
+			earlier.superseded = true
+		}
+		s.removedMs, st.removals[r.Base] = e.TsMs, s
 	case kindText:
 		s.doc = st.addPart(r, e)
 	case kindModel:
