@@ -86,7 +86,8 @@ type FunctionServiceClient interface {
 	// send.
 	DeployFunction(context.Context, *DeployFunctionRequest) (*DeployFunctionResponse, error)
 	// Activates the code and settings of a retained version. It also requires the
-	// scopes read and send.
+	// scopes read and send. A version with wider permissions is refused: deploy
+	// it again instead.
 	RollbackFunction(context.Context, *RollbackFunctionRequest) (*Function, error)
 	// Deletes a function with its versions and secrets, and returns it.
 	DeleteFunction(context.Context, *DeleteFunctionRequest) (*Function, error)
@@ -328,7 +329,8 @@ type FunctionServiceHandler interface {
 	// send.
 	DeployFunction(context.Context, *DeployFunctionRequest) (*DeployFunctionResponse, error)
 	// Activates the code and settings of a retained version. It also requires the
-	// scopes read and send.
+	// scopes read and send. A version with wider permissions is refused: deploy
+	// it again instead.
 	RollbackFunction(context.Context, *RollbackFunctionRequest) (*Function, error)
 	// Deletes a function with its versions and secrets, and returns it.
 	DeleteFunction(context.Context, *DeleteFunctionRequest) (*Function, error)

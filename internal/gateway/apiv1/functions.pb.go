@@ -755,7 +755,7 @@ type DeployFunctionRequest struct {
 	// What fetch may call: HOST, HOST:PORT or *.DOMAIN.
 	Hosts []string `protobuf:"bytes,6,rep,name=hosts,proto3" json:"hosts,omitempty"`
 	// Prefixes of the names of the rooms that trigger the function. Defaults to
-	// all rooms.
+	// all rooms. A function with an HTTP endpoint must name its rooms, or "*".
 	Rooms []string `protobuf:"bytes,7,rep,name=rooms,proto3" json:"rooms,omitempty"`
 	// Refuses a send if beforeSend fails, also at sites. In an app with sites, a
 	// new beforeSend with hosts needs this, fail_open or fail_open_at_sites.

@@ -924,7 +924,7 @@ type PushDevice struct {
 	// When the device was last registered.
 	Registered *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=registered,proto3" json:"registered,omitempty"`
 	// An exclusive registration has not reached all users yet. The node keeps
-	// trying for an hour.
+	// trying until it has.
 	Incomplete bool `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
 	// The badge counts unread thread replies.
 	ThreadBadge bool `protobuf:"varint,8,opt,name=thread_badge,json=threadBadge,proto3" json:"thread_badge,omitempty"`

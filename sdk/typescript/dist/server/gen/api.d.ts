@@ -3033,7 +3033,7 @@ export interface DeployFunctionRequest {
     uploadId: string;
     /** What fetch may call: HOST, HOST:PORT or *.DOMAIN. */
     hosts: string[];
-    /** Prefixes of the names of the rooms that trigger the function. Defaults to all rooms. */
+    /** Prefixes of the names of the rooms that trigger the function. Defaults to all rooms. A function with an HTTP endpoint must name its rooms, or "*". */
     rooms: string[];
     /** Refuses a send if beforeSend fails, also at sites. In an app with sites, a new beforeSend with hosts needs this, fail_open or fail_open_at_sites. */
     failClosed: boolean;
@@ -3602,7 +3602,7 @@ export interface PushDevice {
     address: string;
     /** When the device was last registered. */
     registered?: Date;
-    /** An exclusive registration has not reached all users yet. The node keeps trying for an hour. */
+    /** An exclusive registration has not reached all users yet. The node keeps trying until it has. */
     incomplete: boolean;
     /** The badge counts unread thread replies. */
     threadBadge: boolean;
@@ -4534,7 +4534,7 @@ export interface FunctionService {
     uploadFunction(request?: Input<UploadFunctionRequest>, options?: CallOptions): Promise<UploadFunctionResponse>;
     /** Builds and checks a file, and makes it the active version. After an error the previous version keeps running. It also requires the scopes read and send. */
     deployFunction(request?: Input<DeployFunctionRequest>, options?: CallOptions): Promise<DeployFunctionResponse>;
-    /** Activates the code and settings of a retained version. It also requires the scopes read and send. */
+    /** Activates the code and settings of a retained version. It also requires the scopes read and send. A version with wider permissions is refused: deploy it again instead. */
     rollbackFunction(request?: Input<RollbackFunctionRequest>, options?: CallOptions): Promise<Function>;
     /** Deletes a function with its versions and secrets, and returns it. */
     deleteFunction(request?: Input<DeleteFunctionRequest>, options?: CallOptions): Promise<Function>;

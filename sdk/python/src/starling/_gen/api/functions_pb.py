@@ -615,7 +615,7 @@ class DeployFunctionRequest(Message[_DeployFunctionRequestFields]):
             ```
         rooms:
             Prefixes of the names of the rooms that trigger the function. Defaults to
-            all rooms.
+            all rooms. A function with an HTTP endpoint must name its rooms, or "*".
 
             ```proto
             repeated string rooms = 7;

@@ -738,7 +738,7 @@ class PushDevice(Message[_PushDeviceFields]):
             ```
         incomplete:
             An exclusive registration has not reached all users yet. The node keeps
-            trying for an hour.
+            trying until it has.
 
             ```proto
             bool incomplete = 7;

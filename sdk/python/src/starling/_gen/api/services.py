@@ -2198,7 +2198,8 @@ class FunctionService:
             source: One JavaScript or TypeScript file without imports.
             upload_id: A complete upload of such a file, or of a WASI module.
             hosts: What fetch may call: HOST, HOST:PORT or *.DOMAIN.
-            rooms: Prefixes of the names of the rooms that trigger the function. Defaults to all rooms.
+            rooms: Prefixes of the names of the rooms that trigger the function. Defaults to all rooms. A function
+                with an HTTP endpoint must name its rooms, or \"*\".
             fail_closed: Refuses a send if beforeSend fails, also at sites. In an app with sites, a new beforeSend
                 with hosts needs this, fail_open or fail_open_at_sites.
             secrets: Secrets to add or replace together with the code. Other secrets remain.
@@ -2215,7 +2216,8 @@ class FunctionService:
         version: int = 0,
         last_live: bool = False,
     ) -> pb.Function:
-        """Activates the code and settings of a retained version. It also requires the scopes read and send.
+        """Activates the code and settings of a retained version. It also requires the scopes read and send. A
+        version with wider permissions is refused: deploy it again instead.
 
         Args:
             name: The name under which the function is deployed.
@@ -5436,7 +5438,8 @@ class AsyncFunctionService:
             source: One JavaScript or TypeScript file without imports.
             upload_id: A complete upload of such a file, or of a WASI module.
             hosts: What fetch may call: HOST, HOST:PORT or *.DOMAIN.
-            rooms: Prefixes of the names of the rooms that trigger the function. Defaults to all rooms.
+            rooms: Prefixes of the names of the rooms that trigger the function. Defaults to all rooms. A function
+                with an HTTP endpoint must name its rooms, or \"*\".
             fail_closed: Refuses a send if beforeSend fails, also at sites. In an app with sites, a new beforeSend
                 with hosts needs this, fail_open or fail_open_at_sites.
             secrets: Secrets to add or replace together with the code. Other secrets remain.
@@ -5453,7 +5456,8 @@ class AsyncFunctionService:
         version: int = 0,
         last_live: bool = False,
     ) -> pb.Function:
-        """Activates the code and settings of a retained version. It also requires the scopes read and send.
+        """Activates the code and settings of a retained version. It also requires the scopes read and send. A
+        version with wider permissions is refused: deploy it again instead.
 
         Args:
             name: The name under which the function is deployed.
