@@ -102,19 +102,13 @@ func (s *Service) retryReleases(ctx context.Context, k localstore.Key) {
 	}
 }
 
-// retryRelease reports whether a release is finished, or needless because its user no longer has the device.
+// retryRelease reports whether a release is finished. It is due even if its user has signed out since, because
+// the former user has not got the device back by that.
 func (s *Service) retryRelease(ctx context.Context, k localstore.Key, q queuedRelease) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	settings, enabled, err := s.settings(ctx, k.App)
-	if !enabled {
+	if _, enabled, err := s.settings(ctx, k.App); !enabled {
 		return err == nil
-	}
-	key := deviceKey(settings.DeviceKey)
-	devices, err := s.devices(ctx, k.App, k.User, key)
-	if !slices.ContainsFunc(devices, func(d device) bool { return key.addressHash(d) == q.Address }) {
-		mayBeWriting := s.cfg.Cluster.Now().Sub(time.UnixMilli(q.BeforeMs)) < 2*cluster.RequestTimeout
-		return err == nil && !mayBeWriting
 	}
 	groups := s.releaseGroups(k.App)
 	if slices.Contains(groups, q.Group) { // otherwise its inboxes can be in any group now

@@ -64,7 +64,7 @@ func TestTakeOverOutlastsOutageAndRestart(t *testing.T) {
 		w.SignInDesk(0).Invitation("alice", "plant") // makes the site her home
 		time.Sleep(30 * time.Second)
 		phone, returned := w.Device("alice", push.FCM), w.Device("alice", push.APNs)
-		tablet := w.Device("bob", push.WebPush)
+		tablet, lent := w.Device("bob", push.WebPush), w.Device("alice", push.WebPush)
 		w.CutSite("plant")
 		time.Sleep(2 * time.Minute)
 		registerAt := func(node, user, name string, d push.Device) {
@@ -78,6 +78,10 @@ func TestTakeOverOutlastsOutageAndRestart(t *testing.T) {
 		registerAt("fra-1", "bob", "phone", phone)
 		registerAt(box, "alice", "tablet", tablet)
 		registerAt("fra-1", "bob", "borrowed", returned)
+		registerAt("fra-1", "bob", "lent", lent) // his sign-out does not give it back to her
+		_, err := simcluster.PushCall(w, relay.Peer{App: "demo", User: "bob"}, admin.UnregisterPush,
+			admin.UnregisterPushArgs{Device: "lent"})
+		simcluster.OK(t, err)
 		time.Sleep(time.Minute)
 		registerAt(box, "alice", "again", returned) // the later registration wins
 

@@ -45,7 +45,7 @@ export interface DeviceInfo {
   address?: string
   /** When it was last registered, in Unix milliseconds. */
   registered_ms: number
-  /** An exclusive registration has not reached all users yet. The node keeps trying for an hour. */
+  /** An exclusive registration has not reached all users yet. The node keeps trying until it has. */
   incomplete?: boolean
   /** The device's badge counts unread thread replies too. */
   thread_badge?: boolean
