@@ -16,8 +16,9 @@ import (
 // next start cancels the leave and removes the file. A stopping pod writes it; see awaitLinks.
 const StayFile = "stay"
 
-// podLinkTimeout bounds a stopping pod's wait for links. It leaves most of the chart's grace period to the drain.
-const podLinkTimeout = time.Minute
+// podLinkTimeout bounds a stopping pod's wait for links. The rest of a drain can take 80 s, and the chart
+// allows a grace period of 90 s.
+const podLinkTimeout = 10 * time.Second
 
 // awaitLinks lets a stopping pod wait until the other voters reach each other without it. Its drain is forced,
 // because the pod stops in any case, but their links may be about to return, as in a rolling upgrade.

@@ -11,13 +11,13 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 )
 
-// stopPod does what "edge-node pod stop" does for a restart, and reports whether the node stops within 30 s.
+// stopPod does what "edge-node pod stop" does for a restart, and reports whether the node stops within 9 s.
 func stopPod(w *simcluster.World, node string) (stopped bool) {
 	w.T.Helper()
 	ok(w.T, os.WriteFile(filepath.Join(w.Path(node), drain.StayFile), nil, 0o600))
 	_, err := w.Asked(node, admin.Drain.Name, node, "force")
 	ok(w.T, err)
-	ok(w.T, w.Died(node, 30*time.Second))
+	ok(w.T, w.Died(node, 9*time.Second))
 	return w.Nodes[node] == nil
 }
 
