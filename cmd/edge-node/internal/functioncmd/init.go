@@ -82,8 +82,12 @@ func (a *app) writeTemplate(template, file string) error {
 			a.Warn(cli.Printable(typesFile) + " differs from the types of this release, and was kept")
 		}
 	}
+	deploy := shellcmd.Format("edge-node functions deploy APP %s %s", template, file)
+	if template == "github" {
+		deploy += " --room-prefix ROOM --secret-file WEBHOOK_SECRET=FILE"
+	}
 	return a.report(map[string][]string{"files": written}, "wrote %s; deploy it with: %s",
-		strings.Join(written, " and "), shellcmd.Format("edge-node functions deploy APP %s %s", template, file))
+		strings.Join(written, " and "), deploy)
 }
 
 // writeNew creates a file that must not exist.
