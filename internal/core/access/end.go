@@ -89,6 +89,7 @@ func (s *Service) disconnect(ctx context.Context, e *Ending) error {
 	if err := cmp.Or(s.pending.checkSpace(), s.undated.checkSpace()); err != nil {
 		return err
 	}
+	dated := !s.clockWasReset() // otherwise tokens from after the guessed time stay valid
 	r, closed := s.revoke(ctx, e.App, e.User, e.By, false)
 	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
 	defer cancel()
@@ -101,7 +102,6 @@ func (s *Service) disconnect(ctx context.Context, e *Ending) error {
 	})
 	stored, err := complete(ctx, func() error { return s.storeRevocation(ctx, r) })
 	steps.Wait()
-	dated := !s.undated.has(undatedKey{app: e.App, user: e.User})
 	e.Disconnected = admin.DisconnectedInfo{Sessions: closed, Done: stored && dated && unfinished == nil}
 	return err
 }

@@ -100,7 +100,7 @@ func (s *Service) WatchSignIn(c Credential, ended func()) (stop func()) {
 // RevokedAt is edge.Config.Expelled: it returns when a user's sessions were last revoked, or the zero time if no
 // token from before can still be valid.
 func (s *Service) RevokedAt(app, user string) time.Time {
-	at := s.revokedAt(app, user)
+	at := max(s.revokedAt(app, user), s.undated.latest(app, user))
 	if at == 0 {
 		return time.Time{}
 	}

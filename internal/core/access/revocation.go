@@ -100,21 +100,21 @@ func (p *pendingRevocations) latest(app, user string, now int64) (at int64) {
 // that they closed.
 func (s *Service) revoke(ctx context.Context, app, user, by string, erasure bool) (r peerop.SessionRevocation, closed int) {
 	life := s.revocationLife(ctx, app, user)
-	now := s.cfg.Cluster.Clock.Latest()
-	if s.cfg.Cluster.AtSite() && s.cfg.LastIssued().After(now) { // the site's clock is slow
-		now = s.cfg.LastIssued()
+	now, latest, certain := s.possibleDates(app)
+	// A site's clock may be slow. A token further ahead was accepted while the clock had jumped.
+	if lead := s.cfg.LastIssued().Sub(now); lead > 0 && s.cfg.Cluster.AtSite() {
+		now = now.Add(min(lead, edge.SiteClockSkew))
 	}
 	// Only a newer revocation ends the sign-ins since the last one, whose node's clock may have been ahead.
 	next := time.UnixMilli(s.SignedOutAt(app, user) + 1)
 	if next.After(now) && next.Sub(now) < 2*edge.SiteClockSkew {
 		now = next
 	}
-	erasure = erasure && s.cfg.Cluster.Supports(directory.LevelLifecycle)
-	if s.clockWasReset() {
-		now = s.guessDate(undatedKey{app, user, erasure}, by, now)
+	key := undatedKeyOf(app, user, erasure && s.cfg.Cluster.Supports(directory.LevelLifecycle))
+	if !certain {
+		s.undated.add(undatedRevocation{Key: key, By: by, Guessed: now.UnixMilli(), Latest: latest.UnixMilli(), Life: life})
 	}
-	r = newRevocation(app, user, by, now, life)
-	r.Erasure = erasure
+	r = newRevocation(key, by, now, life)
 	return r, s.enforce(ctx, r)
 }
 
@@ -141,9 +141,10 @@ func (s *Service) revocationLife(ctx context.Context, app, user string) time.Dur
 	return life
 }
 
-func newRevocation(app, user, by string, at time.Time, life time.Duration) peerop.SessionRevocation {
+func newRevocation(of undatedKey, by string, at time.Time, life time.Duration) peerop.SessionRevocation {
 	until := at.Add(life + 2*wire.ClockSkew)
-	return peerop.SessionRevocation{Expelled: directory.Expel(app, user, at.UnixMilli(), until.UnixMilli()), ID: rand.Text(), By: by}
+	e := directory.Expelled{App: of.App, User: of.User, Erasure: of.Erasure, Before: at.UnixMilli(), Until: until.UnixMilli()}
+	return peerop.SessionRevocation{Expelled: e, ID: rand.Text(), By: by}
 }
 
 // enforce passes r to all reachable nodes, and returns the number of sessions that they closed.

@@ -92,9 +92,12 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Open compares the registrations with the table, and loads the key sets that this node has fetched before.
+// Open compares the registrations with the table, and loads the undated revocations and the key sets.
 func (s *Service) Open() error {
 	if err := s.checkColumns(); err != nil {
+		return err
+	}
+	if err := s.undated.open(s.cfg.Replicas.Host()); err != nil {
 		return err
 	}
 	return s.openKeySets()
@@ -117,6 +120,7 @@ func (s *Service) directoryChanged(a dirsync.Applied) {
 	for _, was := range a.Old.Apps() {
 		if now, exists := a.New.App(was.Name); !exists || now.ID != was.ID {
 			s.pending.removeApp(was.Name)
+			s.undated.removeIf(func(r undatedRevocation) bool { return r.Key.App == was.Name })
 			s.limiters.Delete(was.Name)
 		}
 	}
