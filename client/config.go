@@ -43,9 +43,10 @@ type Config struct {
 	InFlight int
 	// MaxFrame is the size limit in bytes for frames in both directions (default wire.ClientFrame).
 	MaxFrame int
-	// Heartbeat is how long a client with subscriptions may receive nothing before it pings its
-	// node (default 2 s). A negative value disables these pings, which saves battery; only the
-	// transport's idle timeout then detects a dead node.
+	// Heartbeat is how long a client with subscriptions or unanswered requests may receive nothing
+	// before it pings its node. By default that is 2 s, and applies only while a response is awaited
+	// or after steady events. A negative value disables these pings. In any case, a client pings
+	// after 10 s of silence, and so notices a dead node within 15 s.
 	Heartbeat time.Duration
 	// Transport is QUIC (the default) or WebSocket.
 	Transport string
@@ -110,9 +111,6 @@ func (c *Config) setDefaults() {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	if c.Heartbeat == 0 {
-		c.Heartbeat = heartbeat
-	}
 	c.tickets = tls.NewLRUClientSessionCache(resumptionCacheSize)
 	c.addressTokens = quic.NewLRUTokenStore(resumptionCacheSize, resumptionCacheSize)
 	if c.Agent == "" {
@@ -125,13 +123,9 @@ const (
 	dialTimeout    = 3 * time.Second
 	maxDialTimeout = 6 * time.Second // after an attempt on all nodes has failed
 	helloTimeout   = 5 * time.Second
-	// keepAlive keeps NAT bindings open, and idleTimeout detects a dead path.
-	keepAlive   = 5 * time.Second
-	idleTimeout = 10 * time.Second
 	// If a send has no response for probeAfter, the client pings the node, which must respond
 	// within probeTimeout, or later on a slow QUIC path.
 	probeAfter   = 3 * time.Second
-	heartbeat    = 2 * time.Second
 	probeTimeout = 1500 * time.Millisecond
 
 	// avoidFor is how long an unresponsive node is skipped while other nodes respond, even if only

@@ -115,7 +115,8 @@ func (l *link) hello(hello *wire.Hello) error {
 	if err := l.c.checkUser(l.welcome); err != nil {
 		return err
 	}
-	if l.c.cfg.Heartbeat > 0 {
+	l.c.work.Go(l.keepAliveLoop)
+	if l.c.cfg.Heartbeat >= 0 {
 		l.c.work.Go(l.heartbeatLoop)
 	}
 	return nil
@@ -206,6 +207,7 @@ func (l *link) followed() {
 
 // events passes received events to their subscription.
 func (l *link) events(follow uint64, events [][]byte) {
+	l.session.notifyBusy()
 	if s := l.sub(follow); s != nil {
 		s.events(events)
 	}

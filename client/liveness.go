@@ -21,13 +21,8 @@ const (
 	maxAckDelay = 25 * time.Millisecond
 	// A Ping may take pingPTOs, which allows for lost packets in both directions.
 	pingPTOs = 5
-	// heartbeatPings is how many Pings in a row a node may acknowledge without a response in time.
-	heartbeatPings = 4
 	// minProgressBytes is more than a Ping and the ACKs of a node whose session hangs.
 	minProgressBytes = 1000
-	// A link is busy after busyFrames within one heartbeat interval. It is then checked after busyPause
-	// without a frame.
-	busyFrames, busyPause = 16, 150 * time.Millisecond
 )
 
 // pathStats describes the network path of a QUIC connection.
@@ -43,41 +38,6 @@ type standby struct {
 	*conn
 }
 
-// heartbeatLoop probes the node whenever a link with subscriptions has been idle for an interval.
-func (l *link) heartbeatLoop() {
-	tick := time.NewTicker(l.c.cfg.Heartbeat)
-	defer tick.Stop()
-	var soon <-chan time.Time // set while the link is busy
-	for received, polled := l.session.framesRead.Load(), uint64(0); ; {
-		select {
-		case <-tick.C:
-			now := l.session.framesRead.Load()
-			if now == received && l.follows() {
-				l.heartbeat()
-				now = l.session.framesRead.Load()
-			}
-			if soon = nil; l.path != nil && now-received >= busyFrames && l.follows() {
-				soon = time.After(busyPause)
-			}
-			received, polled = now, now
-		case <-soon:
-			if now := l.session.framesRead.Load(); now != polled {
-				polled, soon = now, time.After(busyPause)
-			} else {
-				l.c.spawn(l.check)
-			}
-		case <-l.ctx.Done():
-			return
-		}
-	}
-}
-
-func (l *link) follows() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.subs) > 0
-}
-
 // probe ends the link unless its node responds to a Ping in time, or sends anything else: on a slow
 // link, the Pong is behind other data.
 func (l *link) probe() {
@@ -85,25 +45,6 @@ func (l *link) probe() {
 	if errors.Is(l.ping(), context.DeadlineExceeded) && !progressed() {
 		l.end(errSilent)
 	}
-}
-
-// heartbeat is probe for an idle link. Nearly all clients are idle, and their handshakes would turn a
-// node's short stall into a long overload. So it dials no other node early, and gives one that still
-// acknowledges packets more time.
-func (l *link) heartbeat() {
-	for range heartbeatPings {
-		before, progressed := l.currentPath(), l.watchProgress()
-		ctx, cancel := context.WithTimeout(l.ctx, pingTimeout(before))
-		_, err := l.session.Ask(ctx, pingFrame())
-		cancel()
-		if !errors.Is(err, context.DeadlineExceeded) || progressed() {
-			return
-		}
-		if l.currentPath().packets == before.packets {
-			break
-		}
-	}
-	l.end(errSilent)
 }
 
 // currentPath returns zeros unless the link uses QUIC.
@@ -133,7 +74,7 @@ func (l *link) watchProgress() func() bool {
 	return func() bool { return false }
 }
 
-// arrivals sets Session.midFrame.
+// arrivals sets Session.midFrame and Session.lastRead.
 type arrivals struct {
 	io.Reader
 	session *Session
@@ -143,6 +84,7 @@ func (a arrivals) Read(p []byte) (int, error) {
 	n, err := a.Reader.Read(p)
 	if n > 0 {
 		a.session.midFrame.Store(true)
+		a.session.lastRead.setNow()
 	}
 	return n, err
 }

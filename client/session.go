@@ -68,6 +68,9 @@ type Session struct {
 	late       sync.WaitGroup
 	framesRead atomic.Uint64
 	midFrame   atomic.Bool // bytes have arrived since the last whole frame
+	lastRead   instant
+	lastCall   instant
+	busy       chan struct{} // see notifyBusy
 
 	mu       sync.Mutex
 	last     uint64 // the last frame ID assigned
@@ -86,6 +89,8 @@ func NewSession(cfg SessionConfig) *Session {
 		cfg.MaxUnsent = 4 * cfg.MaxFrame
 	}
 	s := &Session{cfg: cfg, open: make(map[uint64]func(*wire.Frame, error)), end: make(chan struct{})}
+	s.busy = make(chan struct{}, 1)
+	s.lastRead.origin, s.lastCall.origin = time.Now(), time.Now()
 	s.queue = sendq.New(cfg.Commands, sendq.Config{Max: cfg.MaxUnsent, Stall: wire.WriteStall, Failed: s.writeFailed})
 	if cfg.Packer != nil {
 		s.Call(&wire.Frame{Body: &wire.Frame_Compression{Compression: &wire.Compression{Dictionaries: wire.Dictionaries()}}}, s.agree)
@@ -175,6 +180,7 @@ func (s *Session) register(f *wire.Frame, done func(*wire.Frame, error)) error {
 	defer s.mu.Unlock()
 	s.last++
 	f.Id = s.last
+	s.lastCall.setNow()
 	switch {
 	case s.ended:
 		return errLost(nil)
@@ -183,6 +189,9 @@ func (s *Session) register(f *wire.Frame, done func(*wire.Frame, error)) error {
 		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", maxOpenCalls)
 	default:
 		s.open[f.Id] = done
+		if f.GetPing() == nil {
+			s.notifyBusy()
+		}
 	}
 	return nil
 }

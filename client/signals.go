@@ -103,6 +103,7 @@ func (s *signals) notify(now Signals) {
 
 // signals dispatches a Signals, Pending or ListUpdate frame to its subscription and to the presence watchers.
 func (l *link) signals(f *wire.Frame) {
+	l.session.notifyBusy()
 	if p := f.GetPending(); p != nil {
 		switch s := l.sub(p.Follow); {
 		case s == nil:
@@ -145,6 +146,7 @@ func (l *link) readDatagrams() {
 			if err != nil {
 				return
 			}
+			l.session.lastRead.setNow()
 			f, err := wire.NewReader(bytes.NewReader(b), wire.ClientFrame).Frame()
 			if err == nil {
 				l.signals(f)

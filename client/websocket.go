@@ -41,19 +41,13 @@ func (c Config) connectWebSocket(ctx context.Context, addr, resolved string) (*c
 		_ = raw.Close()
 		return nil, fmt.Errorf("client: %s does not support the subprotocol %s", addr, wire.WebSocketProtocol)
 	}
-	s := &webSocket{Conn: raw, in: raw, stop: make(chan struct{})}
+	s := &webSocket{Conn: raw, in: raw}
 	if early != nil {
 		b, _ := early.Peek(early.Buffered())
 		s.in = io.MultiReader(bytes.NewReader(bytes.Clone(b)), raw)
 		ws.PutReader(early)
 	}
-	var beats sync.WaitGroup
-	beats.Go(s.pingLoop)
-	return &conn{commands: s, tcp: tcp, close: func() {
-		close(s.stop)
-		_ = raw.Close()
-		beats.Wait()
-	}}, nil
+	return &conn{commands: s, tcp: tcp, close: func() { _ = raw.Close() }}, nil
 }
 
 // A tcpConn is the connection below TLS, where progress shows before a record is complete.
@@ -77,8 +71,7 @@ func (c *tcpConn) SetWriteDeadline(t time.Time) error { return c.stall.SetDeadli
 // its binary messages.
 type webSocket struct {
 	net.Conn
-	in   io.Reader
-	stop chan struct{}
+	in io.Reader
 
 	left int64 // unread bytes of the current payload
 
@@ -205,20 +198,4 @@ func (s *webSocket) frame(op ws.OpCode, p []byte) error {
 func (s *webSocket) Close() error {
 	_ = s.SetWriteDeadline(time.Now().Add(controlTimeout)) // also applies to a write in progress
 	return s.frame(ws.OpClose, ws.NewCloseFrameBody(ws.StatusCode(wire.CloseNormal), ""))
-}
-
-// pingLoop keeps NAT bindings open, and makes an idle node send pongs.
-func (s *webSocket) pingLoop() {
-	tick := time.NewTicker(keepAlive)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			if s.frame(ws.OpPing, nil) != nil {
-				return
-			}
-		case <-s.stop:
-			return
-		}
-	}
 }

@@ -27,16 +27,16 @@ func (b *deadlineConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A ping must not inherit the expired deadline of the session's last write, because a TLS
+// A pong must not inherit the expired deadline of the session's last write, because a TLS
 // connection is unusable after a write has timed out.
-func TestPingSetsItsOwnDeadline(t *testing.T) {
+func TestPongSetsItsOwnDeadline(t *testing.T) {
 	conn := &deadlineConn{}
 	s := &webSocket{Conn: conn}
 	_ = s.SetWriteDeadline(time.Now().Add(-time.Second))
 	if _, err := s.Write([]byte("late")); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a session's own write after its deadline: %v", err)
 	}
-	if err := s.frame(ws.OpPing, nil); err != nil || conn.wrote == 0 {
-		t.Errorf("a ping: %v", err)
+	if err := s.frame(ws.OpPong, nil); err != nil || conn.wrote == 0 {
+		t.Errorf("a pong: %v", err)
 	}
 }

@@ -72,6 +72,9 @@ type World struct {
 	Log slog.Handler
 	// Transport is the transport of clients (default: QUIC).
 	Transport string
+	// IdleClients gives clients the SDK's default Heartbeat, with which a quiet subscriber may need
+	// 15 s to notice a dead node. Otherwise it is 2 s, so that scenarios need not wait that long.
+	IdleClients bool
 	// Mail is the email relay that nodes reach at any address; see SetUpEmail.
 	Mail emailtest.Relay
 
@@ -357,8 +360,12 @@ func (w *World) ClientConfig(key edge.Key, user string, tr *quic.Transport, host
 	for _, i := range nodes {
 		addrs = append(addrs, w.Peers[i].Addr)
 	}
+	heartbeat := 2 * time.Second
+	if w.IdleClients {
+		heartbeat = 0
+	}
 	return client.Config{
-		Addrs: addrs, RootCAs: w.Roots, ServerName: identity.ServerName("sim"), InFlight: 256,
+		Addrs: addrs, RootCAs: w.Roots, ServerName: identity.ServerName("sim"), InFlight: 256, Heartbeat: heartbeat,
 		Token: func(context.Context) (string, error) {
 			return edge.Mint(key, edge.Claims{User: user, ActAs: w.actsAs(user), Expires: time.Now().Add(cmp.Or(w.TokenLife, time.Hour))})
 		},

@@ -1,0 +1,168 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// Every link is pinged after keepAlive without data from its node, and ends after idleTimeout.
+	// These Pings replace the transports' own keep-alives, and hold NAT bindings open.
+	keepAlive, idleTimeout = 10 * time.Second, 15 * time.Second
+	// maxSendPause is the heartbeat_ms of Welcome. A node closes a WebSocket that only receives.
+	maxSendPause = wire.IdleTimeout / 3
+	// heartbeat is the interval at which a busy link is watched.
+	heartbeat = 2 * time.Second
+	// heartbeatPings is how many Pings in a row a node may acknowledge without a response in time.
+	heartbeatPings = 4
+	// More events are expected after steadyIntervals in a row with frames.
+	steadyIntervals = 2
+	// They are also expected after busyFrames within one interval. A QUIC link is then checked after
+	// busyPause without a frame.
+	busyFrames, busyPause = 16, 150 * time.Millisecond
+)
+
+// An instant is a reading of the monotonic clock that is safe for concurrent use.
+type instant struct {
+	origin time.Time
+	offset atomic.Int64
+}
+
+func (i *instant) setNow()            { i.offset.Store(int64(time.Since(i.origin))) }
+func (i *instant) age() time.Duration { return time.Since(i.origin) - time.Duration(i.offset.Load()) }
+
+// notifyBusy wakes the heartbeatLoop of the session's link, if it has one.
+func (s *Session) notifyBusy() {
+	select {
+	case s.busy <- struct{}{}:
+	default:
+	}
+}
+
+// awaiting reports whether a call is unanswered.
+func (s *Session) awaiting() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.open) > 0
+}
+
+// keepAliveLoop pings the node when the link has been silent. Its timer is the only one of an idle link.
+func (l *link) keepAliveLoop() {
+	var pinged time.Time // spaces out Pings that fail at once, as with a full send buffer
+	for l.ctx.Err() == nil {
+		untilSilent := keepAlive - l.session.lastRead.age()
+		due := untilSilent
+		if l.path == nil { // over QUIC, the node receives the ACKs of what it sends
+			due = min(due, maxSendPause-l.session.lastCall.age())
+		}
+		switch wait := max(due, time.Until(pinged.Add(keepAlive))); {
+		case wait > 0:
+			pause(l.ctx, wait)
+		case untilSilent > 0:
+			l.session.Call(pingFrame(), nil)
+		default:
+			pinged = time.Now()
+			l.heartbeat(idleTimeout - keepAlive)
+		}
+	}
+}
+
+// heartbeatLoop watches the link from each request or event until it is idle again.
+func (l *link) heartbeatLoop() {
+	for {
+		select {
+		case <-l.session.busy:
+			l.watchWhileBusy()
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+// watchWhileBusy pings the node after each interval without a frame. It returns when nothing more
+// is expected from the node.
+func (l *link) watchWhileBusy() {
+	tick := time.NewTicker(cmp.Or(l.c.cfg.Heartbeat, heartbeat))
+	defer tick.Stop()
+	var soon <-chan time.Time // set while a QUIC link receives busyFrames per interval
+	received, polled, streak := l.session.framesRead.Load(), uint64(0), 0
+	for {
+		select {
+		case <-tick.C:
+			frames := l.session.framesRead.Load() - received
+			soon = nil
+			switch {
+			case frames >= busyFrames:
+				streak = steadyIntervals
+				if l.path != nil && l.follows() {
+					soon = time.After(busyPause)
+				}
+			case frames > 0:
+				streak++
+			case l.pingIfExpecting(streak >= steadyIntervals):
+				streak = 0
+			default:
+				return
+			}
+			received = l.session.framesRead.Load()
+			polled = received
+		case <-soon:
+			if now := l.session.framesRead.Load(); now != polled {
+				polled, soon = now, time.After(busyPause)
+			} else {
+				l.c.spawn(l.check)
+			}
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+// pingIfExpecting checks a node that owes a response, or whose steady events have stopped. It
+// reports whether it did. With Config.Heartbeat, a subscriber always expects events.
+func (l *link) pingIfExpecting(steady bool) bool {
+	select {
+	case <-l.session.busy: // from before this silent interval
+	default:
+	}
+	follows, awaiting := l.follows(), l.session.awaiting()
+	switch {
+	case follows && (awaiting || steady || l.c.cfg.Heartbeat > 0):
+		l.heartbeat(probeTimeout)
+	case awaiting: // it misses no events meanwhile, and a reconnect would repeat its requests
+		l.heartbeat(idleTimeout - keepAlive)
+	default:
+		return false
+	}
+	return true
+}
+
+func (l *link) follows() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.subs) > 0
+}
+
+// heartbeat is probe for a link without overdue sends. Nearly all links are such, and their handshakes
+// would turn a node's short stall into a long overload. So it dials no other node early, and gives one
+// that still acknowledges packets more time.
+func (l *link) heartbeat(timeout time.Duration) {
+	for range heartbeatPings {
+		before, progressed := l.currentPath(), l.watchProgress()
+		ctx, cancel := context.WithTimeout(l.ctx, max(timeout, pingTimeout(before)))
+		_, err := l.session.Ask(ctx, pingFrame())
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || progressed() {
+			return
+		}
+		if l.currentPath().packets == before.packets {
+			break
+		}
+	}
+	l.end(errSilent)
+}
