@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -28,6 +29,6 @@ func (m *machine) of(system string) (*machine, string) {
 		return m, name
 	}
 	other := *m
-	other.edgeNode = m.baseline
+	other.edgeNode, other.sdkClients = m.baseline, cmp.Or(m.baselineSDK, m.sdkClients)
 	return &other, name
 }

@@ -7,10 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/starling-im/starling/bench/internal/talk"
@@ -46,20 +42,7 @@ func (m *machine) startHarm(ctx context.Context, dir, protocol string, p meshPla
 }
 
 // pid is the process of a node, 0 if it does not run now.
-func (h *harmMesh) pid(i int) int {
-	tasks, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", h.devPID))
-	for _, task := range tasks {
-		b, _ := os.ReadFile(task)
-		for child := range strings.FieldsSeq(string(b)) {
-			line, _ := os.ReadFile("/proc/" + child + "/cmdline")
-			if strings.Contains(string(line), "/"+h.nodes[i]) {
-				pid, _ := strconv.Atoi(child)
-				return pid
-			}
-		}
-	}
-	return 0
-}
+func (h *harmMesh) pid(i int) int { return h.pidOf(h.nodes[i]) }
 
 func (h *harmMesh) pids() (pids []int) {
 	for i := range h.nodes {

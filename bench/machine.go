@@ -20,6 +20,8 @@ type machine struct {
 	edgeNode string // the program
 	baseline string // another build of it, for systems whose name has baselineSuffix
 	log      io.Writer
+
+	sdkClients, baselineSDK string // builds of ../test/sdkclients for edgeNode and baseline
 }
 
 // newMachine makes one in a new folder within dir, and the program if none is named and it

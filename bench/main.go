@@ -34,6 +34,7 @@ func root() *cobra.Command {
 		SilenceErrors: true, SilenceUsage: true,
 	}
 	cmd.AddCommand(durableCommand(), idleCommand(), fanoutCommand(), roomsCommand(), smallRoomsCommand(), reconnectCommand(), harmCommand(), coresCommand(), neighborsCommand(), turnComparison.command("turn"))
+	cmd.AddCommand(sessionsCommand(), restartCommand())
 	cmd.AddCommand(partCommands()...)
 	return cmd
 }

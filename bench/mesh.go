@@ -40,8 +40,9 @@ type mesh struct {
 	edgeNode, data, home string
 	limits               string
 	cmd                  *exec.Cmd
-	devPID               int   // of dev itself, perhaps behind another program
-	firstPIDs            []int // the processes of the nodes that began
+	devPID               int    // of dev itself, perhaps behind another program
+	firstPIDs            []int  // the processes of the nodes that began
+	key                  appKey // set by readContext
 }
 
 // startMesh starts a mesh in a folder and returns once it is ready.
@@ -131,6 +132,22 @@ func (s *mesh) stop() {
 	_ = s.cmd.Wait()
 }
 
+// pidOf returns the process of a node, 0 if it does not run now.
+func (s *mesh) pidOf(node string) int {
+	tasks, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", s.devPID))
+	for _, task := range tasks {
+		b, _ := os.ReadFile(task)
+		for child := range strings.FieldsSeq(string(b)) {
+			line, _ := os.ReadFile("/proc/" + child + "/cmdline")
+			if strings.Contains(string(line), "/"+node) {
+				pid, _ := strconv.Atoi(child)
+				return pid
+			}
+		}
+	}
+	return 0
+}
+
 // ask runs another command of edge-node.
 func (s *mesh) ask(ctx context.Context, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, s.edgeNode, args...)
@@ -148,8 +165,10 @@ func (s *mesh) ask(ctx context.Context, args ...string) ([]byte, error) {
 
 // meshContext is what edge-node dev writes for other commands.
 type meshContext struct {
-	CA         string `json:"ca"`
-	ServerName string `json:"server_name"`
+	CA         string            `json:"ca"`
+	ServerName string            `json:"server_name"`
+	App        string            `json:"app"`
+	Keys       map[string]devKey `json:"keys"`
 	Nodes      []struct {
 		ID   string `json:"id"`
 		Addr string `json:"addr"`
@@ -167,6 +186,7 @@ func (s *mesh) readContext(ctx context.Context, protocol string) (all []talk.Tar
 	if err := json.Unmarshal(text, &c); err != nil || len(c.Nodes) != len(s.firstPIDs) {
 		return nil, nil, fmt.Errorf("edge-node dev wrote %q: %w", text, err)
 	}
+	s.key = appKey{c.Keys[c.App], c.App}
 	life := "24h"
 	if s.limits == production {
 		life = "59m" // as long as it lets tokens live

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -25,12 +26,13 @@ func startOneStarling(protocol string) func(context.Context, *machine, string) (
 		}
 		p := &peer{limits: starlingLimits, pid: s.firstPIDs[0], stop: s.stop}
 		p.again = func(context.Context) error { return nil } // dev does
-		targets, _, err := s.readContext(ctx, protocol)
+		targets, nodes, err := s.readContext(ctx, protocol)
 		if err != nil {
 			p.stop()
 			return nil, err
 		}
-		p.target = targets[0]
+		p.target, p.key, p.adminSocket = targets[0], s.key, filepath.Join(s.data, nodes[0], "admin.sock")
+		p.currentPID = func() int { return s.pidOf(nodes[0]) }
 		memory, err := newStarlingMemory(p.target)
 		if err != nil {
 			p.stop()

@@ -103,7 +103,16 @@ func partCommands() []*cobra.Command {
 	throng := &cobra.Command{Use: throngPart, Hidden: true, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
 		return runThrong(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout())
 	}}
-	return []*cobra.Command{serve, send, crowd, throng}
+	centrifugeClients := &cobra.Command{Use: centrifugeClientsPart, Hidden: true, Args: cobra.NoArgs}
+	centrifugeClients.RunE = func(cmd *cobra.Command, _ []string) error {
+		var s sdkSpec
+		ctx, err := readSpec(cmd, &s, nil)
+		if err != nil {
+			return err
+		}
+		return runCentrifugeClients(ctx, s)
+	}
+	return []*cobra.Command{serve, send, crowd, throng, centrifugeClients}
 }
 
 // readSpec reads what a part shall do, and calls asked for each line that comes

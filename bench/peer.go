@@ -41,6 +41,11 @@ type peer struct {
 	// again starts the server anew, at the same address, after it was killed.
 	again func(context.Context) error
 	stop  func()
+
+	// Only Starling has these.
+	key         appKey
+	adminSocket string
+	currentPID  func() int // differs from pid after a restart
 }
 
 // peers start servers in an empty folder.

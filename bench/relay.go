@@ -27,6 +27,11 @@ type relayOptions struct {
 	edgeNode string
 	baseline string
 	rate     float64
+
+	// Of the commands with SDK clients.
+	sizes                   []int
+	sdk                     sdkWork
+	sdkClients, baselineSDK string
 }
 
 // The bounds of options.
@@ -95,18 +100,13 @@ func relayCommand(kind, short, long string) *cobra.Command {
 			return relay(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
+	o.addFlags(cmd, peerNames())
 	f := cmd.Flags()
-	f.IntVar(&o.rounds, "rounds", defaultRounds, "turns of each system")
-	f.StringSliceVar(&o.peers, "peers", peerNames(), "systems to measure")
-	f.BoolVar(&o.json, "json", false, "write a JSON object per row instead of a table")
 	clients, window := 1000, 256
 	if kind == kindSmallRooms {
 		clients, window = smallRoomClients, maxWindow
 	}
 	f.IntVar(&o.clients, "clients", clients, "how many clients follow")
-	f.StringVar(&o.dir, "dir", "", "folder for what servers keep (default: the system's temporary folder)")
-	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
-	f.StringVar(&o.baseline, "baseline", "", baselineHelp)
 	if kind == kindSmallRooms {
 		f.Float64Var(&o.rate, "rate", 0, "measure only this many messages/s")
 	}
@@ -122,6 +122,17 @@ func relayCommand(kind, short, long string) *cobra.Command {
 		f.IntVar(&o.size, "size", 128, "bytes of a message")
 	}
 	return cmd
+}
+
+// addFlags adds the flags that all kinds have.
+func (o *relayOptions) addFlags(cmd *cobra.Command, systems []string) {
+	f := cmd.Flags()
+	f.IntVar(&o.rounds, "rounds", defaultRounds, "turns of each system")
+	f.StringSliceVar(&o.peers, "peers", systems, "systems to measure")
+	f.BoolVar(&o.json, "json", false, "write a JSON object per row instead of a table")
+	f.StringVar(&o.dir, "dir", "", "folder for what servers keep (default: the system's temporary folder)")
+	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
+	f.StringVar(&o.baseline, "baseline", "", baselineHelp)
 }
 
 func (o *relayOptions) check() error {
@@ -153,6 +164,7 @@ const publishersOfRooms = 8
 // work is what the options ask a crowd for.
 func (o *relayOptions) work() relayWork {
 	w := relayWork{Kind: o.kind, Clients: o.clients, Window: max(1, o.window), Size: o.size, Seconds: o.seconds, WarmUp: o.warmUp, Rate: o.rate}
+	w.sdkWork = o.sdk
 	switch o.kind {
 	case kindFanout:
 		w.Publishers = 1
@@ -162,21 +174,48 @@ func (o *relayOptions) work() relayWork {
 	return w
 }
 
+// A relayStep is one turn of a run.
+type relayStep struct {
+	system string
+	work   relayWork
+}
+
+// steps returns the turns of a round: for each size, all systems in an order that rotates.
+func (o *relayOptions) steps(round int) (all []relayStep) {
+	w, sizes := o.work(), o.sizes
+	if sizes == nil {
+		sizes = []int{o.clients}
+	}
+	for _, w.Clients = range sizes {
+		for i := range o.peers {
+			all = append(all, relayStep{o.peers[(round+i)%len(o.peers)], w})
+		}
+	}
+	return all
+}
+
 // relay measures everything that the options ask for.
 func relay(ctx context.Context, o relayOptions, out, progress io.Writer) error {
-	m, err := newMachine(ctx, o.dir, o.edgeNode, slices.Contains(o.peers, starlingWSName) || slices.Contains(o.peers, starlingQUICName), progress)
+	starling := slices.Contains(o.peers, starlingWSName) || slices.Contains(o.peers, starlingQUICName)
+	m, err := newMachine(ctx, o.dir, o.edgeNode, starling, progress)
 	if err != nil {
 		return err
 	}
 	defer m.clean()
 	m.baseline, o.peers = o.baseline, withBaselines(o.peers, o.baseline)
+	m.sdkClients, m.baselineSDK = o.sdkClients, o.baselineSDK
+	if starling && o.sizes != nil && m.sdkClients == "" {
+		if m.sdkClients, err = buildProgram(ctx, m.dir, "test/sdkclients", "--sdk"); err != nil {
+			return err
+		}
+	}
 	var all []row
 	var failed error
 	encoder := json.NewEncoder(out)
 	for round := range o.rounds {
-		for i := range o.peers {
-			system := o.peers[(round+i)%len(o.peers)]
-			rows, err := m.relayTurn(ctx, fmt.Sprint(round, "-", i), system, o.work())
+		for i, step := range o.steps(round) {
+			system := step.system
+			rows, err := m.relayTurn(ctx, fmt.Sprint(round, "-", i), system, step.work)
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
@@ -191,7 +230,7 @@ func relay(ctx context.Context, o relayOptions, out, progress io.Writer) error {
 				r := &rows[i]
 				r.System, r.Round = system, round+1
 				if r.Workload == "" {
-					r.Workload = o.kind
+					r.Workload = step.work.name()
 				}
 				fmt.Fprintln(progress, "bench:", r)
 				if o.json {

@@ -225,6 +225,10 @@ func TestRelayRefuses(t *testing.T) {
 		"fanout --warm-up -1s":        "--warm-up is -1s",
 		"reconnect --dir /dev/null":   "/dev/null",
 		"serve " + natsName:           "not to be called",
+		"sessions --peers centrifuge": `"centrifuge"`,
+		"restart --clients 10,0":      "--clients [10 0]",
+		"restart --limit 0":           "--limit 0s",
+		"sessions --baseline-sdk x":   "needs --baseline",
 		"idle --rounds 1000 --json":   "--rounds is 1000",
 		"reconnect --clients 1000000": "--clients is 1000000",
 	} {

@@ -18,13 +18,21 @@ func (m *machine) relayTurn(ctx context.Context, name, system string, w relayWor
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	m, system = m.of(system)
-	p, err := peers[system](ctx, m, dir)
+	m, server := m.of(system)
+	p, err := peers[server](ctx, m, dir)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { p.stop() }()
+	profiles, err := newProfiler(p, w.Profiles, system+"-"+w.name()+"-"+name)
+	if err != nil {
+		return nil, err
+	}
 	switch w.Kind {
+	case kindSessions:
+		return m.sessions(ctx, p, w, profiles)
+	case kindRestart:
+		return m.restart(ctx, p, w, profiles)
 	case kindIdle:
 		return m.idle(ctx, p, w)
 	case kindReconnect:
@@ -109,14 +117,17 @@ func (m *machine) idle(ctx context.Context, p *peer, w relayWork) ([]row, error)
 	}
 	r := row{Workload: kindIdle, Limits: p.limits, Seconds: w.Seconds}
 	r.Connections = w.Clients
-	per := (after.residentKiB - before.residentKiB) / float64(w.Clients)
-	r.KiBPerConn = &per
-	if p.heap != nil {
-		heap := (after.heap - before.heap) / 1024 / float64(w.Clients)
-		routines := (after.routines - before.routines) / float64(w.Clients)
-		r.HeapKiBPerConn, r.RoutinesPerConn = &heap, &routines
-	}
+	r.setMemory(p, before, after)
 	return []row{r}, nil
+}
+
+// setMemory divides the growth of a server by the row's connections.
+func (r *row) setMemory(p *peer, before, after memory) {
+	n := float64(r.Connections)
+	r.KiBPerConn = new((after.residentKiB - before.residentKiB) / n)
+	if p.heap != nil {
+		r.HeapKiBPerConn, r.RoutinesPerConn = new((after.heap-before.heap)/1024/n), new((after.routines-before.routines)/n)
+	}
 }
 
 // followers starts clients that all follow one room, and returns once they do.

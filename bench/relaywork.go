@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"time"
 )
@@ -23,6 +24,15 @@ type relayWork struct {
 	Seconds    float64
 	WarmUp     time.Duration
 	Rate       float64 // of small rooms; 0 = smallRoomRates
+	sdkWork
+}
+
+// name is that of the workload in rows, unless its phases have their own.
+func (w relayWork) name() string {
+	if w.Kind == kindSessions || w.Kind == kindRestart {
+		return fmt.Sprintf("%s-%d", w.Kind, w.Clients)
+	}
+	return w.Kind
 }
 
 // The rooms of kindRooms, and how many are in each.

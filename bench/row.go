@@ -30,6 +30,7 @@ type row struct {
 	FsyncMs *float64 `json:"fsync_delay_ms,omitempty"`
 
 	relayFigures
+	sdkFigures
 
 	// Missing says why there is no measurement.
 	Missing string `json:"missing,omitempty"`
@@ -62,6 +63,12 @@ func (r row) String() string {
 		return text + "missing, since " + r.Missing
 	}
 	switch {
+	case r.Cores != nil:
+		const format = "%.3f cores, %.1f KiB per session (%s in use), %.0f of %d got a message"
+		return text + fmt.Sprintf(format, *r.Cores, *r.KiBPerConn, seconds(r.HeapKiBPerConn), *r.Reached, r.Connections)
+	case r.Reached != nil:
+		const format = "%.0f of %d are back, all after %s s, with %.0f dials"
+		return text + fmt.Sprintf(format, *r.Reached, r.Connections, seconds(r.BackS), *r.Dials)
 	case r.KiBPerConn != nil:
 		return text + fmt.Sprintf("%.1f KiB per connection, %s of it in use", *r.KiBPerConn, seconds(r.HeapKiBPerConn))
 	case r.BackS != nil:

@@ -17,12 +17,18 @@ func buildEdgeNode(ctx context.Context, dir string) (path string, err error) {
 	if built := os.Getenv("STARLING_BIN"); built != "" {
 		return built, nil
 	}
-	path = filepath.Join(dir, "edge-node")
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", path, "./cmd/edge-node")
+	return buildProgram(ctx, dir, "cmd/edge-node", "--edge-node")
+}
+
+// buildProgram builds a package of the folder above into dir. The flag names a ready program instead.
+func buildProgram(ctx context.Context, dir, pkg, flag string) (path string, err error) {
+	path = filepath.Join(dir, filepath.Base(pkg))
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", path, "./"+pkg)
 	cmd.Dir = ".."
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("edge-node does not build (run the bench in its folder, or name a program with --edge-node): %w\n%s", err, out)
+		const format = "%s does not build (run the bench in its folder, or name a program with %s): %w\n%s"
+		return "", fmt.Errorf(format, pkg, flag, err, out)
 	}
 	return path, nil
 }

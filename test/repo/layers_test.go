@@ -220,8 +220,8 @@ var importers = map[string][]string{
 	"github.com/pion/rtp":       {"internal/feature/call", "internal/feature/call/calltest"},
 	"github.com/pion/rtcp":      {"internal/feature/call", "internal/feature/call/calltest"},
 
-	// node links, client listeners and the client each own their side of a connection
-	"github.com/quic-go/quic-go": {"mesh", "edge", "client"},
+	// node links, client listeners and the client each own their side of a connection; a benchmark sets Config.Dial
+	"github.com/quic-go/quic-go": {"mesh", "edge", "client", "test/sdkclients"},
 	// the same, over TCP; the proxy that injects faults
 	"github.com/gobwas/ws": {"edge", "client", "sdk/conformance/driver"},
 	// images for the console; text for terminals

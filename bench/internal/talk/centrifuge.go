@@ -18,8 +18,8 @@ type centrifugeConn struct {
 	encoder *protocol.ProtobufCommandEncoder
 }
 
-// centrifugePath is where the bench's server of Centrifuge has its WebSocket.
-const centrifugePath = "/connection/websocket"
+// CentrifugePath is where the bench's server of Centrifuge has its WebSocket.
+const CentrifugePath = "/connection/websocket"
 
 // The ids of commands other than publishing, whose ids follow these.
 const (
@@ -29,7 +29,7 @@ const (
 )
 
 func greetCentrifuge(ctx context.Context, c net.Conn, config *tls.Config, addr string) (Conn, error) {
-	s, err := upgrade(ctx, c, config, addr, centrifugePath, "centrifuge-protobuf")
+	s, err := upgrade(ctx, c, config, addr, CentrifugePath, "centrifuge-protobuf")
 	if err != nil {
 		return nil, err
 	}
