@@ -44,6 +44,8 @@ type Config struct {
 	ConnectRatePerAddress int      `koanf:"connect_rate_per_address" help:"maximum new sessions per second from one client address; 0 = 1000"`
 	Data                  string   `koanf:"data" help:"data folder of this node"`
 	DiskReservePercent    int      `koanf:"disk_reserve_percent,omitempty" help:"share of the data folder's disk that the node leaves free, from 0 to 50; set it to the threshold at which Kubernetes evicts pods from that disk"`
+	// MaxSessions is written only if set, because older releases refuse the key.
+	MaxSessions int `koanf:"max_sessions,omitempty" help:"maximum client connections of this node, of which one app may use 15/16; 0 = as many as fit into its memory"`
 	// Peers are the nodes of a new mesh, this one included. They decide where
 	// groups live at first; afterwards the directory says who there is, and gossip where.
 	Peers []Peer `koanf:"peers" help:"initial nodes of a new cluster, including this one: id, region, addr"`

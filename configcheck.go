@@ -41,6 +41,7 @@ func (c Config) Check() error {
 		{c.ListenHTTP != "" && badAddr(c.ListenHTTP), "listen_http", fmt.Sprintf("is %q: must be host:port", c.ListenHTTP)},
 		{c.ListenHTTP != "" && len(c.TrustedProxies) == 0, "listen_http", "requires trusted_proxies: set the address of the proxy, such as 127.0.0.1"},
 		{c.ConnectionsPerAddress < 0, "connections_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ConnectionsPerAddress)},
+		{c.MaxSessions < 0, "max_sessions", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.MaxSessions)},
 		{c.GuestsPerAddress < 0, "guests_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.GuestsPerAddress)},
 		{c.ConnectRatePerAddress < 0, "connect_rate_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ConnectRatePerAddress)},
 		{c.Data == "", "data", "is required: set the path of the data folder"},

@@ -36,6 +36,9 @@ type Env struct {
 	// Files is the process's limit of open files and sockets, or 0 for none.
 	// TCP clients leave enough of them for the store and for other nodes.
 	Files int
+	// Memory is the bytes of memory that the node may use. It sets the default of Config.MaxSessions,
+	// which is 50,000 if Memory is 0.
+	Memory uint64
 	// Short, if set, reports whether memory is low. New clients are then sent to other nodes.
 	Short func() bool
 	// Usage, if set, returns the CPU time that the process has used and the bytes of

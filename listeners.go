@@ -42,7 +42,8 @@ func (a *assembly) buildListeners() error {
 	a.runs = append(a.runs, func(ctx context.Context) error { a.signals.Run(ctx); return nil })
 	a.door = edge.New(edge.Config{
 		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, AppSecrets: a.keyring.App, GuestSecret: a.keyring.Guests, Now: a.cluster.Clock.Latest, Log: a.log,
-		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(), Sockets: a.env.Files / 2,
+		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(),
+		Connections: cfg.MaxSessions, Memory: a.env.Memory, Sockets: a.env.sessionFiles(),
 		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, CheckKeyUser: a.limited.CheckKeyUser, IssuerByClaims: a.tenants.IssuerByClaims, CheckUser: a.access.CheckUser,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.access.RevokedAt, App: a.tenants.App, Fingerprint: directory.Fingerprint,
@@ -72,7 +73,7 @@ func (a *assembly) buildListeners() error {
 		Cluster: a.cluster, Registry: a.registry, Tasks: &a.tasks, Mesh: a.mesh, Door: a.door, Log: a.log,
 		Listener: a.env.HTTP, AdminListener: a.env.Admin, ClusterName: cfg.Cluster, MetricsNetworks: networks(cfg.MetricsNetworks),
 		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertiseClients: cfg.AdvertiseClients,
-		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
+		MaxConnections: a.env.httpFiles(), ConnectionsPerAddress: cfg.ConnectionsPerAddress,
 		API:     api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
 		MCP:     mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Authenticate: a.door.Authenticate, Caller: a.callers.Caller}),
 		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse, Avatars: a.profiles, Functions: a.functions.Handler(),

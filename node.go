@@ -112,7 +112,7 @@ func (n *Node) Run(ctx context.Context) error {
 func (n *Node) openStore() (*consensus.Host, error) {
 	a := n.parts
 	return consensus.Open(consensus.Config{
-		Node: a.cfg.Node, Dir: a.cfg.Data, FS: a.env.FS, NoSync: a.cfg.NoSync, Files: min(a.env.Files/8, 1000),
+		Node: a.cfg.Node, Dir: a.cfg.Data, FS: a.env.FS, NoSync: a.cfg.NoSync, Files: a.env.storeFiles(),
 		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2, RetainedBytes: a.hooks.SnapshotEvery * 256,
 		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
 		Admit: a.space.AdmitReplication, Lazy: a.cluster.IsSiteCopy, Reachable: a.cluster.Reachable, DiskReservePercent: a.cfg.DiskReservePercent,

@@ -21,8 +21,18 @@ func (d *Door) Check() error {
 		apps[s.App]++
 	}
 	// A connection whose session was resumed on another one may still be open.
-	if known := unauthenticated + len(p.sessions); p.open < known || p.open > d.cfg.Connections {
-		return fmt.Errorf("invalid connection count: %d connections are open, the counter is %d, and the limit is %d", known, p.open, d.cfg.Connections)
+	if known := unauthenticated + len(p.sessions); p.open < known {
+		return fmt.Errorf("invalid connection count: %d connections are open, but the counter is %d", known, p.open)
+	}
+	for _, b := range p.budgets() {
+		used := 0
+		for _, pl := range p.sessions {
+			used += b.cost[pl.transport]
+		}
+		if used != b.sessions || used > b.open || b.open > b.limit {
+			const format = "invalid use of the node's %s: sessions use %d and count as %d, connections as %d, of %d"
+			return fmt.Errorf(format, b.source, used, b.sessions, b.open, b.limit)
+		}
 	}
 	for app, n := range p.apps {
 		if apps[app] != n {

@@ -66,12 +66,13 @@ type Config struct {
 	// InFlight is the limit on a session's unacknowledged sends that the Welcome frame announces
 	// (default wire.InFlight).
 	InFlight int
-	// Connections limits the node's client connections (default 50,000). One app may hold at most
-	// three times as many as remain free. PerUser limits one user's connections (default 16);
-	// tokens with the act_as grant are exempt.
+	// Connections limits the node's client connections. By default it follows Memory, or else is 50,000.
+	// Of this limit and of Sockets, an app may use 15/16 of what the other apps leave. PerUser limits
+	// one user's connections (default 16); tokens with the act_as grant are exempt.
 	Connections, PerUser int
-	// Sockets limits the TCP connections, each of which uses a file descriptor (default
-	// Connections).
+	// Memory is the bytes of memory that the node may use, or 0 if that is unknown.
+	Memory uint64
+	// Sockets, if not 0, limits the TCP connections, each of which uses a file descriptor.
 	Sockets int
 	// PerAddress limits the unauthenticated connections of one IPv4 address or IPv6 /64 (default
 	// 256). Authenticated connections count per user instead, because many users may share an

@@ -14,6 +14,7 @@ import (
 type connTable struct {
 	mu              sync.Mutex
 	open            int
+	all, files      budget
 	closed          bool                  // no new WebSocket or SSE sessions
 	unauthenticated map[netip.Prefix]int  // connections, by address
 	guests          map[netip.Prefix]int  // guest sessions, by address
@@ -53,13 +54,34 @@ type connSlot struct {
 	watch           *sessionWatch // nil before authentication
 }
 
-// appShareFactor limits an app to this multiple of the free connections. A single app can thus use
-// three quarters of the node's, the next app three quarters of the rest, and so on, which leaves
-// some for a new app.
-const appShareFactor = 3
-
 // errResumed ends a connection whose session was resumed on another one.
 var errResumed = wire.Errorf(wire.CodeConflict, "the session was resumed on another connection")
+
+func (p *connTable) budgets() [2]*budget { return [...]*budget{&p.all, &p.files} }
+
+// addConnections changes the number of open connections by n. p.mu must be held.
+func (p *connTable) addConnections(via transport, n int) {
+	p.open += n
+	for _, b := range p.budgets() {
+		b.open += n * b.cost[via]
+	}
+}
+
+// checkShares returns an error unless an app may open one more session. p.mu must be held.
+func (p *connTable) checkShares(app string, via transport) error {
+	if err := p.all.checkShare(app, via); err != nil {
+		return p.refused.count("app_share", err)
+	}
+	if err := p.files.checkShare(app, via); err != nil {
+		return p.refused.count(p.files.name, err)
+	}
+	return nil
+}
+
+// limit returns how many connections the node allows if all use one transport. It needs no lock.
+func (p *connTable) limit(via transport) int {
+	return min(p.all.fit(p.all.limit, via), p.files.fit(p.files.limit, via))
+}
 
 func (p *connTable) shutDown() {
 	p.mu.Lock()
@@ -74,15 +96,15 @@ func (d *Door) acquireSlot(remote net.Addr, via transport, end context.CancelCau
 	p := &d.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case p.open >= d.cfg.Connections:
-		return nil, p.refused.count("connections", tooMany(d.cfg.Connections, "the node already has %d connections, which is the limit", p.open))
-	case (via == overWebSocket || via == overSSE) && d.stats.open[overWebSocket].Load()+d.stats.open[overSSE].Load() >= int64(d.cfg.Sockets):
-		return nil, p.refused.count("open_files", tooMany(d.cfg.Sockets, "the node's open file limit allows only %d TCP connections", d.cfg.Sockets))
-	case p.unauthenticated[from] >= d.cfg.PerAddress:
+	for _, b := range p.budgets() {
+		if err := b.checkFull(via); err != nil {
+			return nil, p.refused.count(b.name, err)
+		}
+	}
+	if p.unauthenticated[from] >= d.cfg.PerAddress {
 		return nil, p.refused.count("connections_per_address", tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.unauthenticated[from]))
 	}
-	p.open++
+	p.addConnections(via, 1)
 	d.stats.open[via].Add(1)
 	pl := &connSlot{door: d, transport: via, from: from, unauthenticated: true, end: end}
 	pl.countIn(p.unauthenticated)
@@ -99,7 +121,7 @@ func (pl *connSlot) countIn(counts map[netip.Prefix]int) {
 	}
 }
 
-// callerShare divides Config.Connections to give the limit of one address's callers.
+// callerShare divides the node's limit to give the limit of one address's callers.
 const callerShare = 8
 
 // authenticate stops counting an HTTP/3 connection against Config.PerAddress.
@@ -107,7 +129,7 @@ func (pl *connSlot) authenticate() {
 	p := &pl.door.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if pl.unauthenticated && p.callers[pl.from] < pl.door.cfg.Connections/callerShare {
+	if pl.unauthenticated && p.callers[pl.from] < p.limit(pl.transport)/callerShare {
 		pl.unauthenticated = false
 		pl.countIn(p.callers)
 	}
@@ -128,17 +150,25 @@ func (pl *connSlot) bindSession(s session) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if before := p.sessions[s]; before != nil {
-		before.uncountGuest()
+		if before.transport != pl.transport { // it may need more than the session has had
+			if err := p.checkShares(s.App, pl.transport); err != nil {
+				return err
+			}
+		}
+		before.uncountSession()
 		before.session = session{}
 		before.end(errResumed)
 		before.countIn(nil)
 	} else if limit := pl.door.cfg.GuestsPerAddress; s.Guest && p.guests[pl.from] >= limit {
 		return p.refused.count("guests_per_address", tooMany(limit, "too many guests from your address: the limit is %d", limit))
-	} else if err := pl.door.countSession(s.Identity, pl.from); err != nil {
+	} else if err := pl.door.countSession(s.Identity, pl.from, pl.transport); err != nil {
 		return err
 	}
 	p.sessions[s], pl.session = pl, s
 	pl.unauthenticated = false
+	for _, b := range p.budgets() {
+		b.addSessions(s.App, pl.transport, 1)
+	}
 	if s.Guest { // counted apart, so that guests cannot lock out the users at their address
 		pl.countIn(p.guests)
 		p.appGuests[appAddress{s.App, pl.from}]++
@@ -148,8 +178,12 @@ func (pl *connSlot) bindSession(s session) error {
 	return nil
 }
 
-// uncountGuest removes the slot's session from connTable.appGuests. connTable.mu must be held.
-func (pl *connSlot) uncountGuest() {
+// uncountSession removes the slot's session from the counts that depend on its connection.
+// connTable.mu must be held.
+func (pl *connSlot) uncountSession() {
+	for _, b := range pl.door.conns.budgets() {
+		b.addSessions(pl.session.App, pl.transport, -1)
+	}
 	if pl.session.Guest {
 		decrement(pl.door.conns.appGuests, appAddress{pl.session.App, pl.from})
 	}
@@ -157,14 +191,13 @@ func (pl *connSlot) uncountGuest() {
 
 // countSession counts a session for its user and app, if their limits allow. connTable.mu must be
 // held.
-func (d *Door) countSession(id Identity, from netip.Prefix) error {
+func (d *Door) countSession(id Identity, from netip.Prefix, via transport) error {
 	p, u := &d.conns, user{id.App, id.User}
-	if limit := appShareFactor * (d.cfg.Connections - len(p.sessions)); p.apps[id.App] >= limit {
-		return p.refused.count("app_share", tooMany(p.apps[id.App], "app %q already has %d connections; the node's remaining connections are reserved for other apps", id.App, p.apps[id.App]))
+	if err := p.checkShares(id.App, via); err != nil {
+		return err
 	}
 	if d.cfg.GuestQuota != nil && id.Guest {
-		ofOtherApps := len(p.sessions) - p.apps[id.App]
-		capacity := (d.cfg.Connections - ofOtherApps) * appShareFactor / (appShareFactor + 1)
+		capacity := p.apps[id.App] + p.all.left(id.App, via)
 		if err := d.cfg.GuestQuota(id.App, p.apps[id.App], p.appGuests[appAddress{id.App, from}], capacity); err != nil {
 			return p.refused.count("connection_quota", err)
 		}
@@ -206,12 +239,12 @@ func (pl *connSlot) release() {
 	p := &pl.door.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open--
+	p.addConnections(pl.transport, -1)
 	pl.unauthenticated = false
 	pl.countIn(nil)
 	if s := pl.session; s != (session{}) {
 		delete(p.sessions, s)
-		pl.uncountGuest()
+		pl.uncountSession()
 		decrement(p.apps, s.App)
 		if !s.ActAs {
 			decrement(p.users, user{s.App, s.User})

@@ -104,8 +104,8 @@ func TestAppsShareConnections(t *testing.T) {
 	for i := range apps {
 		apps[i].Secret = key.Secret
 	}
-	h := openTCP(t, echoUntilEnded, func(c *Config) { c.Connections, c.Key = 16, keys(apps...) })
-	for i, slots := range []int{12, 3, 1} {
+	h := openTCP(t, echoUntilEnded, func(c *Config) { c.Connections, c.Key = 40, keys(apps...) })
+	for i, slots := range []int{37, 2, 1} {
 		server := helloAs(t, apps[i], Claims{User: "server", ActAs: "*"})
 		for n := range slots {
 			if _, f := h.sendHello(server); f.GetWelcome() == nil {

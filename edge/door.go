@@ -86,8 +86,7 @@ type Door struct {
 
 // New returns a Door with the given configuration. It opens no socket and starts no goroutine.
 func New(cfg Config) *Door {
-	cfg.Connections = cmp.Or(cfg.Connections, 50_000)
-	cfg.Sockets = cmp.Or(cfg.Sockets, cfg.Connections)
+	all, files := newBudgets(cfg)
 	cfg.PerUser = cmp.Or(cfg.PerUser, 16)
 	cfg.InFlight = cmp.Or(cfg.InFlight, wire.InFlight)
 	cfg.PerAddress = cmp.Or(cfg.PerAddress, 256)
@@ -111,7 +110,7 @@ func New(cfg Config) *Door {
 		conns: connTable{
 			unauthenticated: make(map[netip.Prefix]int), sessions: make(map[session]*connSlot),
 			guests: make(map[netip.Prefix]int), callers: make(map[netip.Prefix]int), appGuests: make(map[appAddress]int),
-			users: make(map[user]int), apps: make(map[string]int),
+			users: make(map[user]int), apps: make(map[string]int), all: all, files: files,
 		},
 		limiter: connLimiter{perSecond: cfg.PerSecond, perSecondFrom: cfg.PerSecondFrom, from: make(map[netip.Prefix]*pacer)},
 	}

@@ -105,9 +105,8 @@ func TestGuests(t *testing.T) {
 
 // An address has a limited number of guests, who do not keep its users out.
 func TestGuestsAreLimitedPerAddress(t *testing.T) {
-	d := New(Config{PerAddress: 2, GuestsPerAddress: 2})
+	d := New(Config{PerAddress: 2, GuestsPerAddress: 2, Connections: 100})
 	var asked [3]int
-	d.cfg.Connections = 100
 	d.cfg.GuestQuota = func(_ string, open, ofAddress, capacity int) error {
 		asked = [3]int{open, ofAddress, capacity}
 		return nil
@@ -138,7 +137,7 @@ func TestGuestsAreLimitedPerAddress(t *testing.T) {
 	for _, p := range slots {
 		p.release()
 	}
-	if asked != [3]int{1, 1, 75} || len(d.conns.appGuests) > 0 {
+	if asked != [3]int{1, 1, 93} || len(d.conns.appGuests) > 0 {
 		t.Errorf("GuestQuota was last called with %v, and %v are still counted", asked, d.conns.appGuests)
 	}
 	if err := join("d", true); err != nil {

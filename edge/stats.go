@@ -33,6 +33,8 @@ type Stats struct {
 	Refused, Ended map[string]uint64
 	// Limited counts the clients that a limit refused, by its name, such as "open_files".
 	Limited map[string]uint64
+	// Limits has the number of connections that the node allows if all use one transport, by its name.
+	Limits map[string]int
 }
 
 // stats holds a Door's counters.
@@ -59,6 +61,10 @@ func (d *Door) Stats() Stats {
 		QUIC: d.stats.open[overQUIC].Load(), WebSocket: d.stats.open[overWebSocket].Load(), WebTransport: d.stats.open[overWebTransport].Load(), ServerSentEvents: d.stats.open[overSSE].Load(),
 		Opened: d.stats.opened.Load(), Resumed: d.stats.resumed.Load(), Refused: d.stats.refused.now(), Ended: d.stats.ended.now(),
 		Limited: sumLimitCounts(&d.conns.refused, &d.limiter.refused),
+		Limits: map[string]int{
+			"quic": d.conns.limit(overQUIC), "websocket": d.conns.limit(overWebSocket),
+			"webtransport": d.conns.limit(overWebTransport), "sse": d.conns.limit(overSSE),
+		},
 	}
 }
 

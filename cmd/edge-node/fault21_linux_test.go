@@ -33,7 +33,7 @@ func TestFault21LittleMemory(t *testing.T) {
 	data := t.TempDir()
 	j := judgeMesh(t, machines{nodes: 3, before: func(node string) string {
 		if node == "fra-1" {
-			return limit
+			return limit + "; export STARLING_MAX_SESSIONS=50000" // more than fit, so that the heap decides
 		}
 		return ""
 	}}.run(t, data), data, testseed.Get(t))

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// maxConnections caps Config.Max, because each connection also costs memory.
-	maxConnections = 32768
+	// MaxConnections caps Config.Max, because each connection also costs memory.
+	MaxConnections = 32768
 	// defaultPerAddress is the default of Config.PerAddress, up to a quarter of Max.
 	defaultPerAddress = 256
 	// maxNodeSlots caps the quarter of Max that only nodes may use.
@@ -43,7 +43,7 @@ var (
 
 // Config configures a Limiter.
 type Config struct {
-	// Max limits all connections. Zero means maxConnections.
+	// Max limits all connections. Zero means MaxConnections.
 	Max int
 	// PerAddress limits the unauthenticated connections of one IPv4 address or IPv6 /64.
 	PerAddress int
@@ -85,7 +85,7 @@ type address struct {
 
 // New returns a Limiter without connections.
 func New(cfg Config) *Limiter {
-	cfg.Max = min(cmp.Or(cfg.Max, maxConnections), maxConnections)
+	cfg.Max = min(cmp.Or(cfg.Max, MaxConnections), MaxConnections)
 	cfg.PerAddress = cmp.Or(cfg.PerAddress, max(1, min(defaultPerAddress, cfg.Max/4)))
 	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
 	l := &Limiter{

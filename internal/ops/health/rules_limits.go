@@ -9,6 +9,7 @@ import (
 
 const (
 	raiseOpenFiles = "Raise the open file limit (LimitNOFILE in systemd, or ulimit -n) and restart the node, or add a node."
+	raiseSessions  = "Add a node, or give it more memory, which raises the default of max_sessions."
 	sharedAddress  = "If the address is a proxy, add it to trusted_proxies. If many users share it, raise "
 	connectStorm   = "Many clients connected at once, as after a node's failure. They retry. If it lasts, add a node."
 	raiseQuota     = "The metric starling_quota_used_ratio names the app. Raise its quota with edge-node apps quota."
@@ -21,10 +22,10 @@ var limits = []struct {
 	problem   bool
 	cause     string
 }{
-	{"open_files", "open files", true, "WebSocket and SSE sessions may use half of the process's open files. " + raiseOpenFiles},
+	{"open_files", "open files", true, "Each WebSocket or SSE session needs an open file. " + raiseOpenFiles},
 	{"http_connections", "HTTP connections", true, "They may use a quarter of the process's open files. " + raiseOpenFiles},
-	{"connections", "connections per node", true, "The node is full. Add a node."},
-	{"app_share", "one app's share of a node's connections", true, "The remaining connections are reserved for other apps. Add a node."},
+	{"connections", "connections per node", true, "The node is full. " + raiseSessions},
+	{"app_share", "one app's share of a node's connections", true, "The remaining connections are reserved for other apps. " + raiseSessions},
 	{"subscribed_rooms", "rooms with subscribers", true, "The node, or one app's share of it, is full. Add a node."},
 	{"api_callers", "concurrent API callers", true, "Too many users of one app have calls in progress. Spread the calls over more nodes."},
 	{"connections_per_address", "unauthenticated connections per address", true, sharedAddress + "connections_per_address. A low open file limit lowers its default, so check that first."},

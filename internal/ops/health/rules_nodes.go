@@ -133,7 +133,7 @@ func lowMemory(c *snapshot) (findings []admin.Finding) {
 				Code: "memory_low", Severity: admin.SeverityWarning, Subject: "node " + n.ID,
 				Command:  "edge-node status",
 				Summary:  fmt.Sprintf("Node %s is low on memory and refuses new clients.", n.ID),
-				Evidence: []string{"its live heap is near the limit of its cgroup or of GOMEMLIMIT"},
+				Evidence: []string{"its live heap is near the limit of its machine, of its cgroup or of GOMEMLIMIT"},
 				Cause:    "It has more clients than its memory limit allows. Raise the limit, or add a node.",
 			})
 		}

@@ -8,6 +8,7 @@ import (
 
 var (
 	metricSessions            = metric.New("sessions", "Connected clients, by transport.", "transport")
+	metricSessionsLimit       = metric.New("sessions_limit", "Clients that the node allows if all use one transport.", "transport")
 	metricSessionsOpened      = metric.New("sessions_opened_total", "Client sessions opened.")
 	metricSessionsResumed     = metric.New("sessions_resumed_total", "Client sessions that resumed an earlier session.")
 	metricSessionsRefused     = metric.New("sessions_refused_total", "Client sessions refused, by error code.", "code")
@@ -46,6 +47,9 @@ func (r *Reporter) collectSessions(out metric.Sink) {
 	out.Gauge(metricSessions, float64(stats.WebSocket), "websocket")
 	out.Gauge(metricSessions, float64(stats.WebTransport), "webtransport")
 	out.Gauge(metricSessions, float64(stats.ServerSentEvents), "sse")
+	for transport, limit := range stats.Limits {
+		out.Gauge(metricSessionsLimit, float64(limit), transport)
+	}
 	out.Counter(metricSessionsOpened, stats.Opened)
 	out.Counter(metricSessionsResumed, stats.Resumed)
 	out.CounterByLabel(metricSessionsRefused, stats.Refused)

@@ -12,7 +12,7 @@ import (
 
 func TestDoctorReportsLimitsThatRefuseClients(t *testing.T) {
 	simcluster.InDoctorWorld(t, func(w *simcluster.World) {
-		const openFiles, perUser = 40, 16
+		const openFiles, sessionsOfApp, perUser = 40, 18, 16
 		w.Before = func(n *simcluster.NodeSetup) { n.Env.Files = openFiles }
 		w.StartAll()
 		connect := func(user string, node int) {
@@ -24,7 +24,7 @@ func TestDoctorReportsLimitsThatRefuseClients(t *testing.T) {
 				w.T.Cleanup(func() { _ = c.Close() })
 			}
 		}
-		for i := range openFiles / 2 {
+		for i := range sessionsOfApp {
 			connect(fmt.Sprint("user", i), 1)
 		}
 		w.AwaitFindings("fra-1", 0)

@@ -55,20 +55,29 @@ func setGCPercent() {
 // live heap may grow by half before the next collection.
 const lowMemoryPercent = 60
 
-// shortOfMemory returns a function that reports low memory. It returns nil if neither a cgroup
-// nor GOMEMLIMIT sets a limit.
-func shortOfMemory(log *slog.Logger) func() bool {
+// limitMemory passes a cgroup's limit on to the runtime, unless GOMEMLIMIT is set. It returns the
+// bytes that the node may use: the runtime's limit, at most the machine's memory, or 0 if both are unknown.
+func limitMemory(log *slog.Logger) uint64 {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		if most, err := memlimit.FromCgroup(); err == nil && most < math.MaxInt64 {
 			debug.SetMemoryLimit(int64(most / 10 * 9)) // leave the rest for the kernel's socket buffers
 		}
 	}
+	machine, _ := memlimit.FromSystem() // 0 if it is unknown
 	most := uint64(debug.SetMemoryLimit(-1))
-	if most > 1<<50 {
+	if most > 1<<50 || machine > 0 && machine < most {
+		most = machine
+	}
+	log.Debug("memory limit", "bytes", most)
+	return most
+}
+
+// shortOfMemory returns a function that reports low memory, or nil if the available bytes are unknown.
+func shortOfMemory(available uint64) func() bool {
+	if available == 0 {
 		return nil
 	}
-	log.Debug("memory limit set", "bytes", most)
-	return func() bool { return liveBytes() > most/100*lowMemoryPercent }
+	return func() bool { return liveBytes() > available/100*lowMemoryPercent }
 }
 
 // liveBytes returns the live heap as of the last collection.

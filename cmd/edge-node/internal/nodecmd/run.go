@@ -268,12 +268,14 @@ func runNode(
 		log.Warn(warning)
 	}
 	setGCPercent()
+	available := limitMemory(log)
 	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
-		Files: openFileLimit(), Short: shortOfMemory(log), Usage: processUsage, PrintMail: mails,
+		Files: openFileLimit(), Short: shortOfMemory(available), Usage: processUsage, PrintMail: mails,
 		Broken:         exit.diskFailed,
 		FunctionWorker: functionWorker,
+		Memory:         available,
 	}
 	if collector != nil {
 		env.Traces = collector.Take
