@@ -40,6 +40,7 @@ export class Keeper extends Emitter<KeeperEvents> {
   #moving: Session | undefined
   /** The origin of the last link, if its connection was lost. */
   #failed: string | undefined
+  #nextBeat: ReturnType<typeof setTimeout> | undefined
 
   constructor(private readonly origins: readonly string[], readonly entrance: Entrance, private readonly heartbeat: number) {
     super()
@@ -146,9 +147,9 @@ export class Keeper extends Emitter<KeeperEvents> {
     this.#failed = undefined
     void this.entrance.nearest?.run(link, (origin) => this.#handOver(link.session, [origin])) // its ping precedes the subscriptions' data
     this.emit('up', link)
-    const beats = setInterval(() => this.#beat(link.session), this.heartbeat)
+    this.#beat(link.session)
     const why = await link.session.ended
-    clearInterval(beats)
+    clearTimeout(this.#nextBeat)
     this.link = undefined
     if (why.code === 'conflict' || why.code === 'token_expired') this.entrance.forget()
     this.emit('down', { briefly: this.#next !== undefined || this.#closing.signal.aborted })
@@ -183,7 +184,10 @@ export class Keeper extends Emitter<KeeperEvents> {
 
   /** Says something if one of the two was silent for a while: nodes give up who says nothing, however much they hear. */
   #beat(session: Session): void {
-    if (Date.now() - Math.min(session.heard, session.spoke) >= this.heartbeat) this.ping().catch(() => {})
+    const idle = Math.max(0, Date.now() - Math.min(session.heard, session.spoke)) // the clock may be set back
+    const due = idle >= this.heartbeat
+    if (due) this.ping().catch(() => {})
+    this.#nextBeat = setTimeout(() => this.#beat(session), this.heartbeat - (due ? 0 : idle))
   }
 
   /** Returns how many milliseconds the node takes to answer. If it is silent, its session ends, and the next one begins. */
