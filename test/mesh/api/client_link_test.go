@@ -21,7 +21,7 @@ func TestSlowLinkKeepsItsConnection(t *testing.T) {
 		t.Run(transport, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w, phone := simcluster.NewWorld(t, "fra"), netip.MustParseAddr("10.0.0.11")
-				w.Transport = transport
+				w.Transport, w.IdleClients = transport, true
 				w.Net = simnet.New(t, simnet.Options{Latency: w.Latency, Line: func(from, to netip.Addr) simnet.Line {
 					if from != phone && to != phone {
 						return simnet.Line{}
@@ -49,7 +49,7 @@ func exchangeLargeFrames(t *testing.T, c *client.Client) {
 		_, err := c.Publish(ctx, client.Message{Room: "lobby", Content: strings.Repeat("x", 31_000)})
 		ok(t, err)
 	}
-	f, err := c.Follow(ctx, "lobby", 0) // a subscriber has a heartbeat
+	f, err := c.Follow(ctx, "lobby", 0) // a subscriber that awaits a response pings soonest
 	ok(t, err)
 	var loading sync.WaitGroup
 	for range 10 {

@@ -20,7 +20,7 @@ func TestSilentNodeIsLeftQuickly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewWorld(t, "fra", "fra", "fra")
-		w.Survive = geo.SurviveNode
+		w.Survive, w.IdleClients = geo.SurviveNode, true
 		for _, p := range w.Peers {
 			w.Start(p.ID)
 		}
@@ -48,6 +48,49 @@ func TestSilentNodeIsLeftQuickly(t *testing.T) {
 		}
 		w.StopAll()
 	})
+}
+
+// An idle subscriber exchanges one Ping per 10 s with its node, and nothing else. When the node loses
+// power, the client is on the next one within 15 s.
+func TestIdleClientIsQuietAndLeavesDeadNode(t *testing.T) {
+	t.Parallel()
+	for _, transport := range []string{client.QUIC, client.WebSocket} {
+		t.Run(transport, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := simcluster.NewWorld(t, "fra", "fra", "fra")
+				defer w.StopAll()
+				w.Survive, w.Transport, w.IdleClients = geo.SurviveNode, transport, true
+				const phone = "10.0.0.11" // the first client
+				var packets atomic.Int64
+				w.Net = simnet.New(t, simnet.Options{Seed: 1, Latency: func(_, to netip.Addr) time.Duration {
+					if to.String() == phone {
+						packets.Add(1)
+					}
+					return time.Millisecond
+				}})
+				w.StartAll()
+				alice := w.DialForTest("alice", 0, 1)
+				simcluster.Say(t, alice, client.Message{Room: "r", Content: "first"})
+				w.Observe(t.Context(), alice, "r")
+				time.Sleep(15 * time.Second)
+				packets.Store(0)
+				time.Sleep(time.Minute)
+				if n := packets.Load(); n != 6 || alice.Ends() != (client.Ends{}) {
+					t.Errorf("the node sent %d packets in a minute, want 6; sessions ended as %+v", n, alice.Ends())
+				}
+				for packets.Load() == 6 { // the worst moment is just after a Pong
+					time.Sleep(10 * time.Millisecond)
+				}
+				time.Sleep(100 * time.Millisecond)
+				first, _ := alice.Node()
+				w.Kill("fra-1", 0)
+				time.Sleep(15 * time.Second)
+				if node, _ := alice.Node(); first != "fra-1" || node != "fra-2" {
+					t.Errorf("the client was on %s, and is on %s after 15 s", first, node)
+				}
+			})
+		})
+	}
 }
 
 // A node is silent for a second at a time, as under overload. Its idle subscribers stay.
@@ -85,7 +128,7 @@ func TestLossyLinkCausesNoReconnects(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := simcluster.NewWorld(t, "fra", "fra")
-		w.Survive = geo.SurviveNone
+		w.Survive, w.IdleClients = geo.SurviveNone, true
 		const phone = "10.0.0.11" // the first client
 		w.Net = simnet.New(t, simnet.Options{Seed: 1, Latency: func(from, to netip.Addr) time.Duration {
 			if from.String() == phone || to.String() == phone {
