@@ -27,6 +27,10 @@ const (
 	lossWeight = 10
 	// minLossDelay is what a lost packet costs beyond a round trip: the peer's delay of its acks.
 	minLossDelay = 30 * time.Millisecond
+	// fullRelayDelay is added to the cost of a relay that is at its limit, or whose spare rate is less
+	// than relayHeadroom times the link's. The second keeps a link from returning to a relay that it filled.
+	fullRelayDelay = time.Second
+	relayHeadroom  = 1.5
 	// A direct path must be good for minReturnDelay after a break before a link returns to it, and for
 	// poorReturnDelay after loss, which takes more probes to measure. The delay doubles, up to
 	// maxReturnDelay, if the path fails again within flapMemory.
@@ -179,6 +183,19 @@ type relayOffer struct {
 	cost time.Duration
 }
 
+// offer rates the relay of an echo from node.
+func (m *Mesh) offer(node string, e echoed) relayOffer {
+	needed := 0.0
+	if l := m.table.to(node); l != nil && e.via != m.tunnels.firstHop(node) { // the current relay has counted the link
+		needed = relayHeadroom * l.state.recentRate()
+	}
+	cost := pathCost(e.rtt, e.loss)
+	if float64(e.spare) <= needed {
+		cost += fullRelayDelay
+	}
+	return relayOffer{e.via, cost}
+}
+
 // findRelays probes a node through each candidate, and returns the relays by cost. It stops waiting
 // once no later echo could be cheaper than the best, but not before the relay include has answered,
 // unless that is "".
@@ -194,7 +211,7 @@ func (m *Mesh) findRelays(ctx context.Context, node, include string) (offers []r
 	for range candidates {
 		select {
 		case e := <-echoes:
-			offers = append(offers, relayOffer{e.via, pathCost(e.rtt, e.loss)})
+			offers = append(offers, m.offer(node, e))
 		case <-timeout.C:
 			return offers
 		case <-ctx.Done():

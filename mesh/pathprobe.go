@@ -33,6 +33,8 @@ const (
 	pathTagBytes     = 12
 	// direct stands for UDP where a path is named by its first hop.
 	direct = ""
+	// unknownSpare stands for the spare rate of a relay that does not report it, as in release 0.7.0.
+	unknownSpare = math.MaxUint32
 )
 
 type pathMessage struct {
@@ -59,9 +61,10 @@ func decodePathMessage(b []byte) (p pathMessage, rest []byte, ok bool) {
 
 // echoed is the answer to a probe.
 type echoed struct {
-	via  string
-	rtt  time.Duration
-	loss float64 // as in pathMessage
+	via   string
+	rtt   time.Duration
+	loss  float64 // as in pathMessage
+	spare uint32  // see forwardLimit.spare
 }
 
 // probeTable holds the probes that wait for their echoes.
@@ -91,7 +94,7 @@ func (p *probeTable) add(node string, echoes chan<- echoed) uint64 {
 	return p.lastID
 }
 
-func (p *probeTable) answer(node, via string, echo pathMessage) {
+func (p *probeTable) answer(node, via string, echo pathMessage, spare uint32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	probe, ok := p.pending[echo.id]
@@ -100,7 +103,7 @@ func (p *probeTable) answer(node, via string, echo pathMessage) {
 	}
 	delete(p.pending, echo.id)
 	select {
-	case probe.echoes <- echoed{via, time.Since(probe.sent), echo.loss}:
+	case probe.echoes <- echoed{via, time.Since(probe.sent), echo.loss, spare}:
 	default:
 	}
 }
@@ -123,14 +126,23 @@ func (t *tunnels) sendPathMessage(node, via string, p pathMessage) {
 	}
 }
 
-// addLegLoss returns an encoded path message with the loss of this relay's link to node added.
-func (m *Mesh) addLegLoss(b []byte, node string) []byte {
-	p, rest, ok := decodePathMessage(b)
+// annotate returns an encoded path message as this relay forwards it to node: with the loss of that
+// leg added, and followed by the relay's spare rate, which release 0.7.0 ignores.
+func (t *tunnels) annotate(b []byte, node string) []byte {
+	p, _, ok := decodePathMessage(b)
 	if !ok {
 		return b
 	}
-	p.loss += m.lossTo(node)
-	return append(p.encode(), rest...)
+	p.loss += t.m.lossTo(node)
+	return binary.BigEndian.AppendUint32(p.encode(), t.limit.spare())
+}
+
+// decodeSpare reads what follows a relayed path message.
+func decodeSpare(rest []byte) uint32 {
+	if len(rest) < 4 {
+		return unknownSpare
+	}
+	return binary.BigEndian.Uint32(rest)
 }
 
 // sendDirect sends a message to the other end of l over UDP. Anybody can send such a packet, so it
@@ -185,14 +197,14 @@ func (m *Mesh) receiveDirect(b []byte, from net.Addr) {
 		}
 		m.sendDirect(l, from, pathMessage{kind: pathEcho, id: p.id})
 	case pathEcho:
-		m.pendingProbes.answer(node, direct, p)
+		m.pendingProbes.answer(node, direct, p, unknownSpare)
 	}
 }
 
 // receivePathMessage handles a path message from node that the neighbor via has delivered.
 func (t *tunnels) receivePathMessage(node, via string, b []byte) {
 	m := t.m
-	p, _, ok := decodePathMessage(b)
+	p, rest, ok := decodePathMessage(b)
 	if !ok || !m.mayDetour(node) || m.Site(via) != "" {
 		return
 	}
@@ -203,7 +215,7 @@ func (t *tunnels) receivePathMessage(node, via string, b []byte) {
 		}
 		t.sendPathMessage(node, via, pathMessage{kind: pathEcho, id: p.id, loss: max(p.loss, m.lossTo(via))})
 	case pathEcho:
-		m.pendingProbes.answer(node, via, p)
+		m.pendingProbes.answer(node, via, p, decodeSpare(rest))
 	case pathBroken, pathPoor:
 		m.followDetour(node, via, p.kind)
 	}

@@ -29,6 +29,7 @@ type directPath struct {
 	goodSince         time.Time     // the first echo since the last outage; zero during one
 	sent, answered    int           // probes since goodSince
 	totalRTT          time.Duration // of the answered ones
+	triedEarly        time.Time     // see returnEarly
 	triedTCP          time.Time
 	tcpDelay          time.Duration // until the next try, so that a bad carrier does not keep replacing the relay
 	detourCost        time.Duration // of the current relay, at the last comparison
@@ -63,6 +64,22 @@ func (w *pathWatcher) checkReturn(ctx context.Context) {
 		d.triedTCP, d.tcpDelay = now, min(max(udpRetryInterval, 2*d.tcpDelay), maxReturnDelay)
 		m.wg.Go(func() { m.tryCarrier(ctx, w.l) })
 	}
+}
+
+// isWorthTrying reports whether the direct path has just answered, and has not been tried lately: a path
+// may carry probes but no connection, and must not keep the link from another relay.
+func (d *directPath) isWorthTrying() bool {
+	answers := !d.goodSince.IsZero() && time.Since(d.lastEcho) <= 2*directProbeInterval
+	return answers && time.Since(d.triedEarly) >= udpRetryInterval
+}
+
+// returnEarly moves a link whose relay has failed to the direct path, without the usual delay.
+func (w *pathWatcher) returnEarly() {
+	now := time.Now()
+	w.direct.triedEarly, w.searched = now, now
+	// This counts as a choice, so that a relay which the peer has chosen meanwhile does not undo it.
+	w.m.table.detours.update(w.l.node, func(d *detour) { d.chosen = now })
+	w.l.state.requestMove()
 }
 
 // collect counts the echoes that have arrived, and reports whether an outage has begun.

@@ -26,6 +26,7 @@ type pathState struct {
 	lastProbe       uint64    // the highest ID of the peer's probes over UDP
 	changed         time.Time
 	windows         []lossWindow // the newest last
+	rate            float64      // bytes per second in both directions, during the last window
 }
 
 // A lossWindow describes a link during one qualityInterval.
@@ -94,10 +95,16 @@ func (s *pathState) setSilent(silent bool) bool {
 	return silent != was
 }
 
-func (s *pathState) addWindow(w lossWindow) {
+func (s *pathState) addWindow(w lossWindow, rate float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.windows = append(s.windows[max(0, len(s.windows)-lossWindows+1):], w)
+	s.windows, s.rate = append(s.windows[max(0, len(s.windows)-lossWindows+1):], w), rate
+}
+
+func (s *pathState) recentRate() float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rate
 }
 
 // recentLoss returns the share of the packets that were lost within the windows.

@@ -48,6 +48,7 @@ type pathWatcher struct {
 
 	judged             time.Time // when the last lossWindow ended
 	sentThen, lostThen uint64    // the link's packet counts at that time
+	bytesThen          uint64
 	direct             directPath
 }
 
@@ -157,9 +158,15 @@ func (w *pathWatcher) probe(ctx context.Context, silent bool) {
 	}
 }
 
-// replacePath moves the link to the best relay. A peer that has only paused answers over both paths
-// at once, and keeps its link.
+// replacePath moves the link to the best relay. A detoured link returns instead if the direct path is
+// good, or works and no relay does. A peer that has only paused answers over both paths at once, and
+// keeps its link.
 func (w *pathWatcher) replacePath(ctx context.Context) {
+	mayReturn := w.relay() != "" && w.direct.isWorthTrying()
+	if mayReturn && w.direct.isGood(w.m.table.detours.get(w.l.node)) {
+		w.returnEarly()
+		return
+	}
 	_, _, changed := w.l.state.times()
 	if time.Since(w.searched) < relayRetryDelay || time.Since(changed) < relayRetryDelay {
 		return
@@ -167,7 +174,13 @@ func (w *pathWatcher) replacePath(ctx context.Context) {
 	relay := w.relay()
 	offers := w.m.findRelays(ctx, w.l.node, "")
 	w.searched = time.Now()
-	if _, _, now := w.l.state.times(); len(offers) == 0 || now != changed { // the peer has chosen meanwhile
+	if _, _, now := w.l.state.times(); now != changed { // the peer has chosen meanwhile
+		return
+	}
+	if len(offers) == 0 {
+		if mayReturn {
+			w.returnEarly()
+		}
 		return
 	}
 	select {
@@ -185,8 +198,10 @@ func (w *pathWatcher) replacePath(ctx context.Context) {
 func (w *pathWatcher) checkQuality(ctx context.Context) {
 	sent, lost := w.l.packets()
 	stats := w.l.stats()
-	w.l.state.addWindow(lossWindow{sent - w.sentThen, lost - w.lostThen, stats.SmoothedRTT})
-	w.judged, w.sentThen, w.lostThen = time.Now(), sent, lost
+	bytes := stats.BytesSent + stats.BytesReceived
+	rate := float64(bytes-w.bytesThen) / time.Since(w.judged).Seconds()
+	w.l.state.addWindow(lossWindow{sent - w.sentThen, lost - w.lostThen, stats.SmoothedRTT}, rate)
+	w.judged, w.sentThen, w.lostThen, w.bytesThen = time.Now(), sent, lost, bytes
 
 	if relay := w.relay(); relay != "" {
 		w.compareRelays(ctx, relay)

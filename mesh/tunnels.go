@@ -113,7 +113,7 @@ func (t *tunnels) receive(p packet, from string) {
 			return // from a site of an earlier release
 		}
 		if isPathMessage {
-			p.data = t.m.addLegLoss(p.data, p.to)
+			p.data = t.annotate(p.data, p.to)
 		}
 		p.hops--
 		if next := t.next(p.to, from); len(next) > 0 && t.limit.admit(p, t.m.Site(from) != "") {
