@@ -17,7 +17,7 @@ type Signals struct {
 	Typing []string
 	Others int
 	// Sessions is the cluster-wide number of subscriptions to the room that requested signals, and
-	// Users the number of their users. A user on two nodes counts twice.
+	// Users the number of their users. Users is an estimate once a node has more than 256.
 	Sessions, Users int
 	// Unheard reports that the node has no capacity for this subscription's signals. Neither
 	// signals nor ephemeral messages arrive until the client resubscribes, as after a reconnect.

@@ -160,7 +160,7 @@ func (g *subjectState) idle() bool {
 // validAggregate reports whether another node's aggregate is well formed and within the limits.
 func validAggregate(a *wire.Aggregate) bool {
 	for _, s := range a.Shares {
-		if !validNodeName(s.Node) || len(s.Typing) > wire.TypingNames {
+		if !validNodeName(s.Node) || len(s.Typing) > wire.TypingNames || len(s.UserSample) > maxUserSample {
 			return false
 		}
 		for _, name := range s.Typing {

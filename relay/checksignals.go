@@ -71,7 +71,8 @@ func (g *subjectState) check() error {
 		}
 	}
 	subs := 0
-	for user, n := range g.state.users {
+	for user, u := range g.state.users.byName {
+		n := int(u.subscriptions)
 		if subs += n; n <= 0 {
 			return fmt.Errorf("user %q has the invalid subscription count %d: must be positive", user, n)
 		}

@@ -3,8 +3,7 @@ package relay
 import "time"
 
 // listen adds a listener, which in a room also counts as an occupant. It returns false if there is
-// no capacity. Each node counts its own occupants, so a user who is connected to two nodes counts twice,
-// and the users of a dead node count until the others notice its death.
+// no capacity. Each node reports its own occupants, so those of a dead node count until its state expires.
 func (x *Signals) listen(about Subject, to listenerKey) bool {
 	_, ok := x.addListener(about, to)
 	return ok

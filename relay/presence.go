@@ -41,7 +41,7 @@ type presenceState struct {
 	self     string
 	lease    lease
 	typers   map[string]time.Time // local users who are typing, and until when
-	users    map[string]int       // subscriptions per local user
+	users    localUsers
 	sessions int
 	away     int                   // the user's local sessions that report away
 	seen     uint64                // the newest stamp: when the user was last seen on any node
@@ -58,12 +58,16 @@ type nodeState struct {
 	fromParent bool
 	version    uint64 // local arrival order
 	counted    uint64 // version in which its counts last changed
+	// A UserSample is large, so a state that changes only its typing users omits it, and inherits the last
+	// one. These are the version and the time of the state that brought it.
+	sampled   uint64
+	sampledAt time.Time
 }
 
 func newPresenceState(self string, l lease, tieBreaker func(round uint64, user string) uint64) *presenceState {
 	return &presenceState{
-		self: self, lease: l, typers: map[string]time.Time{}, users: map[string]int{}, shares: map[string]*nodeState{},
-		batch: liveBatch{self: self, tieBreaker: tieBreaker},
+		self: self, lease: l, typers: map[string]time.Time{}, shares: map[string]*nodeState{},
+		users: localUsers{byName: map[string]localUser{}}, batch: liveBatch{self: self, tieBreaker: tieBreaker},
 	}
 }
 
@@ -83,14 +87,12 @@ func (c *presenceState) typing(user string, on bool, now time.Time) bool {
 // join counts a local user's subscription, and leave undoes it.
 func (c *presenceState) join(user string) {
 	c.sessions++
-	c.users[user]++
+	c.users.add(user, 1)
 }
 
 func (c *presenceState) leave(user string) {
 	c.sessions--
-	if c.users[user]--; c.users[user] <= 0 {
-		delete(c.users, user)
-	}
+	c.users.add(user, -1)
 }
 
 // changeState moves one of the user's sessions from the state before to the state now.
@@ -115,7 +117,8 @@ func (c *presenceState) tick(now time.Time) {
 	maps.DeleteFunc(c.shares, func(_ string, s *nodeState) bool { return now.Sub(s.at) >= c.lease.ttl })
 	is := &wire.Share{
 		Node: c.self, Typing: first(maps.Keys(c.typers), wire.TypingNames), Typers: uint32(len(c.typers)),
-		Sessions: uint32(c.sessions), Users: uint32(len(c.users)), Stamp: uint64(now.UnixMilli()), Away: uint32(c.away),
+		Sessions: uint32(c.sessions), Users: uint32(len(c.users.byName)), UserSample: c.users.sample(),
+		Stamp: uint64(now.UnixMilli()), Away: uint32(c.away),
 	}
 	was := c.shares[c.self]
 	switch {
@@ -125,6 +128,9 @@ func (c *presenceState) tick(now time.Time) {
 		return
 	case was != nil:
 		is.Stamp = max(is.Stamp, was.Stamp+1)
+		if sameUsers(was.Share, is) && now.Sub(was.sampledAt) < c.lease.renew {
+			is.UserSample = nil
+		}
 	}
 	c.put(is, nodeState{at: now, from: c.self})
 }
@@ -143,20 +149,29 @@ func (c *presenceState) merge(from string, fromParent bool, shares []*wire.Share
 			continue
 		}
 		newer = true
-		changed = changed || was == nil || !sameState(was.Share, s)
 		c.put(s, nodeState{at: now.Add(-age), from: from, fromParent: fromParent})
+		changed = changed || was == nil || !sameState(was.Share, s)
 	}
 	return newer, changed, full
 }
 
+// put stores a node's state, and completes it with the last sample if it has none.
 func (c *presenceState) put(is *wire.Share, s nodeState) {
 	c.version++
 	c.seen = max(c.seen, is.Stamp)
 	s.Share, s.version, s.counted = is, c.version, c.version
-	if was := c.shares[is.Node]; was != nil && was.Sessions == is.Sessions && was.Users == is.Users && was.Away == is.Away {
+	s.sampled, s.sampledAt = c.version, s.at
+	was := c.shares[is.Node]
+	c.shares[is.Node] = &s
+	if was == nil || was.Users != is.Users {
+		return
+	}
+	if len(is.UserSample) == 0 && s.at.Sub(was.sampledAt) < c.lease.ttl {
+		is.UserSample, s.sampled, s.sampledAt = was.UserSample, was.sampled, was.sampledAt
+	}
+	if sameCounts(was.Share, is) {
 		s.counted = was.counted
 	}
-	c.shares[is.Node] = &s
 }
 
 // changesSince returns the states after version since that peer needs, the version up to which they
@@ -181,6 +196,9 @@ func (c *presenceState) changesSince(peer string, up bool, since uint64, now tim
 		shares[i] = &wire.Share{
 			Node: s.Node, Stamp: s.Stamp, AgeMs: uint32(now.Sub(s.at).Milliseconds()),
 			Typing: s.Typing, Typers: s.Typers, Sessions: s.Sessions, Users: s.Users, Away: s.Away,
+		}
+		if s.sampled > since {
+			shares[i].UserSample = s.UserSample
 		}
 	}
 	return shares, upto, counts
@@ -209,14 +227,13 @@ func (v view) sameTyping(o view) bool {
 // view sums the states of all nodes.
 func (c *presenceState) view() view {
 	names := map[string]bool{}
-	v := view{}
+	v := view{users: countUsers(c.shares)}
 	for _, s := range c.shares {
 		for _, name := range s.Typing {
 			names[name] = true
 		}
 		v.others += max(0, int(s.Typers)-len(s.Typing))
 		v.sessions += int(s.Sessions)
-		v.users += int(s.Users)
 		v.away += int(s.Away)
 	}
 	v.typing = first(maps.Keys(names), wire.TypingNames)
@@ -259,7 +276,15 @@ func empty(s *wire.Share) bool { return s.Typers == 0 && s.Sessions == 0 && s.Us
 
 // sameState reports whether a and b have the same counts and typing users.
 func sameState(a, b *wire.Share) bool {
-	return a.Typers == b.Typers && a.Sessions == b.Sessions && a.Users == b.Users && a.Away == b.Away && slices.Equal(a.Typing, b.Typing)
+	return sameCounts(a, b) && a.Typers == b.Typers && slices.Equal(a.Typing, b.Typing)
+}
+
+func sameCounts(a, b *wire.Share) bool {
+	return a.Sessions == b.Sessions && a.Away == b.Away && sameUsers(a, b)
+}
+
+func sameUsers(a, b *wire.Share) bool {
+	return a.Users == b.Users && slices.Equal(a.UserSample, b.UserSample)
 }
 
 // first returns the first max names in sorted order.

@@ -5482,7 +5482,7 @@ type Signals struct {
 	Typing []string `protobuf:"bytes,2,rep,name=typing,proto3" json:"typing,omitempty"`
 	Others uint32   `protobuf:"varint,3,opt,name=others,proto3" json:"others,omitempty"`
 	// The cluster-wide number of subscriptions with signals, and of their users.
-	// A user on two nodes counts twice.
+	// users is an estimate once a node has more than 256 of them.
 	Sessions uint32 `protobuf:"varint,4,opt,name=sessions,proto3" json:"sessions,omitempty"`
 	Users    uint32 `protobuf:"varint,5,opt,name=users,proto3" json:"users,omitempty"`
 	// For Presence: the watched users whose state changed.
@@ -6009,7 +6009,11 @@ type Share struct {
 	Users    uint32 `protobuf:"varint,7,opt,name=users,proto3" json:"users,omitempty"`
 	// For a user's presence: the sessions that report away. sessions counts all
 	// that report a state.
-	Away          uint32 `protobuf:"varint,8,opt,name=away,proto3" json:"away,omitempty"`
+	Away uint32 `protobuf:"varint,8,opt,name=away,proto3" json:"away,omitempty"`
+	// The 256 smallest hashes of the users, by which one on several nodes counts
+	// once. A hash is the first 4 bytes of SHA-256 of the user's ID, big-endian.
+	// If it is empty and users has not changed, the last one holds for 10 s.
+	UserSample    []uint32 `protobuf:"fixed32,9,rep,packed,name=user_sample,json=userSample,proto3" json:"user_sample,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6098,6 +6102,13 @@ func (x *Share) GetAway() uint32 {
 		return x.Away
 	}
 	return 0
+}
+
+func (x *Share) GetUserSample() []uint32 {
+	if x != nil {
+		return x.UserSample
+	}
+	return nil
 }
 
 // Append adds text to an open streamed message of the sender. The text is held
@@ -7398,7 +7409,7 @@ const file_im_proto_rawDesc = "" +
 	"\x05after\x18\x03 \x01(\x04R\x05after\x12\x12\n" +
 	"\x04upto\x18\x04 \x01(\x04R\x04upto\x12'\n" +
 	"\x05lines\x18\x05 \x03(\v2\x11.starling.v1.LineR\x05lines\x12\x1a\n" +
-	"\breceipts\x18\x06 \x01(\x04R\breceipts\"\xbe\x01\n" +
+	"\breceipts\x18\x06 \x01(\x04R\breceipts\"\xdf\x01\n" +
 	"\x05Share\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05stamp\x18\x02 \x01(\x04R\x05stamp\x12\x15\n" +
@@ -7407,7 +7418,9 @@ const file_im_proto_rawDesc = "" +
 	"\x06typers\x18\x05 \x01(\rR\x06typers\x12\x1a\n" +
 	"\bsessions\x18\x06 \x01(\rR\bsessions\x12\x14\n" +
 	"\x05users\x18\a \x01(\rR\x05users\x12\x12\n" +
-	"\x04away\x18\b \x01(\rR\x04away\"\x8d\x02\n" +
+	"\x04away\x18\b \x01(\rR\x04away\x12\x1f\n" +
+	"\vuser_sample\x18\t \x03(\aR\n" +
+	"userSample\"\x8d\x02\n" +
 	"\x06Append\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +

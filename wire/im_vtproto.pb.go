@@ -5,6 +5,7 @@
 package wire
 
 import (
+	binary "encoding/binary"
 	fmt "fmt"
 	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
@@ -5227,6 +5228,15 @@ func (m *Share) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.UserSample) > 0 {
+		for iNdEx := len(m.UserSample) - 1; iNdEx >= 0; iNdEx-- {
+			i -= 4
+			binary.LittleEndian.PutUint32(dAtA[i:], uint32(m.UserSample[iNdEx]))
+		}
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.UserSample)*4))
+		i--
+		dAtA[i] = 0x4a
+	}
 	if m.Away != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Away))
 		i--
@@ -8263,6 +8273,9 @@ func (m *Share) SizeVT() (n int) {
 	}
 	if m.Away != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Away))
+	}
+	if len(m.UserSample) > 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(len(m.UserSample)*4)) + len(m.UserSample)*4
 	}
 	n += len(m.unknownFields)
 	return n
@@ -22189,6 +22202,58 @@ func (m *Share) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				if b < 0x80 {
 					break
 				}
+			}
+		case 9:
+			if wireType == 5 {
+				var v uint32
+				if (iNdEx + 4) > l {
+					return io.ErrUnexpectedEOF
+				}
+				v = uint32(binary.LittleEndian.Uint32(dAtA[iNdEx:]))
+				iNdEx += 4
+				m.UserSample = append(m.UserSample, v)
+			} else if wireType == 2 {
+				var packedLen int
+				for shift := uint(0); ; shift += 7 {
+					if shift >= 64 {
+						return protohelpers.ErrIntOverflow
+					}
+					if iNdEx >= l {
+						return io.ErrUnexpectedEOF
+					}
+					b := dAtA[iNdEx]
+					iNdEx++
+					packedLen |= int(b&0x7F) << shift
+					if b < 0x80 {
+						break
+					}
+				}
+				if packedLen < 0 {
+					return protohelpers.ErrInvalidLength
+				}
+				postIndex := iNdEx + packedLen
+				if postIndex < 0 {
+					return protohelpers.ErrInvalidLength
+				}
+				if postIndex > l {
+					return io.ErrUnexpectedEOF
+				}
+				var elementCount int
+				elementCount = packedLen / 4
+				if elementCount != 0 && len(m.UserSample) == 0 {
+					m.UserSample = make([]uint32, 0, elementCount)
+				}
+				for iNdEx < postIndex {
+					var v uint32
+					if (iNdEx + 4) > l {
+						return io.ErrUnexpectedEOF
+					}
+					v = uint32(binary.LittleEndian.Uint32(dAtA[iNdEx:]))
+					iNdEx += 4
+					m.UserSample = append(m.UserSample, v)
+				}
+			} else {
+				return fmt.Errorf("proto: wrong wireType = %d for field UserSample", wireType)
 			}
 		default:
 			iNdEx = preIndex
