@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -22,13 +22,9 @@ import (
 // knowledgeBatchBytes makes the names and texts of one call fit in a frame even if JSON escapes every byte.
 const knowledgeBatchBytes = wire.BulkFrame / 7
 
-// knowledgeRecord is the header of a record, with its body and its event.
+// knowledgeRecord is a record with its event.
 type knowledgeRecord struct {
-	V, Offset, Size            int
-	Kind, Base, Source, Upload string
-	Model                      admin.EmbeddingModel
-
-	body  string
+	record.Record
 	event admin.ArchivedBase
 }
 
@@ -62,8 +58,10 @@ func (r *restoration) mergeKnowledge(ctx context.Context, a *Archive, m *Manifes
 		args := admin.RestoreKnowledgeArgs{App: id.App, Base: name, Archived: bases[name].ArchivedBase}
 		args.Archived.Version = state.MsgID()
 		switch item, err := r.restoreBase(ctx, args, bases[name]); {
-		case wire.Code(err) == wire.CodeNotFound:
-			return nil // an earlier release
+		case isUnknownQuery(err):
+			app.report.Add(admin.ItemNote, "knowledge base", name, "left out with all that follow it, because the "+
+				"node's release cannot add knowledge bases to an existing app: upgrade it, and restore again")
+			return nil
 		case wire.Code(err) == wire.CodeTooMany:
 			app.report.Add(admin.ItemFailed, "knowledge base", name, wire.AsError(err).Message)
 		case err != nil:
@@ -82,6 +80,11 @@ func (r *restoration) mergeKnowledge(ctx context.Context, a *Archive, m *Manifes
 	return nil
 }
 
+// isUnknownQuery tells a node that lacks an operation from one that has not found the app or its room.
+func isUnknownQuery(err error) bool {
+	return wire.Code(err) == wire.CodeNotFound && strings.HasPrefix(wire.AsError(err).Message, "unknown query")
+}
+
 // readKnowledge returns the records that are not recalled, by seq. They are not readable if one is
 // encrypted or of a later format.
 func (r *restoration) readKnowledge(
@@ -97,11 +100,10 @@ func (r *restoration) readKnowledge(
 				delete(records, seq)
 			}
 		case e.Kind == wire.Kind_KIND_MESSAGE && text != "":
-			header, body, _ := strings.Cut(text, "\n")
-			record := knowledgeRecord{body: body, event: admin.ArchivedBase{Seq: e.Seq, MsgID: e.MsgId, TimeMs: e.TsMs}}
-			readable = readable && json.Unmarshal([]byte(header), &record) == nil && record.V == 1
-			if record.Kind != "vectors" { // the cluster embeds the documents with its own model
-				records[e.Seq] = record
+			decoded, err := record.Decode(e.Seq, text)
+			readable = readable && err == nil
+			if decoded.Kind != record.KindVectors { // the cluster embeds the documents with its own model
+				records[e.Seq] = knowledgeRecord{decoded, admin.ArchivedBase{Seq: e.Seq, MsgID: e.MsgId, TimeMs: e.TsMs}}
 			}
 		}
 	})
@@ -113,22 +115,22 @@ func knowledgeOf(records map[uint64]knowledgeRecord) (bases map[string]*archived
 	bases = map[string]*archivedBase{}
 	parts, sizes := map[string][]knowledgeRecord{}, map[string]int{} // by upload
 	for _, seq := range slices.Sorted(maps.Keys(records)) {
-		record := records[seq]
-		if record.Kind == "model" {
-			model = record.Model.Model
+		r := records[seq]
+		if r.Kind == record.KindModel && r.Model != nil {
+			model = r.Model.Model
 		}
-		if record.Kind != "base" && record.Kind != "text" {
+		if r.Kind != record.KindBase && r.Kind != record.KindText {
 			continue
 		}
-		if bases[record.Base] == nil {
-			bases[record.Base] = &archivedBase{record.event, map[string][]knowledgeRecord{}}
+		if bases[r.Base] == nil {
+			bases[r.Base] = &archivedBase{r.event, map[string][]knowledgeRecord{}}
 		}
-		parts[record.Upload] = append(parts[record.Upload], record)
-		sizes[record.Upload] += len(record.body)
-		if record.Kind == "base" {
-			bases[record.Base].ArchivedBase = record.event
-		} else if sizes[record.Upload] == record.Size {
-			bases[record.Base].documents[record.Source] = parts[record.Upload]
+		parts[r.Upload] = append(parts[r.Upload], r)
+		sizes[r.Upload] += len(r.Body)
+		if r.Kind == record.KindBase {
+			bases[r.Base].ArchivedBase = r.event
+		} else if sizes[r.Upload] == r.Size {
+			bases[r.Base].documents[r.Source] = parts[r.Upload]
 		}
 	}
 	return bases, model
@@ -157,10 +159,10 @@ func (b *archivedBase) batches() (batches [][]admin.KnowledgeDocument) {
 		parts, hash, upload := b.documents[source], sha256.New(), rand.Text()
 		slices.SortFunc(parts, func(x, y knowledgeRecord) int { return x.Offset - y.Offset })
 		for _, part := range parts {
-			hash.Write([]byte(part.body))
+			hash.Write([]byte(part.Body))
 		}
 		for i, part := range parts {
-			last, size := len(batches)-1, len(source)+len(part.body)
+			last, size := len(batches)-1, len(source)+len(part.Body)
 			isFull := last < 0 || len(batches[last]) == admin.MaxKnowledgeBatch || bytes+size > knowledgeBatchBytes
 			if isFull || i > 0 {
 				batches, last, bytes = append(batches, nil), last+1, 0
@@ -168,7 +170,7 @@ func (b *archivedBase) batches() (batches [][]admin.KnowledgeDocument) {
 			piece := &admin.KnowledgePiece{
 				Upload: upload, Offset: part.Offset, Size: part.Size, SHA256: fmt.Sprintf("%x", hash.Sum(nil)),
 			}
-			document := admin.KnowledgeDocument{Source: source, Text: part.body, Piece: piece}
+			document := admin.KnowledgeDocument{Source: source, Text: part.Body, Piece: piece}
 			batches[last], bytes = append(batches[last], document), bytes+size
 		}
 	}

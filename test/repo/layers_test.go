@@ -69,7 +69,7 @@ var layers = map[int][]string{
 		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/revokecheck", "internal/tasks",
 		"internal/core/clock", "internal/core/origin", "internal/core/revocations/entry", "internal/tasks/keyed", "internal/testkit/egress",
 		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
-		"internal/feature/retention/erasurelog", "internal/feature/rooms/spelling",
+		"internal/feature/knowledge/record", "internal/feature/retention/erasurelog", "internal/feature/rooms/spelling",
 		"internal/feature/knowledge/doctext", "internal/feature/search/fulltext", "internal/feature/usage/pricing", "internal/ops/opstool", "internal/ops/recovery/appmerge",
 	},
 	layerComponent: {

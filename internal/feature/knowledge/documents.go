@@ -11,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
@@ -92,7 +93,9 @@ func checkDocuments(docs []admin.KnowledgeDocument) error {
 }
 
 // planAdd returns the records that add documents, if they are within the app's limits.
-func (st *state) planAdd(app, name string, docs []admin.KnowledgeDocument) (records []record, result admin.KnowledgeAdded, err error) {
+func (st *state) planAdd(
+	app, name string, docs []admin.KnowledgeDocument,
+) (records []record.Record, result admin.KnowledgeAdded, err error) {
 	b := st.bases[name]
 	if b == nil {
 		if len(st.bases) >= MaxBases {
@@ -101,7 +104,7 @@ func (st *state) planAdd(app, name string, docs []admin.KnowledgeDocument) (reco
 		b = new(base)
 	}
 	if b.records == 0 {
-		records = append(records, record{Kind: kindBase, Base: name})
+		records = append(records, record.Record{Kind: record.KindBase, Base: name})
 	}
 	count, bytes := len(st.documents)+len(st.uploads), st.textBytes
 	for _, d := range docs {
@@ -148,7 +151,7 @@ func (s *Service) remove(ctx context.Context, _ relay.Peer, a admin.RemoveKnowle
 	ranges, result, err := c.state.planRemove(a)
 	c.mu.RUnlock()
 	if err == nil && a.All { // recalled records lose the name, which a restore needs
-		err = s.write(ctx, c, record{Kind: kindRemoved, Base: hashOf(a.Base)})
+		err = s.write(ctx, c, record.Record{Kind: record.KindRemoved, Base: hashOf(a.Base)})
 	}
 	if err == nil {
 		err = s.recall(ctx, c, garbage) // first, or a replaced version would return

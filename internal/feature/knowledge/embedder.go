@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/relay"
 )
@@ -145,7 +146,7 @@ func (s *Service) embedBatch(ctx context.Context, c *appCopy, batch []*passage) 
 	for i, p := range batch {
 		byDocument[p.doc.seq] = append(byDocument[p.doc.seq], embedding{p.hash, vectors[i]})
 	}
-	var records []record
+	var records []record.Record
 	for seq, embeddings := range byDocument {
 		records = append(records, vectorRecords(seq, m.id, embeddings)...)
 	}

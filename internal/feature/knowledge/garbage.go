@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -20,13 +21,13 @@ type seqRange [2]uint64
 // isGarbage reports whether recalling a record would change no result.
 func (st *state) isGarbage(seq uint64, s *stored, now time.Time) bool {
 	switch s.kind {
-	case kindModel:
+	case record.KindModel:
 		return seq != st.model.seq
-	case kindRemoved:
+	case record.KindRemoved:
 		return s.superseded
-	case kindVectors:
+	case record.KindVectors:
 		return s.doc == nil || s.doc.gone || s.modelID != st.model.id
-	case kindText:
+	case record.KindText:
 		return s.doc == nil || s.doc.gone || s.doc.parts != nil && now.Sub(time.UnixMilli(s.doc.timeMs)) > uploadTimeout
 	}
 	return false

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -135,7 +136,7 @@ func (s *Service) updateMirror(ctx context.Context, app string) error {
 		head, err = s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
 	}
 	if err == nil {
-		err = s.cfg.Keys.Require(&room.Command{ID: id, Kind: room.Message, Content: kindText})
+		err = s.cfg.Keys.Require(&room.Command{ID: id, Kind: room.Message, Content: record.KindText})
 	}
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -51,7 +52,8 @@ func (s *Service) setModel(ctx context.Context, _ relay.Peer, a admin.SetEmbeddi
 		m.dimensions = len(vectors[0])
 		m.id = shortHash(fmt.Sprint(m.URL, "\n", m.Model, "\n", m.dimensions, m.PassagePrefix)) | 1 // a new key keeps the vectors
 	}
-	if err := s.write(ctx, c, record{Kind: kindModel, Model: &m.EmbeddingModel, ModelID: m.id, Dimensions: m.dimensions}); err != nil {
+	r := record.Record{Kind: record.KindModel, Model: &m.EmbeddingModel, ModelID: m.id, Dimensions: m.dimensions}
+	if err := s.write(ctx, c, r); err != nil {
 		return status, err
 	}
 	s.collect(ctx, c)

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
 
-// restore handles admin.RestoreKnowledge. It writes the record of kindBase last, so that a repeated
+// restore handles admin.RestoreKnowledge. It writes the record of record.KindBase last, so that a repeated
 // restore can tell what it has left unfinished from a knowledge base of the app's own.
 func (s *Service) restore(
 	ctx context.Context, _ relay.Peer, a admin.RestoreKnowledgeArgs,
@@ -37,9 +38,9 @@ func (s *Service) restore(
 	case err != nil || a.Mode == admin.RestorePlan:
 		return item, err
 	case len(docs) > 0:
-		return item, s.write(ctx, c, records[1:]...) // the first is of kindBase
+		return item, s.write(ctx, c, records[1:]...) // the first is of record.KindBase
 	}
-	err = s.write(ctx, c, record{Kind: kindBase, Base: a.Base, Restored: a.Archived.Version})
+	err = s.write(ctx, c, record.Record{Kind: record.KindBase, Base: a.Base, Restored: a.Archived.Version})
 	s.collect(ctx, c)
 	s.startEmbedding(c)
 	return item, err
@@ -60,7 +61,7 @@ func checkRestore(a admin.RestoreKnowledgeArgs) error {
 }
 
 // planRestore decides about a knowledge base of a backup. had means that the room's own history has its
-// creation, which also reveals a removal by a release that wrote no kindRemoved.
+// creation, which also reveals a removal by a release that wrote no record.KindRemoved.
 func (st *state) planRestore(a admin.RestoreKnowledgeArgs, had bool) admin.RestoredItem {
 	item := admin.RestoredItem{Kind: "knowledge base", Name: a.Base, Status: admin.ItemMerged}
 	b, removal := st.bases[a.Base], st.removals[hashOf(a.Base)]

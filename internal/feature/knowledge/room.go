@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -70,16 +71,16 @@ func (s *Service) send(ctx context.Context, c *appCopy, id string, kind room.Kin
 }
 
 // write appends records in any order, and returns once the copy has them.
-func (s *Service) write(ctx context.Context, c *appCopy, records ...record) error {
+func (s *Service) write(ctx context.Context, c *appCopy, records ...record.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
-	err := inParallel(ctx, records, func(ctx context.Context, r record) error {
+	err := inParallel(ctx, records, func(ctx context.Context, r record.Record) error {
 		id := rand.Text()
-		if r.Kind == kindText { // the room stores a repeated piece once
+		if r.Kind == record.KindText { // the room stores a repeated piece once
 			id = fmt.Sprint(r.Upload, "/", r.Offset)
 		}
-		return s.send(ctx, c, id, room.Message, r.encode(), room.Detail{})
+		return s.send(ctx, c, id, room.Message, r.Encode(), room.Detail{})
 	})
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/wire"
 )
@@ -26,7 +27,7 @@ type state struct {
 	uploads   map[string]*document
 	documents map[uint64]*document // by document.seq
 	bases     map[string]*base
-	removals  map[string]*stored // the last record of kindRemoved, by the hash of the name
+	removals  map[string]*stored // the last record of record.KindRemoved, by the hash of the name
 	model     model
 
 	textBytes, vectorBytes int
@@ -40,8 +41,8 @@ type stored struct {
 	modelID uint64
 	hashes  []uint64 // of its embeddings
 
-	removedMs  int64 // the time of a kindRemoved
-	superseded bool  // by a later kindRemoved
+	removedMs  int64 // the time of a record.KindRemoved
+	superseded bool  // by a later record.KindRemoved
 }
 
 // model is the app's embedding model. Its id is 0 if there is none.
@@ -53,7 +54,7 @@ type model struct {
 
 type base struct {
 	name     string
-	records  int    // of kindBase
+	records  int    // of record.KindBase
 	restored string // see record.Restored
 	sources  map[string]*document
 
@@ -100,7 +101,7 @@ func (st *state) apply(e *wire.Event) error {
 			st.recall(seq)
 		}
 	case e.Kind == wire.Kind_KIND_MESSAGE && e.Content != "":
-		r, err := decodeRecord(e)
+		r, err := record.Decode(e.Seq, e.Content)
 		if err != nil {
 			return err
 		}
@@ -110,30 +111,30 @@ func (st *state) apply(e *wire.Event) error {
 	return nil
 }
 
-func (st *state) store(r record, e *wire.Event) *stored {
+func (st *state) store(r record.Record, e *wire.Event) *stored {
 	s := &stored{kind: r.Kind}
 	switch r.Kind {
-	case kindBase:
+	case record.KindBase:
 		s.base = st.baseOf(r.Base)
 		s.base.records++
 		s.base.restored = r.Restored
-	case kindRemoved:
+	case record.KindRemoved:
 		if earlier := st.removals[r.Base]; earlier != nil {
 			earlier.superseded = true
 		}
 		s.removedMs, st.removals[r.Base] = e.TsMs, s
-	case kindText:
+	case record.KindText:
 		s.doc = st.addPart(r, e)
-	case kindModel:
+	case record.KindModel:
 		st.model = model{*cmp.Or(r.Model, new(admin.EmbeddingModel)), e.Seq, r.ModelID, r.Dimensions}
-	case kindVectors:
+	case record.KindVectors:
 		if s.doc, s.modelID = st.documents[r.Document], r.ModelID; s.doc == nil {
 			break
 		}
 		if s.doc.vectors == nil {
 			s.doc.vectors = map[vectorKey]textindex.Vector{}
 		}
-		for _, v := range r.embeddings() {
+		for _, v := range embeddingsOf(r) {
 			if key := (vectorKey{r.ModelID, v.hash}); s.doc.vectors[key] == nil {
 				s.doc.vectors[key], s.hashes = v.vector, append(s.hashes, v.hash)
 				st.vectorBytes += len(v.vector)
@@ -151,7 +152,7 @@ func (st *state) baseOf(name string) *base {
 }
 
 // addPart returns the document that a part belongs to, or nil if it repeats another part.
-func (st *state) addPart(r record, e *wire.Event) *document {
+func (st *state) addPart(r record.Record, e *wire.Event) *document {
 	d := st.uploads[r.Upload]
 	if d == nil {
 		d = &document{base: r.Base, source: r.Source, upload: r.Upload, parts: map[int]string{}}
@@ -160,8 +161,8 @@ func (st *state) addPart(r record, e *wire.Event) *document {
 	if d.parts[r.Offset] != "" {
 		return nil
 	}
-	d.parts[r.Offset], d.size, d.timeMs = r.body, d.size+len(r.body), e.TsMs
-	if st.textBytes += len(r.body); d.size < r.Size {
+	d.parts[r.Offset], d.size, d.timeMs = r.Body, d.size+len(r.Body), e.TsMs
+	if st.textBytes += len(r.Body); d.size < r.Size {
 		return d
 	}
 	var text strings.Builder
@@ -187,12 +188,12 @@ func (st *state) recall(seq uint64) {
 	delete(st.live, seq)
 	switch {
 	case s == nil:
-	case s.kind == kindBase:
+	case s.kind == record.KindBase:
 		s.base.records--
 		st.dropIfEmpty(s.base)
-	case s.kind == kindText:
+	case s.kind == record.KindText:
 		st.drop(s.doc)
-	case s.kind == kindVectors && s.doc != nil:
+	case s.kind == record.KindVectors && s.doc != nil:
 		for _, hash := range s.hashes {
 			st.vectorBytes -= len(s.doc.vectors[vectorKey{s.modelID, hash}])
 			delete(s.doc.vectors, vectorKey{s.modelID, hash})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/knowledge/record"
 	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -31,9 +32,9 @@ func (f *fakeRoom) append(e *wire.Event) {
 	}
 }
 
-func (f *fakeRoom) write(records ...record) {
+func (f *fakeRoom) write(records ...record.Record) {
 	for _, r := range records {
-		f.append(&wire.Event{Kind: wire.Kind_KIND_MESSAGE, Content: r.encode()})
+		f.append(&wire.Event{Kind: wire.Kind_KIND_MESSAGE, Content: r.Encode()})
 	}
 }
 
@@ -88,7 +89,7 @@ func TestReadersAgree(t *testing.T) {
 		case 4:
 			f.delete(f.garbage(later))
 		case 5:
-			f.write(record{Kind: kindModel, ModelID: 1 + r.Uint64N(2)})
+			f.write(record.Record{Kind: record.KindModel, ModelID: 1 + r.Uint64N(2)})
 		case 6:
 			if pending, _ := f.pending(); pending != nil {
 				f.write(vectorRecords(pending[0].doc.seq, f.model.id, []embedding{{pending[0].hash, make(textindex.Vector, MaxDimensions)}})...)

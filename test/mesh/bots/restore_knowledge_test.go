@@ -102,6 +102,38 @@ func TestRestoreNamesKnowledgeBasesRemovedSince(t *testing.T) {
 	})
 }
 
+// Only a node that lacks the operation lets a restore go on without the knowledge bases, and the report says so.
+func TestRestoreSaysWhyKnowledgeBasesAreLeftOut(t *testing.T) {
+	withKnowledgeBackup(t, func(t *testing.T, k knowledgeRestore) {
+		restore := func(notFound string) (string, error) {
+			node := refusingKnowledge{simcluster.Operated{TestNode: k.First()}, notFound}
+			done, err := k.archive.Restore(t.Context(), node, k.manifest, backup.RestoreOptions{})
+			return fmt.Sprint(done.Settings), err
+		}
+		report, err := restore(`unknown query "restore.knowledge"`)
+		if err != nil || !strings.Contains(report, "upgrade it") {
+			t.Errorf("an earlier release: got %s, %v", report, err)
+		}
+		const deleted = `app "demo" not found`
+		if _, err := restore(deleted); err == nil || !strings.Contains(err.Error(), deleted) {
+			t.Errorf("a deleted app: got %v", err)
+		}
+	})
+}
+
+// refusingKnowledge answers each attempt to restore a knowledge base with not_found.
+type refusingKnowledge struct {
+	simcluster.Operated
+	message string
+}
+
+func (r refusingKnowledge) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == admin.RestoreKnowledge.Name {
+		return nil, wire.Errorf(wire.CodeNotFound, "%s", r.message)
+	}
+	return r.Operated.Query(ctx, what, args...)
+}
+
 // interruptedKnowledge fails after the first two batches of documents.
 type interruptedKnowledge struct {
 	simcluster.Operated
