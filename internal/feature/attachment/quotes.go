@@ -73,7 +73,7 @@ func (q *search) followsUnindexed(ctx context.Context, seq uint64, u files.Uploa
 		if after+1 >= seq {
 			return false, nil
 		}
-		page, err := q.page(ctx, after, uint32(min(seq-after-1, wire.PageEvents)))
+		page, err := q.scanPage(ctx, after, seq-after-1)
 		if err != nil || len(page.Events) == 0 {
 			return false, err
 		}
@@ -116,7 +116,7 @@ func (q *search) removedBefore(ctx context.Context, e room.Event, seq, cut uint6
 	}
 	// History omits the state of a message that has expired since, so only the log shows its deletion.
 	for after := e.Seq; after+1 < seq; {
-		page, err := q.page(ctx, after, uint32(min(seq-after-1, wire.PageEvents)))
+		page, err := q.scanPage(ctx, after, seq-after-1)
 		if err != nil || len(page.Events) == 0 {
 			return false, err
 		}
@@ -128,6 +128,19 @@ func (q *search) removedBefore(ctx context.Context, e room.Event, seq, cut uint6
 		}
 	}
 	return false, nil
+}
+
+// scanPage returns the next page of a scan that has up to limit events left, within maxQuoteEvents.
+func (q *search) scanPage(ctx context.Context, after, limit uint64) (*wire.Page, error) {
+	check := useCheckOf(ctx)
+	if check != nil && check.quoteEvents >= maxQuoteEvents {
+		return nil, errUseUndecided
+	}
+	page, err := q.page(ctx, after, uint32(min(limit, wire.PageEvents)))
+	if check != nil {
+		check.quoteEvents += len(page.GetEvents())
+	}
+	return page, err
 }
 
 // recalls reports whether an event deletes a user's message, and not only reactions or settings.
@@ -146,7 +159,7 @@ func recalls(e room.Event, message uint64, user string) bool {
 // previous one has ended, so the first one after seq tells.
 func (q *search) expiredBefore(ctx context.Context, message, seq uint64) (bool, error) {
 	for after := seq; ; {
-		page, err := q.page(ctx, after, wire.PageEvents)
+		page, err := q.scanPage(ctx, after, wire.PageEvents)
 		if err != nil {
 			return false, err
 		}

@@ -2,13 +2,10 @@ package attachment
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/starling-im/starling/files"
-	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -55,7 +52,8 @@ func (s *Service) Find(ctx context.Context, p relay.Peer, roomID, fileID string)
 	if r, err = s.visibleRecord(ctx, r, p.Reader(), floor); err != nil {
 		return File{}, err
 	}
-	return File{s.files.Describe(context.WithValue(ctx, downloadKey{}, true), r, p.User), node, s.files}, nil
+	ctx, _ = withUseCheck(ctx)
+	return File{s.files.Describe(ctx, r, p.User), node, s.files}, nil
 }
 
 const (
@@ -65,8 +63,7 @@ const (
 	useCheckTimeout = 8 * time.Second
 )
 
-// checkInUse refuses a file that is still stored although its last message is deleted. If no replica
-// of the room can be asked, the latest review decides.
+// checkInUse refuses a file that is still stored although its last message is deleted.
 func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) error {
 	id := refOf(r).id()
 	u, own := r.UploadedBy(user, 0)
@@ -77,7 +74,7 @@ func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) e
 	if justUploaded || s.stillSent(r) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, downloadKey{}, true), useCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, useCheckTimeout)
 	defer cancel()
 	// The nearest replica is enough to allow a download.
 	if seq := firstShare(pageReadAhead(ctx), r); seq > 0 && seq <= r.After+firstPageEvents {
@@ -88,10 +85,11 @@ func (s *Service) checkInUse(ctx context.Context, r files.Record, user string) e
 		s.noteOpened(refOf(r), seq)
 		return nil
 	}
-	if _, err := s.referencedPart(ctx, r, true); (errors.Is(err, errUnreferenced) || err != nil && r.Deleted) && !s.usedElsewhere(ctx, r) {
+	err := s.checkAnyUpload(ctx, r)
+	if errors.Is(err, errUnreferenced) {
 		return errNoFile(id, r.File)
 	}
-	return nil
+	return err
 }
 
 // firstShare returns the seq of the first event of a page that follows Record.After and shares the file, or 0.
@@ -102,18 +100,6 @@ func firstShare(page *wire.Page, r files.Record) uint64 {
 		}
 	}
 	return 0
-}
-
-// usedElsewhere reports whether another store has a later upload of a file that is in use.
-func (s *Service) usedElsewhere(ctx context.Context, r files.Record) bool {
-	return slices.ContainsFunc(s.locations(ctx, refOf(r).id(), r.File, true), func(l peerop.FileLocation) bool {
-		var other files.Record
-		if json.Unmarshal(l.Record, &other) != nil || other.Since <= r.Since {
-			return false
-		}
-		_, err := s.referencedPart(ctx, other, true)
-		return err == nil || !errors.Is(err, errUnreferenced) && !other.Deleted
-	})
 }
 
 // mayServe is files.Config.MayServe.

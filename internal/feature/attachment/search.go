@@ -42,6 +42,9 @@ func (s *Service) findReference(ctx context.Context, r files.Record) (files.Foun
 	if err == nil && q.found.Seq == 0 && ctx.Value(reviewKey{}) != nil {
 		err = s.checkSameRoom(ctx, r)
 	}
+	if check := useCheckOf(ctx); check != nil {
+		check.found = q.found.Seq > 0
+	}
 	return q.found, err
 }
 
@@ -165,6 +168,9 @@ func (q *search) history(ctx context.Context, h *wire.History) (*wire.Page, erro
 	page, err := s.cfg.Router.ReadOrCached(ctx, id, h, wire.PageBytes)
 	if err == nil && page.HeadSeq == 0 {
 		err = s.checkAbsence(ctx, id)
+	}
+	if check := useCheckOf(ctx); check != nil && err == nil {
+		check.answered = true
 	}
 	if wire.Code(err) == wire.CodeDeleted {
 		err = fs.ErrNotExist

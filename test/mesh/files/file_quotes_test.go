@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
+	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -126,8 +128,14 @@ func quoteExpiredFile(t *testing.T, traced bool) {
 	})
 }
 
-// The messages are deleted, quoted and then expire, all before the store reviews their files.
 func TestExpiryDoesNotHideDeletionFromQuote(t *testing.T) {
+	t.Run("near", func(t *testing.T) { quoteDeletedFile(t, 0) })
+	t.Run("too far for a download", func(t *testing.T) { quoteDeletedFile(t, 7*wire.PageEvents) })
+}
+
+// The messages are deleted, quoted and then expire, all before the store reviews their files. Some other
+// events come between the messages and their deletion.
+func quoteDeletedFile(t *testing.T, between int) {
 	simcluster.WithCopies(t, "fra", func(t *testing.T, w *simcluster.World) {
 		bucket := w.UseBucket("fra")
 		w.StartAll()
@@ -141,6 +149,9 @@ func TestExpiryDoesNotHideDeletionFromQuote(t *testing.T) {
 		gone, second := w.SendLabeled(alice, "team", "quoted too late")
 		time.Sleep(10 * time.Second)
 		bucket.Down.Store(true) // delays the review
+		for range between {
+			simcluster.Say(t, bob, client.Message{Room: "team", Content: "chatter"})
+		}
 		simcluster.Say(t, alice, simcluster.Recalling("team", second))
 		simcluster.Say(t, bob, client.Message{Room: "team", Content: kept.ID + " " + gone.ID})
 		simcluster.Say(t, alice, simcluster.Recalling("team", first))
@@ -148,6 +159,14 @@ func TestExpiryDoesNotHideDeletionFromQuote(t *testing.T) {
 		simcluster.Say(t, alice, client.Message{Room: "team", Kind: client.KindSet, Content: "1", Detail: keepOne})
 		time.Sleep(11 * time.Minute)
 		bucket.Down.Store(false)
+		if between > 0 {
+			reader := w.First().Parts.Registry.As(relay.Peer{App: "demo", User: "bob"})
+			_, err := admin.ShowFile.Call(t.Context(), reader, admin.ShowFileArgs{Room: "team", FileID: gone.ID})
+			if wire.Code(err) != wire.CodeUnavailable || !wire.AsError(err).Retryable {
+				t.Errorf("before the review: got %v, want a retryable error", err)
+			}
+			time.Sleep(2 * time.Minute)
+		}
 		for range 2 { // before and after the review
 			time.Sleep(10 * time.Second)
 			w.ExpectNoFile(bob, "team", gone.ID, wire.CodeNotFound, "has no file")
