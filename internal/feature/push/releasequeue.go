@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/feature/home/localstore"
@@ -19,9 +21,10 @@ import (
 
 const (
 	releaseQueueFormat = 1
-	// releaseRetryDelay is the pause between two passes over the queues.
-	releaseRetryDelay     = 5 * time.Second
-	maxConcurrentReleases = 32
+	// releaseRetryDelay is the pause between two passes over the queues. A queue whose request has failed
+	// waits twice as long each time, up to maxReleaseRetryDelay.
+	releaseRetryDelay, maxReleaseRetryDelay = 5 * time.Second, time.Minute
+	maxConcurrentReleases                   = 32
 )
 
 // A releaseQueue has the unfinished registrations of one user.
@@ -79,42 +82,102 @@ func (s *Service) queueRelease(r registration, groups []uint32) error {
 }
 
 func (s *Service) runReleases(ctx context.Context) {
-	for ; ctx.Err() == nil; backoff.Sleep(ctx, releaseRetryDelay) {
-		for batch := range slices.Chunk(s.cfg.Local.Keys(localstore.PushReleases), maxConcurrentReleases) {
-			var users sync.WaitGroup
-			for _, k := range batch {
-				users.Go(func() { s.retryReleases(ctx, k) })
-			}
-			users.Wait()
-		}
-	}
+	retryQueues(ctx, func() []localstore.Key { return s.cfg.Local.Keys(localstore.PushReleases) }, s.retryReleases)
 }
 
-// retryReleases finishes those of a user's queued releases whose groups are reachable.
-func (s *Service) retryReleases(ctx context.Context, k localstore.Key) {
-	queued, _ := decodeReleases(s.cfg.Local.Get(k)) // a newer format stays for its release
-	for _, q := range queued {
-		if !s.cfg.Router.NeededGroupCutOff(q.Group) && s.retryRelease(ctx, k, q) {
-			_ = s.updateReleases(k, func(all []queuedRelease) []queuedRelease { // a repetition does no harm
-				return slices.DeleteFunc(all, func(other queuedRelease) bool { return other == q })
+// A queuePause holds back a queue whose last attempts have failed.
+type queuePause struct {
+	until    time.Time
+	failures int
+}
+
+// retryQueues calls retry for each of the current queues that is due, until ctx ends.
+func retryQueues(
+	ctx context.Context, queues func() []localstore.Key, retry func(context.Context, localstore.Key) (failed bool),
+) {
+	var paused map[localstore.Key]queuePause
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, releaseRetryDelay) {
+		before := paused
+		paused = map[localstore.Key]queuePause{}
+		var mu sync.Mutex
+		var users errgroup.Group
+		users.SetLimit(maxConcurrentReleases)
+		for _, k := range queues() {
+			users.Go(func() error {
+				pause := before[k]
+				if !time.Now().Before(pause.until) {
+					if !retry(ctx, k) {
+						return nil
+					}
+					delay := backoff.Exponential(releaseRetryDelay, maxReleaseRetryDelay, pause.failures)
+					pause = queuePause{time.Now().Add(delay), pause.failures + 1}
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				paused[k] = pause
+				return nil
 			})
 		}
+		_ = users.Wait()
 	}
 }
 
-// retryRelease reports whether a release is finished. It is due even if its user has signed out since, because
-// the former user has not got the device back by that.
-func (s *Service) retryRelease(ctx context.Context, k localstore.Key, q queuedRelease) (done bool) {
+// retryReleases repeats a user's queued releases, and reports whether one has failed. A group that is cut
+// off is not asked and is no failure, so that the next pass notices its return.
+func (s *Service) retryReleases(ctx context.Context, k localstore.Key) (failed bool) {
+	queued, _ := decodeReleases(s.cfg.Local.Get(k)) // a newer format stays for its release
+	for _, q := range queued {
+		if s.cfg.Router.NeededGroupCutOff(q.Group) {
+			continue
+		}
+		unreached := s.retryRelease(ctx, k, q)
+		if slices.Contains(unreached, q.Group) {
+			failed = true
+			continue
+		}
+		err := s.updateReleases(k, func(all []queuedRelease) []queuedRelease { return passOn(all, q, unreached) })
+		failed = failed || err != nil // a repetition does no harm
+	}
+	return failed
+}
+
+// passOn replaces a finished release with the same one for other groups.
+func passOn(all []queuedRelease, finished queuedRelease, groups []uint32) []queuedRelease {
+	i := slices.Index(all, finished)
+	if i < 0 { // an erasure or a newer registration has removed it
+		return all
+	}
+	all = slices.Delete(all, i, i+1)
+	for _, group := range groups {
+		next := queuedRelease{finished.Address, finished.BeforeMs, group}
+		if !slices.Contains(all, next) {
+			all = append(all, next)
+		}
+	}
+	return all
+}
+
+// retryRelease returns the groups that still have to be asked. A release is due even if its user has signed
+// out since, because the former user has not got the device back by that.
+func (s *Service) retryRelease(ctx context.Context, k localstore.Key, q queuedRelease) (unreached []uint32) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	if _, enabled, err := s.settings(ctx, k.App); !enabled {
-		return err == nil
-	}
-	groups := s.releaseGroups(k.App)
-	if slices.Contains(groups, q.Group) { // otherwise its inboxes can be in any group now
-		groups = []uint32{q.Group}
+	own := []uint32{q.Group}
+	switch _, enabled, err := s.settings(ctx, k.App); {
+	case err != nil:
+		return own
+	case !enabled:
+		return nil
 	}
 	args := peerop.ReleaseDeviceArgs{App: k.App, Address: q.Address, Keep: k.User, BeforeMs: q.BeforeMs}
-	failed, _ := s.release(ctx, groups, args)
-	return len(failed) == 0
+	groups := s.releaseGroups(k.App)
+	if i := slices.Index(groups, q.Group); i >= 0 {
+		if failed, _ := s.release(ctx, own, args); len(failed) > 0 {
+			return own
+		}
+		groups = slices.Delete(groups, i, i+1)
+	}
+	// The former user's inbox may have left the group meanwhile, for one that had already answered.
+	unreached, _ = s.release(ctx, groups, args)
+	return unreached
 }

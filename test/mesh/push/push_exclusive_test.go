@@ -2,6 +2,7 @@ package push_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -67,23 +68,15 @@ func TestTakeOverOutlastsOutageAndRestart(t *testing.T) {
 		tablet, lent := w.Device("bob", push.WebPush), w.Device("alice", push.WebPush)
 		w.CutSite("plant")
 		time.Sleep(2 * time.Minute)
-		registerAt := func(node, user, name string, d push.Device) {
-			t.Helper()
-			args := admin.RegisterPushArgs{Device: name, Registration: pushtest.Registration(d)}
-			caller := w.Nodes[node].Node.Parts.Registry.As(relay.Peer{App: "demo", User: user})
-			if got, err := admin.RegisterPush.Call(t.Context(), caller, args); err != nil || !got.Incomplete {
-				t.Fatalf("%s registers at %s: %+v, %v", user, node, got, err)
-			}
-		}
-		registerAt("fra-1", "bob", "phone", phone)
-		registerAt(box, "alice", "tablet", tablet)
-		registerAt("fra-1", "bob", "borrowed", returned)
-		registerAt("fra-1", "bob", "lent", lent) // his sign-out does not give it back to her
+		registerIncomplete(t, w, "fra-1", "bob", "phone", phone)
+		registerIncomplete(t, w, box, "alice", "tablet", tablet)
+		registerIncomplete(t, w, "fra-1", "bob", "borrowed", returned)
+		registerIncomplete(t, w, "fra-1", "bob", "lent", lent) // his sign-out does not give it back to her
 		_, err := simcluster.PushCall(w, relay.Peer{App: "demo", User: "bob"}, admin.UnregisterPush,
 			admin.UnregisterPushArgs{Device: "lent"})
 		simcluster.OK(t, err)
 		time.Sleep(time.Minute)
-		registerAt(box, "alice", "again", returned) // the later registration wins
+		registerIncomplete(t, w, box, "alice", "again", returned) // the later registration wins
 
 		simcluster.CloseAll(w.Clients...)
 		w.StopAll()
@@ -94,10 +87,71 @@ func TestTakeOverOutlastsOutageAndRestart(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		w.ExpectDevices("alice", "again", "tablet")
 		w.ExpectDevices("bob", "phone")
-		if calls := w.PeerCalls(func() { time.Sleep(time.Minute) })[peerop.ReleaseDevice.Name]; calls > 0 {
-			t.Errorf("the nodes still make %d requests", calls)
-		}
+		expectNoReleases(t, w)
 	})
+}
+
+// While the node with the queue is down, the former user's inbox moves to a group that has already answered.
+func TestTakeOverFollowsMovedInbox(t *testing.T) {
+	oneReplica := func(w *simcluster.PushWorld) { w.Survive = geo.SurviveNone }
+	regions := []string{"fra", "iad", "sin", "syd"}
+	simcluster.InPushWorld(t, regions, oneReplica, func(t *testing.T, w *simcluster.PushWorld) {
+		former, next := userInRegion(w, "sin"), userInRegion(w, "fra")
+		phone := w.Device(former, push.FCM)
+		w.Stop("sin-1")
+		time.Sleep(10 * time.Second)
+		registerIncomplete(t, w, "syd-1", next, "phone", phone)
+		w.Stop("syd-1")
+		w.Start("sin-1")
+		time.Sleep(20 * time.Second)
+		w.MoveInboxAway(former)
+		w.ExpectDevices(former, push.FCM)
+		w.Start("syd-1")
+		time.Sleep(time.Minute)
+		w.ExpectDevices(former)
+		w.ExpectDevices(next, "phone")
+		expectNoReleases(t, w)
+	})
+}
+
+// An erased user's queue is deleted before it could be sent, and that of another user is not.
+func TestErasureEndsTakeOver(t *testing.T) {
+	simcluster.InPushWorld(t, []string{"fra"}, nil, func(t *testing.T, w *simcluster.PushWorld) {
+		w.AddSite("plant", 1, "demo")
+		w.SignInDesk(0).Invitation("alice", "plant") // makes the site her home
+		time.Sleep(30 * time.Second)
+		phone, tablet := w.Device("alice", push.FCM), w.Device("alice", push.APNs)
+		w.CutSite("plant")
+		time.Sleep(2 * time.Minute)
+		registerIncomplete(t, w, "fra-1", "bob", "phone", phone)
+		registerIncomplete(t, w, "fra-1", "carol", "tablet", tablet)
+		var erasure sync.WaitGroup // it waits for the site
+		erasure.Go(func() { simcluster.EraseUser(t, simcluster.Operating{World: w.World}, "bob") })
+		time.Sleep(70 * time.Second)
+		w.Net.Heal()
+		erasure.Wait()
+		time.Sleep(2 * time.Minute)
+		w.ExpectDevices("alice", push.FCM)
+		w.ExpectDevices("carol", "tablet")
+		expectNoReleases(t, w)
+	})
+}
+
+// registerIncomplete registers a device at a node that cannot reach all groups.
+func registerIncomplete(t *testing.T, w *simcluster.PushWorld, node, user, name string, d push.Device) {
+	t.Helper()
+	args := admin.RegisterPushArgs{Device: name, Registration: pushtest.Registration(d)}
+	caller := w.Nodes[node].Node.Parts.Registry.As(relay.Peer{App: "demo", User: user})
+	if got, err := admin.RegisterPush.Call(t.Context(), caller, args); err != nil || !got.Incomplete {
+		t.Fatalf("%s registers at %s: %+v, %v", user, node, got, err)
+	}
+}
+
+func expectNoReleases(t *testing.T, w *simcluster.PushWorld) {
+	t.Helper()
+	if calls := w.PeerCalls(func() { time.Sleep(time.Minute) })[peerop.ReleaseDevice.Name]; calls > 0 {
+		t.Errorf("the nodes still make %d requests", calls)
+	}
 }
 
 func TestRegistrationIsExclusiveByDefault(t *testing.T) {
