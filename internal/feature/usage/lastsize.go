@@ -50,15 +50,17 @@ func withLastSizes(state *directory.State, q directory.Quota, sum, last peerop.D
 	groups, nodes := map[uint32]uint64{}, map[string]uint64{}
 	for group, events := range last.StoredByGroup {
 		_, reported := sum.StoredByGroup[group]
-		if _, exists := state.Group(group); q.Stored > 0 && exists && !reported {
+		_, exists := state.Group(group)
+		isMissing := exists && !reported
+		if isMissing && q.Stored > 0 {
 			groups[group] = events
 			sum.Stored += events
 		}
 	}
 	for node, bytes := range last.FilesByNode {
 		_, reported := sum.FilesByNode[node]
-		_, isMember := state.Node(node)
-		if mayReturn := isMember && !state.IsRevoked(node); bytes > 0 && mayReturn && !reported {
+		isMissing := !reported && mayReturn(state, node)
+		if isMissing && bytes > 0 {
 			nodes[node] = bytes
 		}
 	}
@@ -68,6 +70,12 @@ func withLastSizes(state *directory.State, q directory.Quota, sum, last peerop.D
 	}
 	sum.StoredByGroup, sum.FilesByNode = addParts(groups, sum.StoredByGroup), addParts(nodes, sum.FilesByNode)
 	return sum
+}
+
+// mayReturn reports whether a silent node can report its files again.
+func mayReturn(state *directory.State, node string) bool {
+	_, isMember := state.Node(node)
+	return isMember && !state.IsRevoked(node)
 }
 
 // addParts copies more into parts, which may be nil.

@@ -32,3 +32,23 @@ func TestLastSizesLastUntilMeasured(t *testing.T) {
 		}
 	}
 }
+
+func TestLastFileSizeAwaitsOnlySilentMembers(t *testing.T) {
+	type nodes = map[string]uint64
+	quota := directory.Quota{Files: 100}
+	state := usersOf(t, quota, new(time.Now())).meter.cfg.Cluster.State()
+	for name, c := range map[string]struct {
+		last, reported nodes
+		want           uint64
+	}{
+		"silent member":      {last: nodes{"fra-1": 90}, want: 90},
+		"it had no files":    {last: nodes{"fra-1": 0}, want: 5},
+		"it has reported":    {last: nodes{"fra-1": 90}, reported: nodes{"fra-1": 5}, want: 5},
+		"no longer a member": {last: nodes{"gone": 90}, want: 5},
+	} {
+		sum, last := peerop.Demand{Files: 5, FilesByNode: c.reported}, peerop.Demand{Files: 90, FilesByNode: c.last}
+		if got := withLastSizes(state, quota, sum, last).Files; got != c.want {
+			t.Errorf("%s: got %d bytes, want %d", name, got, c.want)
+		}
+	}
+}
