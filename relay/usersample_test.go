@@ -59,12 +59,14 @@ func TestUsersCountOnce(t *testing.T) {
 		want      int
 		tolerance float64
 	}{
-		"one user":             {ranges: [][2]int{{0, 1}, {0, 1}, {0, 1}}, want: 1},
-		"full samples":         {ranges: [][2]int{{0, 256}, {100, 356}, {300, 400}}, want: 400},
-		"large, no overlap":    {ranges: [][2]int{{0, 20_000}, {20_000, 25_000}}, want: 25_000},
-		"large, the same":      {ranges: [][2]int{{0, 20_000}, {0, 20_000}}, want: 20_000},
-		"large, half":          {ranges: [][2]int{{0, 20_000}, {10_000, 30_000}}, want: 30_000, tolerance: 0.05},
-		"large, a tenth":       {ranges: [][2]int{{0, 9000}, {8000, 17_000}, {16_000, 25_000}}, want: 25_000, tolerance: 0.05},
+		"one user":          {ranges: [][2]int{{0, 1}, {0, 1}, {0, 1}}, want: 1},
+		"full samples":      {ranges: [][2]int{{0, 256}, {100, 356}, {300, 400}}, want: 400},
+		"large, no overlap": {ranges: [][2]int{{0, 20_000}, {20_000, 25_000}}, want: 25_000},
+		"large, the same":   {ranges: [][2]int{{0, 20_000}, {0, 20_000}}, want: 20_000},
+		"large, half":       {ranges: [][2]int{{0, 20_000}, {10_000, 30_000}}, want: 30_000, tolerance: 0.05},
+		"large, a tenth": {
+			ranges: [][2]int{{0, 9000}, {8000, 17_000}, {16_000, 25_000}}, want: 25_000, tolerance: 0.05,
+		},
 		"small inside a large": {ranges: [][2]int{{0, 20_000}, {0, 200}}, want: 20_000, tolerance: 0.01},
 		"an older node adds":   {ranges: [][2]int{{0, 10}, {5, 15}, {0, 3}}, old: true, want: 18},
 	} {

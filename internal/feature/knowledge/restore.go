@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// restore handles admin.RestoreKnowledge. It writes the record of record.KindBase last, so that a repeated
+// restore handles admin.RestoreKnowledge. It writes the record.KindBase last, so that a repeated
 // restore can tell what it has left unfinished from a knowledge base of the app's own.
 func (s *Service) restore(
 	ctx context.Context, _ relay.Peer, a admin.RestoreKnowledgeArgs,
