@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,9 @@ var compressedTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8",
 	".txt": "text/plain; charset=utf-8", ".json": "application/json", ".svg": "image/svg+xml",
 }
+
+// hashedChunk matches the scripts whose names end with the bundler's hash of their content.
+var hashedChunk = regexp.MustCompile(`-[A-Z2-7]{8}\.js$`)
 
 // An asset is an embedded file.
 type asset struct {
@@ -58,6 +62,9 @@ func (a asset) serve(w http.ResponseWriter, r *http.Request, plain http.Handler)
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(assetWriteTimeout))
 	h, contentType := w.Header(), compressedTypes[path.Ext(a.name)]
 	h.Add("Vary", "Accept-Encoding")
+	if hashedChunk.MatchString(a.name) {
+		h.Set("Cache-Control", "max-age=31536000, immutable")
+	}
 	if contentType == "" || !acceptsGzip(r) || r.Header.Get("Range") != "" || path.Base(r.URL.Path) == "index.html" {
 		h.Set("ETag", `"`+a.hash+`"`)
 		plain.ServeHTTP(w, r)

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 )
 
@@ -38,6 +40,24 @@ func TestPagesAreCompressed(t *testing.T) {
 		}
 		if code := request("gzip", packed.Header().Get("ETag")).Code; code != http.StatusNotModified {
 			t.Errorf("%s with its ETag: got status %d", path, code)
+		}
+	}
+}
+
+func TestOnlyHashedChunksAreImmutable(t *testing.T) {
+	// During an upgrade, a node may lack the chunk that a page asks for.
+	want := map[string]string{"/": "no-cache", "/app.js": "no-cache", "/sw.js": "no-cache", "/app-chunk-AAAAAAAA.js": ""}
+	chunks, err := fs.Glob(dist, "dist/app-*.js")
+	if err != nil || len(chunks) == 0 {
+		t.Fatalf("found %d chunks: %v", len(chunks), err)
+	}
+	for _, name := range chunks {
+		want[strings.TrimPrefix(name, "dist")] = "max-age=31536000, immutable"
+	}
+	h := Handler()
+	for name, control := range want {
+		if got := get(h, name).Header().Get("Cache-Control"); got != control {
+			t.Errorf("%s has the Cache-Control %q, want %q", name, got, control)
 		}
 	}
 }
