@@ -12,7 +12,7 @@ variables:
 
 build:
   stage: check
-  script: make build
+  script: make build PGO=off
 
 scan:
   stage: check

@@ -4,7 +4,8 @@ ARG GO_IMAGE=docker.io/library/golang:1.27
 FROM ${GO_IMAGE} AS build
 WORKDIR /src
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /out/edge-node \
+ARG PGO=cmd/edge-node/release.pgo
+RUN CGO_ENABLED=0 go build -pgo "$PGO" -trimpath -o /out/edge-node \
     -ldflags "-s -w -X github.com/starling-im/starling/cmd/edge-node/internal/cli.sourceVersion=v$(cat VERSION)+source" \
     ./cmd/edge-node \
  && install -d /out/var/lib /out/run \

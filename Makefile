@@ -10,8 +10,11 @@ export CGO_ENABLED := $(shell . .ci/flags && echo "$$CGO_ENABLED")
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## build bin/edge-node
-	go build -o bin/edge-node ./cmd/edge-node
+# The profile recompiles all packages. It is not named default.pgo, so that tests and CI need not pay for that.
+PGO ?= cmd/edge-node/release.pgo
+
+build: ## build bin/edge-node, optimized like a release (quicker: PGO=off)
+	go build -pgo $(PGO) -o bin/edge-node ./cmd/edge-node
 
 test: ## run go test ./...
 	go test ./...
