@@ -139,7 +139,7 @@ func (a *assembly) buildFeatures() error {
 	a.buildBots()
 	a.lists = add(a, conversations.New(conversations.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks,
-		Pressure: a.pressure, MaySeeRoom: a.access.MaySeeRoom,
+		Pressure: a.pressure, MaySeeRoom: a.access.MaySeeRoom, IsExternal: a.access.IsExternal,
 		Alerting: func(app string) bool { return a.fanout.Alerting(app) },
 		Annotate: func(app string, group uint32, updates []room.Command) { a.fanout.Annotate(app, group, updates) },
 	}))

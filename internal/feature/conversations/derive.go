@@ -20,6 +20,8 @@ type item struct {
 	stored *wire.Event
 	peerop.StoredEntry
 	result peerop.DerivedEntry
+	// changes is Service.Changes of the room, before it was read.
+	changes uint32
 
 	watched *entry  // nil unless it belongs to a live list
 	tallied bool    // it belongs to a badge
@@ -81,8 +83,9 @@ type derivation struct {
 func (s *Service) deriveBatch(ctx context.Context, group uint32, batch []*item) error {
 	cutOff := s.cfg.Router.NeededGroupCutOff(group)
 	for _, it := range batch {
-		it.cutOff = cutOff
+		it.cutOff, it.changes = cutOff, s.Changes(it.id)
 	}
+	s.derived.Add(uint64(len(batch)))
 	// A watch at the leader does not depend on a follower, which could stall unnoticed.
 	choice := router.ReplicaChoice{Room: batch[0].id, Group: group, PreferLeader: batch[0].watched != nil || batch[0].tallied}
 	d, err := router.CallReplica(ctx, s.cfg.Router, choice, func(ctx context.Context, node string) (derivation, error) {

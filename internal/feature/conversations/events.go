@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -46,10 +47,8 @@ func (s *Service) applyEvents(w *list, encoded [][]byte) bool {
 	}
 	decrypter, events := s.cfg.Keys.Decrypter(w.inbox.id), make([]*wire.Event, len(encoded))
 	for i, b := range encoded {
-		plain, err := decrypter.Encoded(b)
-		if err == nil {
-			events[i], err = wire.DecodeEvent(plain)
-		}
+		var err error
+		events[i], err = decodeWith(decrypter, b)
 		if err != nil || events[i].Seq != w.inbox.head+uint64(i)+1 || events[i].Detail.GetConversation().GetRole() < wire.Role_ROLE_INVITED {
 			return false
 		}
@@ -57,4 +56,13 @@ func (s *Service) applyEvents(w *list, encoded [][]byte) bool {
 	w.inbox.head += uint64(len(events))
 	s.live.store(w, events, false, w.inbox.threads)
 	return true
+}
+
+// decodeWith decrypts and decodes a stored event.
+func decodeWith(decrypter *replica.Decrypter, stored []byte) (*wire.Event, error) {
+	plain, err := decrypter.Encoded(stored)
+	if err != nil {
+		return nil, err
+	}
+	return wire.DecodeEvent(plain)
 }

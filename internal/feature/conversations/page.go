@@ -31,25 +31,52 @@ type row struct {
 	scheduled    *wire.Event
 }
 
+// A listing is the rows of a list, or some of them.
+type listing struct {
+	rows   []row
+	stored *wire.Page // the inbox's
+	// unread is what the omitted rows add to the badge, and floor the highest position among those that the
+	// request selects.
+	unread, floor uint64
+}
+
 // Page returns a page of a user's conversations, the latest change last.
 func (s *Service) Page(ctx context.Context, inbox room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
-	rows, stored, err := s.list(ctx, inbox, h.Linearizable)
+	if l, ok := s.listRanked(ctx, inbox, h); ok {
+		// A row that has sunk meanwhile, or a tie, can leave a gap before the cursor.
+		if page := s.pageOf(l, h, maxBytes); page.FirstSeq > l.floor {
+			return page, nil
+		}
+	}
+	l, err := s.list(ctx, inbox, h.Linearizable)
 	if err != nil {
 		return nil, err
 	}
+	return s.pageOf(l, h, maxBytes), nil
+}
+
+func (s *Service) pageOf(l listing, h *wire.History, maxBytes int) *wire.Page {
+	stored := l.stored
 	page := &wire.Page{HeadSeq: stored.HeadSeq, Epoch: stored.Epoch, AgeMs: stored.AgeMs, Seen: stored.Seen, FirstSeq: 1, LastSeq: stored.HeadSeq}
+	rows := slices.DeleteFunc(l.rows, func(r row) bool { return r.item != nil && r.conversation.Over() })
 	if h.BeforeSeq == 0 {
-		page.UnreadMessages, page.UnreadReplies = s.badge(rows), stored.UnreadReplies
-	}
-	for _, e := range stored.Events {
-		rows = append(rows, row{position: position(e.TsMs, e.Seq), scheduled: e})
+		page.UnreadMessages, page.UnreadReplies = l.unread+s.badge(rows), stored.UnreadReplies
 	}
 	rows = slices.DeleteFunc(rows, func(r row) bool {
-		return h.BeforeSeq != 0 && r.position >= h.BeforeSeq || h.Pinned && (r.item == nil || !r.conversation.Pinned)
+		return !selects(h, r.position, r.item != nil && r.conversation.Pinned)
 	})
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Compare(b.position, a.position) })
-	fill(page, rows, int(min(cmp.Or(h.Limit, wire.PageEvents), wire.PageEvents)), maxBytes)
-	return page, nil
+	fill(page, rows, pageLimit(h), maxBytes)
+	return page
+}
+
+// selects reports whether a row belongs on the page that h asks for, or on a later one.
+func selects(h *wire.History, position uint64, pinned bool) bool {
+	return (h.BeforeSeq == 0 || position < h.BeforeSeq) && (pinned || !h.Pinned)
+}
+
+func pageLimit(h *wire.History) int {
+	return int(min(cmp.Or(h.Limit, wire.PageEvents), wire.PageEvents))
 }
 
 // fill adds the first rows to a page. It ends the page between two positions.
@@ -94,22 +121,35 @@ func (s *Service) Refresh(ctx context.Context, inbox room.ID, page *wire.Page, s
 	}
 }
 
-// list derives all of a user's conversations. The page has the scheduled messages.
-func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) ([]row, *wire.Page, error) {
+// list derives all of a user's conversations, and ranks them if they are many.
+func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) (listing, error) {
+	keys := s.cfg.Keys.Ring()
 	items, page, err := s.readDerived(ctx, inbox, linearizable)
-	rows := make([]row, 0, len(items))
-	for _, it := range items {
-		if c := s.conversation(ctx, it); !c.Over() {
-			rows = append(rows, row{position: position(it.changedAt(c), it.stored.Seq), item: it, conversation: c})
-		}
+	if err != nil {
+		return listing{}, err
 	}
-	return rows, page, err
+	l := listing{rows: s.rowsOf(ctx, items, page.Events), stored: page}
+	s.startRanking(inbox, keys, l)
+	return l, nil
+}
+
+// rowsOf returns a row for each derived item and scheduled message, also if the user has left the room.
+func (s *Service) rowsOf(ctx context.Context, items []*item, scheduled []*wire.Event) []row {
+	rows := make([]row, 0, len(items)+len(scheduled))
+	for _, it := range items {
+		c := s.conversation(ctx, it)
+		rows = append(rows, row{position: position(it.changedAt(c), it.stored.Seq), item: it, conversation: c})
+	}
+	for _, e := range scheduled {
+		rows = append(rows, row{position: position(e.TsMs, e.Seq), scheduled: e})
+	}
+	return rows
 }
 
 func (s *Service) badge(rows []row) (messages uint64) {
 	now := s.cfg.Cluster.Now().UnixMilli()
 	for _, r := range rows {
-		if !r.conversation.Archived && !r.conversation.Quiet(now) {
+		if r.item != nil && !r.conversation.Archived && !r.conversation.Quiet(now) {
 			messages += r.conversation.Unreads()
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/directory"
@@ -31,6 +32,8 @@ type Config struct {
 
 	// MaySeeRoom is access.Service.MaySeeRoom.
 	MaySeeRoom func(app, user, room string) bool
+	// IsExternal is access.Service.IsExternal.
+	IsExternal func(app, user string) bool
 	// Alerting reports whether an app sends notifications about messages.
 	Alerting func(app string) bool
 	// Annotate prepares the inbox updates of a room in a group for sending (inbox.Fanout.Annotate).
@@ -43,6 +46,8 @@ type Service struct {
 	summaries cache[summaryKey, *summary]
 	lastKnown cache[membership, []byte] // encoded entries of rooms without a local replica
 	leftovers cache[room.ID, leftovers] // by inbox
+	rankings  cache[room.ID, ranking]   // by inbox
+	derived   atomic.Uint64             // see derivedMetric
 	live      liveLists
 	watchers  remoteWatchers
 	onBadge   []func(group uint32, inbox room.ID)
@@ -63,6 +68,7 @@ func New(cfg Config) *Service {
 	s.summaries.maxBytes, s.lastKnown.maxBytes = maxSummaryBytes, maxLastKnownBytes
 	s.badges.inboxes.maxBytes, s.leftovers.maxBytes = maxBadgeBytes, maxLeftoverBytes
 	s.mirrors.rooms.maxBytes, s.badges.catchUps = maxMirrorBytes, make(chan struct{}, maxConcurrentCatchUps)
+	s.rankings.maxBytes = maxRankingBytes
 	s.live.init()
 	query.Handle(cfg.Registry, peerop.DeriveEntries, s.deriveHere)
 	query.Handle(cfg.Registry, peerop.ReadList, s.readListHere)
@@ -74,6 +80,7 @@ func New(cfg Config) *Service {
 		s.badges.inboxes.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
 		s.mirrors.dropIf(func(id room.ID, _ *mirror) bool { return id.App == app })
 		s.leftovers.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
+		s.rankings.deleteIf(func(inbox room.ID) bool { return inbox.App == app })
 		s.lastKnown.deleteIf(func(key membership) bool { return key.id.App == app })
 	})
 	return s
@@ -103,6 +110,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-tallies:
 			s.badges.inboxes.age()
 			s.mirrors.rooms.age()
+			s.rankings.age()
 		case <-cuts:
 			s.checkCuts()
 			replicas = s.checkReplicas(replicas)
@@ -191,11 +199,15 @@ func (s *Service) reset(group uint32) {
 
 var liveMetric = metric.New("conversation_lists", "Conversation lists that this node keeps current: live ones, and those that it writes to inboxes for older clients.", "mode")
 
-// Collect reports the number of watched lists.
+var derivedMetric = metric.New("conversations_derived_total",
+	"Entries of conversation lists and badges that this node has asked a replica to derive.")
+
+// Collect reports the metrics.
 func (s *Service) Collect(out metric.Sink) {
 	live, stored := s.live.count()
 	out.Gauge(liveMetric, float64(live), "live")
 	out.Gauge(liveMetric, float64(stored), "stored")
+	out.Counter(derivedMetric, s.derived.Load())
 }
 
 func ownerOf(inbox room.ID) string { return strings.TrimPrefix(inbox.Room, room.InboxID("")) }

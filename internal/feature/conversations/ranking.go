@@ -1,0 +1,242 @@
+package conversations
+
+import (
+	"cmp"
+	"context"
+	"hash/maphash"
+	"slices"
+	"sync/atomic"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/seal"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// minRankedEntries is the length from which a list gets a ranking.
+	minRankedEntries = 100
+	// maxRankingBytes limits all rankings. They are kept for badgeLifetime.
+	maxRankingBytes, rankBytes = 32 << 20, 56
+)
+
+// A ranking has the order and the unread counts of a long list whose inbox is in a local replica. With
+// it, a page derives only its own entries and those that may have changed. It is immutable, and has no texts.
+type ranking struct {
+	keys          *seal.Ring
+	blocksVersion uint64
+	head, epoch   uint64 // of the inbox
+	msgID         string // of its last event, which identifies its history
+	ranks         []rank // the latest change first
+}
+
+// A rank is what a page needs of an entry that it does not show.
+type rank struct {
+	seq  uint64 // of the inbox's event
+	room uint64 // the roomHash; 0 for a scheduled message
+
+	position   uint64
+	unread     uint64 // 0 if the conversation is archived
+	mutedUntil int64
+	changes    *atomic.Uint32 // nil if the entry must always be derived
+	seen       uint32         // as in roomTally
+	pinned     bool
+}
+
+func (s *Service) rankOf(r row) rank {
+	it, c := r.item, r.conversation
+	if it == nil {
+		return rank{seq: r.scheduled.Seq}
+	}
+	k := rank{seq: it.stored.Seq, room: roomHash(it.id.Room)}
+	// Only local replicas report every change. Added mentions depend on the inbox's threads too.
+	reported := !it.remote && !it.stale() && len(it.result.Mentions) == 0
+	if !reported || it.result.Entry == nil || c.Over() {
+		return k
+	}
+	k.position, k.pinned, k.mutedUntil = r.position, c.Pinned, int64(c.Muted)
+	k.changes, k.seen = s.badges.counter(it.id), it.changes
+	if !c.Archived {
+		k.unread = c.Unreads()
+	}
+	return k
+}
+
+func (k *rank) isCurrent(resets uint32) bool {
+	return k.changes != nil && k.changes.Load()+resets == k.seen
+}
+
+// mayRank is false for an external user, who can lose a room without an event.
+func (s *Service) mayRank(inbox room.ID) bool {
+	return s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(inbox)) && !s.cfg.IsExternal(inbox.App, ownerOf(inbox))
+}
+
+// startRanking replaces the ranking of an inbox from which all rows were derived.
+func (s *Service) startRanking(inbox room.ID, keys *seal.Ring, l listing) {
+	s.rankings.delete(inbox)
+	if len(l.rows) < minRankedEntries || !s.mayRank(inbox) {
+		return
+	}
+	g := ranking{keys: keys, head: l.stored.HeadSeq, epoch: l.stored.Epoch}
+	if it := l.rows[0].item; it != nil {
+		g.blocksVersion = it.inbox.blocks.version
+	}
+	// Without a replica, or in one that lags, the ranking gets no ID and is never used.
+	_ = s.readReplica(s.cfg.Router.LikelyGroup(inbox), func(r consensus.Reader) {
+		room.Visit(r, inbox, g.head-1, 1, func(e []byte) { g.msgID = string(wire.EventMsgID(e)) })
+	})
+	s.saveRanking(inbox, g, l.rows)
+}
+
+// saveRanking stores a ranking with the ranks of some more rows.
+func (s *Service) saveRanking(inbox room.ID, next ranking, rows []row) {
+	next.ranks = slices.Grow(next.ranks, len(rows))
+	for _, r := range rows {
+		next.ranks = append(next.ranks, s.rankOf(r))
+	}
+	slices.SortFunc(next.ranks, func(a, b rank) int { return cmp.Compare(b.position, a.position) })
+	s.rankings.put(inbox, next, cap(next.ranks)*rankBytes)
+}
+
+// listRanked is list for the rows that a page may need. It returns false if the inbox has no usable ranking,
+// and after an error, which list then handles.
+func (s *Service) listRanked(ctx context.Context, inbox room.ID, h *wire.History) (l listing, ok bool) {
+	last, ok := s.rankings.get(inbox)
+	if !ok || last.keys != s.cfg.Keys.Ring() || !s.mayRank(inbox) {
+		return l, false
+	}
+	view := &inboxView{id: inbox, head: last.head, epoch: last.epoch}
+	header, restarted, err := s.readInbox(ctx, view, h.Linearizable)
+	if err != nil || restarted || view.blocks.version != last.blocksVersion {
+		return l, false
+	}
+	next := last
+	l.stored = header
+	var needed []int // indexes in next.ranks
+	var encoded [][]byte
+	err = s.readReplica(s.cfg.Router.LikelyGroup(inbox), func(r consensus.Reader) {
+		state, _ := room.Load(r, inbox)
+		if ok = state.Head == header.HeadSeq && next.advance(r, inbox, state.Head); !ok {
+			return
+		}
+		needed = s.selectRanks(next.ranks, h, &l)
+		for _, i := range needed {
+			encoded = append(encoded, room.Read(r, inbox, next.ranks[i].seq-1, 1, 0)...)
+		}
+	})
+	if err != nil || !ok {
+		return l, false
+	}
+	if header.Events, ok = s.decodeEntries(inbox, encoded); !ok {
+		return l, false
+	}
+	items := takeItems(view, header)
+	s.derive(ctx, items)
+	l.rows = s.rowsOf(ctx, items, header.Events)
+	if next.head != last.head || s.outdates(l.rows, next.ranks, needed) {
+		next.ranks = without(next.ranks, needed)
+		s.saveRanking(inbox, next, l.rows)
+	}
+	return l, true
+}
+
+// advance applies the inbox's events up to a seq. It returns false if the inbox has another history, or if
+// the events are many or may have removed an entry in another way than by replacing it.
+func (g *ranking) advance(r room.Reader, inbox room.ID, head uint64) bool {
+	if head-g.head > uint64(len(g.ranks)) || room.Epoch(r, inbox) != g.epoch {
+		return false
+	}
+	count := int(head-g.head) + 1
+	events := room.Read(r, inbox, g.head-1, count, wire.PageBytes)
+	if len(events) < count || string(wire.EventMsgID(events[0])) != g.msgID {
+		return false
+	}
+	var added []rank
+	replaced := map[uint64]bool{} // by rank.room
+	for _, encoded := range events[1:] {
+		e, err := wire.DecodeEvent(encoded)
+		if err != nil {
+			return false
+		}
+		switch c := e.Detail.GetConversation().Known(); room.Kind(e.Kind) {
+		case room.Enter, room.Seen, room.Record, room.ThreadUpdate, room.ReadThread:
+		case room.Later:
+			added = append(added, rank{seq: e.Seq})
+		case room.News, room.Mark:
+			if c == nil { // a later event has replaced it
+				continue
+			}
+			replaced[roomHash(c.Room)] = true
+			if !c.Over() {
+				added = append(added, rank{seq: e.Seq, room: roomHash(c.Room)})
+			}
+		default:
+			return false
+		}
+	}
+	if len(added)+len(replaced) > 0 {
+		isReplaced := func(k rank) bool { return k.seq <= g.head && replaced[k.room] }
+		g.ranks = slices.DeleteFunc(slices.Concat(g.ranks, added), isReplaced)
+	}
+	g.head, g.msgID = head, string(wire.EventMsgID(events[count-1]))
+	return true
+}
+
+func roomHash(name string) uint64 { return maphash.String(badgeSeed, name) }
+
+// selectRanks returns the indexes of the ranks that may have changed, and of the first others on a page, with
+// one to spare. It accounts for the rest in l.
+func (s *Service) selectRanks(ranks []rank, h *wire.History, l *listing) (needed []int) {
+	now, resets, wanted := s.cfg.Cluster.Now().UnixMilli(), s.badges.resets.Load(), pageLimit(h)+1
+	for i := range ranks {
+		k := &ranks[i]
+		switch {
+		case !k.isCurrent(resets):
+			needed = append(needed, i)
+			continue
+		case !selects(h, k.position, k.pinned):
+		case wanted > 0:
+			needed, wanted = append(needed, i), wanted-1
+			continue
+		default:
+			l.floor = max(l.floor, k.position)
+		}
+		if k.mutedUntil <= now {
+			l.unread += k.unread
+		}
+	}
+	return needed
+}
+
+func (s *Service) decodeEntries(inbox room.ID, encoded [][]byte) (events []*wire.Event, ok bool) {
+	decrypter := s.cfg.Keys.Decrypter(inbox)
+	for _, b := range encoded {
+		e, err := decodeWith(decrypter, b)
+		if err != nil || e.Detail.GetConversation().GetRoom() == "" {
+			return nil, false
+		}
+		events = append(events, e)
+	}
+	return events, true
+}
+
+// outdates reports whether some rows differ from the ranks for which they were derived.
+func (s *Service) outdates(rows []row, ranks []rank, derived []int) bool {
+	before := make(map[uint64]rank, len(derived))
+	for _, i := range derived {
+		before[ranks[i].seq] = ranks[i]
+	}
+	return slices.ContainsFunc(rows, func(r row) bool {
+		k := s.rankOf(r)
+		return k != before[k.seq]
+	})
+}
+
+// without returns a copy of ranks without those at some ascending indexes, but with their capacity.
+func without(ranks []rank, indexes []int) []rank {
+	rest, from := make([]rank, 0, len(ranks)), 0
+	for _, i := range indexes {
+		rest, from = append(rest, ranks[from:i]...), i+1
+	}
+	return append(rest, ranks[from:]...)
+}
