@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // maxListedBacklog is the number of an app's unindexed rooms above which listing all rooms is cheaper.
@@ -23,9 +24,13 @@ type lag struct {
 	indexed, head uint64 // estimates
 	due           time.Time
 	changes       uint64
+	history       bool // the room has gained old events since its last step
 }
 
 func (l *lag) events() uint64 { return max(l.head, l.indexed) - l.indexed }
+
+// isUrgent reports whether the room should be indexed before it is due.
+func (l *lag) isUrgent() bool { return l.history || l.events() >= urgentEvents }
 
 // add returns the entry of a room, which it creates if necessary.
 func (b *backlog) add(id room.ID, indexed uint64, due time.Time) *lag {
@@ -57,8 +62,29 @@ func (x *Index) noteChange(group uint32, id room.ID, head uint64) {
 	wasEmpty := len(b.rooms) == 0
 	l := b.add(id, max(head, 1)-1, time.Now().Add(x.cfg.Delay))
 	x.burst.add(head-min(head, max(l.head, l.indexed)), time.Now())
-	if l.head = max(l.head, head); wasEmpty || l.events() >= urgentEvents {
+	if l.head = max(l.head, head); wasEmpty || l.isUrgent() {
 		x.wakeUp()
+	}
+}
+
+// noteEvent notices imported events, and those with which a replica catches up, by their age.
+func (x *Index) noteEvent(group uint32, e room.Published) {
+	if wire.EventTime(e.Data) < x.cfg.Now().Add(-x.cfg.Delay).UnixMilli() {
+		x.noteHistory(group, e.ID, e.Seq-1)
+	}
+}
+
+// noteMove notices restored and moved rooms, which arrive with all their events.
+func (x *Index) noteMove(group uint32, id room.ID) { x.noteHistory(group, id, 0) }
+
+// noteHistory makes a room urgent whose events after a seq are old. They arrive together, so waiting for more
+// would save nothing. A call of noteChange follows.
+func (x *Index) noteHistory(group uint32, id room.ID, after uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if b := x.groups[group]; b != nil {
+		l := b.add(id, after, time.Now())
+		l.indexed, l.history = min(l.indexed, after), true
 	}
 }
 
@@ -118,7 +144,7 @@ func (x *Index) dueRooms(b *backlog, by time.Time) (due []room.ID, next time.Tim
 	defer x.mu.Unlock()
 	for app, rooms := range b.rooms {
 		for name, l := range rooms {
-			if !l.due.After(by) || l.events() >= urgentEvents {
+			if !l.due.After(by) || l.isUrgent() {
 				due = append(due, room.ID{App: app, Room: name})
 			} else if next.IsZero() || l.due.Before(next) {
 				next = l.due

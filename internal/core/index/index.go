@@ -23,7 +23,7 @@ import (
 
 const (
 	// defaultDelay is how long a changed room waits, so that its events are indexed together. A room with
-	// urgentEvents does not wait.
+	// urgentEvents, or with imported or restored ones, does not wait.
 	defaultDelay, urgentEvents = 2 * time.Minute, 1024
 )
 
@@ -99,7 +99,7 @@ func (x *Index) AddTagger(fn Tagger) { x.taggers = append(x.taggers, fn) }
 
 // Observer returns what the replicas must notify.
 func (x *Index) Observer() replica.Observer {
-	return replica.Observer{Changed: x.noteChange, Reset: x.forgetBacklog}
+	return replica.Observer{Event: x.noteEvent, Moved: x.noteMove, Changed: x.noteChange, Reset: x.forgetBacklog}
 }
 
 var metricBacklog = metric.New("index_backlog_events", "Events of this node's replicas that are not indexed yet. Searches and erasures read them instead.")

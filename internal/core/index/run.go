@@ -194,7 +194,8 @@ func (x *Index) step(group uint32, b *backlog, due []room.ID, work func(*step, r
 	x.mu.Lock() // before the transaction's snapshot, so that a later change is noticed
 	for i := range results {
 		id := due[len(due)-1-i]
-		results[i] = result{id: id, changes: b.add(id, 0, time.Now()).changes}
+		l := b.add(id, 0, time.Now())
+		results[i], l.history = result{id: id, changes: l.changes}, false
 	}
 	x.mu.Unlock()
 	s, done := &step{Index: x, records: map[string][]byte{}}, 0

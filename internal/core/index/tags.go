@@ -32,6 +32,34 @@ var (
 	unreadable = NewTag("unreadable")
 )
 
+// maxCheckedBytes limits the events that one result of View.Concerning reads. A room counts as checkedRoomBytes.
+const maxCheckedBytes, checkedRoomBytes = 16 << 20, 512
+
+// Concerning returns a test of whether a room may have the tag [User]. Unlike a [Selection], it reads the events
+// that are not indexed yet, unless they are many.
+func (v View) Concerning(user string) func(room.Info) bool {
+	tag, budget := User(user), maxCheckedBytes
+	return func(info room.Info) (found bool) {
+		if budget -= checkedRoomBytes; budget < 0 {
+			return true
+		}
+		note := func(t Tag) { found = found || t == tag }
+		addRoomTags(info.ID, &info.State, note)
+		blocks := v.Find(info.ID, &info.State, [][]uint64{{uint64(tag)}})
+		unindexed := info.State.Head - blocks.Indexed
+		if found || len(blocks.list) > 0 || unindexed > urgentEvents {
+			return true
+		}
+		events := room.Read(v, info.ID, blocks.Indexed, int(unindexed), stepBytes)
+		for _, encoded := range events {
+			e, err := replica.DecodeEvent(encoded)
+			budget, found = budget-len(encoded), found || err != nil
+			addUserTags(v, info.ID, &e, note)
+		}
+		return found || uint64(len(events)) < unindexed
+	}
+}
+
 func addRoomTags(id room.ID, state *room.State, add func(Tag)) {
 	for _, user := range room.Parties(id.Room) {
 		add(User(user))

@@ -68,7 +68,10 @@ func (s *Service) listInvolvedLocal(_ context.Context, _ relay.Peer, a peerop.In
 			selection.Tags = []index.Tag{index.User(a.User)}
 		}
 		_ = s.cfg.Index.ReadRooms(status.ID, selection, func(r index.View, rooms iter.Seq[room.Info]) {
-			page := firstListed(rooms, maxInvolvedRooms, func(room.Info) bool { return true })
+			concerns := r.Concerning(a.User) // the caller pays a round trip to the leader for each listed room
+			page := firstListed(rooms, maxInvolvedRooms, func(info room.Info) bool {
+				return !isInboxOfOther(info, a.User) && (status.Leader == "" || concerns(info))
+			})
 			for _, info := range append(page, listDeparted(r, peerop.RoomsArgs{App: a.App})...) {
 				if isListed(info) {
 					all = append(all, admin.InvolvedRoom{RoomInfo: s.listEntry(r, status.ID, info), Gaps: r.Tagged(info.ID, index.User(a.User)).Gaps(maxGaps)})
@@ -77,4 +80,9 @@ func (s *Service) listInvolvedLocal(_ context.Context, _ relay.Peer, a peerop.In
 		})
 	}
 	return mergeInvolved(all, a.After), nil
+}
+
+// isInboxOfOther reports whether a room is another user's inbox, which no export reads.
+func isInboxOfOther(info room.Info, user string) bool {
+	return info.State.Access == room.Inbox && info.ID.Room != room.InboxID(user)
 }
