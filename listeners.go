@@ -164,6 +164,8 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 	limits := a.cfg.sessionLimits()
 	if c.Operator {
 		c.Frames.Allow(wire.BulkFrame)
+	}
+	if c.Operator || c.ActAs { // as over HTTP, since they make requests for many users
 		limits.AsksPerSecond = -1
 	}
 	session := a.nearest.NewSession(c, func(s *nearest.Session) nearest.Transport {

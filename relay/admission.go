@@ -20,8 +20,8 @@ type AdmissionConfig struct {
 	// InFlight limits the sends that await a response (default 16,384). While more than half of the
 	// limit is in use, each app is restricted to its fair share.
 	InFlight int
-	// RoomPerSecond and RoomBurst limit the rate of sends to one room (default 500 and 2,000). A
-	// negative rate means unlimited. While more than half of the burst is used, the sending users
+	// RoomPerSecond and RoomBurst limit the rate of sends to one room (default 500 and 2,000), except
+	// imports. A negative rate means unlimited. While more than half of the burst is used, the sending users
 	// share the rate equally.
 	RoomPerSecond float64
 	RoomBurst     int
@@ -171,6 +171,12 @@ func (a *Admission) refuse(err error) {
 
 // admit counts a user's send to a room as in flight, or returns the limit that it exceeds.
 func (a *Admission) admit(id room.ID, user string, now time.Time) error {
+	return a.admitEvent(id, user, false, now)
+}
+
+// admitEvent is admit, but exempts imported history from the room's rate, at which a million messages would
+// take over half an hour.
+func (a *Admission) admitEvent(id room.ID, user string, imported bool, now time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	// Callers read the clock before they get the lock, so times can arrive out of order. A limiter
@@ -188,7 +194,7 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 	if a.open.over(id.App) {
 		return wire.Errorf(wire.CodeOverloaded, "your app has %d sends in progress on this node, which is the limit for one app", a.open.by[id.App]).After(overloadRetryDelay)
 	}
-	if a.cfg.RoomPerSecond > 0 {
+	if a.cfg.RoomPerSecond > 0 && !imported {
 		if err := a.rate(id).admit(id, user, now); err != nil {
 			return err
 		}

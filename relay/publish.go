@@ -235,7 +235,7 @@ func (s *Session) admit(c *room.Command, attempt uint32, level wire.AckLevel, no
 		return level, err
 	}
 	if err = s.cfg.Account.admit(s.cfg.Peer.Reader(), now, isCleanup(c)); err == nil {
-		err = s.cfg.Admission.admit(c.ID, c.User, now)
+		err = s.cfg.Admission.admitEvent(c.ID, c.User, c.Detail.Imported(), now)
 	}
 	if err != nil {
 		s.complete(c.ID, attempt, level, err)

@@ -168,3 +168,26 @@ func TestReplayLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestImportsAreExemptFromTheRoomRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, hub := newStore()
+		defer hub.Close()
+		p := start(t, SessionConfig{
+			Peer: Peer{App: "demo", User: "shop", ActAs: true}, Hub: hub,
+			Backend:   &backend{publish: func(_ room.Command, done func(*wire.Ack, error)) { done(&wire.Ack{}, nil) }},
+			Admission: NewAdmission(AdmissionConfig{RoomPerSecond: 1, RoomBurst: 1}),
+		})
+		past := &wire.Detail{SentMs: 1}
+		for i, c := range []struct {
+			detail *wire.Detail
+			code   string
+		}{{past, ""}, {past, ""}, {nil, ""}, {past, ""}, {nil, wire.CodeRateLimited}} {
+			m := &wire.Publish{Room: "r", ClientMsgId: "1", Kind: wire.Kind_KIND_MESSAGE, Detail: c.detail}
+			p.send(&wire.Frame{Id: 1, Body: &wire.Frame_Publish{Publish: m}})
+			if code := p.recv().GetError().GetCode(); code != c.code {
+				t.Errorf("send %d: got the code %q, want %q", i, code, c.code)
+			}
+		}
+	})
+}

@@ -8,8 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/testkit/simcluster"
 	"github.com/starling-im/starling/wire"
 )
@@ -163,6 +165,27 @@ func TestNoAlertForOwnMessage(t *testing.T) {
 		alerts := strings.Join(slices.Sorted(slices.Values(heard.Took())), "\n")
 		if strings.Contains(alerts, "answer, to alice") || !strings.Contains(alerts, "answer, to bob") {
 			t.Errorf("the alerts are:\n%s", alerts)
+		}
+	})
+}
+
+// Commands such as "users import" make a request for each user.
+func TestRequestRateSparesBackends(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := newRulesWorld(t, func(s *simcluster.NodeSetup) { s.Config.Limits = starling.Production })
+		for actAs, want := range map[string]string{"": wire.CodeRateLimited, "*": ""} {
+			token, err := edge.Mint(w.Key, edge.Claims{User: "ann", ActAs: actAs, Expires: time.Now().Add(time.Minute)})
+			ok(t, err)
+			asker, code := w.Asker(&wire.Hello{Token: token}), ""
+			for i := 0; i < 3000 && code == ""; i++ {
+				read := &wire.Frame{Body: &wire.Frame_History{History: &wire.History{Room: "none"}}}
+				code = asker.Ask(read).GetError().GetCode()
+			}
+			_ = asker.Conn.CloseWithError(0, "")
+			if code != want {
+				t.Errorf("with act_as %q, the requests end with %q, want %q", actAs, code, want)
+			}
 		}
 	})
 }
