@@ -5,10 +5,11 @@ import (
 	"io"
 	"math"
 	"os"
-	"runtime"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/starling-im/starling/internal/procs"
 )
 
 const (
@@ -31,7 +32,7 @@ type CPUTime struct {
 
 // ReadCPUTime completes the CPU time of this process to a CPUTime. Only Linux reports the machine's.
 func ReadCPUTime(process time.Duration) CPUTime {
-	t := CPUTime{Process: process / time.Duration(runtime.GOMAXPROCS(0))}
+	t := CPUTime{Process: process / time.Duration(procs.Count())}
 	if stat, err := os.Open("/proc/stat"); err == nil {
 		defer stat.Close()
 		t.MachineBusy, t.MachineTotal = parseTicks(stat)

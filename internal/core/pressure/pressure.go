@@ -21,6 +21,7 @@ import (
 
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/procs"
 )
 
 const (
@@ -149,7 +150,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 		level = nextLevel(level, slowSamples)
 		m.setLevel(level, sendRate, workRate)
 		m.adjustWindow(&use, busy, now)
-		if interval = idleInterval; busy || level > 0 {
+		interval = idleInterval
+		if level > 0 || busy && !procs.Reduced() { // a reduced node has CPU to spare
 			interval = sampleInterval
 		}
 	}
@@ -198,7 +200,7 @@ func (m *Monitor) setLevel(level int32, sendRate, workRate float64) {
 	if level > batchLevel {
 		// A share follows the machine's speed and the load, which a fixed rate would not.
 		share := 1 - (1-minTaskShare)*float64(level-batchLevel)/(maxLevel-batchLevel)
-		perSecond := max(workRate*share/(1-share), minTaskRate*float64(runtime.GOMAXPROCS(0)))
+		perSecond := max(workRate*share/(1-share), minTaskRate*float64(procs.Count()))
 		taskRate, burst = rate.Limit(perSecond), 1+int(perSecond*sampleInterval.Seconds()*2)
 	}
 	if level >= sheddingLevel {

@@ -2,11 +2,11 @@ package replica
 
 import (
 	"context"
-	"runtime"
 	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/relay"
 )
 
@@ -26,7 +26,7 @@ func (r *Replicas) groupLoad(_ context.Context, _ relay.Peer, a peerop.GroupLoad
 		return peerop.GroupLoad{}, r.NotLeader(a.Group)
 	}
 	return peerop.GroupLoad{
-		Node: r.cfg.Cluster.Node, Cores: runtime.GOMAXPROCS(0), Bytes: r.Host().DiskUsage(a.Group, nil, []byte{0xff}),
+		Node: r.cfg.Cluster.Node, Cores: procs.Count(), Bytes: r.Host().DiskUsage(a.Group, nil, []byte{0xff}),
 		ApplyMs: time.Duration(r.applyTime(a.Group).Load()).Milliseconds(),
 	}, nil
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"io"
 	"net"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/procs"
 )
 
 const (
@@ -57,7 +57,7 @@ func (p *pacer) pause(n int) time.Duration {
 	if earliest := now.Add(-time.Millisecond); p.next.Before(earliest) { // timers fire about that late
 		p.next = earliest
 	}
-	p.next = p.next.Add(time.Duration(n) * time.Second / busyRatePerCore / time.Duration(runtime.GOMAXPROCS(0)))
+	p.next = p.next.Add(time.Duration(n) * time.Second / busyRatePerCore / time.Duration(procs.Count()))
 	return p.next.Sub(now)
 }
 

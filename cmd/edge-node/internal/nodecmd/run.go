@@ -100,7 +100,7 @@ func (a *app) run(cmd *cobra.Command, path string, join joinOptions) error {
 	if prints, _ := cmd.Flags().GetBool(PrintMailFlag); prints {
 		mails = a.Stderr
 	}
-	err = runNode(cmd.Context(), l.Config, bound, log, hangups, mails)
+	err = runNode(cmd.Context(), l.Config, bound, log, runOptions{hangups: hangups, mails: mails, alone: ownsProcess})
 	if errors.Is(err, mesh.ErrSameNode) {
 		return &RefusedError{err}
 	}
@@ -241,7 +241,7 @@ func inUse(addr string, err error) error {
 
 // RunNode runs a node on its sockets until ctx ends or the node fails.
 func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger) error {
-	return runNode(ctx, cfg, bound, log, nil, nil)
+	return runNode(ctx, cfg, bound, log, runOptions{})
 }
 
 // PrintMailFlag makes the command run do what RunDevNode does.
@@ -249,12 +249,16 @@ const PrintMailFlag = "print-mail"
 
 // RunDevNode is like RunNode, and prints the mails of apps without a relay.
 func RunDevNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, mails io.Writer) error {
-	return runNode(ctx, cfg, bound, log, nil, mails)
+	return runNode(ctx, cfg, bound, log, runOptions{mails: mails})
 }
 
-func runNode(
-	ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, hangups <-chan os.Signal, mails io.Writer,
-) error {
+type runOptions struct {
+	hangups <-chan os.Signal
+	mails   io.Writer
+	alone   bool // the process does nothing but run this node
+}
+
+func runNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger, o runOptions) error {
 	admin, err := ListenAdmin(cfg.Data)
 	if err != nil { // for example, the path is too long for a socket
 		log.Warn("cannot open the admin socket; commands cannot reach this node with --data", "err", err)
@@ -272,7 +276,7 @@ func runNode(
 	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
-		Files: openFileLimit(), Short: shortOfMemory(available), Usage: processUsage, PrintMail: mails,
+		Files: openFileLimit(), Short: shortOfMemory(available), Usage: processUsage, PrintMail: o.mails,
 		Broken:         exit.diskFailed,
 		FunctionWorker: functionWorker,
 		Memory:         available,
@@ -298,7 +302,11 @@ func runNode(
 	pacer := new(gcPacer)
 	go pacer.run(ctx, n.Stats)
 	go releaseIdleMemory(ctx, pacer.busy.Load)
-	go reloadOn(ctx, hangups, n, log)
+	if o.alone {
+		relaxTimers()
+		go governProcessors(ctx, func() bool { return n.Stats().Ready })
+	}
+	go reloadOn(ctx, o.hangups, n, log)
 	go notify(ctx, n, log)
 	return exit.wait(func() error { return n.Run(ctx) })
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -112,7 +113,7 @@ func (p *pacer) slice(ctx context.Context, app string, work func(end time.Time) 
 // pause waits until searches are within their share of the processor, and reports whether the node is busy.
 func (p *pacer) pause(ctx context.Context) (busy bool) {
 	now := time.Now()
-	cores := time.Duration(min(runtime.GOMAXPROCS(0), busyShare))
+	cores := time.Duration(min(procs.Count(), busyShare))
 	p.credit = min(maxCredit, p.credit+min(now.Sub(p.updated), time.Minute)*cores/busyShare)
 	p.updated = now
 	if busy = now.Sub(p.created) < time.Duration(p.busyUntil.Load()); busy && p.credit < 0 {
