@@ -18,7 +18,7 @@ func clusterOnDisks(t *testing.T) (*cluster, map[string]*simdisk.Disk) {
 	c.startAll(threeVoters)
 	c.makeLeader("a")
 	c.mustPropose("a", 1, 1, "first")
-	time.Sleep(time.Second)
+	time.Sleep(2 * minConfirmDelay)
 	return c, disks
 }
 

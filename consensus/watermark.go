@@ -65,9 +65,9 @@ const (
 	// maxWatermarks bounds the groups of a node. A file with a higher count is damaged.
 	maxWatermarks = 1 << 16
 	// The synced counters are written by themselves only after an idle time of at least
-	// minConfirmDelay and confirmSyncs sync durations. Otherwise, on a slow disk, the next write
-	// would wait for that extra sync.
-	minConfirmDelay = 20 * time.Millisecond
+	// minConfirmDelay and confirmSyncs sync durations. Otherwise a quiet group would pay an
+	// extra sync for each entry, and on a slow disk the next write would wait for it.
+	minConfirmDelay = time.Second
 	confirmSyncs    = 4
 )
 

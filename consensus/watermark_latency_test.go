@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -44,6 +45,35 @@ func TestSlowDiskSyncsTwice(t *testing.T) {
 		}
 		if took /= commands; took > 2*sync+sync/4 {
 			t.Errorf("a command takes %v where a sync takes %v", took, sync)
+		}
+	})
+}
+
+// At 20 commands a second, each costs one sync of the watermark. The last one is confirmed soon afterwards.
+func TestQuietGroupSyncsWatermarkOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const commands = 40
+		var syncs atomic.Int64
+		c := newCluster(t, nil, "a")
+		c.nodes["a"].fs = errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileSyncData && strings.Contains(op.Path, "tip.") {
+				syncs.Add(1)
+			}
+			return nil
+		}))
+		c.startAll(oneVoter)
+		defer c.stopAll()
+		c.leader(1)
+		time.Sleep(2 * time.Second)
+		syncs.Store(0)
+		for i := range commands {
+			c.mustPropose("a", 1, 1, fmt.Sprint(i, "/"))
+			time.Sleep(50 * time.Millisecond)
+		}
+		busy := syncs.Load()
+		time.Sleep(time.Second)
+		if busy != commands || syncs.Load() != commands+1 {
+			t.Errorf("%d commands cost %d syncs, and %d a second later", commands, busy, syncs.Load())
 		}
 	})
 }
