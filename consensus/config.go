@@ -149,8 +149,9 @@ type Config struct {
 	// RTT returns the minimum round-trip time to a node, or 0 if it is unknown. The Host then uses
 	// the last known one. Timeouts grow with it. If RTT is nil, all nodes count as nearby.
 	RTT func(node string) time.Duration
-	// Upgraded reports whether all nodes run release 0.8.0 or later. Only then does a leader with a distant
-	// quorum ask for promises (see Host.EarlyTerm), and let followers commit what they store. Default: false.
+	// Upgraded reports whether all nodes run release 0.8.0 or later. Only then do heartbeats wait for
+	// each other, and does a leader with a distant quorum ask for promises (see Host.EarlyTerm) and let followers
+	// commit what they store. Default: false.
 	Upgraded func() bool
 	// Files limits the table files that the database keeps open; default 1,000.
 	Files int

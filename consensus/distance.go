@@ -60,6 +60,7 @@ type timing struct {
 	heartbeat atomic.Int64 // see Host.SetHeartbeat
 	farthest  atomic.Int64 // the round trip to the farthest voter
 	distant   atomic.Int64 // see distantRTT
+	upgraded  atomic.Bool  // see Config.Upgraded
 	reloadMu  sync.Mutex   // held while Raft's timeouts are changed
 }
 
@@ -82,7 +83,8 @@ func (g *group) measureVoters() {
 	}
 	g.timing.farthest.Store(int64(farthest))
 	distant := quorumRTT(voters, g.h.cfg.Node, g.h.rtt)
-	if distant < pacingMinRTT || g.h.cfg.Upgraded == nil || !g.h.cfg.Upgraded() {
+	g.timing.upgraded.Store(g.h.cfg.Upgraded != nil && g.h.cfg.Upgraded())
+	if distant < pacingMinRTT || !g.timing.upgraded.Load() {
 		distant = 0
 	}
 	g.timing.distant.Store(int64(distant))

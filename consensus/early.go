@@ -67,8 +67,7 @@ func (g *group) promiseFor(node string) time.Duration {
 	if g == nil || !g.isDistant() || !slices.Contains(g.voters(), node) {
 		return 0
 	}
-	pause := min(g.cfg.Heartbeat, g.heartbeat()) * 2 / 5
-	return min(2*g.h.rtt(node)+pause+promiseSlack, maxPromise).Truncate(time.Millisecond)
+	return min(2*g.h.rtt(node)+g.longestPause()+promiseSlack, maxPromise).Truncate(time.Millisecond)
 }
 
 // releaseLease gives up the lease for the rest of the term that this node leads, and returns that term

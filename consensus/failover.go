@@ -121,7 +121,8 @@ func (p *peer) probe() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.watch()
-	case !metered && (open || !sent):
+	case metered, sent && p.beats.flushedWithin(maintenanceInterval/2): // heartbeats reveal a break too
+	case open || !sent:
 		_ = p.send(&wire.RaftMessage{Body: &wire.RaftMessage_BeatReplies{BeatReplies: &wire.BeatReplies{}}}, false)
 	}
 }

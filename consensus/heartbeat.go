@@ -12,9 +12,14 @@ import (
 )
 
 const (
-	// heartbeatBatchDelay is how long a heartbeat waits for those of other groups to the same node.
-	// It is small compared with Raft's heartbeat interval.
+	// heartbeatBatchDelay is how long a heartbeat that is due waits for those of other groups to the same
+	// node. It is small compared with Raft's heartbeat interval.
 	heartbeatBatchDelay = 20 * time.Millisecond
+	// heartbeatJitter is how much later than planned Raft's timers usually fire, at most.
+	heartbeatJitter = 5 * time.Millisecond
+	// maxRepeatDelay bounds the wait of a request that repeats the commit index, whose sender may be
+	// deposed meanwhile.
+	maxRepeatDelay = 200 * time.Millisecond
 	// replyBatchDelay is how long a heartbeat reply waits for other replies.
 	replyBatchDelay = 5 * time.Millisecond
 	// maxHeartbeatBatch bounds the heartbeats or replies in one message.
@@ -29,40 +34,69 @@ type heartbeatBatcher struct {
 
 	mu      sync.Mutex
 	next    uint64 // ID of the next heartbeat; independent of request IDs
-	waiting map[uint64]beatDone
+	waiting map[uint64]pendingBeat
 	out     []*wire.Beat // the last one has ID next-1
 	replies []*wire.BeatReply
 	first   uint64      // the id of the Beat that replies[0] answers
 	timer   *time.Timer // calls flush
 	due     time.Time   // when timer fires; zero if no flush is scheduled
+	batch   *beatBatch  // of out; nil if that is empty
+	flushed time.Time   // when heartbeats or replies last left
 }
 
-// beatDone is called once with the reply to a heartbeat, or with an error.
-type beatDone func(*wire.BeatReply, error)
+// beatBatch is the state of one message of heartbeats.
+type beatBatch struct {
+	sentAt     time.Time
+	unanswered int
+	timeout    *time.Timer // nil until the message is sent
+}
+
+type pendingBeat struct {
+	batch *beatBatch
+	done  beatDone
+}
+
+// beatDone is called once with the reply to a heartbeat and the time at which that left, or with an error.
+type beatDone func(reply *wire.BeatReply, sentAt time.Time, err error)
+
+// longestPause returns how long Raft may pause between an answer and its next heartbeat. It pauses at
+// least half as long.
+func (g *group) longestPause() time.Duration { return min(g.cfg.Heartbeat, g.heartbeat()) * 2 / 5 }
+
+// heartbeatDelay returns how long a heartbeat to node may wait for another message: until Raft's longest
+// pause is over. All groups' heartbeats are waiting by then, so they leave together, are answered together,
+// and stay in step. No timeout changes, because Raft could have paused that long itself.
+func (g *group) heartbeatDelay(node string, term uint64) time.Duration {
+	if g == nil || !g.timing.upgraded.Load() {
+		return 0
+	}
+	return time.Until(g.trans.progress.get(node, term).lastContact.Add(g.longestPause() + heartbeatJitter))
+}
 
 func newHeartbeatBatcher(p *peer) *heartbeatBatcher {
-	return &heartbeatBatcher{p: p, next: rand.Uint64(), waiting: map[uint64]beatDone{}}
+	return &heartbeatBatcher{p: p, next: rand.Uint64(), waiting: map[uint64]pendingBeat{}}
 }
 
-// add queues a request without entries.
-func (b *heartbeatBatcher) add(group uint32, epoch uint64, r *raft.AppendEntriesRequest, promiseMs uint32, done beatDone) {
-	if !b.p.h.cfg.Trust.Shares(b.p.node, group) {
-		go done(nil, errNotShared) // asynchronously, as in flush
+// add queues a heartbeat for up to delay, or heartbeatBatchDelay if that is longer.
+func (b *heartbeatBatcher) add(beat *wire.Beat, delay time.Duration, done beatDone) {
+	if !b.p.h.cfg.Trust.Shares(b.p.node, beat.Group) {
+		go done(nil, time.Time{}, errNotShared) // asynchronously, as in flush
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.out = append(b.out, &wire.Beat{
-		Group: group, Epoch: epoch, Term: r.Term, PrevLogIndex: r.PrevLogEntry, PrevLogTerm: r.PrevLogTerm,
-		LeaderCommit: r.LeaderCommitIndex, PromiseMs: promiseMs,
-	})
-	b.waiting[b.next] = done
+	if b.batch == nil {
+		b.batch = new(beatBatch)
+	}
+	b.batch.unanswered++
+	b.out = append(b.out, beat)
+	b.waiting[b.next] = pendingBeat{b.batch, done}
 	b.next++
 	if len(b.out) >= maxHeartbeatBatch {
 		b.flush()
 		return
 	}
-	b.scheduleFlush(heartbeatBatchDelay)
+	b.scheduleFlush(max(delay, heartbeatBatchDelay))
 }
 
 // reply queues the reply to one of the peer's heartbeats.
@@ -110,7 +144,14 @@ func (b *heartbeatBatcher) flushThen(send func() error) error {
 
 // flush sends the queued replies and heartbeats. The caller holds mu.
 func (b *heartbeatBatcher) flush() {
-	b.due = time.Time{}
+	if !b.due.IsZero() {
+		b.due = time.Time{}
+		b.timer.Stop()
+	}
+	if len(b.replies) == 0 && len(b.out) == 0 {
+		return
+	}
+	b.flushed = time.Now()
 	if len(b.replies) > 0 {
 		_ = b.p.push(&wire.RaftMessage{Id: b.first, Body: &wire.RaftMessage_BeatReplies{BeatReplies: &wire.BeatReplies{Replies: b.replies}}}, false)
 		b.replies = nil
@@ -121,13 +162,21 @@ func (b *heartbeatBatcher) flush() {
 	n := uint64(len(b.out))
 	from := b.next - n
 	m := &wire.RaftMessage{Id: from, Body: &wire.RaftMessage_Beats{Beats: &wire.Beats{Beats: b.out}}}
+	batch := b.batch
+	b.out, b.batch, batch.sentAt = nil, nil, b.flushed
 	err := b.p.push(m, false)
-	b.out = nil
 	if err != nil {
 		go b.fail(from, n, err) // asynchronously, because locks are held here
 		return
 	}
-	time.AfterFunc(b.p.timeout(m), func() { b.fail(from, n, errTimeout) })
+	batch.timeout = time.AfterFunc(b.p.timeout(m), func() { b.fail(from, n, errTimeout) })
+}
+
+// flushedWithin reports whether heartbeats or replies have left within d.
+func (b *heartbeatBatcher) flushedWithin(d time.Duration) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.flushed) < d
 }
 
 // fail completes the n heartbeats starting at ID from with err, if they are still pending.
@@ -141,26 +190,32 @@ func (b *heartbeatBatcher) fail(from, n uint64, err error) {
 func (b *heartbeatBatcher) failAll(err error) {
 	b.mu.Lock()
 	lost := b.waiting
-	b.waiting, b.out = map[uint64]beatDone{}, nil
+	b.waiting, b.out, b.batch = map[uint64]pendingBeat{}, nil, nil
 	b.mu.Unlock()
-	for _, done := range lost {
-		done(nil, err)
+	for _, beat := range lost {
+		beat.done(nil, time.Time{}, err)
 	}
 }
 
 // complete calls the callback of a heartbeat, if it is still pending.
 func (b *heartbeatBatcher) complete(id uint64, r *wire.BeatReply, err error) {
 	b.mu.Lock()
-	done := b.waiting[id]
-	delete(b.waiting, id)
-	b.mu.Unlock()
-	if done == nil {
+	beat, pending := b.waiting[id]
+	if !pending {
+		b.mu.Unlock()
 		return
 	}
+	delete(b.waiting, id)
+	beat.batch.unanswered--
+	if beat.batch.unanswered == 0 && beat.batch.timeout != nil {
+		beat.batch.timeout.Stop()
+	}
+	sentAt := beat.batch.sentAt
+	b.mu.Unlock()
 	if err == nil && r.Error != "" {
 		r, err = nil, &peerError{b.p.node, r.Error}
 	}
-	done(r, err)
+	beat.done(r, sentAt, err)
 }
 
 // handleReplies processes a batch of replies from the peer.
@@ -185,6 +240,14 @@ func (h *Host) handleBeats(p *peer, first uint64, m *wire.Beats) {
 		} else if !g.requests.pushBeat(p, id, beat) {
 			p.beats.reply(id, &wire.BeatReply{Error: reasonQueueFull})
 		}
+	}
+}
+
+// beatOf converts a Raft request without entries to a heartbeat.
+func (t *transport) beatOf(r *raft.AppendEntriesRequest, promise time.Duration) *wire.Beat {
+	return &wire.Beat{
+		Group: t.group, Epoch: t.epoch, Term: r.Term, PrevLogIndex: r.PrevLogEntry, PrevLogTerm: r.PrevLogTerm,
+		LeaderCommit: r.LeaderCommitIndex, PromiseMs: uint32(promise.Milliseconds()),
 	}
 }
 

@@ -37,33 +37,82 @@ func manyGroups(n int) []Group {
 	return all
 }
 
-// Three nodes with 60 idle groups need few stream writes, and batching causes no election.
+// countedCluster runs groups on three nodes, and counts the writes to their streams.
+func countedCluster(t *testing.T, groups int, upgraded *atomic.Bool) (*cluster, *atomic.Int64) {
+	var writes, bytes atomic.Int64
+	c := newCluster(t, nil, idleNames...)
+	c.config = func(cfg *Config) {
+		from := cfg.Node
+		cfg.Upgraded = upgraded.Load
+		cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
+			s, err := c.dial(from, to, snapshot)
+			return counted{s, &writes, &bytes}, err
+		}
+	}
+	c.startAll(manyGroups(groups)...)
+	for i := range groups {
+		c.leader(uint32(i))
+	}
+	time.Sleep(5 * time.Second)
+	return c, &writes
+}
+
+// Three nodes with 30 idle groups need few stream writes, and far fewer once they are upgraded. No
+// follower waits longer for its leader than before, and there is no election.
 func TestHeartbeatsAreBatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var writes, bytes atomic.Int64
-		c := newCluster(t, nil, idleNames...)
-		c.config = func(cfg *Config) {
-			from := cfg.Node
-			cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
-				s, err := c.dial(from, to, snapshot)
-				return counted{s, &writes, &bytes}, err
-			}
-		}
-		c.startAll(manyGroups(60)...)
+		const groups, seconds = 30, 5
+		var upgraded atomic.Bool
+		c, writes := countedCluster(t, groups, &upgraded)
 		defer c.stopAll()
-		for i := range 60 {
-			c.leader(uint32(i))
+		terms := c.terms(groups)
+		hasContact := func() bool {
+			for _, name := range c.names {
+				for _, g := range c.host(name).all() {
+					if g.sinceLeaderContact() > g.longestPause()+replyBatchDelay+heartbeatBatchDelay {
+						return false
+					}
+				}
+			}
+			return true
 		}
-		time.Sleep(10 * time.Second)
-		before := c.terms(60)
-		writes.Store(0)
-		time.Sleep(10 * time.Second)
-		if after := c.terms(60); !slices.Equal(before, after) {
+		// Six directions, each with one batch of heartbeats and one of replies per 20 ms. After the upgrade,
+		// they have one per 200 ms, and some for commit indexes that cannot wait.
+		for _, perDirection := range []struct{ least, most int64 }{{35, 2 * 50}, {2 * 4, 25}} {
+			writes.Store(0)
+			holdsFor(t, "all followers hear from their leaders", seconds*time.Second, hasContact)
+			n := writes.Load() / seconds / 6
+			t.Logf("upgraded: %t, %d writes a second and direction", upgraded.Load(), n)
+			if n < perDirection.least || n > perDirection.most {
+				t.Errorf("want %v writes", perDirection)
+			}
+			upgraded.Store(true)
+			holdsFor(t, "they do during the upgrade", 2*time.Second, hasContact)
+		}
+		if !slices.Equal(terms, c.terms(groups)) {
 			t.Error("there were elections")
 		}
-		// Six directions, each with one batch of heartbeats and one of replies per 20 ms.
-		if n := writes.Load() / 10; n > 6*2*50 {
-			t.Errorf("%d writes a second", n)
+	})
+}
+
+// A command does not wait behind heartbeats, nor behind a request that repeats the commit index.
+func TestWaitingHeartbeatsDelayNoCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var upgraded atomic.Bool
+		upgraded.Store(true)
+		c, _ := countedCluster(t, 3, &upgraded)
+		defer c.stopAll()
+		leader := c.leader(1)
+		for i := range 40 {
+			time.Sleep(2*time.Second + time.Duration(i)*37*time.Millisecond)
+			start := time.Now()
+			c.mustPropose(leader, 1, 1, itoa(i)+"/")
+			synctest.Wait()
+			for _, name := range c.names {
+				if n := historyLen(t, c.host(name), 1); n != i+1 || time.Since(start) > time.Millisecond {
+					t.Fatalf("%s has %d of %d commands after %v", name, n, i+1, time.Since(start))
+				}
+			}
 		}
 	})
 }
@@ -167,7 +216,7 @@ func TestBatchedHeartbeatsKeepSendOrder(t *testing.T) {
 		x := c.host("a").peer("x")
 		ended := make(chan error, 2)
 		for _, bulk := range []bool{true, false} {
-			x.beats.add(1, 0, &raft.AppendEntriesRequest{Term: 9}, 0, func(_ *wire.BeatReply, err error) { ended <- err })
+			x.beats.add(&wire.Beat{Group: 1, Term: 9}, time.Hour, func(_ *wire.BeatReply, _ time.Time, err error) { ended <- err })
 			_ = x.send(appendMessage(1, 0, &raft.AppendEntriesRequest{Term: 9}), bulk)
 			if m := p.receive(); len(m.GetBeats().GetBeats()) != 1 {
 				t.Errorf("bulk %v: first came %v", bulk, m)

@@ -169,7 +169,7 @@ func (g *group) sendBatch(run *instance, node string, l lazyLearner, r *raft.App
 	g.logs.addCommitted(r, maxBytes)
 	contact := lazyContact{p, p.breaks.Load(), r.Term, time.Now()}
 	response, done := new(raft.AppendEntriesResponse), make(chan error, 1)
-	g.trans.append(p, r, response, func(err error) { done <- err })
+	g.trans.append(p, r, response, 0, func(err error) { done <- err })
 	select {
 	case err = <-done:
 		*to = *response

@@ -88,7 +88,7 @@ func (g *group) startHeartbeat(node string, term uint64) <-chan error {
 	answer := make(chan error, 1)
 	request := &raft.AppendEntriesRequest{RPCHeader: header(g.h.cfg.Node), Term: term}
 	g.lease.count(node, 1)
-	g.trans.append(g.h.peer(node), request, new(raft.AppendEntriesResponse), func(err error) {
+	g.trans.append(g.h.peer(node), request, new(raft.AppendEntriesResponse), g.heartbeatDelay(node, term), func(err error) {
 		g.lease.count(node, -1)
 		answer <- err
 	})

@@ -46,7 +46,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, r *r
 func (t *transport) ping(node string, term uint64) error {
 	done := make(chan error, 1)
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: header(t.h.cfg.Node), Term: term}
-	t.append(t.h.peer(node), heartbeat, new(raft.AppendEntriesResponse), func(err error) { done <- err })
+	t.append(t.h.peer(node), heartbeat, new(raft.AppendEntriesResponse), 0, func(err error) { done <- err })
 	return <-done
 }
 

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -63,20 +62,26 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raf
 	if g := t.lazyGroup(string(id)); g != nil {
 		return g.appendLazily(string(id), r, to)
 	}
+	var delay time.Duration
 	if r.PrevLogEntry == 0 && len(r.Entries) == 0 {
-		if g := t.h.group(t.group); g.extendsLease(string(id)) {
+		g := t.h.group(t.group)
+		if g.extendsLease(string(id)) {
 			*to = raft.AppendEntriesResponse{} // only VerifyLeader reads it, and must not succeed
 			return g.sendHeartbeat(string(id), r.Term)
 		}
 		defer t.paceHeartbeat(string(id), time.Now())
+		delay = g.heartbeatDelay(string(id), r.Term)
 	}
 	done, adapt := make(chan error, 1), t.fitBacklog(string(id), r, false)
-	t.append(t.h.peer(string(id)), r, to, func(err error) { adapt(err == nil && to.Success); done <- err })
+	t.append(t.h.peer(string(id)), r, to, delay, func(err error) { adapt(err == nil && to.Success); done <- err })
 	return <-done
 }
 
-// append sends a request, stores the response in to, and calls done.
-func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, done func(error)) {
+// append sends a request, stores the response in to, and calls done. A request without entries may wait
+// up to delay for other messages to the peer.
+func (t *transport) append(
+	p *peer, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, delay time.Duration, done func(error),
+) {
 	g := t.ownGroup()
 	g.delayForMark(p.node, r)
 	if err := t.h.s.err(); err != nil { // Raft has not seen the error if a leader's own sync failed
@@ -97,8 +102,8 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 	}
 	p.count(r)
 	ranges, complete := t.historyFor(p.node, r.Term)
-	promise, sentAt := g.promiseFor(p.node), time.Now()
-	finish := func(reply *wire.AppendEntriesReply, err error) {
+	promise := g.promiseFor(p.node)
+	finish := func(reply *wire.AppendEntriesReply, sentAt time.Time, err error) {
 		accepted := err == nil && reply.Success && reply.Term == r.Term
 		if promise > 0 && accepted && !reply.Doubtful {
 			g.promises.add(p.node, r.Term, sentAt, promise)
@@ -106,16 +111,16 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 		done(t.handleReply(p.node, r, to, reply, err))
 	}
 	if len(r.Entries) == 0 && !t.isFirstProbe(p.node, r) && len(ranges) == 0 && !t.transferring.Load() {
-		p.beats.add(t.group, t.epoch, r, uint32(promise.Milliseconds()), func(m *wire.BeatReply, err error) {
+		p.beats.add(t.beatOf(r, promise), delay, func(m *wire.BeatReply, sentAt time.Time, err error) {
 			var reply *wire.AppendEntriesReply
 			if err == nil {
 				reply = &wire.AppendEntriesReply{Term: m.Term, LastLog: m.LastLog, Success: m.Success, NoRetryBackoff: m.NoRetryBackoff, Doubtful: m.Doubtful}
 			}
-			finish(reply, err)
+			finish(reply, sentAt, err)
 		})
 		return
 	}
-	request := appendMessage(t.group, t.epoch, r)
+	request, sentAt := appendMessage(t.group, t.epoch, r), time.Now()
 	request.GetAppend().History = ranges
 	request.GetAppend().PromiseMs = uint32(promise.Milliseconds())
 	request.GetAppend().CompletesQuorum = g.markRequest(p.node, r)
@@ -131,7 +136,7 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 		case complete && reply.Term == r.Term:
 			t.noteAgreement(p.node, r.Term)
 		}
-		finish(reply, err)
+		finish(reply, sentAt, err)
 	})
 	t.hints.appended(p.node, r)
 }
@@ -266,114 +271,4 @@ func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.T
 func (t *transport) takeoverRequest() *wire.RaftMessage {
 	request := &wire.TimeoutNow{ReleasedTerm: t.ownGroup().releaseLease()}
 	return &wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: request}}
-}
-
-// AppendEntriesPipeline lets the leader send requests without waiting for earlier responses.
-func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
-	if t.lazyGroup(string(id)) != nil {
-		return nil, raft.ErrPipelineReplicationNotSupported
-	}
-	return &pipeline{
-		t: t, p: t.h.peer(string(id)),
-		slots:  make(chan struct{}, maxPipelined),
-		out:    make(chan raft.AppendFuture, 16*maxPipelined), // Raft consumes these promptly, but asynchronously
-		closed: make(chan struct{}),
-	}, nil
-}
-
-type pipeline struct {
-	t      *transport
-	p      *peer
-	slots  chan struct{} // one per in-flight request
-	out    chan raft.AppendFuture
-	once   sync.Once
-	closed chan struct{}
-
-	mu    sync.Mutex
-	order []*appendFuture // as sent
-}
-
-// appendFuture is one pipelined request.
-type appendFuture struct {
-	start time.Time
-	req   *raft.AppendEntriesRequest
-	resp  *raft.AppendEntriesResponse
-	err   error
-	done  bool // guarded by the pipeline's mu until the future is delivered
-}
-
-func (f *appendFuture) Error() error                          { return f.err }
-func (f *appendFuture) Start() time.Time                      { return f.start }
-func (f *appendFuture) Request() *raft.AppendEntriesRequest   { return f.req }
-func (f *appendFuture) Response() *raft.AppendEntriesResponse { return f.resp }
-
-func (l *pipeline) AppendEntries(r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if l.t.lazyGroup(l.p.node) != nil {
-		return nil, raft.ErrPipelineReplicationNotSupported
-	}
-	select {
-	case l.slots <- struct{}{}:
-	case <-l.closed:
-		return nil, errClosed
-	case <-l.t.h.ctx.Done():
-		return nil, errClosed
-	}
-	adapt := l.t.fitBacklog(l.p.node, r, true)
-	f := &appendFuture{start: time.Now(), req: r, resp: to}
-	l.mu.Lock()
-	l.order = append(l.order, f)
-	l.mu.Unlock()
-	l.t.append(l.p, r, to, func(err error) {
-		if adapt(err == nil && to.Success); err != nil {
-			l.recordFailure(r)
-		}
-		l.finish(f, err)
-	})
-	return f, nil
-}
-
-// recordFailure makes the log keep the entries that Raft will send again.
-func (l *pipeline) recordFailure(r *raft.AppendEntriesRequest) {
-	l.t.progress.update(l.p.node, r.Term, func(n *replicaProgress) {
-		select {
-		case <-l.closed: // Raft has already left this pipeline
-		default:
-			n.retry = cmp.Or(n.retry, r.PrevLogEntry)
-		}
-	})
-}
-
-// finish marks f as done and delivers completed futures in send order. After a failed one, Raft
-// stops consuming and may be blocked in AppendEntries. So finish never blocks: it closes the
-// pipeline if the output channel is full.
-func (l *pipeline) finish(f *appendFuture, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	f.err, f.done = err, true
-	for len(l.order) > 0 && l.order[0].done {
-		select {
-		case l.out <- l.order[0]:
-		default:
-			l.once.Do(func() { close(l.closed) })
-			return
-		}
-		l.order = l.order[1:]
-		<-l.slots
-	}
-}
-
-func (l *pipeline) Consumer() <-chan raft.AppendFuture { return l.out }
-
-// Close delivers a final failed future, which stops Raft's consumer goroutine. If the store is
-// broken, the sending goroutine exits in GetLog without stopping the consumer.
-func (l *pipeline) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	last := &appendFuture{start: time.Now(), req: &raft.AppendEntriesRequest{}, resp: &raft.AppendEntriesResponse{}, err: errClosed}
-	for {
-		select {
-		case l.out <- last:
-			return nil
-		case <-l.out: // discard a future to make space
-		}
-	}
 }
