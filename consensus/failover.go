@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// maxLeaderCheckInterval bounds the time between checks, because a broken stream can shorten a
-	// timeout.
-	maxLeaderCheckInterval = 100 * time.Millisecond
+	// leaderCheckInterval separates the checks while no timeout is about to end. It is half the shortest
+	// timeout of a node's groups, and the interval of watchDisk, so that one wake-up serves both.
+	leaderCheckInterval = diskCheckInterval
 	// maxCampaignAttempts bounds the pre-vote rounds after one leader timeout. Then Raft's own
 	// timer takes over.
 	maxCampaignAttempts = 12
@@ -30,18 +30,23 @@ const (
 
 // watchLeaders detects leader failures in all groups until the Host closes.
 func (h *Host) watchLeaders() {
-	timer := time.NewTimer(maxLeaderCheckInterval)
-	defer timer.Stop()
+	tick := time.NewTicker(leaderCheckInterval)
+	defer tick.Stop()
+	var sooner <-chan time.Time
 	for {
 		select {
-		case <-timer.C:
+		case <-tick.C:
+		case <-sooner:
+		case <-h.streamEnded: // that can shorten a timeout
 		case <-h.ctx.Done():
 			return
 		}
-		next := maxLeaderCheckInterval
+		next := leaderCheckInterval
 		for _, g := range h.all() {
 			g.adjustRaftTimeouts()
-			g.addHeartbeats()
+			if g.addHeartbeats() {
+				next = min(next, g.heartbeat()/5)
+			}
 			if left, follows := g.leaderTimeLeft(1); !follows {
 				continue
 			} else if left > 0 {
@@ -50,7 +55,10 @@ func (h *Host) watchLeaders() {
 				g.startFailover()
 			}
 		}
-		timer.Reset(max(next, time.Millisecond))
+		sooner = nil
+		if next < leaderCheckInterval {
+			sooner = time.After(max(next, time.Millisecond))
+		}
 	}
 }
 
@@ -105,6 +113,10 @@ func (p *peer) trackInbound() (ended func()) {
 		p.inbound--
 		p.breaks.Add(1)
 		p.disconnectedAt = time.Now()
+		select {
+		case p.h.streamEnded <- struct{}{}:
+		default:
+		}
 	}
 }
 

@@ -26,6 +26,8 @@ type Host struct {
 	starting slowLock // held by Start, Drop and Recover; Close waits for it
 	joins    joinLimiter
 
+	streamEnded chan struct{} // wakes watchLeaders
+
 	mu        sync.Mutex
 	groups    map[uint32]*group
 	peers     map[string]*peer
@@ -66,6 +68,7 @@ func Open(cfg Config) (*Host, error) {
 		groups:    map[uint32]*group{}, peers: map[string]*peer{}, streams: map[Stream]struct{}{},
 	}
 	h.receivingMetered = make(chan struct{}, meteredSnapshots)
+	h.streamEnded = make(chan struct{}, 1)
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	s, err := openStore(h.cfg, func(err error) {
 		h.cancel() // stop sending to peers

@@ -96,12 +96,13 @@ func (g *group) startHeartbeat(node string, term uint64) <-chan error {
 }
 
 // addHeartbeats sends the heartbeats that the voters expect after Host.SetHeartbeat has shortened
-// their timeout. Raft's interval cannot be shortened that far, because it depends on the lease.
-func (g *group) addHeartbeats() {
+// their timeout. Raft's interval cannot be shortened that far, because it depends on the lease. It
+// reports whether the group needs such heartbeats.
+func (g *group) addHeartbeats() bool {
 	r := g.instance()
 	term := r.CurrentTerm() // before the state, as in barrier
 	if g.heartbeat() >= g.cfg.Heartbeat || r.State() != raft.Leader {
-		return
+		return false
 	}
 	for _, node := range g.voters() {
 		if node != g.h.cfg.Node && g.lease.inFlight(node) == 0 && time.Since(g.lastAnswer(node, term)) > g.heartbeat()/5 {
@@ -112,6 +113,7 @@ func (g *group) addHeartbeats() {
 			})
 		}
 	}
+	return true
 }
 
 // confirmedAt returns the time as of which a leader may take itself for the only one: now, or the

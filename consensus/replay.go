@@ -19,7 +19,7 @@ const (
 
 // markDelay is how long the committed index waits for an append to the log that can carry it. A
 // replica that crashes meanwhile applies those entries once it has a leader.
-const markDelay = 20 * time.Millisecond
+const markDelay = 250 * time.Millisecond
 
 // markCommitted records that the log is committed up to index. It needs no sync.
 func (f *fsm) markCommitted(index uint64) {
