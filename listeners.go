@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/starling-im/starling/api"
 	"github.com/starling-im/starling/directory"
@@ -159,8 +160,8 @@ func (a *assembly) buildStatus() {
 	})
 }
 
-// serveClient returns the function that serves an authenticated client.
-func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) {
+// serveClient is edge.Config.Serve.
+func (a *assembly) serveClient(ctx context.Context, c edge.Client, ended func(error)) {
 	limits := a.cfg.sessionLimits()
 	if c.Operator {
 		c.Frames.Allow(wire.BulkFrame)
@@ -171,18 +172,24 @@ func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) 
 	session := a.nearest.NewSession(c, func(s *nearest.Session) nearest.Transport {
 		return a.sessionWith(clientBackend{a.backend(), s}, c, limits)
 	})
-	return a.inbox.LimitDevices(c, session.Pin, func(ctx context.Context) error {
-		if !c.ActAs && !c.Operator {
-			defer a.online.Connected(c.App, c.User)()
+	ctx, releaseDevice := a.inbox.LimitDevices(ctx, c, session.Pin)
+	stops := []func(){releaseDevice}
+	if !c.ActAs && !c.Operator {
+		stops = append(stops, a.online.Connected(c.App, c.User))
+	}
+	if !session.Searches() { // a search counts when it has ended
+		stops = append(stops, a.locality.Connected(c))
+	}
+	a.channels.JoinDefaults(ctx, c.Identity)
+	if c.Failover != nil && !c.Operator && !session.Searches() {
+		stops = append(stops, a.drain.FailBack(session, c.Failover))
+	}
+	stops = append(stops, a.drain.Track(session, !c.Operator))
+	session.Start(ctx, func(err error) {
+		for _, stop := range slices.Backward(stops) {
+			stop()
 		}
-		if !session.Searches() { // a search counts when it has ended
-			defer a.locality.Connected(c)()
-		}
-		a.channels.JoinDefaults(ctx, c.Identity)
-		if c.Failover != nil && !c.Operator && !session.Searches() {
-			defer a.drain.FailBack(session, c.Failover)()
-		}
-		return a.drain.Serve(ctx, session, !c.Operator)
+		ended(err)
 	})
 }
 
@@ -193,7 +200,8 @@ func (a *assembly) newSession(c edge.Client, limits relay.Limits) *relay.Session
 func (a *assembly) sessionWith(backend relay.Backend, c edge.Client, limits relay.Limits) *relay.Session {
 	var events func(context.Context) (relay.Stream, error)
 	if c.Events != nil {
-		events = func(ctx context.Context) (relay.Stream, error) { return c.Events(ctx) }
+		open := c.Events // so that the closure does not retain c
+		events = func(ctx context.Context) (relay.Stream, error) { return open(ctx) }
 	}
 	return relay.NewSession(relay.SessionConfig{
 		Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Until: c.Until, Refresh: c.Refresh, Events: events, Datagram: c.Datagram,

@@ -30,7 +30,7 @@ type bufferedConn struct {
 	stall      sendq.StallTimer  // of drain
 
 	// Used only by the reading goroutine.
-	first   [recordHeader]byte
+	first   [readAheadBytes]byte
 	ahead   []byte // the part of first that Read has not returned yet
 	readErr error  // from readAhead
 	noWait  bool   // Read returns errWouldBlock instead of blocking
@@ -54,8 +54,8 @@ type bufferedConn struct {
 // never reads can make TLS itself write responses.
 const maxBufferedBytes = 1 << 20
 
-// recordHeader is the size of a TLS record header, in bytes.
-const recordHeader = 5
+// readAheadBytes holds the TLS record of a ping, which thus needs no second read.
+const readAheadBytes = 48
 
 // errWouldBlock means that no data is buffered. It is a timeout, which TLS does not treat as fatal.
 var errWouldBlock error = &net.OpError{Op: "glance", Err: os.ErrDeadlineExceeded}

@@ -16,9 +16,9 @@ type Config struct {
 	// Secret is the cluster secret. It signs the resume tokens with which clients continue a
 	// session on any node. If it is nil, no resume tokens are issued.
 	Secret []byte
-	// Serve is called for each authenticated client. It returns a function that runs the session
-	// and returns the reason for its end, having already sent that reason to the client.
-	Serve func(c Client) (run func(context.Context) error)
+	// Serve is called for each authenticated client. It starts a session that lasts until ctx ends at
+	// the latest, and then calls ended once with the reason, having already sent it to the client.
+	Serve func(ctx context.Context, c Client, ended func(error))
 	// Key looks up an app's signing key by its ID. ready is false if the node has not loaded the
 	// keys yet.
 	Key func(kid string) (k Key, ok, ready bool)

@@ -123,16 +123,16 @@ func (d *Door) Sessions() int {
 	return d.conns.open
 }
 
-// ServeQUIC serves one QUIC connection. With ALPN im/1, it authenticates the client and then passes
-// the session to begin, which should run it on a new goroutine. With ALPN h3, it serves HTTP/3
+// ServeQUIC serves one QUIC connection. With ALPN im/1, it authenticates the client and starts the
+// session, which counts in running until it ends. With ALPN h3, it serves HTTP/3
 // until the connection ends. The connection is always closed eventually, with a code that tells the
 // client whether to reconnect.
-func (d *Door) ServeQUIC(ctx context.Context, conn *quic.Conn, begin func(func())) {
+func (d *Door) ServeQUIC(ctx context.Context, conn *quic.Conn, running *sync.WaitGroup) {
 	if conn.ConnectionState().TLS.NegotiatedProtocol == http3.NextProtoH3 {
 		d.serveH3(ctx, conn)
 		return
 	}
-	d.serve(ctx, newQUICConn(conn), begin, func(err error) { d.closeQUIC(ctx, conn, err) })
+	d.serve(ctx, newQUICConn(conn), running, func(err error) { d.closeQUIC(ctx, conn, err) })
 }
 
 func (d *Door) closeQUIC(ctx context.Context, conn *quic.Conn, err error) {
@@ -150,20 +150,21 @@ func (d *Door) closeQUIC(ctx context.Context, conn *quic.Conn, err error) {
 	_ = conn.CloseWithError(quic.ApplicationErrorCode(wire.CloseCode(e)), e.Error())
 }
 
-// serve authenticates a client, runs its session through begin, and calls end with the result. The
-// session gets a new goroutine because token verification grows the stack, which a long-lived
-// goroutine would keep.
-func (d *Door) serve(ctx context.Context, l clientConn, begin func(func()), end func(error)) {
-	run, err := d.admit(ctx, l)
-	if err != nil {
+// serve authenticates a client, starts its session, and eventually calls end with the result. The
+// caller must count in running, and the session does until end has returned.
+func (d *Door) serve(ctx context.Context, l clientConn, running *sync.WaitGroup, end func(error)) {
+	running.Add(1)
+	ended := func(err error) {
+		defer running.Done()
 		end(err)
-		return
 	}
-	begin(func() { end(run()) })
+	if err := d.admit(ctx, l, ended); err != nil {
+		ended(err)
+	}
 }
 
-// admit performs the Hello and Welcome exchange, and returns the function that runs the session.
-func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err error) {
+// admit performs the Hello and Welcome exchange. If that succeeds, it starts the session, which calls ended.
+func (d *Door) admit(ctx context.Context, l clientConn, ended func(error)) (err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	p := l.slot
 	if p != nil {
@@ -172,7 +173,7 @@ func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err e
 		cancel(nil)
 		d.warnLimit(l.remote, err)
 		d.stats.refused.count(wire.AsError(err).Code)
-		return nil, err
+		return err
 	}
 	defer func() {
 		if err != nil {
@@ -181,37 +182,30 @@ func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err e
 	}()
 	commands, frames, hello, err := d.readHello(ctx, l)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	c, err := d.openSession(p, l, hello.GetHello())
 	if err != nil {
 		d.refuse(l, commands, hello.Id, err)
-		return nil, err
+		return err
 	}
 	if err := sendWelcome(commands, d.welcome(hello.Id, c)); err != nil {
-		return nil, err
+		return err
 	}
-	serve := d.cfg.Serve(Client{
+	gone := l.gone // so that the closure does not retain l
+	d.cfg.Serve(ctx, Client{
 		Identity: c.Identity, Device: c.device, Session: c.session, Resumed: hello.GetHello().Resume != "", Until: d.until(c), Frames: frames, Commands: commands,
 		Events: l.events, Datagram: l.datagram, Refresh: d.refresher(p.watch), Failover: c.failover,
 		Nearest: hello.GetHello().Nearest, Remote: l.remoteIP(),
+	}, func(err error) {
+		if wireErr, ok := errors.AsType[*wire.Error](err); ok {
+			d.stats.ended.count(wireErr.Code)
+			linger(gone) // lets the error reach the client
+		}
+		p.release()
+		ended(err)
 	})
-	gone := l.gone // so that the closure does not retain l
-	return func() error {
-		defer p.release()
-		return d.sessionEnded(serve(ctx), gone)
-	}, nil
-}
-
-// sessionEnded counts the error that ended a session, and lets it reach the client. It is a separate
-// function to keep its variables off the stack of an idle session.
-func (d *Door) sessionEnded(err error, gone <-chan struct{}) error {
-	var wireErr *wire.Error
-	if errors.As(err, &wireErr) {
-		d.stats.ended.count(wireErr.Code)
-		linger(gone)
-	}
-	return err
+	return nil
 }
 
 // openSession authenticates a Hello, applies the limits, and binds the session to the slot.

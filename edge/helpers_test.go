@@ -33,8 +33,8 @@ type testServer struct {
 
 // open starts a testServer on l, to which dial connects. serve runs each session.
 func open(t *testing.T, l net.Listener, dial func() (net.Conn, error), serve func(context.Context, Client) error, change ...func(*Config)) *testServer {
-	cfg := Config{Serve: func(c Client) func(context.Context) error {
-		return func(ctx context.Context) error { return serve(ctx, c) }
+	cfg := Config{Serve: func(ctx context.Context, c Client, ended func(error)) {
+		go func() { ended(serve(ctx, c)) }()
 	}, Key: func(kid string) (Key, bool, bool) { return key, kid == key.ID, true }}
 	for _, f := range change {
 		f(&cfg)
@@ -231,6 +231,15 @@ func echo(_ context.Context, c Client) error { return echoTo(c.Commands, c.Frame
 
 func echoTo(to io.Writer, from *wire.Reader) error {
 	for {
+		arrived, err := from.Poll()
+		if err == nil && !arrived {
+			if err = from.Await(); err == nil {
+				continue
+			}
+		}
+		if err != nil {
+			return err
+		}
 		f, err := from.Frame()
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ type jsonSocket struct {
 
 // Read implements io.Reader.
 func (s *jsonSocket) Read(p []byte) (int, error) {
-	if err := s.Await(); err != nil {
+	if err := s.awaitFrame(); err != nil {
 		return 0, err
 	}
 	n := copy(p, s.unread)
@@ -28,9 +28,17 @@ func (s *jsonSocket) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Await waits for the next frame. An invalid message gets an error response if it has an ID, and
+// Poll is webSocket.Poll, for the frames that Read returns.
+func (s *jsonSocket) Poll() (bool, error) {
+	if len(s.unread) > 0 {
+		return true, nil
+	}
+	return s.webSocket.Poll()
+}
+
+// awaitFrame waits for the next frame. An invalid message gets an error response if it has an ID, and
 // otherwise ends the session.
-func (s *jsonSocket) Await() error {
+func (s *jsonSocket) awaitFrame() error {
 	for len(s.unread) == 0 {
 		text, err := s.message()
 		if err != nil {
@@ -65,7 +73,7 @@ const minTextBuffer = 512
 
 // message returns the next non-empty WebSocket message.
 func (s *jsonSocket) message() (text []byte, err error) {
-	if err := s.webSocket.Await(); err != nil {
+	if err := s.awaitPayload(); err != nil {
 		return nil, err
 	}
 	for {
@@ -86,7 +94,7 @@ func (s *jsonSocket) message() (text []byte, err error) {
 			}
 			return text, nil
 		}
-		if err := s.wait(); err != nil {
+		if _, err := s.arrived(); err != nil { // next waits if nothing has
 			return nil, err
 		}
 		if err := s.next(); err != nil {

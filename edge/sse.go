@@ -80,8 +80,10 @@ func (d *Door) ServerSentEvents(ctx context.Context) http.Handler {
 		}
 		over := make(chan struct{})
 		if d.spawn(func() { // closing the HTTP server does not wait for handlers, but Door.Wait waits for this
-			defer close(over)
-			d.serve(ctx, l, func(run func()) { run() }, func(err error) { s.sendClose(ctx, err) })
+			d.serve(ctx, l, &d.serving, func(err error) {
+				defer close(over)
+				s.sendClose(ctx, err)
+			})
 		}) {
 			<-over
 		}

@@ -100,7 +100,7 @@ func (d *Door) serveWebSocket(ctx context.Context, s *webSocket, remote net.Addr
 	d.serve(ctx, clientConn{
 		transport: overWebSocket, remote: remote, origin: origin,
 		commands: func(context.Context) (Commands, error) { return commands, nil },
-	}, d.serving.Go, func(err error) {
+	}, &d.serving, func(err error) {
 		if !stop() {
 			<-interrupted // the interrupt must not abort the close frame
 		}
@@ -147,9 +147,10 @@ type webSocket struct {
 	split bool          // see maxPieceBytes
 
 	// Used only by the reading goroutine.
-	early    []byte // read ahead, with the upgrade request or by wait
+	early    []byte // read ahead, with the upgrade request or by arrived
 	first    [ws.MinHeaderSize]byte
 	open     bool // a message has more fragments
+	awaited  bool // Await has returned, so the socket has data or has ended
 	header   ws.Header
 	at       int64     // offset in the frame's payload
 	arriving time.Time // when the frame began to arrive, or of the last sign of life since
@@ -183,7 +184,7 @@ func (s *webSocket) transport() net.Conn {
 
 // Read reads message payloads as one byte stream, ignoring message boundaries.
 func (s *webSocket) Read(p []byte) (int, error) {
-	if err := s.Await(); err != nil {
+	if err := s.awaitPayload(); err != nil {
 		return 0, err
 	}
 	n, err := s.raw(p[:min(int64(len(p)), s.header.Length-s.at)])
@@ -209,35 +210,58 @@ type rawReader struct{ *webSocket }
 
 func (r rawReader) Read(p []byte) (int, error) { return r.raw(p) }
 
-// Await waits for the next message payload, and handles control frames meanwhile.
-func (s *webSocket) Await() error {
+// Poll handles the control frames that have arrived, and reports whether a message's payload follows.
+func (s *webSocket) Poll() (bool, error) {
 	for s.at == s.header.Length {
-		if err := s.wait(); err != nil {
-			return err
+		if arrived, err := s.arrived(); err != nil || !arrived {
+			return false, err
 		}
 		if err := s.next(); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// Await waits for data until the read deadline, after Poll has found none. It blocks outside TLS,
+// whose call stack is deep.
+func (s *webSocket) Await() error {
+	s.awaited = true
+	return s.tcp.waitReadable()
+}
+
+// awaitPayload waits for the next message payload, and handles control frames meanwhile.
+func (s *webSocket) awaitPayload() error {
+	for {
+		if arrived, err := s.Poll(); err != nil || arrived {
+			return err
+		}
+		if err := s.Await(); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
-// wait waits for data until the read deadline. It blocks outside TLS, whose call stack is deep, so
-// that an idle session keeps a small stack.
-func (s *webSocket) wait() error {
+// arrived reports whether the next frame has begun to arrive. Without a socket that can tell, it
+// waits for that, or leaves the wait to the next read.
+func (s *webSocket) arrived() (bool, error) {
+	if s.awaited {
+		s.awaited = false
+		return true, nil
+	}
 	s.arriving = time.Time{}
 	if err := s.renewReadDeadline(); err != nil || s.tcp == nil || len(s.early) > 0 {
-		return err
+		return true, err
 	}
 	n, err := s.tcp.readBuffered(s.conn, s.first[:])
 	switch {
 	case n > 0:
 		s.early = s.first[:n]
-		return nil
+		return true, nil
 	case err == errWouldBlock:
-		return s.tcp.waitReadable()
+		return false, nil
 	}
-	return err
+	return true, err
 }
 
 // next reads a frame header, and handles the frame if it is a control frame.

@@ -115,7 +115,7 @@ func (d *Door) WebTransport(ctx context.Context) http.Handler {
 		}
 		origin := strings.Clone(r.Header.Get("Origin"))
 		w.serving.Go(func() {
-			d.serve(ctx, w.clientConn(s, origin), w.serving.Go, func(err error) { d.closeWebTransport(ctx, w, s, err) })
+			d.serve(ctx, w.clientConn(s, origin), &w.serving, func(err error) { d.closeWebTransport(ctx, w, s, err) })
 		})
 	})
 }

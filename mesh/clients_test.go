@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,8 +23,8 @@ import (
 )
 
 // greet answers a client on its first stream with the name of the node.
-func greet(node string) func(context.Context, *quic.Conn, func(func())) {
-	return func(ctx context.Context, c *quic.Conn, _ func(func())) {
+func greet(node string) func(context.Context, *quic.Conn, *sync.WaitGroup) {
+	return func(ctx context.Context, c *quic.Conn, _ *sync.WaitGroup) {
 		s, err := c.AcceptStream(ctx)
 		if err == nil {
 			_, _ = io.WriteString(s, node)

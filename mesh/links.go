@@ -225,7 +225,7 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 			_ = conn.CloseWithError(wire.CloseForbidden, "this node serves no clients")
 			return
 		}
-		m.cfg.Clients(ctx, conn, m.wg.Go)
+		m.cfg.Clients(ctx, conn, &m.wg)
 		return
 	}
 	switch state.NegotiatedProtocol {

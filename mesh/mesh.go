@@ -79,10 +79,10 @@ type Config struct {
 	// not count this one as alive. ctx ends with the link.
 	AwaitSite func(ctx context.Context, node string)
 	// Clients serves an accepted client connection and must close it. It may continue in goroutines
-	// started with spawn, which Run waits for. ctx is canceled when the mesh stops. If Clients is
+	// that count in running, which Run waits for. ctx is canceled when the mesh stops. If Clients is
 	// nil, clients are rejected. A stream that it accepts counts against the client's limit of 32 until
 	// it has ended and its ReleaseStreamCredit was called.
-	Clients func(ctx context.Context, c *quic.Conn, spawn func(func()))
+	Clients func(ctx context.Context, c *quic.Conn, running *sync.WaitGroup)
 	// Enroll returns the response to an enrollment request from a peer that has no certificate yet.
 	// If it is nil, this node does not offer enrollment.
 	Enroll func(ctx context.Context, remote net.Addr, request []byte) []byte

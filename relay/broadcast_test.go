@@ -32,7 +32,7 @@ func addListeners(x *Signals, about Subject, size int) *atomic.Int64 {
 	frames := new(atomic.Int64)
 	for k := range size {
 		s := NewSession(SessionConfig{Peer: Peer{App: about.App, User: fmt.Sprint(k)}, Replies: countingStream{frames: frames}, Signals: x})
-		s.ctx, s.end = context.WithCancelCause(context.Background())
+		s.ctx, s.cancel = context.WithCancelCause(context.Background())
 		x.listen(about, listenerKey{s, 1})
 	}
 	return frames
@@ -85,7 +85,7 @@ func addRecorders(t *testing.T, x *Signals, about Subject, n int) (streams []*re
 	for k := range n {
 		to := new(recordingStream)
 		s := NewSession(SessionConfig{Peer: Peer{App: "demo", User: fmt.Sprint(k)}, Replies: to, Signals: x})
-		s.ctx, s.end = context.WithCancelCause(t.Context())
+		s.ctx, s.cancel = context.WithCancelCause(t.Context())
 		streams, keys = append(streams, to), append(keys, listenerKey{s, 1})
 		x.listen(about, keys[k])
 	}

@@ -34,23 +34,29 @@ func (s *Session) refresh(r *wire.Refresh) (*wire.Frame, error) {
 // endAt schedules the session's expiry, and a warning before it. Zero means never. s.mu must be
 // held.
 func (s *Session) endAt(until time.Time) {
-	for _, t := range s.expiry {
-		t.Stop()
+	if s.expiry != nil {
+		s.expiry.Stop()
+		s.expiry = nil
 	}
-	s.expiry = nil
 	if until.IsZero() || s.subs == nil {
 		return
 	}
 	left := time.Until(until)
 	warning := min(wire.TokenWarning, left/2)
-	s.expiry = []*time.Timer{
-		time.AfterFunc(left-warning, func() {
-			s.reply(&wire.Frame{Body: &wire.Frame_Expiring{Expiring: &wire.Expiring{InMs: uint32(warning.Milliseconds())}}})
-		}),
-		time.AfterFunc(left, func() {
-			s.end(wire.Errorf(wire.CodeTokenExpired, "the session's token has expired: reconnect with a new token"))
-		}),
-	}
+	var warn *time.Timer
+	warn = time.AfterFunc(left-warning, func() {
+		s.mu.Lock()
+		if s.expiry == warn { // otherwise a refresh has come between
+			s.expiry = time.AfterFunc(time.Until(until), s.expire)
+		}
+		s.mu.Unlock()
+		s.reply(&wire.Frame{Body: &wire.Frame_Expiring{Expiring: &wire.Expiring{InMs: uint32(warning.Milliseconds())}}})
+	})
+	s.expiry = warn
+}
+
+func (s *Session) expire() {
+	s.end(wire.Errorf(wire.CodeTokenExpired, "the session's token has expired: reconnect with a new token"))
 }
 
 // reauthorize ends the subscriptions and presence that the current token does not allow. Requests

@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -145,7 +144,7 @@ type Session struct {
 	peer    atomic.Pointer[Peer] // from the newest token; cfg.Peer has the fields that cannot change
 	replies *sendq.Queue
 	ctx     context.Context
-	end     context.CancelCauseFunc
+	cancel  context.CancelCauseFunc // only for end
 	work    sync.WaitGroup
 	sends   sends
 	creates unconfirmedCreates
@@ -156,6 +155,7 @@ type Session struct {
 	requestLimiter *rate.Limiter // bounds the requests other than sends; nil = none
 	presence       presence
 	datagrams      atomic.Bool // a datagram is being sent
+	interrupted    atomic.Bool // end has been called
 	// proposals keeps the order of a node's proposals after a failure.
 	proposals fences[uint32]
 	proposing sync.Mutex // held while a proposal is being submitted
@@ -181,7 +181,7 @@ type Session struct {
 	more      bool          // the last write left events, so the next skips the batching delay
 	room      *topic        // whose pump turn the session uses; constant while queued
 	requests  int           // requests in progress
-	expiry    []*time.Timer // the token's warning and expiry timers
+	expiry    *time.Timer   // warns of the token's expiry, and then ends the session
 	events    Stream
 	streams   *sessionStreams // nil until the peer reads or writes a streamed message
 	// The last successful access check for a signal: its room, its time and its result.
@@ -192,11 +192,11 @@ type Session struct {
 	firstSubscribed time.Time // zero until a client subscribes; see storm
 }
 
-// NewSession returns a session; Run serves it.
+// NewSession returns a session; Run or Start serves it.
 func NewSession(cfg SessionConfig) *Session {
 	cfg.Limits.setDefaults()
 	s := &Session{cfg: cfg, subs: make(map[uint64]*cursor), late: new(lateAcks)}
-	s.ctx, s.end = context.WithCancelCause(context.Background())
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.late.session.Store(s)
 	s.peer.Store(&s.cfg.Peer)
 	s.sends.init(cfg.Limits)
@@ -214,36 +214,18 @@ func NewSession(cfg SessionConfig) *Session {
 	return s
 }
 
-// Run serves the peer until ctx or the session ends, and returns the cause: io.EOF if the peer
-// disconnected. A *wire.Error is also sent to the peer, unless the peer was reading too slowly.
-// When Run returns, the session's work has stopped and the caller can close the connection.
-func (s *Session) Run(ctx context.Context) error {
-	defer context.AfterFunc(ctx, func() { s.end(context.Cause(ctx)) })()
-	s.mu.Lock()
-	s.endAt(s.cfg.Until)
-	s.mu.Unlock()
-	defer context.AfterFunc(s.ctx, s.interrupt)()
-	err := s.read(ctx)
-	s.end(err)
-	s.close()
-	err = context.Cause(s.ctx) // the first cause wins
-	var wireErr *wire.Error
-	if errors.As(err, &wireErr) && wireErr.Code != wire.CodeSlowReader {
-		s.replyError(0, wireErr)
-		last, cancel := context.WithTimeout(context.Background(), closeTimeout)
-		defer cancel()
-		_ = s.replies.Flush(last)
-	}
-	return err
-}
-
 // Goaway asks the peer to reconnect to another node. The session continues until the peer does.
 func (s *Session) Goaway(g *wire.Goaway) {
 	s.reply(&wire.Frame{Body: &wire.Frame_Goaway{Goaway: g}})
 }
 
-// closeTimeout limits the wait to write a session's final error.
-const closeTimeout = 200 * time.Millisecond
+// end ends the session, unless an earlier cause has. It does not block.
+func (s *Session) end(cause error) {
+	s.cancel(cause)
+	if !s.interrupted.Swap(true) {
+		go s.interrupt() // the caller may hold s.mu
+	}
+}
 
 // interrupt ends the reads and writes that may be in progress.
 func (s *Session) interrupt() {
@@ -256,22 +238,6 @@ func (s *Session) interrupt() {
 		_ = s.events.SetWriteDeadline(past)
 	case s.writing == writeSending:
 		_ = s.cfg.Replies.SetWriteDeadline(past)
-	}
-}
-
-// read handles frames in order. It handles none once ctx has ended, although s.ctx follows later.
-func (s *Session) read(ctx context.Context) error {
-	for {
-		f, err := s.cfg.Frames.Frame()
-		if s.ctx.Err() != nil || ctx.Err() != nil {
-			return cmp.Or(context.Cause(s.ctx), context.Cause(ctx))
-		}
-		if err != nil {
-			return err
-		}
-		if err := s.handle(f); err != nil {
-			return err
-		}
 	}
 }
 

@@ -112,10 +112,15 @@ func start(t *testing.T, cfg SessionConfig) *peer {
 	}
 	cfg.Frames, cfg.Replies = wire.NewReader(theirs, wire.NodeFrame), theirs
 	p := &peer{t: t, hub: cfg.Hub, conn: ours, r: wire.NewReader(ours, wire.NodeFrame), end: make(chan error, 1)}
-	go func() {
-		p.end <- NewSession(cfg).Run(t.Context())
+	ended := func(err error) {
+		p.end <- err
 		_ = theirs.Close()
-	}()
+	}
+	if cfg.Peer.Node == "" { // as on a node
+		NewSession(cfg).Start(t.Context(), ended)
+	} else {
+		go func() { ended(NewSession(cfg).Run(t.Context())) }()
+	}
 	t.Cleanup(func() { _ = ours.Close() })
 	return p
 }

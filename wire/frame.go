@@ -124,25 +124,30 @@ func (r *Reader) take(n int) ([]byte, error) {
 	}
 }
 
-// await waits for data with the stream's Await method, if it has one. That needs less stack than
-// Read, and the goroutine of an idle connection keeps its stack for as long as it waits.
-func (r *Reader) await() error {
-	if s, ok := r.r.(interface{ Await() error }); ok && r.pos == len(r.buf) {
+// A poller is a stream whose Read needs a deep stack, and which can wait for data without one.
+type poller interface {
+	Poll() (bool, error)
+	Await() error
+}
+
+// Poll reports whether the next frame is known to have begun to arrive. It usually returns at once.
+func (r *Reader) Poll() (bool, error) {
+	if s, ok := r.r.(poller); ok && r.pos == len(r.buf) {
+		return s.Poll()
+	}
+	return r.pos < len(r.buf), nil
+}
+
+// Await waits until Poll is worth calling again, after it has returned false. It needs little stack.
+func (r *Reader) Await() error {
+	if s, ok := r.r.(poller); ok {
 		return s.Await()
 	}
-	return nil
+	return r.fill()
 }
 
 // Frame reads the next frame of a command or event stream.
 func (r *Reader) Frame() (*Frame, error) {
-	if err := r.await(); err != nil {
-		return nil, err
-	}
-	return r.decodeFrame()
-}
-
-// decodeFrame is a separate function to keep its variables off the stack of an idle connection.
-func (r *Reader) decodeFrame() (*Frame, error) {
 	payload, err := r.Payload()
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// sessionWrapper is the method that gets the function that runs a client's whole session, only to cancel it.
+// sessionWrapper is the method that gets a method of a client's whole session, only to pin it.
 const sessionWrapper = "LimitDevices"
 
 // wiring is the source of the root package. It is checked without its imports, so that nothing must be

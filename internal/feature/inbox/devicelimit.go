@@ -37,26 +37,25 @@ type deviceClaim struct {
 	unpin   func()
 }
 
-// LimitDevices wraps the function that runs a client's session, so that the session
-// ends when another device takes its slot. A new session is pinned until its claim is committed,
+// LimitDevices returns the context for a client's session, which ends when another device takes its
+// slot. Call stop after the session. A new session is pinned until its claim is committed,
 // because it could not take the slot after resuming on another node.
-func (s *Service) LimitDevices(c edge.Client, pin func() (unpin func()), run func(context.Context) error) func(context.Context) error {
+func (s *Service) LimitDevices(ctx context.Context, c edge.Client, pin func() (unpin func())) (_ context.Context, stop func()) {
 	app, _ := s.cfg.Cluster.State().App(c.App)
 	slot := deviceSlot(app.Devices, c)
 	if slot == "" {
-		return run
+		return ctx, func() {}
 	}
 	claim := &deviceClaim{cfg: &s.cfg, inbox: inboxOf(c.App, c.User), user: c.User, slot: slot, session: c.Session, resumed: c.Resumed, unpin: func() {}}
 	if !c.Resumed {
 		claim.unpin = pin()
 	}
-	return func(ctx context.Context) error {
-		var wg sync.WaitGroup
-		defer wg.Wait()
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		wg.Go(func() { cancel(claim.hold(ctx)) })
-		return run(ctx)
+	var wg sync.WaitGroup
+	ctx, cancel := context.WithCancelCause(ctx)
+	wg.Go(func() { cancel(claim.hold(ctx)) })
+	return ctx, func() {
+		cancel(nil)
+		wg.Wait()
 	}
 }
 

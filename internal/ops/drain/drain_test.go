@@ -94,15 +94,10 @@ func TestClosedGivesTheReason(t *testing.T) {
 	}
 }
 
-// fakeSession counts its redirects and runs until its context ends.
+// fakeSession counts its redirects.
 type fakeSession struct{ redirects int }
 
 func (s *fakeSession) Redirect(Redirect) { s.redirects++ }
-
-func (s *fakeSession) Run(ctx context.Context) error {
-	<-ctx.Done()
-	return nil
-}
 
 // Balancing spares operators. A drain redirects everyone, including late arrivals.
 func TestWhichSessionsAreRedirected(t *testing.T) {
@@ -112,8 +107,7 @@ func TestWhichSessionsAreRedirected(t *testing.T) {
 		d := new(Drainer)
 		serve := func(movable bool) *fakeSession {
 			s := new(fakeSession)
-			go func() { _ = d.Serve(ctx, s, movable) }()
-			synctest.Wait()
+			context.AfterFunc(ctx, d.Track(s, movable))
 			return s
 		}
 		operator, a, b := serve(false), serve(true), serve(true)

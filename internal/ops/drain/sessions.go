@@ -1,7 +1,6 @@
 package drain
 
 import (
-	"context"
 	"crypto/rand"
 	"maps"
 	"slices"
@@ -13,7 +12,6 @@ import (
 
 // Session is a client session that can be redirected.
 type Session interface {
-	Run(context.Context) error
 	Redirect(Redirect)
 }
 
@@ -27,16 +25,14 @@ type Redirect struct {
 	Optional bool
 }
 
-// Serve runs a client session, and redirects it when the node drains. If movable is
+// Track redirects a client session when the node drains, until stop is called. If movable is
 // true, it may also be redirected to balance load. An operator's session is not
 // movable, because the operator chose this node.
-func (d *Drainer) Serve(ctx context.Context, s Session, movable bool) error {
-	goaway := d.sessions.add(s, movable)
-	defer d.sessions.remove(s)
-	if goaway != nil {
+func (d *Drainer) Track(s Session, movable bool) (stop func()) {
+	if goaway := d.sessions.add(s, movable); goaway != nil {
 		s.Redirect(goaway())
 	}
-	return s.Run(ctx)
+	return func() { d.sessions.remove(s) }
 }
 
 // Alternates returns the other nodes that a client of this one can reach, best first. Other sites are

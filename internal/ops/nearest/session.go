@@ -20,7 +20,7 @@ import (
 
 // Transport is the protocol side of a session: a *relay.Session.
 type Transport interface {
-	Run(context.Context) error
+	Start(ctx context.Context, ended func(error))
 	Goaway(*wire.Goaway)
 }
 
@@ -50,16 +50,19 @@ func (s *Service) NewSession(c edge.Client, open func(*Session) Transport) *Sess
 // Searches reports whether the client looks for its nearest node, and this node helps it.
 func (s *Session) Searches() bool { return s.client.Nearest && !s.service.cfg.Proxied }
 
-// Run serves the client.
-func (s *Session) Run(ctx context.Context) error {
+// Start serves the client, and calls ended when its session is over.
+func (s *Session) Start(ctx context.Context, ended func(error)) {
 	if !s.Searches() {
-		return s.transport.Run(ctx)
+		s.transport.Start(ctx, ended)
+		return
 	}
 	s.service.mu.Lock()
 	s.service.sessions[s] = struct{}{}
 	s.service.mu.Unlock()
-	defer s.end()
-	return s.transport.Run(ctx)
+	s.transport.Start(ctx, func(err error) {
+		s.end()
+		ended(err)
+	})
 }
 
 func (s *Session) end() {
