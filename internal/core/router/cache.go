@@ -1,6 +1,7 @@
 package router
 
 import (
+	"hash/maphash"
 	"maps"
 	"sync"
 
@@ -55,7 +56,16 @@ func (rt *Router) ForgetAbsentRooms() {
 type homeCache struct {
 	mu     sync.RWMutex
 	state  *directory.State
-	groups map[room.ID]uint32 // at most maxCachedRooms
+	groups map[homeKey]uint32 // at most maxCachedRooms
+}
+
+// A homeKey is a hash of a room's ID, too long to collide. The ID itself would keep its strings in memory.
+type homeKey [2]uint64
+
+var homeSeeds = [...]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+
+func homeKeyOf(id room.ID) homeKey {
+	return homeKey{maphash.Comparable(homeSeeds[0], id), maphash.Comparable(homeSeeds[1], id)}
 }
 
 func (c *homeCache) get(state *directory.State, id room.ID) (group uint32, ok bool) {
@@ -64,7 +74,7 @@ func (c *homeCache) get(state *directory.State, id room.ID) (group uint32, ok bo
 	if c.state != state {
 		return 0, false
 	}
-	group, ok = c.groups[id]
+	group, ok = c.groups[homeKeyOf(id)]
 	return group, ok
 }
 
@@ -72,7 +82,7 @@ func (c *homeCache) put(state *directory.State, id room.ID, group uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.state != state || len(c.groups) >= maxCachedRooms {
-		c.state, c.groups = state, make(map[room.ID]uint32)
+		c.state, c.groups = state, make(map[homeKey]uint32)
 	}
-	c.groups[id] = group
+	c.groups[homeKeyOf(id)] = group
 }

@@ -49,6 +49,8 @@ func (s *Service) deliver(ctx context.Context, w *list, items []*item) {
 	slices.SortFunc(changes, func(a, b change) int { return cmp.Compare(a.event.TsMs, b.event.TsMs) })
 	if w.loaded && !w.started {
 		w.start(changes)
+		s.dropCheapSummaries(items)
+		pack(items)
 	}
 	if len(w.removed) > 0 && w.send(&wire.ListUpdate{Removed: w.removed}) {
 		w.removed = nil

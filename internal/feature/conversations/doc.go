@@ -17,5 +17,5 @@
 //
 // docs/adr/0018-derived-conversation-lists.md explains the design.
 //
-// Its tests run on clusters, in test/mesh/messaging/lists_*.go.
+// Most of its tests run on clusters, in test/mesh/messaging/lists_*.go.
 package conversations

@@ -55,10 +55,10 @@ type list struct {
 // entry is a conversation in a watched list. There are many, so it is small.
 type entry struct {
 	// These belong to the list's refresh.
-	stored  string // the encoded inbox event
-	version uint64 // what the client has, or need not get
-	alerted uint64 // the last message that it was alerted of
-	judged  uint64 // the last one that could have alerted, so that a new level does not apply to it
+	stored  *string // the encoded inbox event, or the compressed block that has it
+	version uint64  // what the client has, or need not get
+	alerted uint64  // the last message that it was alerted of
+	judged  uint64  // the last one that could have alerted, so that a new level does not apply to it
 
 	// liveLists.mu guards these.
 	list       *list // nil once it is removed
@@ -68,6 +68,8 @@ type entry struct {
 	group      uint32
 	dirty      bool
 	absent     bool // the room was not found
+
+	packedAt uint8 // its place in the block, from 1, or 0; it belongs to the refresh, and fills padding here
 }
 
 func (l *liveLists) init() {

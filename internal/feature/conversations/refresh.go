@@ -26,9 +26,9 @@ func (s *Service) refresh(ctx context.Context, lists []*list) {
 	var all, written []*item
 	byList, old := make([][]*item, len(lists)), s.alertCutoff(lists[0].inbox.id.App)
 	for i, w := range lists {
+		blocks := unpacked{}
 		for _, e := range s.live.takeDirty(w) {
-			stored, _ := wire.DecodeEvent([]byte(e.stored)) // this node has encoded it
-			it := newItem(&w.inbox, stored)
+			it := newItem(&w.inbox, blocks.event(e))
 			if it.watched = e; w.send == nil { // a larger room would cost a write for each of thousands
 				it.CatchUp, it.Old, written = room.KeptMembers, old, append(written, it)
 			}
@@ -135,7 +135,8 @@ func (l *liveLists) store(w *list, events []*wire.Event, complete bool, threads 
 			e = new(entry)
 			l.link(w, key, e)
 		}
-		if e.stored = stored; w.send != nil {
+		e.stored, e.packedAt = new(stored), 0
+		if w.send != nil {
 			e.notBefore = 0
 		}
 		l.mark(e)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -30,7 +31,11 @@ type summary struct {
 	// call is the room's open group call while it has the digest callDigest.
 	call       uint64
 	callDigest [8]byte
+	cheap      atomic.Bool // few users share it, and a few reads rebuild it
 }
+
+// maxCheapMembers and maxCheapBytes limit the room and the size of a cheap summary.
+const maxCheapMembers, maxCheapBytes = 32, 1 << 10
 
 // groupCall reads the store once for each state of the room, and not for each member.
 func (s *summary) groupCall(r room.Reader, info room.Info) uint64 {
@@ -140,10 +145,22 @@ func (s *Service) summarize(r room.Reader, decrypter *replica.Decrypter, info ro
 			result.GroupCall = cached.groupCall(r, info)
 		}
 	}
+	cached.cheap.Store(info.State.Members <= maxCheapMembers && cached.Size() <= maxCheapBytes)
 	if decrypter.Err() != nil {
 		cached.Summary = room.Summary{}
 	} else if !ok || cached.Size() != size {
 		s.summaries.put(key, cached, cached.Size())
+	}
+}
+
+// dropCheapSummaries frees summaries of the rooms of a live list that has started. Its first page has
+// shared them, and most are not needed again before they expire.
+func (s *Service) dropCheapSummaries(items []*item) {
+	keys := s.cfg.Keys.Ring()
+	for _, it := range items {
+		if cached, ok := s.summaries.get(summaryKey{it.id, keys}); ok && cached.cheap.Load() {
+			s.summaries.delete(summaryKey{it.id, keys})
+		}
 	}
 }
 
