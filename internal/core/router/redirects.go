@@ -129,7 +129,7 @@ func (rt *Router) forgetMoved(state *directory.State, moved func(id room.ID, cac
 			rt.mu.Lock()
 			rt.locations.remove(id)
 			rt.mu.Unlock()
-			rt.NotifyRelocated(id)
+			rt.notifyRelocated(id)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package router
 
 import (
 	"context"
-	"sync"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/backoff"
@@ -11,43 +10,15 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// relocations holds a context for each room whose next move is awaited.
-type relocations struct {
-	mu    sync.Mutex
-	rooms map[room.ID]awaitedMove
+// OnRelocated registers a function that is called when a room may have changed its group. It must not
+// block, and must be registered before the node runs.
+func (rt *Router) OnRelocated(observe func(room.ID)) {
+	rt.onRelocated = append(rt.onRelocated, observe)
 }
 
-type awaitedMove struct {
-	moved  context.Context
-	notify context.CancelFunc
-}
-
-// Relocated returns a context that ends when a room next changes its group.
-// A caller that stops waiting must call [Router.NotifyRelocated], which frees
-// the context and wakes any other waiter.
-func (rt *Router) Relocated(id room.ID) context.Context {
-	r := &rt.relocations
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.rooms == nil {
-		r.rooms = make(map[room.ID]awaitedMove)
-	}
-	move, awaited := r.rooms[id]
-	if !awaited {
-		move.moved, move.notify = context.WithCancel(context.Background())
-		r.rooms[id] = move
-	}
-	return move.moved
-}
-
-// NotifyRelocated ends the context that [Router.Relocated] returned for a room.
-func (rt *Router) NotifyRelocated(id room.ID) {
-	r := &rt.relocations
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if move, awaited := r.rooms[id]; awaited {
-		move.notify()
-		delete(r.rooms, id)
+func (rt *Router) notifyRelocated(id room.ID) {
+	for _, observe := range rt.onRelocated {
+		observe(id)
 	}
 }
 
@@ -57,7 +28,7 @@ func (rt *Router) relocate(id room.ID, loc Location) {
 	if !loc.Unconfirmed {
 		rt.notifyArrived(id, loc)
 	}
-	rt.NotifyRelocated(id)
+	rt.notifyRelocated(id)
 }
 
 // RoomMoved records that the directory reports a room's move to a group.
@@ -86,7 +57,7 @@ func (rt *Router) relocateBy(group uint32, id room.ID, loc Location) {
 	rt.mu.Lock()
 	rt.locations.remove(id)
 	rt.mu.Unlock()
-	rt.NotifyRelocated(id)
+	rt.notifyRelocated(id)
 }
 
 // observeAbsent handles a subscribed room that a restored replica does not hold.
@@ -94,7 +65,7 @@ func (rt *Router) observeAbsent(group uint32, id room.ID, r consensus.Reader) {
 	if to, moved := room.Moved(r, id); moved {
 		rt.relocateBy(group, id, movingTo(to))
 	} else if home, err := rt.Home(id); err == nil && home == group {
-		rt.NotifyRelocated(id) // lost or not created yet; the subscription finds out which
+		rt.notifyRelocated(id) // lost or not created yet; the subscription finds out which
 	}
 }
 

@@ -68,7 +68,7 @@ type Router struct {
 
 	inFlight    inFlight
 	homes       homeCache
-	relocations relocations
+	onRelocated []func(room.ID)
 	spreads     spreads
 
 	mu          sync.Mutex

@@ -19,20 +19,3 @@ func TestBelongsByOneDirectory(t *testing.T) {
 		t.Errorf("group %d is still cached after a directory change", group)
 	}
 }
-
-// A feed that ends wakes the room's next feed, which shares its channel.
-func TestTurnsOutliveAFeed(t *testing.T) {
-	var rt Router
-	id := room.ID{App: "demo", Room: "lobby"}
-	first, second := rt.Relocated(id).Done(), rt.Relocated(id).Done()
-	rt.NotifyRelocated(id) // the first feed ends
-	select {
-	case <-second:
-	default:
-		t.Error("the second feed would never learn of a move")
-	}
-	<-first
-	if n := len(rt.relocations.rooms); n > 0 {
-		t.Errorf("%d channels leaked", n)
-	}
-}

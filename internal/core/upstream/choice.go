@@ -26,13 +26,17 @@ const (
 )
 
 // choice is the selection of an upstream node for one room. Upstream.mu guards
-// Decision, group and carriers.
+// Decision, group, carriers, waiting and woken.
 type choice struct {
 	geo.Decision
 	duty     geo.Duty
 	group    uint32   // where the feed has found the room
 	carriers []string // relays that already received the room when last asked
 	newest   *newestEvent
+
+	relocated chan struct{} // has an element if the room may have moved since the feed located it
+	waiting   *localFeed    // until Upstream.wake
+	woken     bool          // since the last check of a local feed began
 }
 
 // newestEvent names the last event from a remote source, which the next source then checks.
@@ -60,10 +64,13 @@ func (e *newestEvent) idAt(seq uint64) string {
 
 // addChoice registers the choice of a new feed. It inherits the decision of the
 // room's previous feed, if that is still running.
-func (u *Upstream) addChoice(id room.ID, duty geo.Duty) *choice {
+func (u *Upstream) addChoice(ctx context.Context, id room.ID, duty geo.Duty) *choice {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	c := &choice{duty: duty, newest: new(newestEvent)}
+	c := &choice{duty: duty, newest: new(newestEvent), relocated: make(chan struct{}, 1)}
+	if ctx.Err() != nil { // its successor may have registered already
+		return c
+	}
 	if previous := u.choices[id]; previous != nil {
 		c.Decision = previous.Decision
 	}
@@ -77,6 +84,19 @@ func (u *Upstream) removeChoice(id room.ID, c *choice) {
 	defer u.mu.Unlock()
 	if u.choices[id] == c {
 		delete(u.choices, id)
+	}
+}
+
+// relocated makes a room's feed locate the room again.
+func (u *Upstream) relocated(id room.ID) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if c := u.choices[id]; c != nil {
+		select {
+		case c.relocated <- struct{}{}:
+		default:
+		}
+		u.wake(c)
 	}
 }
 

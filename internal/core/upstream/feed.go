@@ -29,9 +29,15 @@ func (u *Upstream) Feed() relay.Feed { return feed{u} }
 // feed is a separate type because relay.Feed has its own Run method.
 type feed struct{ *Upstream }
 
-// Run implements relay.Feed. It returns early if a local replica takes over; see afterLocalFeed.
+// Run implements relay.Feed. It returns early if a local replica takes over; see checkLocalFeed.
 func (f feed) Run(ctx context.Context, id room.ID, duty relay.Duty, last func() (uint64, bool)) {
-	f.serve(ctx, id, f.addChoice(id, geo.Duty(duty)), last)
+	c := f.addChoice(ctx, id, geo.Duty(duty))
+	context.AfterFunc(ctx, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.wake(c)
+	})
+	f.serve(ctx, id, c, last)
 }
 
 // serve feeds a room from one source after another until ctx ends, and then removes its choice.
@@ -39,15 +45,15 @@ func (u *Upstream) serve(ctx context.Context, id room.ID, c *choice, last func()
 	for ctx.Err() == nil {
 		local, err := u.subscribe(ctx, id, c, last)
 		if local != nil {
-			u.afterLocalFeed(ctx, local, func(err error) {
+			local.ended = func(err error) {
 				u.pauseAfter(ctx, id, err)
 				u.serve(ctx, id, c, last)
-			})
+			}
+			u.checkLocalFeed(c, local)
 			return
 		}
 		u.pauseAfter(ctx, id, err)
 	}
-	u.cfg.Router.NotifyRelocated(id)
 	u.removeChoice(id, c)
 }
 
@@ -100,7 +106,10 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	if id != cluster.DirectoryRoom {
 		placementChanged = cl.PlacementChanged()
 	}
-	relocated := u.cfg.Router.Relocated(id)
+	select {
+	case <-c.relocated: // before this lookup
+	default:
+	}
 	at, err := u.locate(ctx, id)
 	if err != nil {
 		return nil, err
@@ -136,7 +145,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 				return nil
 			case <-earlyWanted:
 				return nil
-			case <-relocated.Done():
+			case <-c.relocated:
 				return nil
 			case <-ended:
 				return errSourceEnded
@@ -154,7 +163,7 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 	if err := u.beginLocal(ctx, id, at); err != nil {
 		return nil, err
 	}
-	return &localFeed{at.Group, relocated, departed, placementChanged, stillBest}, nil
+	return &localFeed{group: at.Group, stopped: ctx.Done(), departed: departed, placementChanged: placementChanged, stillBest: stillBest}, nil
 }
 
 // reviewer returns a function that reports whether a way is still the best source of a room.

@@ -1,7 +1,6 @@
 package upstream
 
 import (
-	"context"
 	"sync"
 
 	"github.com/starling-im/starling/wire"
@@ -13,40 +12,66 @@ import (
 
 // localFeed is a room that a local replica feeds.
 type localFeed struct {
-	group                      uint32
-	relocated                  context.Context
-	departed, placementChanged <-chan struct{}
-	stillBest                  func() bool
+	group                               uint32
+	stopped, departed, placementChanged <-chan struct{}
+	stillBest                           func() bool
+	// ended is called once, in a goroutine, when the feed is stopped or the room needs another source.
+	ended func(error)
 }
 
 var errSourceEnded = wire.Errorf(wire.CodeUnavailable, "the room's event source ended the subscription")
 
-// afterLocalFeed calls ended once, in a goroutine, when ctx ends or the room needs another source.
-func (u *Upstream) afterLocalFeed(ctx context.Context, l *localFeed, ended func(error)) {
-	review := u.nextReview(l.group) // before the checks, so that no change falls between the two
-	switch {
-	case isClosed(l.departed):
-		u.cfg.Tasks.Go(func() { ended(errSourceEnded) })
-	case ctx.Err() != nil, l.relocated.Err() != nil, isClosed(l.placementChanged), !l.stillBest():
-		u.cfg.Tasks.Go(func() { ended(nil) })
-	default:
-		afterFirst(func() { u.afterLocalFeed(ctx, l, ended) }, ctx, l.relocated, review)
+// checkLocalFeed ends a local feed, or leaves it waiting for wake.
+func (u *Upstream) checkLocalFeed(c *choice, l *localFeed) {
+	for {
+		u.watchGroup(l.group) // before the checks, so that no change falls between the two
+		switch {
+		case isClosed(l.departed):
+			u.cfg.Tasks.Go(func() { l.ended(errSourceEnded) })
+			return
+		case isClosed(l.stopped), len(c.relocated) > 0, isClosed(l.placementChanged), !l.stillBest():
+			u.cfg.Tasks.Go(func() { l.ended(nil) })
+			return
+		case u.wait(c, l):
+			return
+		}
 	}
 }
 
-// nextReview returns a context that ends when the feeds of a local replica must be checked again.
-func (u *Upstream) nextReview(group uint32) context.Context {
+// wait leaves a feed waiting, unless it was woken during its check.
+func (u *Upstream) wait(c *choice, l *localFeed) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if c.woken {
+		c.woken = false
+		return false
+	}
+	c.waiting = l
+	return true
+}
+
+// wake has a choice's local feed checked again. u.mu must be held.
+func (u *Upstream) wake(c *choice) {
+	if c.waiting == nil {
+		c.woken = true
+		return
+	}
+	go u.checkLocalFeed(c, c.waiting)
+	c.waiting = nil
+}
+
+// watchGroup wakes the feeds of a local replica after the next change that can affect them.
+func (u *Upstream) watchGroup(group uint32) {
 	u.reviews.mu.Lock()
 	defer u.reviews.mu.Unlock()
-	if review := u.reviews.groups[group]; review != nil && review.Err() == nil {
-		return review
+	if u.reviews.groups[group] {
+		return
 	}
-	review, begin := context.WithCancel(context.Background())
-	u.reviews.groups[group] = review
+	u.reviews.groups[group] = true
 	cl := u.cfg.Cluster
 	view, directoryChanged, placementChanged, departed := cl.View(), cl.Changed(), cl.PlacementChanged(), u.cfg.Replicas.Departed(group)
 	u.cfg.Tasks.Go(func() {
-		for review.Err() == nil {
+		for {
 			select {
 			case <-view.Next():
 				if view = cl.View(); u.cfg.Replicas.Has(group) { // a full disk can pause it
@@ -58,40 +83,30 @@ func (u *Upstream) nextReview(group uint32) context.Context {
 			case <-u.cfg.Tasks.Context().Done():
 				return
 			}
-			begin()
+			u.wakeGroup(group)
+			return
 		}
 	})
-	return review
 }
 
-// reviews holds the results of nextReview and membersChanged.
+func (u *Upstream) wakeGroup(group uint32) {
+	u.reviews.mu.Lock()
+	delete(u.reviews.groups, group)
+	u.reviews.mu.Unlock()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, c := range u.choices {
+		if c.group == group {
+			u.wake(c)
+		}
+	}
+}
+
+// reviews holds the groups that watchGroup watches, and the result of membersChanged.
 type reviews struct {
 	mu      sync.Mutex
-	groups  map[uint32]context.Context
+	groups  map[uint32]bool
 	members chan struct{}
-}
-
-// afterFirst calls fn once, when the first of the contexts ends.
-func afterFirst(fn func(), contexts ...context.Context) {
-	var mu sync.Mutex
-	var stops []func() bool
-	fire := func() {
-		mu.Lock()
-		pending := stops
-		stops = nil
-		mu.Unlock()
-		for _, stop := range pending {
-			stop()
-		}
-		if pending != nil {
-			fn()
-		}
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	for _, ctx := range contexts {
-		stops = append(stops, context.AfterFunc(ctx, fire))
-	}
 }
 
 func isClosed(c <-chan struct{}) bool {

@@ -55,7 +55,8 @@ type Upstream struct {
 // New registers the operations that report round-trip times and paths.
 func New(cfg Config) *Upstream {
 	u := &Upstream{cfg: cfg, stats: newStatsTable(), choices: make(map[room.ID]*choice)}
-	u.reviews.groups = map[uint32]context.Context{}
+	u.reviews.groups = map[uint32]bool{}
+	cfg.Router.OnRelocated(u.relocated)
 	cfg.Replicas.Observe(replica.Observer{Reset: func(uint32) { u.resets.Add(1) }})
 	query.Handle(cfg.Registry, admin.RTT, u.serveRTT)
 	query.Handle(cfg.Registry, admin.Path, u.servePath)
