@@ -114,6 +114,8 @@ type assembly struct {
 	runs       []func(context.Context) error
 	collectors []func(metric.Sink)
 
+	sessionConfig func() relay.SessionConfig // made once, because each method value in it takes memory
+
 	mesh      *mesh.Mesh
 	hub       *relay.Hub
 	signals   *relay.Signals

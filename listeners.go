@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"sync"
 
 	"github.com/starling-im/starling/api"
 	"github.com/starling-im/starling/directory"
@@ -41,6 +42,7 @@ func (a *assembly) buildListeners() error {
 	})
 	a.cluster.OnAppEnded(a.signals.EndApp)
 	a.runs = append(a.runs, func(ctx context.Context) error { a.signals.Run(ctx); return nil })
+	a.sessionConfig = sync.OnceValue(a.sharedSessionConfig)
 	a.door = edge.New(edge.Config{
 		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, AppSecrets: a.keyring.App, GuestSecret: a.keyring.Guests, Now: a.cluster.Clock.Latest, Log: a.log,
 		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(),
@@ -170,7 +172,7 @@ func (a *assembly) serveClient(ctx context.Context, c edge.Client, ended func(er
 		limits.AsksPerSecond = -1
 	}
 	session := a.nearest.NewSession(c, func(s *nearest.Session) nearest.Transport {
-		return a.sessionWith(clientBackend{a.backend(), s}, c, limits)
+		return a.sessionWith(clientBackend{a.sessionConfig().Backend, s}, c, limits)
 	})
 	ctx, releaseDevice := a.inbox.LimitDevices(ctx, c, session.Pin)
 	stops := []func(){releaseDevice}
@@ -194,7 +196,7 @@ func (a *assembly) serveClient(ctx context.Context, c edge.Client, ended func(er
 }
 
 func (a *assembly) newSession(c edge.Client, limits relay.Limits) *relay.Session {
-	return a.sessionWith(a.backend(), c, limits)
+	return a.sessionWith(a.sessionConfig().Backend, c, limits)
 }
 
 func (a *assembly) sessionWith(backend relay.Backend, c edge.Client, limits relay.Limits) *relay.Session {
@@ -203,12 +205,19 @@ func (a *assembly) sessionWith(backend relay.Backend, c edge.Client, limits rela
 		open := c.Events // so that the closure does not retain c
 		events = func(ctx context.Context) (relay.Stream, error) { return open(ctx) }
 	}
-	return relay.NewSession(relay.SessionConfig{
-		Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Until: c.Until, Refresh: c.Refresh, Events: events, Datagram: c.Datagram,
-		Hub: a.hub, Backend: backend, Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
+	cfg := a.sessionConfig()
+	cfg.Peer, cfg.Frames, cfg.Replies, cfg.Events, cfg.Datagram = c.Identity, c.Frames, c.Commands, events, c.Datagram
+	cfg.Until, cfg.Refresh, cfg.Backend, cfg.Limits, cfg.Account = c.Until, c.Refresh, backend, limits, a.usage.Account(c.App)
+	return relay.NewSession(cfg)
+}
+
+// sharedSessionConfig returns what the sessions of all clients have in common.
+func (a *assembly) sharedSessionConfig() relay.SessionConfig {
+	return relay.SessionConfig{
+		Hub: a.hub, Backend: a.backend(), Admission: a.admission, Signals: a.signals,
 		Streams: a.streams, Reserved: a.cluster.Reserved, CheckLive: a.e2ee.CheckLive, Defers: a.inbox.Defers, WatchList: a.inbox.WatchList, Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
 		CutOff: a.router.RoomCutOff, Contacts: a.contacts,
-	})
+	}
 }
 
 // contacts is relay.SessionConfig.Contacts. It leaves out the members of channels that do not answer.

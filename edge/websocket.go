@@ -87,11 +87,8 @@ func (d *Door) Wait() {
 }
 
 func (d *Door) serveWebSocket(ctx context.Context, s *webSocket, remote net.Addr, origin string) {
-	interrupted := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
-		defer close(interrupted)
-		s.interrupt()
-	})
+	var interrupt sync.Once
+	stop := context.AfterFunc(ctx, func() { interrupt.Do(s.interrupt) })
 	s.startPings()
 	var commands Commands = s
 	if s.text {
@@ -101,9 +98,8 @@ func (d *Door) serveWebSocket(ctx context.Context, s *webSocket, remote net.Addr
 		transport: overWebSocket, remote: remote, origin: origin,
 		commands: func(context.Context) (Commands, error) { return commands, nil },
 	}, &d.serving, func(err error) {
-		if !stop() {
-			<-interrupted // the interrupt must not abort the close frame
-		}
+		stop()
+		interrupt.Do(func() {}) // waits for or prevents it, because it would abort the close frame
 		d.closeWebSocket(ctx, s, remote, err)
 	})
 }
@@ -259,6 +255,9 @@ func (s *webSocket) arrived() (bool, error) {
 		s.early = s.first[:n]
 		return true, nil
 	case err == errWouldBlock:
+		if c, ok := s.conn.(*tls.Conn); ok {
+			freeTLSBuffers(c)
+		}
 		return false, nil
 	}
 	return true, err
