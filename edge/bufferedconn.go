@@ -92,8 +92,8 @@ const (
 
 // Handshake limits concurrent TLS handshakes to half the number of CPUs. Call it when the
 // ClientHello arrives on c. It waits up to two seconds for a slot, and otherwise returns an
-// overloaded error. storm reports that handshakes exceed 50 per second. Handshake does nothing
-// unless c comes from an EagerListener.
+// overloaded error. storm reports that handshakes exceed 50 per second. In a storm, a client that has
+// left meanwhile gets that error too. Handshake does nothing unless c comes from an EagerListener.
 //
 // A handshake takes half a millisecond, so hundreds at once, after another node has died, would
 // delay every delivery. The slot is released at the server's first write, so work after a
@@ -111,10 +111,26 @@ func Handshake(c net.Conn) (storm bool, err error) {
 	case <-late.C:
 		return storm, wire.Errorf(wire.CodeOverloaded, "the node is busy: the handshake did not start within %v", handshakeWait)
 	}
+	if storm && e.abandoned() {
+		<-e.handshakes.slots
+		return storm, errAbandoned
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.hasSlot = true
 	return storm, nil
+}
+
+var errAbandoned = wire.Errorf(wire.CodeOverloaded, "the connection was closed before the handshake could start")
+
+// abandoned reports whether either end has closed the connection. It does not block.
+func (e *bufferedConn) abandoned() bool {
+	if e.raw == nil {
+		return false
+	}
+	closed := false
+	err := e.raw.Control(func(fd uintptr) { closed = peerClosed(fd) })
+	return closed || err != nil
 }
 
 // releaseHandshake releases the connection's handshake slot, if it holds one.

@@ -30,3 +30,10 @@ func readNow(fd uintptr, p []byte) (int, error) {
 		}
 	}
 }
+
+// peerClosed reports whether a read would find the end of the stream, or a reset.
+func peerClosed(fd uintptr) bool {
+	var first [1]byte
+	n, _, err := syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK)
+	return n == 0 && err == nil || err == syscall.ECONNRESET
+}

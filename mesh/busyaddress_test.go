@@ -26,7 +26,7 @@ func TestSlowSiteBehindBusyAddress(t *testing.T) {
 					outside := &net.UDPAddr{IP: net.IPv4(10, 1, 0, 1), Port: 50_000}
 					for _, n := range w.cloud {
 						for i := range clients {
-							n.handshakes.begin(&net.UDPAddr{IP: outside.IP, Port: 40_000 + i}, notExempt)
+							n.handshakes.begin(&net.UDPAddr{IP: outside.IP, Port: 40_000 + i}, true, notExempt)
 						}
 						if n.handshakes.few(outside) {
 							t.Fatalf("the address is not busy at %s", n.cfg.Node)

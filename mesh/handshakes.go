@@ -49,15 +49,16 @@ func addrPort(addr net.Addr) netip.AddrPort {
 }
 
 // begin counts a handshake, or returns false if there are too many. Only the total limit applies to
-// an exempt address.
-func (h *handshakes) begin(addr net.Addr, exempt func(netip.AddrPort) bool) bool {
+// an exempt address. verified is false if the address may be spoofed.
+func (h *handshakes) begin(addr net.Addr, verified bool, exempt func(netip.AddrPort) bool) bool {
 	from, socket := origin(addr), addrPort(addr)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if at, ok := h.refused[socket]; ok && time.Since(at) < handshakeIdle && !exempt(socket) {
 		return false
 	}
-	if h.all >= handshakesMax || h.from[from] >= handshakesFrom && !exempt(socket) {
+	withinShare := h.from[from] < handshakesFrom || verified && h.all < handshakesShared
+	if h.all >= handshakesMax || !withinShare && !exempt(socket) {
 		h.refuse(socket)
 		return false
 	}
@@ -141,7 +142,7 @@ type attemptKey struct{}
 // beginHandshake counts a handshake, and arranges that its failure is noticed:
 // quic-go itself reports only those that succeed.
 func (m *Mesh) beginHandshake(ctx context.Context, info *quic.ClientInfo) (context.Context, error) {
-	if !m.handshakes.begin(info.RemoteAddr, m.isPeer) {
+	if !m.handshakes.begin(info.RemoteAddr, info.AddrVerified, m.isPeer) {
 		m.meter.limit.Add(1)
 		return nil, errBusy
 	}

@@ -64,19 +64,19 @@ func TestHandshakesFromOneAddress(t *testing.T) {
 			return nil
 		}
 		dialSlow := dial("10.0.0.3:1", slow)
-		done := make(chan error, handshakesFrom)
-		for range handshakesFrom {
+		done := make(chan error, handshakesShared)
+		for range handshakesShared {
 			go func() { done <- dialSlow(t.Context()) }()
 			<-arrived
 		}
-		if got := n.inHandshake(); got != handshakesFrom {
+		if got := n.inHandshake(); got != handshakesShared {
 			t.Fatalf("%d handshakes in progress", got)
 		}
 		var refused *quic.TransportError
 		if err := dial("10.0.0.3:2", conf)(t.Context()); !errors.As(err, &refused) || refused.ErrorCode != quic.ConnectionRefused {
 			t.Errorf("one too many: %v", err)
 		}
-		if s := n.Stats(); s.RefusedByLimit == 0 || s.Handshakes != handshakesFrom {
+		if s := n.Stats(); s.RefusedByLimit == 0 || s.Handshakes != handshakesShared {
 			t.Errorf("counted: %+v", s)
 		}
 		for _, from := range []string{addrB, addrC} {
@@ -85,14 +85,14 @@ func TestHandshakesFromOneAddress(t *testing.T) {
 			}
 		}
 		close(proceed)
-		for range handshakesFrom {
+		for range handshakesShared {
 			if err := <-done; err != nil {
 				t.Error(err)
 			}
 		}
 		tr := &quic.Transport{Conn: w.net.Conn("10.0.0.3:3")}
 		t.Cleanup(func() { tr.Close() })
-		if node, _ := visit(t, tr, addrA, conf); node != "m" { // handshakesFrom connections are still open
+		if node, _ := visit(t, tr, addrA, conf); node != "m" { // handshakesShared connections are still open
 			t.Errorf("%q answers", node)
 		}
 		time.Sleep(time.Second) // a client is done before the node is, and its last packet may be lost
@@ -116,7 +116,7 @@ func TestAnonymousRequestLimit(t *testing.T) {
 		t.Cleanup(func() { tr.Close() })
 		enroll := probeTLS()
 		enroll.NextProtos = []string{alpnEnroll}
-		for i := range handshakesFrom {
+		for i := range handshakesShared {
 			if _, err := tr.Dial(t.Context(), to, []*tls.Config{probeTLS(), enroll}[i%2], dialConfig()); err != nil {
 				t.Fatal(err)
 			}

@@ -21,6 +21,9 @@ const (
 	// or IPv6 /64.
 	handshakesFromRetry = 32
 	handshakesFrom      = 64
+	// Below handshakesShared in total, a verified address may exceed handshakesFrom. An office or a
+	// carrier's NAT has thousands of clients, and each refusal costs one of them a key exchange.
+	handshakesShared = 256
 	// maxRefusals limits the refused sockets that a node remembers. It then forgets them all.
 	maxRefusals = 8192
 	// handshakeIdle is the idle timeout of a handshake, and dialTimeout limits a whole dial.

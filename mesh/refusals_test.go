@@ -32,7 +32,7 @@ func farClient(t *testing.T, others int) (*handshakes, func(context.Context) err
 	n := start(t, cfg)
 	synctest.Wait()
 	for range others {
-		n.handshakes.begin(behindNAT(1), notExempt)
+		n.handshakes.begin(behindNAT(1), true, notExempt)
 	}
 	conf := &tls.Config{NextProtos: []string{ALPNClient}, ServerName: identity.ServerName(cluster), RootCAs: credentials(t, w.ca, "x").Roots}
 	tr := &quic.Transport{Conn: w.net.Conn(behindNAT(2).String())}
@@ -45,7 +45,7 @@ func farClient(t *testing.T, others int) (*handshakes, func(context.Context) err
 
 func TestRefusedClientStartsNoHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h, dial := farClient(t, handshakesFrom)
+		h, dial := farClient(t, handshakesShared)
 		// After a Retry, the client is refused on its third trip. Its later packets find a free place.
 		time.AfterFunc(3*satelliteDelay+time.Millisecond, func() { h.end(behindNAT(1)) })
 		var refused *quic.TransportError
@@ -53,8 +53,8 @@ func TestRefusedClientStartsNoHandshake(t *testing.T) {
 			t.Fatalf("dial at the limit: %v", err)
 		}
 		time.Sleep(satelliteDelay)
-		if got := h.count(); got != handshakesFrom-1 {
-			t.Errorf("%d handshakes in progress, want %d", got, handshakesFrom-1)
+		if got := h.count(); got != handshakesShared-1 {
+			t.Errorf("%d handshakes in progress, want %d", got, handshakesShared-1)
 		}
 		time.Sleep(handshakeIdle)
 		if err := dial(t.Context()); err != nil {
@@ -84,20 +84,41 @@ func TestRememberedRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h handshakes
 		for _, shared := range []net.Addr{behindNAT(1), nodeAddr("x")} {
-			for h.begin(shared, notExempt) {
+			for h.begin(shared, true, notExempt) {
 			}
-			if h.end(shared); !h.begin(shared, notExempt) {
+			if h.end(shared); !h.begin(shared, true, notExempt) {
 				t.Errorf("%v, which has many connections, is still refused", shared)
 			}
 		}
-		if h.begin(behindNAT(2), notExempt) || !h.begin(behindNAT(2), func(netip.AddrPort) bool { return true }) {
+		exempt := func(netip.AddrPort) bool { return true }
+		if h.begin(behindNAT(2), true, notExempt) || !h.begin(behindNAT(2), true, exempt) {
 			t.Error("a socket must be refused until it is known as a member's")
 		}
 		for port := range 2 * maxRefusals {
-			h.begin(behindNAT(port), notExempt)
+			h.begin(behindNAT(port), true, notExempt)
 		}
 		if len(h.refused) > maxRefusals {
 			t.Errorf("%d refusals are remembered", len(h.refused))
 		}
 	})
+}
+
+// Only a verified address borrows handshakes, and the others keep their shares.
+func TestAddressBorrowsSpareHandshakes(t *testing.T) {
+	var h handshakes
+	admitted := func(host byte, verified bool) (n int) {
+		for h.begin(&net.UDPAddr{IP: net.IPv4(10, 0, 0, host), Port: 1}, verified, notExempt) {
+			n++
+		}
+		return n
+	}
+	if n := admitted(1, false); n != handshakesFrom {
+		t.Errorf("an address that may be spoofed has %d handshakes, want %d", n, handshakesFrom)
+	}
+	if n, want := admitted(2, true), handshakesShared-handshakesFrom; n != want {
+		t.Errorf("a verified address has %d handshakes, want %d", n, want)
+	}
+	if n := admitted(3, true); n != handshakesFrom {
+		t.Errorf("the next address has %d handshakes, want %d", n, handshakesFrom)
+	}
 }

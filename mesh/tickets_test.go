@@ -184,7 +184,7 @@ func TestAddressTokenValidAtOtherNode(t *testing.T) {
 		}
 		synctest.Wait()
 		for range handshakesFromRetry {
-			nodes["b"].handshakes.begin(net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addrC)), func(netip.AddrPort) bool { return false })
+			nodes["b"].handshakes.begin(net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addrC)), true, notExempt)
 		}
 		conf := &tls.Config{NextProtos: []string{ALPNClient}, ServerName: identity.ServerName(cluster), RootCAs: credentials(t, w.ca, "x").Roots}
 		tr := &quic.Transport{Conn: w.net.Conn(addrC)}

@@ -54,8 +54,8 @@ func (c *Conn) regularSlot() slot {
 
 // Begin reports a request. It returns ErrFull or ErrAddress if the connection has no
 // regular slot. The server must then close the connection after the response, and
-// refuse the request unless it is a probe. Call End in either case.
-func (c *Conn) Begin(probe bool) error {
+// refuse the request unless it is exempt, as a probe is. Call End in either case.
+func (c *Conn) Begin(exempt bool) error {
 	l := c.limiter
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,7 +69,7 @@ func (c *Conn) Begin(probe bool) error {
 	if reason == nil {
 		l.unprioritize(c)
 		l.place(c, c.regularSlot())
-	} else if !probe {
+	} else if !exempt {
 		l.refused(reason, c.ip)
 	}
 	return reason

@@ -2,7 +2,7 @@
 //
 // A new connection takes a regular slot, if necessary the slot of an idle connection.
 // Otherwise it takes one of a few overflow slots. There it can send one request, so that
-// a health probe gets its answer and a client learns when to retry.
+// a health probe gets its answer, a WebSocket opens, and any other client learns when to retry.
 package connlimit
 
 import (

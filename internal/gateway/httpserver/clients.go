@@ -57,11 +57,15 @@ func opensEventStream(r *http.Request) bool {
 	return r.Method == http.MethodGet && r.URL.Path == eventsPath
 }
 
+func opensWebSocket(r *http.Request) bool {
+	return r.Method == http.MethodGet && r.URL.Path == webSocketPath
+}
+
 // limitConnections reports each request over TCP to the limiter.
 func (s *Server) limitConnections(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, probe := r.Context().Value(connKey{}).(*connlimit.Conn), isProbe(r)
-		err := conn.Begin(probe)
+		err := conn.Begin(probe || opensWebSocket(r))
 		defer conn.End()
 		if err != nil {
 			w.Header().Set("Connection", "close")
@@ -71,6 +75,7 @@ func (s *Server) limitConnections(next http.Handler) http.Handler {
 			if mayReadMetrics(r.RemoteAddr, nil) || mayReadMetrics(r.RemoteAddr, s.cfg.MetricsNetworks) {
 				conn.NoteProbe()
 			}
+		case opensWebSocket(r): // its handshake is paid for, and the session limits take over at once
 		case err != nil:
 			refuse(w, err)
 			return

@@ -143,4 +143,8 @@ func TestProbeIsAnsweredWhenAllConnectionsAreBusy(t *testing.T) {
 	if r := get("/livez"); r.StatusCode != http.StatusOK {
 		t.Errorf("probe of a full server: %+v", r)
 	}
+	refused := s.limiter.Stats().RefusedFull
+	if r := get(webSocketPath); r.StatusCode != http.StatusOK || !r.Close || s.limiter.Stats().RefusedFull != refused {
+		t.Errorf("a WebSocket needs no HTTP connection, but was refused: %+v", r)
+	}
 }
