@@ -108,18 +108,18 @@ func (c *Client) Node() (id, region string) {
 
 // run reconnects until the client is closed or fails permanently.
 func (c *Client) run() {
-	tries, fullTries := 0, 0 // consecutive failures, and how many of the latest found all nodes full
+	var retry backoff
 	for c.awaitResume() {
-		l, err := c.openAny(tries)
-		atOnce := false
+		l, err := c.openAny(&retry)
 		for ; l != nil; l = c.takeOver(l) {
 			since := time.Now()
 			c.up(l)
 			err = <-l.ended
 			c.down(l, err)
 			c.countDisconnect(l.gotGoaway() || errors.Is(err, errNearer))
+			retry.refusal = 0
 			if time.Since(since) > reconnectMax {
-				tries, atOnce = 0, true
+				retry = backoff{atOnce: true}
 			}
 		}
 		if c.ctx.Err() != nil {
@@ -131,34 +131,16 @@ func (c *Client) run() {
 			return
 		}
 		if c.active.Err() != nil {
-			tries, fullTries = 0, 0
+			retry = backoff{}
 			continue
 		}
 		var full *fullError
-		atCapacity := errors.As(err, &full)
-		if !atCapacity {
-			fullTries = 0
-		}
-		c.cfg.Log.Info("cannot open a session", "err", err, "full", atCapacity)
+		c.cfg.Log.Info("cannot open a session", "err", err, "full", errors.As(err, &full))
 		if errors.Is(err, errMoved) {
+			retry = backoff{tries: retry.tries}
 			continue
 		}
-		wait := time.Duration(0)
-		switch {
-		case atCapacity:
-			wait = halfJitter(fullTries, fullMin, fullMax)
-			fullTries++
-		case atOnce:
-		case busy(err):
-			wait = fullJitter(tries, busyMin, busyMax)
-		default:
-			wait = fullJitter(tries, reconnectMin, reconnectMax)
-		}
-		if e := peerErrorOf(err); e != nil {
-			wait += time.Duration(e.RetryAfterMs) * time.Millisecond
-		}
-		pause(c.active, wait)
-		tries++
+		pause(c.active, retry.next(err))
 	}
 	c.finish(context.Cause(c.ctx))
 }
@@ -195,16 +177,17 @@ func (e *fullError) Error() string { return e.err.Error() }
 func (e *fullError) Unwrap() error { return e.err }
 
 // openAny returns a link to the first node that accepts the client. The dial timeout grows with
-// tries, because all nodes may be slow during a reconnect storm.
-func (c *Client) openAny(tries int) (*link, error) {
+// each round, because all nodes may be slow during a reconnect storm.
+func (c *Client) openAny(retry *backoff) (*link, error) {
 	var failed error
 	tried, untrusted, expired, atCapacity, refused, answered := 0, 0, 0, 0, 0, false
 	addrs, unresponsive := c.addrs()
 	for _, addr := range addrs {
-		if addr == unresponsive && (answered || tries == 0 && len(addrs) > 1) {
+		if addr == unresponsive && (answered || retry.tries == 0 && len(addrs) > 1) {
 			continue
 		}
-		l, err := c.authenticate(addr, doubled(tries, dialTimeout, maxDialTimeout))
+		began := time.Now()
+		l, err := c.authenticate(addr, doubled(retry.tries, dialTimeout, maxDialTimeout))
 		var none *tokenError
 		switch {
 		case err == nil:
@@ -213,6 +196,7 @@ func (c *Client) openAny(tries int) (*link, error) {
 			return nil, &permanentError{err}
 		}
 		tried++
+		retry.note(err, time.Since(began))
 		if final(err) && c.cfg.Nearest && !c.known.isGiven(addr) { // the address may now belong to another cluster
 			err = errors.New(err.Error())
 		}

@@ -46,7 +46,7 @@ type Config struct {
 	// Heartbeat is how long a client with subscriptions or unanswered requests may receive nothing
 	// before it pings its node. By default that is 2 s, and applies only while a response is awaited
 	// or after steady events. A negative value disables these pings. In any case, a client pings
-	// after 10 s of silence, and so notices a dead node within 15 s.
+	// after at most 10 s of silence, and so notices a dead node within 15 s.
 	Heartbeat time.Duration
 	// Transport is QUIC (the default) or WebSocket.
 	Transport string
@@ -111,7 +111,7 @@ func (c *Config) setDefaults() {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	c.tickets = tls.NewLRUClientSessionCache(resumptionCacheSize)
+	c.tickets = &ticketCache{ClientSessionCache: tls.NewLRUClientSessionCache(resumptionCacheSize)}
 	c.addressTokens = quic.NewLRUTokenStore(resumptionCacheSize, resumptionCacheSize)
 	if c.Agent == "" {
 		c.Agent = "starling-go"
@@ -134,7 +134,7 @@ const (
 
 	reconnectMin, reconnectMax = 50 * time.Millisecond, 2 * time.Second
 	// A node that refuses the handshake is in a reconnect storm, which each attempt makes worse.
-	busyMin, busyMax = 200 * time.Millisecond, 4 * time.Second
+	busyMin, busyMax = 500 * time.Millisecond, 8 * time.Second
 	// At a connection limit, the client must wait until another session of the user or node ends.
 	fullMin, fullMax   = time.Second, 16 * time.Second
 	retryMin, retryMax = 20 * time.Millisecond, time.Second

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -54,8 +55,14 @@ func (s *Session) awaiting() bool {
 // keepAliveLoop pings the node when the link has been silent. Its timer is the only one of an idle link.
 func (l *link) keepAliveLoop() {
 	var pinged time.Time // spaces out Pings that fail at once, as with a full send buffer
+	silence := keepAlive
+	if l.path != nil {
+		// Over QUIC, only a Ping shows that the node was killed. Clients that have received the same
+		// message would otherwise all learn it late, and reconnect in the same instant.
+		silence -= rand.N(keepAlive - heartbeat)
+	}
 	for l.ctx.Err() == nil {
-		untilSilent := keepAlive - l.session.lastRead.age()
+		untilSilent := silence - l.session.lastRead.age()
 		due := untilSilent
 		if l.path == nil { // over QUIC, the node receives the ACKs of what it sends
 			due = min(due, maxSendPause-l.session.lastCall.age())

@@ -3,10 +3,13 @@ package client
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
+	"syscall"
 	"time"
 
+	"github.com/gobwas/ws"
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/wire"
@@ -92,10 +95,25 @@ func (c *Client) addrs() (addrs []string, unresponsive string) {
 }
 
 // responded reports whether a failed connection attempt shows that the node is running.
-func responded(err error) bool { return nodeAlive(err) || busy(err) }
+func responded(err error) bool { return nodeAlive(err) || handshakeRefused(err) }
 
-// busy reports whether a node refused the QUIC handshake.
+// turnedAway reports whether a failed connection attempt was refused, rather than left unanswered.
+func turnedAway(err error) bool {
+	return nodeAlive(err) || busy(err) || errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// busy reports whether a node may have too many handshakes. Over TCP, it then closes the connection,
+// but so does a proxy whose node is down.
 func busy(err error) bool {
+	var status ws.StatusError
+	if errors.As(err, &status) {
+		return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
+	}
+	return handshakeRefused(err) || errors.Is(err, errHandshakeClosed)
+}
+
+// handshakeRefused reports whether a node refused the QUIC handshake.
+func handshakeRefused(err error) bool {
 	var refused *quic.TransportError
 	return errors.As(err, &refused) && refused.Remote && refused.ErrorCode == quic.ConnectionRefused
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/gobwas/ws"
@@ -20,6 +22,8 @@ import (
 
 // webSocketPath is where a node's WebSocket is; see package edge.
 const webSocketPath = "/ws?split=true"
+
+var errHandshakeClosed = errors.New("the connection was closed during the handshake")
 
 // connectWebSocket is connectQUIC over TCP: commands and events share one stream.
 func (c Config) connectWebSocket(ctx context.Context, addr, resolved string) (*conn, error) {
@@ -34,6 +38,9 @@ func (c Config) connectWebSocket(ctx context.Context, addr, resolved string) (*c
 		},
 	}
 	raw, early, hs, err := d.Dial(ctx, "wss://"+addr+webSocketPath)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		return nil, fmt.Errorf("%w: %w", errHandshakeClosed, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"errors"
+	"math/rand/v2"
+	"time"
+)
+
+// A refusal takes a round trip or two, unless the node, the network or the client's own machine is
+// overloaded. The next attempt therefore comes at a random time within spreadFactor times as long, up
+// to maxSpread. The larger a reconnect storm is, the further its clients spread out.
+const spreadFactor, maxSpread = 8, 5 * time.Second
+
+// A backoff computes the delays between rounds of connection attempts. Its zero value is ready.
+type backoff struct {
+	tries     int           // consecutive failures
+	fullTries int           // how many of the latest found all nodes full
+	busyTries int           // how many of the latest found a node busy
+	atOnce    bool          // a lasting session has just ended
+	refusal   time.Duration // how long the slowest refusal of this round took
+}
+
+// note records the failure of one attempt.
+func (b *backoff) note(err error, took time.Duration) {
+	if turnedAway(err) {
+		b.refusal = max(b.refusal, took)
+	}
+}
+
+// next returns the delay after a round that ended with err.
+func (b *backoff) next(err error) (wait time.Duration) {
+	after := backoff{tries: b.tries + 1}
+	var full *fullError
+	switch {
+	case errors.As(err, &full):
+		wait, after.fullTries = halfJitter(b.fullTries, fullMin, fullMax), b.fullTries+1
+	case b.atOnce:
+	case busy(err):
+		wait, after.busyTries = fullJitter(b.busyTries, busyMin, busyMax), b.busyTries+1
+	default:
+		wait = halfJitter(b.tries, reconnectMin, reconnectMax)
+	}
+	wait = max(wait, rand.N(min(spreadFactor*b.refusal, maxSpread)+1))
+	*b = after
+	return wait + time.Duration(peerErrorOf(err).GetRetryAfterMs())*time.Millisecond
+}
