@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// What Starling's own client asks of QUIC.
+// What a Go SDK client with a Heartbeat of 2 s asks of QUIC, and the keep-alive of release 0.7.0.
 const (
 	quicKeepAlive = 5 * time.Second
 	quicIdle      = 10 * time.Second
@@ -67,7 +67,7 @@ func (d *Dialer) quic(ctx context.Context, config *tls.Config, at Place) (Conn, 
 
 // heartbeat asks whether the node is there, in a packet that is long enough for an answer
 // by one that has forgotten the connection (RFC 9000, section 10.3), until the connection ends.
-// Like Starling's own client, it skips the question if it heard an event since the last tick, and
+// Like the Go SDK with Config.Heartbeat, it skips the question if it heard an event since the last tick, and
 // asks early when a busy connection falls silent.
 func heartbeat(q *quic.Conn, commands *quic.Stream, heard *atomic.Uint64) {
 	ping := protowire.AppendBytes(protowire.AppendTag(nil, pingPadding, protowire.BytesType), make([]byte, 24))

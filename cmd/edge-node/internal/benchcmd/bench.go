@@ -77,7 +77,7 @@ func (a *app) benchCommand() *cobra.Command {
 			return a.bench(cmd.Context(), &o)
 		},
 	}
-	cmd.AddCommand(a.messengerCommand(), a.broadcastCommand())
+	cmd.AddCommand(a.messengerCommand(), a.broadcastCommand(), a.hostCommand())
 	o.AddFlags(a.App, cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.run, "name", "", "run name, used in the room names (default: random)")

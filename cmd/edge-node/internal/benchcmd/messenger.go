@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"text/tabwriter"
@@ -18,6 +19,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/benchcmd/messenger"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
 )
 
@@ -47,11 +49,17 @@ step is repeated with silent messages, which gives the CPU time of a push.
 CPU times come from the nodes' metrics, and are left out unless all nodes of the context
 show them to this machine.
 
+With --hosts, other machines generate the load, and this one merges their histograms.
+--remote starts the same version of edge-node on each. The hosts share the rate, and each
+has its own --users, --connected and --devices. They get the app's key on standard input,
+and their clocks need not agree. Their mock devices need the hosts' network in the nodes'
+hook_networks.
+
 The users and rooms stay in the cluster, so use a test cluster with the "bench" limits.
 ` + mockDevicesHelp
 
-const mockDevicesHelp = `Mock devices listen on loopback, so they need nodes on this machine, such as those of
-"edge-node dev", and "edge-node push setup webpush".`
+const mockDevicesHelp = `Mock devices need "edge-node push setup webpush". On this machine they listen on loopback,
+so they need local nodes, such as those of "edge-node dev".`
 
 const (
 	maxMessengerUsers = messenger.MaxUsers
@@ -67,9 +75,17 @@ const (
 // messengerOptions are the flags of bench messenger and bench broadcast.
 type messengerOptions struct {
 	messenger.Config
-	user      cli.UserFlags
-	mix       string
-	heartbeat time.Duration
+	user           cli.UserFlags
+	mix            string
+	heartbeat      time.Duration
+	remote, output string
+}
+
+// A messengerTarget has what a load generator needs to open sessions.
+type messengerTarget struct {
+	Context                *home.Context
+	App, Region, Transport string
+	Heartbeat              time.Duration
 }
 
 func (a *app) messengerCommand() *cobra.Command {
@@ -79,7 +95,8 @@ func (a *app) messengerCommand() *cobra.Command {
 		Example: `  edge-node bench messenger
   edge-node bench messenger --realistic --users 5000 --connected 500 --devices 500
   edge-node bench messenger --rate 500 --duration 20s --json
-  edge-node bench messenger --users 10000 --mix 20:100:1`,
+  edge-node bench messenger --users 10000 --mix 20:100:1
+  edge-node bench messenger --hosts load1,load2 --rate 1000 --output run.jsonl`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Realistic && !cmd.Flags().Changed("warm-up") {
@@ -114,6 +131,10 @@ func (a *app) messengerCommand() *cobra.Command {
 	f.BoolVar(&o.NoMarks, "no-marks", false, "do not mark rooms as read")
 	f.BoolVar(&o.NoMembers, "no-members", false, "use open rooms without members, lists or read marks")
 	f.IntVar(&o.MaxLiveMembers, "max-live-members", 0, "do not time list updates and pushes of larger rooms; use 30 below feature level 4")
+	f.StringSliceVar(&o.Hosts, "hosts", nil, "machines that generate the load, each as HOST or HOST=REGION")
+	f.StringVar(&o.remote, "remote", defaultRemote, "command that runs edge-node on {host}; it is split at spaces")
+	f.StringVar(&o.output, "output", "", "new file for the settings and the raw results of each step, as JSON lines")
+	cli.Must(cmd.MarkFlagFilename("output", "jsonl"))
 	return cmd
 }
 
@@ -158,10 +179,11 @@ func (o *messengerOptions) check() (err error) {
 	if o.Mix, err = messenger.ParseMix(o.mix, o.Users); err != nil {
 		return cli.Usagef("invalid --mix: %v", err)
 	}
-	if rate := cmp.Or(o.Rate, o.StartRate); o.Realistic && rate > o.MaxRate() {
-		return cli.Usagef("invalid rate %v for --realistic: must be at most %v", rate, o.MaxRate())
+	rate, maxRate := cmp.Or(o.Rate, o.StartRate), o.MaxRate()*float64(max(1, len(o.Hosts)))
+	if o.Realistic && rate > maxRate {
+		return cli.Usagef("invalid rate %v for --realistic: must be at most %v", rate, maxRate)
 	}
-	return nil
+	return o.checkHosts()
 }
 
 // runMessenger runs a benchmark of package messenger against the context's cluster, and prints its result.
@@ -187,30 +209,14 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 		})
 	}
 	o.Name = cmp.Or(o.Name, rand.Text())
-	o.Progress = func(format string, args ...any) { fmt.Fprintf(a.Stderr, "bench: "+format+"\n", args...) }
-	o.Dial = func(ctx context.Context, user string, n int) (*client.Client, error) {
-		claims := edge.Claims{User: user}
-		if user == "" {
-			claims = edge.Claims{User: "bench", ActAs: "*"}
-		}
-		token, err := cli.TokenSource(mesh, o.user.AppOf(mesh), claims)
-		if err != nil {
-			return nil, err
-		}
-		addrs, err := mesh.AllAddrs(o.user.Region, n)
-		if err != nil {
-			return nil, err
-		}
-		if user == "" {
-			return a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: token, InFlight: messengerWindow, FailFast: true})
-		}
-		ctx, cancel := context.WithTimeout(ctx, messengerDialTimeout)
-		defer cancel()
-		return client.Dial(ctx, client.Config{
-			Addrs: addrs, Token: token, RootCAs: roots, ServerName: mesh.ServerName, Transport: a.Transport, Heartbeat: cmp.Or(o.heartbeat, -1),
-		})
+	target := messengerTarget{mesh, o.user.AppOf(mesh), o.user.Region, a.Transport, o.heartbeat}
+	if err := a.configureMessenger(&o.Config, target); err != nil {
+		return err
 	}
-	result, err := run(ctx, o.Config)
+	if len(o.Hosts) > 0 {
+		a.useHosts(o, target)
+	}
+	result, err := runAndSave(ctx, o, target, run)
 	switch {
 	case ctx.Err() != nil:
 		return errors.New("benchmark interrupted")
@@ -220,6 +226,68 @@ func runMessenger[R any](ctx context.Context, a *app, o *messengerOptions, run f
 		return a.PrintJSON(result)
 	}
 	return print(result)
+}
+
+// runAndSave writes the settings, each step and the result to --output.
+func runAndSave[R any](
+	ctx context.Context, o *messengerOptions, t messengerTarget, run func(context.Context, messenger.Config) (R, error),
+) (result R, err error) {
+	raw, err := createRawFile(o.output)
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, raw.close()) }()
+	err = raw.save(map[string]any{
+		"version": cli.BuildInfo().Version, "time": time.Now().UTC(), "settings": o.Config,
+		"nodes": t.Context.Nodes, "region": t.Region, "transport": t.Transport, "heartbeat_ns": t.Heartbeat,
+	})
+	if err != nil {
+		return result, err
+	}
+	o.Save = func(r messenger.Record) error { return raw.save(r) }
+	if result, err = run(ctx, o.Config); err != nil {
+		return result, err
+	}
+	return result, raw.save(map[string]any{"result": result})
+}
+
+// configureMessenger sets the functions with which this process generates load.
+func (a *app) configureMessenger(cfg *messenger.Config, t messengerTarget) error {
+	mesh := t.Context
+	roots, err := mesh.Roots()
+	if err != nil {
+		return err
+	}
+	backendToken, err := cli.TokenSource(mesh, t.App, edge.Claims{User: "bench", ActAs: "*"})
+	if err != nil {
+		return err
+	}
+	cfg.Progress = func(format string, args ...any) { fmt.Fprintf(a.Stderr, "bench: "+format+"\n", args...) }
+	cfg.CPUTime = func() time.Duration {
+		used, _ := cli.ProcessorTime()
+		return used
+	}
+	cfg.Dial = func(ctx context.Context, user string, n int) (*client.Client, error) {
+		addrs, err := mesh.AllAddrs(t.Region, n)
+		if err != nil {
+			return nil, err
+		}
+		if user == "" {
+			options := cli.DialOptions{Addrs: addrs, Token: backendToken, InFlight: messengerWindow, FailFast: true}
+			return a.Dial(ctx, mesh, options)
+		}
+		token, err := cli.TokenSource(mesh, t.App, edge.Claims{User: user})
+		if err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(ctx, messengerDialTimeout)
+		defer cancel()
+		return client.Dial(ctx, client.Config{
+			Addrs: addrs, Token: token, RootCAs: roots, ServerName: mesh.ServerName,
+			Transport: t.Transport, Heartbeat: cmp.Or(t.Heartbeat, -1),
+		})
+	}
+	return nil
 }
 
 func readMetrics(ctx context.Context, nodes *http.Client, addr string) ([]byte, error) {
@@ -264,6 +332,9 @@ func (a *app) printMessenger(r messenger.Result) error {
 	}
 	if r.Pushes > 0 && r.Rate*messenger.UsersPerRate > float64(r.Users) {
 		fmt.Fprintln(a.Stdout, "pushes merge among so few users: use --realistic to size a cluster")
+	}
+	for _, h := range r.Hosts {
+		fmt.Fprintf(a.Stdout, "load host %s used %.2f cores, and began at most %.0f ms late\n", h.Host, h.Cores, math.Ceil(h.Lag))
 	}
 	fmt.Fprintln(a.Stdout)
 	names := []string{"ack", "delivery", "list update", "push", "first push", "first page"}

@@ -25,7 +25,7 @@ type BroadcastResult struct {
 // fields of cfg, it uses Dial, Progress and Name.
 func Broadcast(ctx context.Context, cfg Config) (result BroadcastResult, err error) {
 	r := start(ctx, Config{Dial: cfg.Dial, Progress: cfg.Progress, Name: cfg.Name, Users: 1 + cfg.Devices + directRecipients})
-	defer r.close()
+	defer r.Close()
 	channel := &room{id: "bench/" + r.uuid(), access: client.AccessChannel, members: r.users[:1+cfg.Devices]}
 	owner, timed := r.users[0], timedDevices{}
 	var directs []*room
@@ -48,6 +48,7 @@ func Broadcast(ctx context.Context, cfg Config) (result BroadcastResult, err err
 		})
 	})
 	r.step("registering devices", func() { r.registerDevices(r.users[1:], timed) })
+	timePushes := func(sent []*message) Latency { return summarize(histogramOf(r.await(sent, pathPush))) }
 	r.step("counting", func() {
 		m := r.send(r.backends[0], channel.addMessage(owner, r.now()))
 		var beside []*message
@@ -55,7 +56,7 @@ func Broadcast(ctx context.Context, cfg Config) (result BroadcastResult, err err
 			beside = append(beside, r.send(r.backends[1], directs[len(beside)%len(directs)].addMessage(owner, r.now())))
 			more = r.pause(directInterval) && r.now() < m.due+r.settleTimeout() && slices.Contains(m.delays(pathPush, nil), pending)
 		}
-		result = BroadcastResult{summarize(r.await([]*message{m}, pathPush)), summarize(r.await(beside, pathPush))}
+		result = BroadcastResult{timePushes([]*message{m}), timePushes(beside)}
 	})
 	return result, context.Cause(r.ctx)
 }

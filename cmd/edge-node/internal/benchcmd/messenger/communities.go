@@ -33,20 +33,13 @@ func (cfg Config) communityCount(rate float64) int {
 }
 
 // communitiesAt returns those that share the messages of a rate. Only a failed run has too few.
+// The others stay connected, and get no messages.
 func (r *run) communitiesAt(rate float64) []*population {
 	return r.communities[:min(r.communityCount(rate), len(r.communities))]
 }
 
-// grow adds and connects the communities that a rate lacks, and returns all that it needs. The
-// others stay connected, and get no messages.
-func (r *run) grow(rate float64) []*population {
-	r.addCommunities(rate)
-	r.activate()
-	return r.communitiesAt(rate)
-}
-
-// addCommunities makes the cluster have the communities of a rate, and returns their number.
-func (r *run) addCommunities(rate float64) int {
+// addCommunities makes the cluster have the communities of a rate.
+func (r *run) addCommunities(rate float64) {
 	if r.Realistic && rate > r.MaxRate() {
 		r.cancel(fmt.Errorf("cannot add the users for %.0f messages per second: the limit is %.0f", rate, r.MaxRate()))
 	}
@@ -68,12 +61,11 @@ func (r *run) addCommunities(rate float64) int {
 			r.failed("populate room "+last.id, r.awaitListed(last))
 		})
 	}
-	return r.communityCount(rate)
 }
 
 // activate gives the added communities their devices and sessions. It returns the time that the
 // first community's lists took to load.
-func (r *run) activate() (firstPage Latency) {
+func (r *run) activate() (firstPage Histogram) {
 	for ; r.activated < len(r.communities); r.activated++ {
 		c := r.communities[r.activated]
 		if r.Devices > 0 {

@@ -17,28 +17,47 @@ const (
 // Config describes a run. The flags of "edge-node bench messenger" explain most fields.
 type Config struct {
 	// Dial opens the nth session, as a user or, if user is "", as the app's backend.
-	Dial func(ctx context.Context, user string, n int) (*client.Client, error)
+	Dial func(ctx context.Context, user string, n int) (*client.Client, error) `json:"-"`
 	// Progress receives a line at each step.
-	Progress func(format string, args ...any)
+	Progress func(format string, args ...any) `json:"-"`
+	// CPUTime returns that of this process.
+	CPUTime func() time.Duration `json:"-"`
 	// Metrics has one function for each node, which returns its metrics in Prometheus' text format.
-	Metrics []func(ctx context.Context) ([]byte, error)
+	Metrics []func(ctx context.Context) ([]byte, error) `json:"-"`
+	// Save receives the raw results of each step.
+	Save func(Record) error `json:"-"`
+	// StartHost starts the ith of Hosts, with its share of the run.
+	StartHost func(ctx context.Context, i int, cfg Config) (Host, error) `json:"-"`
+	// NodeAddr, if set, makes mock devices listen on the interface that leads there, and not on loopback.
+	NodeAddr string `json:"-"`
 
-	Name                      string // seeds all IDs and random choices
-	Users, Connected, Devices int
-	Mix                       []Class
-	PopulateOnly, Populated   bool
+	// Hosts names the machines that share the rate. Each has its own communities. Without any, this
+	// process generates the load.
+	Hosts        []string `json:"hosts,omitempty"`
+	Name         string   `json:"name"` // seeds all IDs and random choices
+	Users        int      `json:"users"`
+	Connected    int      `json:"connected"`
+	Devices      int      `json:"devices"`
+	Mix          []Class  `json:"mix"`
+	PopulateOnly bool     `json:"populate_only"`
+	Populated    bool     `json:"populated"`
 	// Realistic repeats the community that the fields above describe as the rate rises, limits first
 	// pushes, and measures the cost of a push.
-	Realistic bool
+	Realistic bool `json:"realistic"`
 
-	NoMembers, NoLists, NoMarks bool
-	ConnectedSenders            bool
-	MaxLiveMembers              int
+	NoMembers        bool `json:"no_members"`
+	NoLists          bool `json:"no_lists"`
+	NoMarks          bool `json:"no_marks"`
+	ConnectedSenders bool `json:"connected_senders"`
+	MaxLiveMembers   int  `json:"max_live_members"`
 
-	Rate, StartRate     float64 // messages per second; a Rate of 0 means to search
-	WarmUp, Probe, Hold time.Duration
-	Reconnect           bool
-	Check               string
+	Rate      float64       `json:"rate"` // messages per second; 0 means to search
+	StartRate float64       `json:"start_rate"`
+	WarmUp    time.Duration `json:"warm_up_ns"`
+	Probe     time.Duration `json:"probe_ns"`
+	Hold      time.Duration `json:"duration_ns"`
+	Reconnect bool          `json:"reconnect"`
+	Check     string        `json:"check"`
 }
 
 // Result is the outcome of Run.
@@ -71,4 +90,13 @@ type Trial struct {
 	// FirstPush has the pushes of messages that follow firstPushSilence in their room.
 	FirstPush Latency `json:"first_push"`
 	Cost      *Cost   `json:"cost,omitempty"` // nil unless all nodes show their metrics
+
+	Hosts []HostLoad `json:"hosts,omitempty"`
+}
+
+// HostLoad shows whether a load host, and not the cluster, has limited a trial.
+type HostLoad struct {
+	Host  string  `json:"host"`
+	Cores float64 `json:"cores"`
+	Lag   float64 `json:"start_lag_ms"` // see HostRecord
 }

@@ -46,13 +46,13 @@ func (r *run) addDevices(c *population) {
 	r.registerDevices(owners, timed)
 }
 
-// registerDevices starts a mock Web Push service on loopback, and gives each user a device there.
+// registerDevices starts a mock Web Push service, and gives each user a device there.
 func (r *run) registerDevices(owners []*user, timed timedDevices) {
 	key, err := newDeviceKey()
 	if r.failed("create a device key", err) {
 		return
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := r.listenForPushes()
 	if r.failed("start the mock push service", err) {
 		return
 	}
@@ -70,6 +70,19 @@ func (r *run) registerDevices(owners []*user, timed timedDevices) {
 		}})
 		r.failed("register a push device", err)
 	})
+}
+
+func (r *run) listenForPushes() (net.Listener, error) {
+	if r.NodeAddr == "" {
+		return net.Listen("tcp", "127.0.0.1:0")
+	}
+	route, err := net.Dial("udp", r.NodeAddr) // sends nothing
+	if err != nil {
+		return nil, err
+	}
+	defer route.Close()
+	host, _, _ := net.SplitHostPort(route.LocalAddr().String())
+	return net.Listen("tcp", net.JoinHostPort(host, "0"))
 }
 
 func (r *run) pushHandler(key deviceKey, timed timedDevices) http.Handler {

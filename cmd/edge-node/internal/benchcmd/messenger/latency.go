@@ -2,7 +2,6 @@ package messenger
 
 import (
 	"math"
-	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -126,21 +125,4 @@ func (rc *receiver) delay(seq uint64, due time.Duration) time.Duration {
 		return pending
 	}
 	return rc.arrivals[i].at - due
-}
-
-// Latency summarizes delays, in milliseconds.
-type Latency struct {
-	Samples int     `json:"samples"`
-	P50     float64 `json:"p50_ms"`
-	P99     float64 `json:"p99_ms"`
-	Longest float64 `json:"longest_ms"`
-}
-
-func summarize(delays []time.Duration) Latency {
-	if len(delays) == 0 {
-		return Latency{}
-	}
-	slices.Sort(delays)
-	at := func(percent int) float64 { return float64(delays[(len(delays)*percent-1)/100].Microseconds()) / 1000 }
-	return Latency{len(delays), at(50), at(99), at(100)}
 }

@@ -9,7 +9,7 @@ import (
 const firstPageSamples = 30
 
 // timeFirstPages reads lists one at a time, before anyone watches them.
-func (r *run) timeFirstPages() Latency {
+func (r *run) timeFirstPages() Histogram {
 	var times []time.Duration
 	for i := range firstPageSamples {
 		began := r.now()
@@ -17,7 +17,7 @@ func (r *run) timeFirstPages() Latency {
 		r.failed("read a list", err)
 		times = append(times, r.now()-began)
 	}
-	return summarize(times)
+	return histogramOf(times)
 }
 
 // listPage is Client.Conversations for any user. The backend reads for offline users, because a

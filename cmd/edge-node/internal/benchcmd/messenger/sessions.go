@@ -91,15 +91,18 @@ func (r *run) markRead(u *user, newest <-chan client.Event) {
 	}
 }
 
-// reconnect disconnects the users of a rate, and sends a message to the smallest room of each. It
-// returns the time from their simultaneous return until all have caught up.
-func (r *run) reconnect(rate float64) time.Duration {
-	var users []*user
+// connectedAt returns the connected users of a rate.
+func (r *run) connectedAt(rate float64) (users []*user) {
 	for _, c := range r.communitiesAt(rate) {
 		users = append(users, c.users[:r.Connected]...)
 	}
+	return users
+}
+
+// disconnect suspends the users of a rate, and sends a message to the smallest room of each.
+func (r *run) disconnect(rate float64) {
+	users := r.connectedAt(rate)
 	r.forEach(users, func(_ int, u *user, _ *client.Client) { u.client.Suspend() })
-	var missed []*message
 	for i, u := range users {
 		rm := u.open
 		if rm == nil {
@@ -109,15 +112,17 @@ func (r *run) reconnect(rate float64) time.Duration {
 			rm = slices.MinFunc(u.rooms, func(a, b *room) int { return len(a.members) - len(b.members) })
 		}
 		other := rm.members[(slices.Index(rm.members, u)+1)%len(rm.members)]
-		missed = append(missed, r.send(r.backends[i%backendSessions], rm.addMessage(other, r.now())))
+		r.missed = append(r.missed, r.send(r.backends[i%backendSessions], rm.addMessage(other, r.now())))
 	}
-	r.await(missed, pathAck)
+	r.await(r.missed, pathAck)
 	r.pause(reconnectDelay)
-	began := r.now()
-	for _, u := range users {
+}
+
+// reconnect resumes the users at once, and waits until all have caught up.
+func (r *run) reconnect(rate float64) {
+	for _, u := range r.connectedAt(rate) {
 		u.client.Resume()
 	}
-	r.await(missed, pathDelivery)
-	r.await(missed, pathList)
-	return r.now() - began
+	r.await(r.missed, pathDelivery)
+	r.await(r.missed, pathList)
 }

@@ -11,45 +11,26 @@ import (
 
 const contentBytes = 128
 
-// A load is what a trial sends.
-type load struct {
-	rate   float64
-	length time.Duration
-	silent bool
-	// probe stops the trial as soon as the rate has failed, which keeps the backlog small.
-	probe bool
-}
-
-// trial sends a load, and waits until everything has arrived.
-func (r *run) trial(l load) Trial {
-	active := r.grow(l.rate)
-	total := max(1, int(math.Round(l.rate*l.length.Seconds())))
-	before := r.meter.read(r.ctx)
-	began, marks, pushes := r.now(), r.marks.Load(), r.pushes.Load()
+// sendLoad sends at a rate, and waits until everything has arrived.
+func (r *run) sendLoad(load Request) Response {
+	active := r.communitiesAt(load.Rate)
+	total := max(1, int(math.Round(load.Rate*load.Length.Seconds())))
+	began, marks, pushes := r.now()+load.Offset, r.marks.Load(), r.pushes.Load()
 	var sent []*message
 	late := lateCounter{limits: limitsOf(r.Config)}
 	for i := range total {
-		due := began + time.Duration(float64(i)/l.rate*float64(time.Second))
-		if !r.pause(due-r.now()) || l.probe && late.exceeded(sent, total, r.now()) {
+		due := began + time.Duration(float64(i)/load.Rate*float64(time.Second))
+		if !r.pause(due-r.now()) || load.Probe && late.exceeded(sent, total, r.now()) {
 			break
 		}
-		sent = append(sent, r.sendRandom(pick(r.random, active), due, l.silent))
+		sent = append(sent, r.sendRandom(pick(r.random, active), due, load.Silent))
 	}
-	t := Trial{Rate: l.rate, Messages: len(sent), Held: len(sent) == total}
-	t.Users, t.Connected = len(active)*r.Users, len(active)*r.Connected
-	for p, latency := range [paths]*Latency{&t.Ack, &t.Delivery, &t.List, &t.Push, &t.FirstPush} {
-		*latency = summarize(r.await(sent, path(p)))
-		t.Held = t.Held && latency.P99 < float64(late.limits[p].Milliseconds())
+	res := Response{Messages: len(sent), GaveUp: len(sent) < total, Delays: map[string]Histogram{}}
+	for p := range paths {
+		res.Delays[pathNames[p]] = histogramOf(r.await(sent, p))
 	}
-	if r.ctx.Err() != nil {
-		return Trial{}
-	}
-	t.Marks, t.Pushes = r.marks.Load()-marks, r.pushes.Load()-pushes
-	t.Cost = costOf(t, before, r.meter.read(r.ctx))
-	r.Progress("%.0f per second for %.1f s, held: %t; "+
-		"p99 in ms: ack %.0f, delivery %.0f, list %.0f, push %.0f, first push %.0f",
-		t.Rate, float64(len(sent))/t.Rate, t.Held, t.Ack.P99, t.Delivery.P99, t.List.P99, t.Push.P99, t.FirstPush.P99)
-	return t
+	res.Marks, res.Pushes = r.marks.Load()-marks, r.pushes.Load()-pushes
+	return res
 }
 
 // sendRandom sends to a random room of a community, as a random member.
