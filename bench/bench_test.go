@@ -18,7 +18,8 @@ import (
 
 // TestMain makes the test binary be the bench, whose parts are processes.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && slices.Contains([]string{servePart, sendPart, crowdPart, throngPart, centrifugeClientsPart}, os.Args[1]) {
+	parts := []string{servePart, sendPart, crowdPart, throngPart, centrifugeClientsPart}
+	if len(os.Args) > 1 && slices.Contains(parts, os.Args[1]) {
 		main()
 		return
 	}

@@ -126,7 +126,8 @@ func (r *row) setMemory(p *peer, before, after memory) {
 	n := float64(r.Connections)
 	r.KiBPerConn = new((after.residentKiB - before.residentKiB) / n)
 	if p.heap != nil {
-		r.HeapKiBPerConn, r.RoutinesPerConn = new((after.heap-before.heap)/1024/n), new((after.routines-before.routines)/n)
+		r.HeapKiBPerConn = new((after.heap - before.heap) / 1024 / n)
+		r.RoutinesPerConn = new((after.routines - before.routines) / n)
 	}
 }
 

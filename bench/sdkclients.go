@@ -212,7 +212,8 @@ func (m *machine) subscribe(ctx context.Context, p *peer, w relayWork) (*sdkClie
 		c.stop()
 		return nil, err
 	}
-	fmt.Fprintf(m.log, "bench: %d clients subscribed in %.1f s, with %d dials\n", w.Clients, slices.Max(t.seconds), t.dials)
+	fmt.Fprintf(m.log, "bench: %d clients subscribed in %.1f s, with %d dials\n",
+		w.Clients, slices.Max(t.seconds), t.dials)
 	return c, nil
 }
 
@@ -287,7 +288,7 @@ func coresOver(ctx context.Context, seconds float64, pids ...int) (cores []float
 	}
 	for i, w := range watches {
 		if w.take(false); w.unknown {
-			return nil, fmt.Errorf("cannot read the CPU time of process %d: it has exited, or this is not Linux", pids[i])
+			return nil, fmt.Errorf("no CPU time of process %d: it has exited, or this is not Linux", pids[i])
 		}
 		cores = append(cores, (w.to-w.from).Seconds()/time.Since(began).Seconds())
 	}

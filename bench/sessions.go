@@ -39,7 +39,8 @@ its memory per session. Then send one message to each room, and count the sessio
 }
 
 func restartCommand() *cobra.Command {
-	return sdkCommand(&relayOptions{kind: kindRestart}, []int{4000, 8000}, "Measure how soon SDK clients are back after kill -9",
+	return sdkCommand(&relayOptions{kind: kindRestart}, []int{4000, 8000},
+		"Measure how soon SDK clients are back after kill -9",
 		`Kill the server and start it again at once. Measure the time until all --clients are back, and
 count their dials. A Starling client is back when it has a message that was sent after the kill.
 Centrifuge keeps no history here, so its client is back when it has subscribed again.`)

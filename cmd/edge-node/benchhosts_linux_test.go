@@ -52,7 +52,7 @@ func TestHostsGenerateLoad(t *testing.T) {
 
 	for flags, want := range map[string]string{
 		"--hosts load1,missing":          "load host missing: the command ended without a reply",
-		"--hosts load1,load2=mars":           `load host load2=mars: context "default" has no region "mars"`,
+		"--hosts load1,load2=mars":       `load host load2=mars: context "default" has no region "mars"`,
 		"--hosts load1 --output " + file: "file exists",
 	} {
 		cmd := bench(flags)
@@ -70,7 +70,8 @@ func TestHostsGenerateLoad(t *testing.T) {
 	cmd.Stderr = nil
 	out, _ = cmd.CombinedOutput()
 	input, _ := os.ReadFile(script + ".input")
-	if apps := keysIn(input, m.home); !slices.Equal(apps, []string{"demo"}) || !bytes.Contains(out, []byte("invalid reply")) {
+	apps := keysIn(input, m.home)
+	if !slices.Equal(apps, []string{"demo"}) || !bytes.Contains(out, []byte("invalid reply")) {
 		t.Errorf("a host got the keys of %v, and its banner gave %q", apps, out)
 	}
 }
@@ -105,6 +106,6 @@ func checkRawResults(t *testing.T, file, homeDir string, r messenger.Result) {
 		}
 	}
 	if messages["load1"] != 25 || messages["load2=fra"] != 25 || deliveries != r.Delivery.Samples {
-		t.Errorf("the raw results have the messages %v and %d of %d deliveries", messages, deliveries, r.Delivery.Samples)
+		t.Errorf("raw results: messages %v, and %d of %d deliveries", messages, deliveries, r.Delivery.Samples)
 	}
 }

@@ -59,7 +59,9 @@ var outboundUses = map[string]string{
 }
 
 // realNetwork are the folders whose code is no part of a node or of a simulation.
-var realNetwork = []string{"bench", "client", "cmd", "deploy", "examples", "sdk", "test/compat", "test/docs", "test/sdkclients", "web/e2e"}
+var realNetwork = []string{
+	"bench", "client", "cmd", "deploy", "examples", "sdk", "test/compat", "test/docs", "test/sdkclients", "web/e2e",
+}
 
 // TestNodesDialThroughEnv finds new ways for a simulated node to leave the machine.
 func TestNodesDialThroughEnv(t *testing.T) { report(t, checkEgress(os.DirFS("."), outboundUses)) }

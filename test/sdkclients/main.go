@@ -79,7 +79,8 @@ func (s spec) config(roots *x509.CertPool, claims edge.Claims) client.Config {
 	token, err := edge.Mint(s.Key, claims)
 	exitOn(err)
 	return client.Config{
-		Addrs: []string{s.Addr}, RootCAs: roots, ServerName: s.ServerName, Transport: s.Transport, Heartbeat: s.Heartbeat,
+		Addrs: []string{s.Addr}, RootCAs: roots, ServerName: s.ServerName,
+		Transport: s.Transport, Heartbeat: s.Heartbeat,
 		Token: func(context.Context) (string, error) { return token, nil },
 	}
 }

@@ -53,7 +53,7 @@ func (o *messengerOptions) checkHosts() error {
 	}
 	for _, h := range o.Hosts {
 		if !hostPattern.MatchString(h) {
-			return cli.Usagef("invalid --hosts entry %q: must be HOST or HOST=REGION, in letters, digits and . _ - @ :", h)
+			return cli.Usagef("invalid --hosts entry %q: must be HOST or HOST=REGION, in letters, digits and ._-@:", h)
 		}
 	}
 	if !strings.Contains(o.remote, "{host}") {
@@ -215,7 +215,7 @@ func (a *app) serveHost(ctx context.Context) error {
 
 func (a *app) configureHost(spec *hostSpec) error {
 	if own := cli.BuildInfo().Version; own != spec.Version {
-		return fmt.Errorf("its edge-node has version %s: must be %s, as on this machine", own, spec.Version)
+		return fmt.Errorf("it runs version %s: must be %s, as on this machine", own, spec.Version)
 	}
 	addrs, err := spec.Context.AllAddrs(spec.Region, 0)
 	if err != nil {

@@ -334,7 +334,8 @@ func (a *app) printMessenger(r messenger.Result) error {
 		fmt.Fprintln(a.Stdout, "pushes merge among so few users: use --realistic to size a cluster")
 	}
 	for _, h := range r.Hosts {
-		fmt.Fprintf(a.Stdout, "load host %s used %.2f cores, and began at most %.0f ms late\n", h.Host, h.Cores, math.Ceil(h.Lag))
+		fmt.Fprintf(a.Stdout, "load host %s used %.2f cores, and began at most %.0f ms late\n",
+			h.Host, h.Cores, math.Ceil(h.Lag))
 	}
 	fmt.Fprintln(a.Stdout)
 	names := []string{"ack", "delivery", "list update", "push", "first push", "first page"}

@@ -27,7 +27,7 @@ func (f hostFunc) Do(req Request) (Response, error) { return f(req) }
 func (hostFunc) Close()                             {}
 
 // runOnTwo runs 100 messages per second on the hosts a and b.
-func runOnTwo(ctx context.Context, do func(ctx context.Context, host int, req Request) (Response, error)) (Result, error) {
+func runOnTwo(ctx context.Context, do func(context.Context, int, Request) (Response, error)) (Result, error) {
 	return Run(ctx, Config{
 		Hosts: []string{"a", "b"}, Rate: 100, Hold: time.Second,
 		Progress: func(string, ...any) {}, Save: func(Record) error { return nil },

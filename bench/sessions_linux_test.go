@@ -3,16 +3,12 @@ package main
 import (
 	"io"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 )
 
 // TestSDKClients runs both workloads with two full rooms and a partial one.
 func TestSDKClients(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the clients need Linux's loopback addresses")
-	}
 	edgeNode, err := buildEdgeNode(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
