@@ -27,6 +27,7 @@ import (
 
 	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/internal/gateway/apiv1"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -41,7 +42,7 @@ const (
 	// ImportedMessages bounds the messages of one import.
 	ImportedMessages = 200
 	// AddedMembers bounds the users who join a room by one call.
-	AddedMembers = 200
+	AddedMembers = room.MergedUsers
 )
 
 // Caller is who calls, as their token proves.

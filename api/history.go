@@ -101,7 +101,7 @@ func messageOf(room string, e *wire.Event) *apiv1.Message {
 		m.ReplyTo, m.Thread, m.AlsoInRoom, m.Silent, m.TtlS = d.ReplyTo, d.Thread, d.AlsoInRoom, d.Silent, d.TtlS
 		m.Subject, m.Role, m.TargetSeq = d.Subject, apiv1.Role(d.Role), d.TargetSeq
 		m.Until, m.Undo, m.UptoSeq = timeOf(d.UntilMs), d.Undo, d.UptoSeq
-		m.Stream = streamInfoOf(d.Stream)
+		m.Stream, m.Users = streamInfoOf(d.Stream), d.Users
 		m.Metadata, m.Attachments, m.Forward = metadataOf(d.Metadata), attachmentsOf(d.Attachments), forwardOf(d.Forward)
 		if m.Setting = d.Key; e.Kind == wire.Kind_KIND_REACT {
 			m.Setting, m.Reaction = "", d.Key

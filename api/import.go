@@ -15,7 +15,8 @@ func (service) ImportMessages(ctx context.Context, r *apiv1.ImportMessagesReques
 	if err := atMost(ImportedMessages, len(r.Messages), "messages"); err != nil {
 		return nil, err
 	}
-	requests := make([]*wire.Frame, len(r.Messages))
+	var requests []*wire.Frame
+	var messageAt []int // by request
 	for i, m := range r.Messages {
 		if m.User == "" || millis(m.Time) <= 0 || m.ClientMsgId == "" {
 			return nil, wire.Errorf(wire.CodeBadRequest, "invalid message %d: user, client_msg_id and a time after 1970 are required", i+1)
@@ -23,17 +24,29 @@ func (service) ImportMessages(ctx context.Context, r *apiv1.ImportMessagesReques
 		if hasRoundedInteger(structpb.NewStructValue(m.Metadata)) { // the room does not check imports
 			return nil, wire.Errorf(wire.CodeBadRequest, "invalid message %d: its metadata has an integer that cannot be kept exactly: send it as a string", i+1)
 		}
-		requests[i] = &wire.Frame{Body: &wire.Frame_Publish{Publish: pastOf(r.Room, m)}}
-	}
-	answer := &apiv1.ImportMessagesResponse{}
-	for _, is := range askAll(ctx, requests) {
-		result := &apiv1.ImportResult{}
-		if is.err != nil {
-			result.Error = errorOf(wire.AsError(is.err))
-		} else {
-			result.Ack = ackOf(is.frame.GetAck())
+		users := []string{m.User}
+		if m.Kind == apiv1.Kind_KIND_JOIN && len(m.Users) > 0 {
+			users = m.Users
 		}
-		answer.Results = append(answer.Results, result)
+		if err := atMost(ImportedMessages, len(requests)+len(users), "messages and joining users"); err != nil {
+			return nil, err
+		}
+		for _, user := range users {
+			p := pastOf(r.Room, m)
+			p.ActAs = cmp.Or(user, m.User)
+			requests = append(requests, &wire.Frame{Body: &wire.Frame_Publish{Publish: p}})
+			messageAt = append(messageAt, i)
+		}
+	}
+	answer := &apiv1.ImportMessagesResponse{Results: make([]*apiv1.ImportResult, len(r.Messages))}
+	for i, is := range askAll(ctx, requests) {
+		switch result := &answer.Results[messageAt[i]]; {
+		case (*result).GetError() != nil: // of an earlier user of the same join
+		case is.err != nil:
+			*result = &apiv1.ImportResult{Error: errorOf(wire.AsError(is.err))}
+		default:
+			*result = &apiv1.ImportResult{Ack: ackOf(is.frame.GetAck())}
+		}
 	}
 	return answer, nil
 }

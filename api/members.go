@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
@@ -12,6 +13,10 @@ import (
 
 // peopleOfPage is how many users the query "rooms.show" returns at most.
 const peopleOfPage = 200
+
+// maxSeparateJoins is how many users a call adds with one event each. Clients that do not know
+// merged joins name only the first user, which matters most in small groups.
+const maxSeparateJoins = 10
 
 func (service) ListMembers(ctx context.Context, r *apiv1.ListMembersRequest) (*apiv1.ListMembersResponse, error) {
 	is, size, err := queryPage(ctx, admin.ShowRoom, admin.ShowRoomArgs{Room: r.Room, After: r.PageToken})
@@ -56,15 +61,11 @@ func (service) AddMembers(ctx context.Context, r *apiv1.AddMembersRequest) (*api
 	if err != nil {
 		return nil, err
 	}
-	id, requests := idOf(ctx, r.ClientMsgId), make([]*wire.Frame, len(r.Users))
-	for i, user := range r.Users {
-		if user == "" {
-			return nil, wire.Errorf(wire.CodeBadRequest, "user %d in the list is empty", i+1)
-		}
-		requests[i] = joining(r.Room, user, id, d)
+	if i := slices.Index(r.Users, ""); i >= 0 {
+		return nil, wire.Errorf(wire.CodeBadRequest, "user %d in the list is empty", i+1)
 	}
 	answer := new(apiv1.AddMembersResponse)
-	for i, is := range askAll(ctx, requests) {
+	for i, is := range addAll(ctx, r.Room, r.Users, idOf(ctx, r.ClientMsgId), d) {
 		result := &apiv1.MemberResult{User: r.Users[i]}
 		if is.err != nil {
 			result.Error = errorOf(wire.AsError(is.err))
@@ -74,6 +75,49 @@ func (service) AddMembers(ctx context.Context, r *apiv1.AddMembersRequest) (*api
 		answer.Results = append(answer.Results, result)
 	}
 	return answer, nil
+}
+
+// addAll adds users to a room, and returns the result for each. Whoever is not covered by a merged join
+// gets a join of their own, and so the exact answer of the room.
+func addAll(ctx context.Context, name string, users []string, id string, d *wire.Detail) []answered {
+	results, added := make([]answered, len(users)), addMerged(ctx, name, users, id, d)
+	var requests []*wire.Frame
+	var positions []int
+	for i, user := range users {
+		if results[i] = added[user]; results[i] == (answered{}) {
+			requests, positions = append(requests, joining(name, user, id, d)), append(positions, i)
+		}
+	}
+	if len(requests) > 0 {
+		for i, is := range askAll(ctx, requests) {
+			results[positions[i]] = is
+		}
+	}
+	return results
+}
+
+// addMerged sends one join for many users, and returns the results of those whom it settles.
+func addMerged(ctx context.Context, name string, users []string, id string, d *wire.Detail) map[string]answered {
+	merged := &wire.Detail{Visibility: d.Visibility}
+	for _, user := range users {
+		if room.ValidateUser(user) == nil && !slices.Contains(merged.Users, user) {
+			merged.Users = append(merged.Users, user)
+		}
+	}
+	if len(merged.Users) <= maxSeparateJoins || d.SentMs != 0 {
+		return nil
+	}
+	is := askAll(ctx, []*wire.Frame{joining(name, merged.Users[0], id, merged)})[0]
+	if is.err != nil && !wire.AsError(is.err).Retryable { // for example, below feature level 8
+		return nil
+	}
+	results := make(map[string]answered, len(merged.Users))
+	for i, user := range merged.Users {
+		if !slices.Contains(is.frame.GetAck().GetSkipped(), byte(i)) {
+			results[user] = is
+		}
+	}
+	return results
 }
 
 // joining has a user join a room.

@@ -115,10 +115,9 @@ func (service) CreateRoom(ctx context.Context, r *apiv1.CreateRoomRequest) (*api
 			Room: r.Room, Kind: wire.Kind_KIND_SET, ActAs: actAs, ClientMsgId: partOf(id, name), Content: r.Settings[name], Detail: &wire.Detail{Key: name, SentMs: millis(r.Time)},
 		}}})
 	}
-	for _, user := range r.Members {
-		furnish = append(furnish, joining(r.Room, user, partOf(id, "join"), &wire.Detail{SentMs: millis(r.Time)}))
-	}
-	for _, is := range askAll(ctx, furnish) {
+	results := askAll(ctx, furnish)
+	joins := addAll(ctx, r.Room, r.Members, partOf(id, "join"), &wire.Detail{SentMs: millis(r.Time)})
+	for _, is := range append(results, joins...) {
 		if is.err != nil && wire.Code(is.err) != wire.CodeAlreadyMember { // who makes the room is one
 			return nil, is.err
 		}

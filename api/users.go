@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -111,6 +112,9 @@ func (e *export) room(ctx context.Context, room string, after uint64, gaps admin
 		}
 		for _, is := range p.Events {
 			after = is.Seq
+			if slices.Contains(is.GetDetail().GetUsers(), e.user) { // without the others who were added
+				is.User, is.Detail.Users = e.user, nil
+			}
 			if is.User == e.user || is.GetDetail().GetSubject() == e.user && is.Kind > wire.Kind_KIND_EDIT { // else it would say who has reported them
 				e.page.Messages = append(e.page.Messages, messageOf(room, is))
 			}

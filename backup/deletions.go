@@ -51,6 +51,8 @@ func (h *deletions) wasDeleted(e *room.Event, user string) bool {
 		seq = e.Detail.Target
 	case room.React:
 		kind.reactions = true
+	case room.Join: // the same Recall removes a user from a merged join
+		kind.reactions = e.Detail.Merged()
 	case room.Set:
 		kind.setting = e.Detail.Key
 	case room.Describe: // member metadata ends with the membership, even under a hold

@@ -66,7 +66,7 @@ func (h *legalHold) keep(id room.ID, e room.Event, erased room.Erased) bool {
 		return false
 	}
 	e.Detail = cmp.Or(e.Detail, &room.Detail{})
-	users := []string{e.User, e.Detail.Subject}
+	users := append([]string{e.User, e.Detail.Subject}, e.Detail.Users...)
 	if f := e.Detail.Forward; f != nil {
 		users = append(users, f.User)
 	}

@@ -53,6 +53,9 @@ type Detail struct {
 	ThreadState *Thread
 	// Visibility, in a join that a backend sends for a user, overrides the group's history visibility.
 	Visibility HistoryVisibility
+	// Users, in a join, are all users whom a backend has added together. The first is the event's user.
+	// It is ignored in a send.
+	Users []string
 
 	// Encrypted, with KindCreate, makes a group end-to-end encrypted.
 	Encrypted bool
@@ -147,6 +150,7 @@ func detailOf(d *wire.Detail) *Detail {
 		Mentions: m.GetUsers(), Everyone: Role(m.GetEveryone()), Here: m.GetHere(), Conversation: conversationOf(d.Conversation),
 		Stream: streamInfoOf(d.Stream), Attachments: decodeAttachments(d.Attachments), Forward: forwardOf(d.Forward),
 		AlsoInRoom: d.AlsoInRoom, ThreadState: threadOf(d.ThreadState), Encrypted: d.Encrypted, MLS: d.Mls,
+		Users: d.Users,
 	}
 	out.Visibility = HistoryVisibility(d.Visibility)
 	if d.Metadata != "" {

@@ -138,7 +138,7 @@ func (c *Courier) trySetCursor(at consumer.Key, hook string, after uint64, resul
 		x = &cursor{}
 		l.cursors[hook] = x
 	}
-	x.seq, x.since, x.tries = min(after, l.Head), 0, 0
+	x.seq, x.partial, x.since, x.tries = min(after, l.Head), 0, 0, 0
 	x.generation++
 	if x.state == waiting {
 		x.state = idle

@@ -35,7 +35,8 @@ type Source interface {
 	// group.
 	Room(group uint32, id room.ID) (o room.Owed, head uint64, ok bool)
 	// Events returns a room's events after the given seq, limited in count and bytes, and its
-	// epoch. It returns no events and no error if the room is not in the group.
+	// epoch. It returns no events and no error if the room is not in the group. The events are
+	// as from room.Sequenced, so several can have one seq.
 	Events(group uint32, id room.ID, after uint64, limit, bytes int) (events []room.Event, epoch uint64, err error)
 	// Away returns the subset of users who are offline: they have no session on any node.
 	Away(ctx context.Context, app string, users []string) map[string]bool
@@ -75,6 +76,7 @@ type roomState struct {
 // cursor is one webhook's delivery position in a room.
 type cursor struct {
 	seq        uint64
+	partial    int64 // the Order of the last delivered join of the event after seq, or 0
 	since      int64 // earlier events are skipped; Unix ms
 	state      cursorState
 	tries      int

@@ -160,7 +160,7 @@ func (c *Courier) deliver(ctx context.Context, e *endpoint, l *roomState) error 
 		return nil
 	}
 	if isInbox(l.ID) && (!next.offline || !Wants(next.hook, room.News)) {
-		c.advance(e, l, next.generation, room.Event{Seq: next.checkedSeq, TS: math.MaxInt64}, false)
+		c.advance(e, l, next.generation, room.Event{Seq: next.checkedSeq, TS: math.MaxInt64}, true, false)
 		return nil
 	}
 	events, epoch, err := c.source.Events(l.Group, l.ID, next.seq, readEvents, readBytes)
@@ -170,6 +170,9 @@ func (c *Courier) deliver(ctx context.Context, e *endpoint, l *roomState) error 
 	if len(events) == 0 { // the room has left the group
 		c.evict(l)
 	}
+	events = slices.DeleteFunc(events, func(e room.Event) bool {
+		return e.Seq == next.seq+1 && e.Order > 0 && e.Order <= next.partial
+	})
 	encode := func(e *room.Event) []byte { return encodeFor(next.hook, l.ID, epoch, e) }
 	if isInbox(l.ID) {
 		if encode, err = c.offlineEncoder(ctx, l.Group, l.ID, next.seq); err != nil {
@@ -207,7 +210,8 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *roomState, next task
 				return c.suspend(e, next.hook, err)
 			}
 		}
-		if !c.advance(e, l, next.generation, events[n-1], body != nil) {
+		complete := n == len(events) || events[n].Seq != events[n-1].Seq
+		if !c.advance(e, l, next.generation, events[n-1], complete, body != nil) {
 			return nil
 		}
 		events = events[n:]
@@ -232,9 +236,10 @@ func (c *Courier) call(ctx context.Context, e *endpoint, h directory.Hook, id st
 	return nil
 }
 
-// encodeFor encodes an event for a webhook. It returns nil for imported and unsubscribed events.
+// encodeFor encodes an event for a webhook. It returns nil for imported and unsubscribed events, and for
+// an erased user's part of a merged join.
 func encodeFor(h directory.Hook, id room.ID, epoch uint64, e *room.Event) []byte {
-	if e.Detail.Imported() || !Wants(h, e.Kind) {
+	if e.Detail.Imported() || !Wants(h, e.Kind) || e.IsErasedJoin() {
 		return nil
 	}
 	return Encode(id, epoch, *e)
@@ -290,9 +295,9 @@ func (c *Courier) nextTask(e *endpoint, l *roomState) (next task, ok bool) {
 	return next, false
 }
 
-// advance moves a webhook's cursor to event, and reports whether delivery should continue. It is
-// called without mu.
-func (c *Courier) advance(e *endpoint, l *roomState, generation int, event room.Event, called bool) bool {
+// advance moves a webhook's cursor to event, and reports whether delivery should continue. complete
+// is false if more joins of the same seq follow. It is called without mu.
+func (c *Courier) advance(e *endpoint, l *roomState, generation int, event room.Event, complete, called bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	x := l.cursors[e.hook]
@@ -302,7 +307,10 @@ func (c *Courier) advance(e *endpoint, l *roomState, generation int, event room.
 	if x.generation != generation || !c.table.Holds(l) {
 		return false
 	}
-	x.seq, l.Active = event.Seq, time.Now()
+	x.seq, x.partial, l.Active = event.Seq, 0, time.Now()
+	if !complete {
+		x.seq, x.partial = event.Seq-1, event.Order
+	}
 	l.Head = max(l.Head, event.Seq) // the store may be ahead of News
 	if event.TS >= x.since {
 		x.since = 0

@@ -52,7 +52,9 @@ func TestManyAlerts(t *testing.T) {
 func TestPack(t *testing.T) {
 	var events []room.Event
 	for seq, kind := range []room.Kind{room.Create, room.Message, room.Join, room.Message, room.Message, room.Leave} {
-		events = append(events, room.Event{Seq: uint64(seq + 1), TS: int64(seq + 1), Kind: kind, MsgID: string(rune('a' + seq))})
+		events = append(events, room.Event{
+			Seq: uint64(seq + 1), TS: int64(seq + 1), Kind: kind, MsgID: string(rune('a' + seq)), User: "ann",
+		})
 	}
 	for _, x := range []struct {
 		hook  directory.Hook

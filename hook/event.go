@@ -107,8 +107,8 @@ func Encode(id room.ID, epoch uint64, e room.Event) []byte {
 
 func encode(kind, msgID string, id room.ID, epoch uint64, e room.Event) []byte {
 	return encodeData(kind, msgID, e.TS, data{
-		App: id.App, Room: id.Room, Seq: e.Seq, Epoch: epoch, TSMs: e.TS, User: e.User, ClientMsgID: e.ClientMsgID,
-		Type: e.Type, Content: e.Content, Gone: e.Removed != "", Detail: detailOf(e.Detail),
+		App: id.App, Room: id.Room, Seq: e.Seq, Epoch: epoch, TSMs: e.PositionTS(), User: e.User,
+		ClientMsgID: e.ClientMsgID, Type: e.Type, Content: e.Content, Gone: e.Removed != "", Detail: detailOf(e.Detail),
 	})
 }
 

@@ -22,7 +22,10 @@ func TestChunksEndAtAccessChanges(t *testing.T) {
 	}
 	b := blockOf(1, events)
 	at := uint64(0)
-	for _, want := range []accessChange{{1, "bob", false, wire.Kind_KIND_JOIN}, {4, "bob", false, wire.Kind_KIND_KICK}, {5, "", true, wire.Kind_KIND_SET}, {}} {
+	for _, want := range []accessChange{
+		{1, "bob", false, wire.Kind_KIND_JOIN, nil}, {4, "bob", false, wire.Kind_KIND_KICK, nil},
+		{5, "", true, wire.Kind_KIND_SET, nil}, {},
+	} {
 		got := b.after(at, 1<<20)
 		at += uint64(got.events)
 		if want == (accessChange{}) {
@@ -33,6 +36,21 @@ func TestChunksEndAtAccessChanges(t *testing.T) {
 		}
 		if got.accessChange == nil || *got.accessChange != want || at != uint64(want.index+1) || len(wire.SplitRun(got.run)) != got.events {
 			t.Errorf("a chunk up to %d changes %+v, want %+v", at, got.accessChange, want)
+		}
+	}
+}
+
+// Whoever waits for access is checked again after a merged join, but learns nothing from one of others.
+func TestMergedJoinConcernsItsUsers(t *testing.T) {
+	detail := &wire.Detail{Users: []string{"ann", "bob"}}
+	join := &wire.Event{Seq: 1, Kind: wire.Kind_KIND_JOIN, User: "ann", Detail: detail}
+	change := blockOf(1, [][]byte{wire.EncodeEvent(join)}).after(0, 1<<20).accessChange
+	for user, want := range map[string]bool{"ann": true, "bob": true, "eve": false} {
+		s := new(Session)
+		s.cfg.Peer.User = user
+		got := s.needsAccessCheck(&cursor{denied: true}, change)
+		if got != want || s.needsAccessCheck(new(cursor), change) {
+			t.Errorf("%s is checked again: %v, want %v, and only if denied", user, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"sort"
 
 	"github.com/starling-im/starling/wire"
@@ -23,6 +24,13 @@ type accessChange struct {
 	user     string
 	everyone bool
 	kind     wire.Kind // of the event
+	merged   *[]byte   // the event, if it is a join of several users; it aliases the block's run
+}
+
+// joins reports whether the change is a join of several users that includes this one.
+func (r *accessChange) joins(user string) bool {
+	e, err := wire.DecodeEvent(*r.merged)
+	return err == nil && slices.Contains(e.Detail.GetUsers(), user)
 }
 
 // A chunk is a part of a block.
@@ -50,7 +58,7 @@ const (
 	maxBlockBytes = 16 << 10
 	minBlockBytes = 512
 	// The sizes of one element of block.ends, block.traced and block.accessChanges.
-	endEntryBytes, tracedEntryBytes, accessEntryBytes = 4, 24, 32
+	endEntryBytes, tracedEntryBytes, accessEntryBytes = 4, 24, 48
 )
 
 // newBlock returns an empty block for an event with seq first. before is the size of the previous
@@ -86,7 +94,11 @@ func (b *block) add(event []byte) {
 		b.oldestTarget = target
 	}
 	if user, everyone := wire.EventRights(event); user != "" || everyone {
-		b.accessChanges = append(b.accessChanges, accessChange{len(b.ends) - 1, user, everyone, wire.EventKind(event)})
+		change := accessChange{index: len(b.ends) - 1, user: user, everyone: everyone, kind: wire.EventKind(event)}
+		if wire.EventMerged(event) {
+			change.merged = new(b.run[len(b.run)-len(event):])
+		}
+		b.accessChanges = append(b.accessChanges, change)
 	}
 }
 

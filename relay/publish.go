@@ -159,6 +159,10 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 		s.refuse(id, wire.Errorf(wire.CodeEncrypted, "an end-to-end encrypted %v cannot have the ack level accepted", c.Kind))
 		return
 	}
+	if level == wire.AckLevel_ACK_LEVEL_ACCEPTED && c.Detail.Merged() { // nobody would learn whom it has skipped
+		s.refuse(id, wire.Errorf(wire.CodeBadRequest, "a join of several users cannot have the ack level accepted"))
+		return
+	}
 	if level != wire.AckLevel_ACK_LEVEL_GEO && s.cfg.Defers != nil && s.cfg.Defers(c.ID, c.Kind) {
 		level = wire.AckLevel_ACK_LEVEL_ACCEPTED
 	}

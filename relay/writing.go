@@ -216,6 +216,9 @@ func (s *Session) needsAccessCheck(c *cursor, r *accessChange) bool {
 	if r == nil || s.cfg.Peer.Node != "" {
 		return r != nil && c.limited && r.concernsLimited(c)
 	}
+	if r.merged != nil {
+		return c.denied && r.joins(s.cfg.Peer.User)
+	}
 	if r.everyone || r.user != s.cfg.Peer.User {
 		return r.everyone
 	}

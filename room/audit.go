@@ -76,7 +76,7 @@ func checkReceipts(r Reader, id ID, s State) (err error) {
 		switch seq := receipt.Seq; {
 		case seq == 0 || seq > s.Head:
 			err = fmt.Errorf("a deduplication record refers to event %d, but the room's last seq is %d", seq, s.Head)
-		case seen[seq-1]:
+		case seen[seq-1] && lastMerged(r, id, seq).seq != seq:
 			err = fmt.Errorf("event %d has two deduplication records", seq)
 		case receipt.MsgID.TS() > s.TS:
 			err = fmt.Errorf("the deduplication record of event %d is newer than the room's state", seq)
@@ -86,7 +86,7 @@ func checkReceipts(r Reader, id ID, s State) (err error) {
 		}
 		return err == nil
 	})
-	if err == nil && count != s.Head {
+	if err == nil && count != s.Head+lastMerged(r, id, s.Head).extra {
 		err = fmt.Errorf("the room has %d deduplication records for %d events", count, s.Head)
 	}
 	return err

@@ -46,6 +46,7 @@ var fieldNames = [...]string{
 	fieldUndo: "undo", fieldSilent: "silent", fieldTTL: "ttl_s", fieldSubject: "subject", fieldKey: "key", fieldMention: "mentions", fieldConversation: "conversation",
 	fieldStream: "stream", fieldMetadata: "metadata", fieldAttachments: "attachments", fieldForward: "forward",
 	fieldAlsoInRoom: "also_in_room", fieldThreadState: "thread_state", fieldVisibility: "visibility", fieldEncrypted: "encrypted", fieldMLS: "mls",
+	fieldUser: "users",
 }
 
 func catalogue(t *testing.T, schema string) string {

@@ -225,7 +225,7 @@ func (c Command) Validate() error {
 	if c.marked() { // only nodes encrypt
 		return refuse(CodeBadRequest, "content is not valid UTF-8")
 	}
-	if r := cmp.Or(c.validateStream(), c.validateExtras(), c.validateMLS()); r != nil {
+	if r := cmp.Or(c.validateStream(), c.validateExtras(), c.validateMLS(), c.validateUsers()); r != nil {
 		return r
 	}
 	if err := c.ID.Validate(); err != nil {
@@ -321,7 +321,7 @@ func (c *Command) wellFormed() *Refusal {
 	if r := c.checkDetail(); r != nil || c.Detail == nil {
 		return r
 	}
-	return cmp.Or(c.wellFormedVisibility(), c.wellFormedArchive(), c.wellFormedMLS())
+	return cmp.Or(c.wellFormedVisibility(), c.wellFormedArchive(), c.wellFormedMLS(), c.wellFormedUsers())
 }
 
 func checkName(what, name string, max int) *Refusal {

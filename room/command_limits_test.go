@@ -124,7 +124,7 @@ func TestStateCheckAndCanonicalEncoding(t *testing.T) {
 	}
 	for i, change := range []func(*State){
 		func(s *State) { s.Access = 0 }, func(s *State) { s.Access++ }, func(s *State) { s.TS++ }, func(s *State) { s.TS = -1 },
-		func(s *State) { s.Cut++ }, func(s *State) { s.Members++ }, func(s *State) { s.Uncounted++ },
+		func(s *State) { s.Cut++ }, func(s *State) { s.Members = 2*MergedUsers + 1 }, func(s *State) { s.Uncounted++ },
 	} {
 		s := valid
 		if change(&s); s.Check() == nil {

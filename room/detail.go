@@ -52,6 +52,11 @@ type Detail struct {
 
 	Encrypted bool // in a Create: the group is end-to-end encrypted; in a Commit: the direct conversation is from now on
 	MLS       *MLS // of the messages, edits and commits of such a room
+
+	// Users are those whom a merged Join adds. Erased has the positions of the erased ones, one byte
+	// each, and is not part of the payload hash. Both need feature level 8.
+	Users  []string
+	Erased string
 }
 
 // Limits of a Detail.
@@ -157,7 +162,7 @@ func (d *Detail) append(dst []byte) []byte {
 	if d.Visibility != 0 {
 		dst = appendString(append(dst, byte(fieldVisibility)), string(binary.AppendUvarint(nil, uint64(d.Visibility))))
 	}
-	return d.appendMLSFields(d.appendThreadFields(d.appendNodeFields(dst)))
+	return d.appendJoinFields(d.appendMLSFields(d.appendThreadFields(d.appendNodeFields(dst))))
 }
 
 // decodeDetail decodes what append made. ok is false for any other input.
@@ -201,6 +206,10 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 			texts.Encrypted = s.text() == ""
 		case f == fieldMLS:
 			texts.MLS = decodeMLS(s.text())
+		case f == fieldUser:
+			texts.Users = append(texts.Users, s.text())
+		case f == fieldErased:
+			texts.Erased = s.text()
 		case f >= fieldAlsoInRoom:
 			texts.decodeThreadField(f, s.text())
 		default:
@@ -209,7 +218,7 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 		}
 	}
 	d = n.detail()
-	d.Encrypted, d.MLS = texts.Encrypted, texts.MLS
+	d.Encrypted, d.MLS, d.Users, d.Erased = texts.Encrypted, texts.MLS, texts.Users, texts.Erased
 	d.AlsoInRoom, d.ThreadState, d.ThreadCounts = texts.AlsoInRoom, texts.ThreadState, texts.ThreadCounts
 	d.Visibility, d.ImportedAt, d.FileTags = texts.Visibility, texts.ImportedAt, texts.FileTags
 	d.Subject, d.Key, d.Mentions, d.Conversation, d.Sent = texts.Subject, texts.Key, texts.Mentions, texts.Conversation, texts.Sent
@@ -242,7 +251,9 @@ func bits(all ...field) (set uint32) {
 
 // fieldRules has an entry for each kind that creates an event.
 var fieldRules = [...]fieldRule{
-	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward, fieldKey, fieldFileTags, fieldMLS)}, Action: {optional: messageFields | bits(fieldForward, fieldFileTags)}, Join: {optional: bits(fieldVisibility)}, Leave: {optional: bits(fieldSubject)},
+	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward, fieldKey, fieldFileTags, fieldMLS)}, Action: {optional: messageFields | bits(fieldForward, fieldFileTags)},
+	Join:    {optional: bits(fieldVisibility, fieldUser, fieldErased)},
+	Leave:   {optional: bits(fieldSubject)},
 	Create:  {optional: bits(fieldEncrypted)},
 	Edit:    {required: bits(fieldTarget), optional: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata, fieldKey, fieldFileTags, fieldMLS)},
 	Recall:  {required: bits(fieldTarget), optional: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},

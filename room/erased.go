@@ -130,6 +130,14 @@ func (x Erased) Forget(id ID, e *Event) bool {
 	if d == nil {
 		d = new(Detail)
 	}
+	if d.Merged() {
+		for _, user := range d.Users {
+			if gone(user, e.TS) && d.lists(user) {
+				e.unlist(user)
+			}
+		}
+		return e.Detail.Erased != d.Erased
+	}
 	if t := d.ThreadState; t != nil && gone(deletedRoom+t.Room, e.TS) {
 		e.strip(id)
 		return true
@@ -171,7 +179,7 @@ func (x Erased) Follow(id ID, e *Event, present Erased) {
 		delete(present, subject)
 		return
 	}
-	for _, user := range append(Parties(id.Room), e.User, subject) {
+	for _, user := range append(append(Parties(id.Room), e.User, subject), e.Joiners()...) {
 		if until, erased := x[user]; erased && e.CommitTime() <= until {
 			present[user] = until
 		}

@@ -6,8 +6,9 @@ import (
 )
 
 // A user's content is erased by Recalls with that user as Subject. A plain one deletes their
-// messages, one with Undo their reactions, and one with a Key the values that they gave that
-// setting. Only nodes may send the last two (docs/adr/0023-erasing-reactions-and-settings.md).
+// messages, one with Undo their reactions and their entries in merged joins, and one with a Key the
+// values that they gave that setting. Only nodes may send the last two
+// (docs/adr/0023-erasing-reactions-and-settings.md).
 
 // Erasure describes one Recall command that erases a user's messages, reactions or setting values
 // from a range of events.
@@ -45,7 +46,7 @@ func Erasing(r Reader, decode func([]byte) (Event, error), id ID, user string, a
 // erasureFor returns the Detail, without a range, of the Recall that removes from e the content by
 // or about a user. some is false if e has none. Room rules that the user has set remain.
 func (e *Event) erasureFor(user string) (d Detail, some bool) {
-	d = Detail{Subject: user, Undo: e.Kind == React}
+	d = Detail{Subject: user, Undo: e.Kind == React || e.Detail.Merged()}
 	if e.Kind == Set && !IsRule(e.Detail.Key) && !e.setsDefaultLevel() {
 		d.Key = e.Detail.Key
 	}

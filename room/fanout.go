@@ -145,7 +145,7 @@ func (t *fanout) plan(upto uint64) {
 	t.each(t.after, t.head, func(e *Event) bool {
 		switch e.Kind {
 		case Join:
-			joins++
+			joins += uint64(len(e.Joiners()))
 		case Leave, Kick, Ban:
 			leaves++
 		}
@@ -153,7 +153,7 @@ func (t *fanout) plan(upto uint64) {
 		all = all || t.state.concernsAll(e)
 		t.addAffected(e)
 		t.deleted = append(t.deleted, t.deletedBy(e)...)
-		if len(t.withdrawn) >= fanoutEvents || len(t.deleted) >= fanoutEvents {
+		if max(len(t.withdrawn), len(t.deleted), int(joins)) >= fanoutEvents {
 			t.head = e.Seq
 		}
 		return e.Seq < t.head
@@ -190,10 +190,13 @@ func (t *fanout) plan(upto uint64) {
 // laterChanges returns an upper bound of the joins and leaves after t.head.
 func (t *fanout) laterChanges() uint64 {
 	later := t.state.Head - min(t.head, t.state.Head)
-	if t.derived && later > 0 {
+	if later == 0 {
+		return 0
+	}
+	if t.derived {
 		later = min(later, t.state.Uncounted-(t.head-t.counted(t.head)))
 	}
-	return later
+	return later + lastMerged(t, t.id, t.state.Head).extra - lastMerged(t, t.id, t.head).extra
 }
 
 // page adds one page of the users with t.minRole to the recipients. It returns the page's last

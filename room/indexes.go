@@ -100,6 +100,11 @@ func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 		m.write(s, id, &e)
 		return
 	}
+	if e.Detail.Merged() {
+		e.unlist(by.Detail.Subject)
+		m.write(s, id, &e)
+		return
+	}
 	if e.Kind == React {
 		m.unreact(s, id, &e)
 	}

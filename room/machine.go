@@ -190,7 +190,7 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	m.markConsumers(s, room, c.Consumers)
 	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: updatesInboxes, Owed: m.markBacklog(s, room, Webhooks, c.Owed), Consumers: c.Consumers, PreviousTS: previousTS})
 	if c.Kind == Join && c.Options&Derived != 0 {
-		m.keepDefaultLevel(s, room, c)
+		m.keepDefaultLevel(s, room, c, uint32(1+len(out.Others)))
 	}
 	if c.Kind == Mark && c.Detail.Key == MarkHidden {
 		m.readHiddenReplies(s, room, c)
@@ -263,12 +263,10 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 		m.indexInboxState(s, id, &out.Event)
 		return
 	}
-	m.key = appendReceiptKey(m.key[:0], id, out.Event.User, out.Event.ClientMsgID)
-	m.value = out.Receipt.append(m.value[:0])
-	room.imports.add(m.key)
-	s.Set(m.key, m.value)
-	m.recent += room.recent.add(recentKey(out.Event.User, out.Event.ClientMsgID), m.recent < maxRecentTotal)
-
+	m.storeReceipt(s, room, out.Event.User, out)
+	if out.Event.Detail.Merged() {
+		m.storeMerged(s, room, out)
+	}
 	if out.Person.User != "" {
 		m.storeMember(s, room, out.Person)
 		m.dropMemberMetadata(s, room, out.Event.Kind, out.Person.User)
@@ -280,6 +278,15 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 		indexMLS(s, room, &out.Event)
 	}
 	m.indexFollowers(s, room, &out.Event)
+}
+
+// storeReceipt stores a user's deduplication record of a new event.
+func (m *Machine) storeReceipt(s Store, room *cached, user string, out *Outcome) {
+	m.key = appendReceiptKey(m.key[:0], room.id, user, out.Event.ClientMsgID)
+	m.value = out.Receipt.append(m.value[:0])
+	room.imports.add(m.key)
+	s.Set(m.key, m.value)
+	m.recent += room.recent.add(recentKey(user, out.Event.ClientMsgID), m.recent < maxRecentTotal)
 }
 
 // storeMember stores a user's membership state.

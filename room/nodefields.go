@@ -15,13 +15,14 @@ func (d *Detail) appendNodeFields(dst []byte) []byte {
 	return dst
 }
 
-// WithoutNodeFields returns d without ImportedAt and FileTags, or nil if it has no other field. d may be nil.
+// WithoutNodeFields returns d without ImportedAt, FileTags and Erased, or nil if it has no other field.
+// d may be nil.
 func (d *Detail) WithoutNodeFields() *Detail {
-	if d == nil || d.ImportedAt == 0 && d.FileTags == "" {
+	if d == nil || d.ImportedAt == 0 && d.FileTags+d.Erased == "" {
 		return d
 	}
 	rest := *d
-	rest.ImportedAt, rest.FileTags = 0, ""
+	rest.ImportedAt, rest.FileTags, rest.Erased = 0, "", ""
 	return rest.orNil()
 }
 

@@ -54,8 +54,9 @@ func (e *Event) setsDefaultLevel() bool {
 }
 
 // keepDefaultLevel sets SettingNotify when a join would otherwise change the room's default level.
-func (m *Machine) keepDefaultLevel(s Store, room *cached, join *Command) {
-	if room.state.Members == KeptMembers+1 && room.state.listedInInboxes() && !join.Detail.Imported() && !Has(s, room.id, SettingNotify) {
+func (m *Machine) keepDefaultLevel(s Store, room *cached, join *Command, added uint32) {
+	outgrown := room.state.Members > KeptMembers && room.state.Members <= KeptMembers+added
+	if outgrown && room.state.listedInInboxes() && !join.Detail.Imported() && !Has(s, room.id, SettingNotify) {
 		m.commit(s, room, &Command{
 			ID: room.id, User: systemUser, ClientMsgID: "notify-" + room.state.MsgID(), Kind: Set, Rank: Owner, Content: NotifyAll,
 			Detail: &Detail{Key: SettingNotify}, Options: Derived,

@@ -66,7 +66,7 @@ func (s *State) recall(me *actor) *Refusal {
 func (d *Detail) deletes(by Kind, e *Event, f *Fold) bool {
 	switch {
 	case d.Undo:
-		return e.Kind == React && e.User == d.Subject
+		return e.Kind == React && e.User == d.Subject || e.Detail.lists(d.Subject)
 	case d.Key != "":
 		isSetting := e.Kind == Set && e.Detail.Visibility == 0 && !e.Archives()
 		hasText := e.Content+e.Removed != ""

@@ -18,7 +18,11 @@ func (t *fanout) addAffected(e *Event) {
 		return
 	case e.Kind == Recall && !d.erases(), e.Kind == Expire:
 		t.withdrawMentions(e)
-	case e.Kind == Join || e.Kind == Leave || e.Kind == Create:
+	case e.Kind == Join:
+		for _, user := range e.Joiners() {
+			t.names[user] = true
+		}
+	case e.Kind == Leave || e.Kind == Create:
 		t.names[e.User] = true
 	}
 	if d.Subject != "" {

@@ -131,7 +131,7 @@ func TestDamagedStorePanics(t *testing.T) {
 		"state, version 0":         {map[string][]byte{string(appendKey(nil, tableState, id)): append([]byte{0}, room.Append(nil)[1:]...)}, send},
 		"state, cut":               {map[string][]byte{string(appendKey(nil, tableState, id)): room.Append(nil)[:9]}, send},
 		"state, no events":         {map[string][]byte{string(appendKey(nil, tableState, id)): state(func(s *State) { s.Head, s.Members = 0, 0 })}, send},
-		"state, too many members":  {map[string][]byte{string(appendKey(nil, tableState, id)): state(func(s *State) { s.Members = 4 })}, send},
+		"state, too many members":  {map[string][]byte{string(appendKey(nil, tableState, id)): state(func(s *State) { s.Members = uint32(s.Head)*MergedUsers + 1 })}, send},
 		"state, no such access":    {map[string][]byte{string(appendKey(nil, tableState, id)): state(func(s *State) { s.Access = Inbox + 1 })}, send},
 		"state, before 1970":       {map[string][]byte{string(appendKey(nil, tableState, id)): state(func(s *State) { s.TS = -1 })}, send},
 		"state, after all time":    {map[string][]byte{string(appendKey(nil, tableState, id)): state(func(s *State) { s.TS = maxTS + 1 })}, send},

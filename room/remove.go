@@ -11,7 +11,7 @@ import (
 // events has no other data left.
 var roomTables = []byte{
 	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tableDeviceSlot, tableNewest, tableInboxBacklog, tableWebhookBacklog, tableBacklog, tableStream, tableCall,
-	tableGroupCall,
+	tableGroupCall, tableMerged,
 	tableRecord, tableMemberMetadata, tableFollower, tableThreadUser, tableReply, tableThreadState, tableThreadList, tableThreadCounts, tableMLS, tableRevoked, tableEvent,
 }
 

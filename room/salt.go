@@ -92,10 +92,11 @@ func (e *Event) markRemoved(id ID) {
 	}
 }
 
-// Redact removes from e the values that could confirm a guess of its text. Readers get events only
-// in this form, which cannot be verified or replayed.
+// Redact removes from e the values that could confirm a guess of its text, and the erased users of a
+// merged join. Readers get events only in this form, which cannot be verified or replayed.
 func (e *Event) Redact() {
 	e.Salt = ""
+	e.omitErased()
 	if e.Removed == "" {
 		return
 	}

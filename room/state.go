@@ -27,6 +27,8 @@ type Event struct {
 	Removed string
 	// Salt is that of the command, or one zero byte once the content is deleted. Readers do not get it.
 	Salt string
+	// Order, if not 0, replaces TS in the event's position for webhooks. Only [Sequenced] sets it.
+	Order int64
 }
 
 // command reconstructs the command that created e, for replay.
@@ -45,6 +47,8 @@ type Ack struct {
 	// Duplicate is true if the command had already taken effect. The other fields then describe the
 	// earlier event.
 	Duplicate bool
+	// Skipped has the positions in Detail.Users of those whom the ack does not cover, one byte each.
+	Skipped string
 }
 
 // Receipt is the deduplication record of a command. It is kept for the life of the room.
@@ -112,6 +116,8 @@ type Outcome struct {
 	Event   Event
 	Receipt Receipt
 	Person  Person
+	// Others are the members whom a merged Join adds after Person. Each has the same Receipt.
+	Others []Person
 }
 
 // maxImportDisorder is how far imported events may be out of order, in milliseconds. Events that
@@ -133,6 +139,14 @@ func (s State) Apply(c Command, now int64, f Facts) (State, Outcome) {
 
 // apply is Apply of a well-formed command.
 func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
+	if c.Detail.Merged() && !c.replay {
+		return s.applyMerged(*c, now, f)
+	}
+	return s.applyEvent(c, now, f)
+}
+
+// applyEvent applies a command that creates its event as a whole, or none.
+func (s State) applyEvent(c *Command, now int64, f Facts) (State, Outcome) {
 	if c.Kind.isInboxState() && !c.replay {
 		var unchanged Outcome
 		if c, unchanged = s.inboxCommand(c, now, f); c == nil {
@@ -168,6 +182,10 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	if refusal == nil && (s.Encrypted || c.Detail.mls() != nil) {
 		refusal = s.checkEncrypted(c, f)
 	}
+	var others []Person
+	if refusal == nil && c.Detail.Merged() {
+		others, refusal = s.admitOthers(*c, f)
+	}
 	if refusal != nil {
 		return before, Outcome{Refusal: refusal}
 	}
@@ -184,6 +202,9 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	receipt := Receipt{Seq: s.Head, MsgID: newMsgID(s.TS, s.Digest), Payload: payload}
 	if c.Options&Rewritten != 0 {
 		receipt.Payload = anyPayload
+	} else if c.Detail.Merged() { // each user's retry is a separate join
+		own := c.JoinOf(c.User)
+		receipt.Payload = own.payload()
 	}
 	ack := receipt.ack(s.Epoch, false)
 	return s, Outcome{
@@ -195,6 +216,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 		},
 		Receipt: receipt,
 		Person:  person,
+		Others:  others,
 	}
 }
 
@@ -237,7 +259,7 @@ func (s State) Check() error {
 		return fmt.Errorf("room: time %d is out of range", s.TS)
 	case s.Cut > s.Head:
 		return fmt.Errorf("room: truncated at %d, after its last event %d", s.Cut, s.Head)
-	case uint64(s.Members) > s.Head, s.Uncounted > s.Head:
+	case uint64(s.Members-min(1, s.Members))/MergedUsers >= s.Head, s.Uncounted > s.Head:
 		return fmt.Errorf("room: invalid counts: %d members and %d uncounted events at head %d", s.Members, s.Uncounted, s.Head)
 	}
 	return nil

@@ -164,7 +164,11 @@ func (s *Summary) append(t *fanout, e *Event) bool {
 			s.last, s.lastAlerts = t.previewOf(e), e.alerts()
 		}
 		s.active = true
-	case Join, Leave, Invite, Kick, Ban, Appoint:
+	case Join:
+		for _, user := range e.Joiners() {
+			delete(s.members, user)
+		}
+	case Leave, Invite, Kick, Ban, Appoint:
 		delete(s.members, cmp.Or(cmp.Or(e.Detail, &Detail{}).Subject, e.User))
 	}
 	s.index(t, e)

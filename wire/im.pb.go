@@ -1673,7 +1673,13 @@ type Detail struct {
 	FileTags []byte `protobuf:"bytes,43,opt,name=file_tags,json=fileTags,proto3" json:"file_tags,omitempty"`
 	Mls      *Mls   `protobuf:"bytes,44,opt,name=mls,proto3" json:"mls,omitempty"`
 	// In a create event: the room is end-to-end encrypted.
-	Encrypted     bool `protobuf:"varint,45,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	Encrypted bool `protobuf:"varint,45,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	// In a join: up to 200 users whom a backend has added together. The first is
+	// the event's user. Readers do not get erased users.
+	Users []string `protobuf:"bytes,46,rep,name=users,proto3" json:"users,omitempty"`
+	// The positions of the erased users in users, one byte each. Only stores and
+	// backups have it.
+	Erased        []byte `protobuf:"bytes,47,opt,name=erased,proto3" json:"erased,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1881,6 +1887,20 @@ func (x *Detail) GetEncrypted() bool {
 		return x.Encrypted
 	}
 	return false
+}
+
+func (x *Detail) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *Detail) GetErased() []byte {
+	if x != nil {
+		return x.Erased
+	}
+	return nil
 }
 
 // Mls holds an end-to-end encrypted message, edit or commit (RFC 9420), and what
@@ -2966,8 +2986,11 @@ type Ack struct {
 	Epoch       uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	TsMs        int64                  `protobuf:"varint,5,opt,name=ts_ms,json=tsMs,proto3" json:"ts_ms,omitempty"`
 	// The event already existed. The other fields are those of the first Ack.
-	Duplicate     bool     `protobuf:"varint,6,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
-	Level         AckLevel `protobuf:"varint,7,opt,name=level,proto3,enum=starling.v1.AckLevel" json:"level,omitempty"`
+	Duplicate bool     `protobuf:"varint,6,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	Level     AckLevel `protobuf:"varint,7,opt,name=level,proto3,enum=starling.v1.AckLevel" json:"level,omitempty"`
+	// For a join with users: the positions of those whom the ack does not cover,
+	// one byte each. Send a separate join for each of them.
+	Skipped       []byte `protobuf:"bytes,8,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3049,6 +3072,13 @@ func (x *Ack) GetLevel() AckLevel {
 		return x.Level
 	}
 	return AckLevel_ACK_LEVEL_UNSPECIFIED
+}
+
+func (x *Ack) GetSkipped() []byte {
+	if x != nil {
+		return x.Skipped
+	}
+	return nil
 }
 
 // Event is one numbered entry of a room's history.
@@ -7023,7 +7053,7 @@ const file_im_proto_rawDesc = "" +
 	" \x03(\tR\aregions\x12\x14\n" +
 	"\x05quota\x18\v \x01(\tR\x05quota\x12\x16\n" +
 	"\x06reason\x18\f \x01(\tR\x06reason\x12!\n" +
-	"\foffline_site\x18< \x01(\tR\vofflineSite\"\xe6\x06\n" +
+	"\foffline_site\x18< \x01(\tR\vofflineSite\"\x94\a\n" +
 	"\x06Detail\x12\x1d\n" +
 	"\n" +
 	"target_seq\x18\x01 \x01(\x04R\ttargetSeq\x12\x19\n" +
@@ -7055,7 +7085,9 @@ const file_im_proto_rawDesc = "" +
 	"importedMs\x12\x1b\n" +
 	"\tfile_tags\x18+ \x01(\fR\bfileTags\x12\"\n" +
 	"\x03mls\x18, \x01(\v2\x10.starling.v1.MlsR\x03mls\x12\x1c\n" +
-	"\tencrypted\x18- \x01(\bR\tencrypted\"\x91\x02\n" +
+	"\tencrypted\x18- \x01(\bR\tencrypted\x12\x14\n" +
+	"\x05users\x18. \x03(\tR\x05users\x12\x16\n" +
+	"\x06erased\x18/ \x01(\fR\x06erased\"\x91\x02\n" +
 	"\x03Mls\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7154,7 +7186,7 @@ const file_im_proto_rawDesc = "" +
 	"\x06act_as\x18\x04 \x01(\tR\x05actAs\x12\x18\n" +
 	"\aattempt\x18\x05 \x01(\rR\aattempt\x12\x17\n" +
 	"\asent_ms\x18\x06 \x01(\x03R\x06sentMs\x12\x1c\n" +
-	"\tencrypted\x18\a \x01(\bR\tencrypted\"\xc8\x01\n" +
+	"\tencrypted\x18\a \x01(\bR\tencrypted\"\xe2\x01\n" +
 	"\x03Ack\x12\"\n" +
 	"\rclient_msg_id\x18\x01 \x01(\tR\vclientMsgId\x12\x15\n" +
 	"\x06msg_id\x18\x02 \x01(\tR\x05msgId\x12\x10\n" +
@@ -7162,7 +7194,8 @@ const file_im_proto_rawDesc = "" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x13\n" +
 	"\x05ts_ms\x18\x05 \x01(\x03R\x04tsMs\x12\x1c\n" +
 	"\tduplicate\x18\x06 \x01(\bR\tduplicate\x12+\n" +
-	"\x05level\x18\a \x01(\x0e2\x15.starling.v1.AckLevelR\x05level\"\x88\x03\n" +
+	"\x05level\x18\a \x01(\x0e2\x15.starling.v1.AckLevelR\x05level\x12\x18\n" +
+	"\askipped\x18\b \x01(\fR\askipped\"\x88\x03\n" +
 	"\x05Event\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12%\n" +

@@ -40,7 +40,7 @@ func detailOf(d *room.Detail) *Detail {
 		TargetSeq: d.Target, UptoSeq: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: Role(d.Role),
 		UntilMs: int64(d.Until), Key: d.Key, Undo: d.Undo, Silent: d.Silent, TtlS: uint32(d.TTL), SentMs: int64(d.Sent),
 		Metadata: d.Metadata, Attachments: d.Attachments, ImportedMs: int64(d.ImportedAt), FileTags: []byte(d.FileTags),
-		Encrypted: d.Encrypted, Mls: mlsOf(d.MLS),
+		Encrypted: d.Encrypted, Mls: mlsOf(d.MLS), Users: d.Users, Erased: []byte(d.Erased),
 	}
 	out.Visibility = Visibility(d.Visibility)
 	if f := d.Forward; f != nil {
@@ -69,6 +69,7 @@ func (d *Detail) Room() *room.Detail {
 		Stream: d.Stream.Room(), Metadata: d.Metadata, Attachments: d.Attachments, Forward: d.Forward.source(),
 		AlsoInRoom: d.AlsoInRoom, ThreadState: d.ThreadState.Known(), ThreadCounts: d.threadCounts(),
 		ImportedAt: uint64(d.ImportedMs), FileTags: string(d.FileTags), Encrypted: d.Encrypted, MLS: d.Mls.room(),
+		Users: d.Users, Erased: string(d.Erased),
 	}
 }
 

@@ -281,7 +281,8 @@ type RoomServiceClient interface {
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// Adds a user to a room. No invitation is needed.
 	AddMember(context.Context, *AddMemberRequest) (*Ack, error)
-	// Adds several users to a room. Each user has a separate result.
+	// Adds several users to a room. Each user has a separate result. More than
+	// 10 users share one event, and so one seq.
 	AddMembers(context.Context, *AddMembersRequest) (*AddMembersResponse, error)
 	// Invites a user to join a room.
 	InviteMember(context.Context, *InviteMemberRequest) (*Ack, error)
@@ -561,7 +562,8 @@ type RoomServiceHandler interface {
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
 	// Adds a user to a room. No invitation is needed.
 	AddMember(context.Context, *AddMemberRequest) (*Ack, error)
-	// Adds several users to a room. Each user has a separate result.
+	// Adds several users to a room. Each user has a separate result. More than
+	// 10 users share one event, and so one seq.
 	AddMembers(context.Context, *AddMembersRequest) (*AddMembersResponse, error)
 	// Invites a user to join a room.
 	InviteMember(context.Context, *InviteMemberRequest) (*Ack, error)

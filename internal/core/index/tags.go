@@ -90,6 +90,7 @@ func addUserTags(r room.Reader, id room.ID, e *room.Event, add func(Tag)) {
 	}
 	addUsers(d.Subject)
 	addUsers(d.Mentions...)
+	addUsers(d.Users...)
 	if d.Forward != nil {
 		addUsers(d.Forward.User)
 	}

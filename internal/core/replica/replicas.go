@@ -147,7 +147,10 @@ func ackOf(result any, err error) (*wire.Ack, error) {
 		return nil, e
 	}
 	ack := &res.Ack
-	return &wire.Ack{MsgId: ack.MsgID, Seq: ack.Seq, Epoch: ack.Epoch, TsMs: ack.TS, Duplicate: ack.Duplicate}, nil
+	return &wire.Ack{
+		MsgId: ack.MsgID, Seq: ack.Seq, Epoch: ack.Epoch, TsMs: ack.TS, Duplicate: ack.Duplicate,
+		Skipped: []byte(ack.Skipped),
+	}, nil
 }
 
 // departures holds a channel for each replica whose removal is awaited.

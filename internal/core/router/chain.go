@@ -92,7 +92,14 @@ func (ch *chain) submit(key roomSender, from source, c room.Command, generation 
 			return
 		}
 	}
-	ch.send(c, generation, done)
+	ch.sendOf(from)(c, generation, done)
+}
+
+func (ch *chain) sendOf(from source) SendFunc {
+	if from.send != nil {
+		return from.send
+	}
+	return ch.send
 }
 
 func isRetryable(err error) bool { return err != nil && wire.AsError(err).Retryable }
@@ -204,7 +211,7 @@ func (ch *chain) proceedLocked(qc *queuedCommand) {
 	if qc.err != nil {
 		qc.done(nil, qc.err)
 	} else {
-		ch.send(qc.command, generation, qc.done)
+		ch.sendOf(qc.source)(qc.command, generation, qc.done)
 	}
 	ch.mu.Lock()
 	ch.removeLocked(qc)

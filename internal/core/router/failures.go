@@ -21,6 +21,8 @@ const failureRetention = time.Second
 type source struct {
 	origin  origin.Origin
 	pending bool
+	// send, if not nil, takes the command after the last step, in place of chain.send.
+	send SendFunc
 }
 
 // A failureScope is a set of commands within a sendQueue.

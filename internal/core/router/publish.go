@@ -61,8 +61,8 @@ func (rt *Router) publish(c room.Command, generation uint64, isPending bool, don
 	}
 	// Copy the fields so that the callback does not move c to the heap.
 	key, user, clientMsgID, counts := senderOf(&c), c.User, c.ClientMsgID, c.Kind != room.Create && !imported
-	from := source{origin.Of(c.Caller), isPending}
-	rt.chain.submit(key, from, c, generation, func(ack *wire.Ack, err error) {
+	from := source{origin: origin.Of(c.Caller), pending: isPending}
+	report := func(ack *wire.Ack, err error) {
 		if ack != nil {
 			ack.ClientMsgId = clientMsgID
 			if counts && !ack.Duplicate {
@@ -72,5 +72,10 @@ func (rt *Router) publish(c room.Command, generation uint64, isPending bool, don
 			}
 		}
 		rt.chain.report(key, from, done, ack, err)
-	})
+	}
+	if c.Detail.Merged() {
+		rt.submitMerged(key, from, c, generation, report)
+	} else {
+		rt.chain.submit(key, from, c, generation, report)
+	}
 }

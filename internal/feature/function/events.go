@@ -43,10 +43,16 @@ func (s *Service) step(ctx context.Context, r ledRoom, f *deploy.Function, after
 			if err != nil {
 				return
 			}
-			if t, ok := v.triggerOf(f, e); ok {
-				triggers = append(triggers, t.at)
+			runs := v.sequenced(e)
+			for i, run := range runs {
+				if t, ok := v.triggerOf(f, run); ok {
+					t.at.Left = len(runs) - 1 - i
+					triggers = append(triggers, t.at)
+				}
 			}
-			last = e.Seq
+			if last = e.Seq; len(triggers) >= stepEvents {
+				return
+			}
 		}
 	})
 	if err != nil || last == after {
@@ -74,7 +80,7 @@ func (s *Service) step(ctx context.Context, r ledRoom, f *deploy.Function, after
 	if handled != (journal.Cursor{}) {
 		l.handled = handled
 	}
-	result.done = max(result.done, l.handled.Seq)
+	result.done = max(result.done, l.handled.Done())
 	return result
 }
 
@@ -103,7 +109,7 @@ func (l *lane) runEvents(ctx context.Context, f *deploy.Function, triggers []jou
 		case l.attempts < l.allowedAttempts():
 			return step{done: at.Seq - 1, pause: time.Duration(l.attempts) * attemptDelay}
 		default:
-			if err := l.setEventAside(f, at, failure); err != nil {
+			if err := l.setTriggerAside(f, t, failure); err != nil {
 				return step{done: at.Seq - 1, err: err}
 			}
 		}

@@ -140,6 +140,9 @@ func (s *Service) failuresIn(ctx context.Context, id room.ID, a peerop.FunctionF
 				Function: f.Name, Version: r.Version, Trigger: r.Export, Room: id.Room, Seq: r.First, LastSeq: r.Last, Time: time.UnixMilli(r.TS).UTC(),
 				Error: fmt.Sprintf("(the events up to %d failed; only the log has their errors)", r.Last),
 			}
+			if r.OfJoins() {
+				row.Error = "(the joins of some of the event's users failed; only the log has their errors)"
+			}
 			if (a.Name == "" || a.Name == f.Name) && compareFailures(row, a.After) > 0 {
 				rows = append(rows, row)
 			}

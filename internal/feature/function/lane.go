@@ -120,7 +120,7 @@ func (l *lane) commit(ctx context.Context) error {
 		l.begin()
 		return nil
 	}
-	if l.change.Cursor == (journal.Cursor{}) && l.handled.Seq > l.state.Cursor.Seq && l.handled.TS >= l.state.Cursor.TS {
+	if l.change.Cursor == (journal.Cursor{}) && l.handled.After(l.state.Cursor) && l.handled.TS >= l.state.Cursor.TS {
 		l.change.Cursor = l.handled // earlier events must not run again on the new state
 	}
 	sends := l.change.Send

@@ -129,6 +129,9 @@ func (p *replaying) replayRange(ctx context.Context, whole journal.Range) error 
 		p.skipped = true
 		return nil
 	}
+	if whole.OfJoins() {
+		return p.replayJoins(ctx, whole)
+	}
 	next, last := cmp.Or(p.only, whole.First), cmp.Or(p.only, whole.Last)
 	p.ranges = p.ranges.Without(whole).With(whole.Part(whole.First, next-1))
 	defer func() { p.ranges = p.ranges.With(whole.Part(next, whole.Last)) }()
@@ -156,6 +159,33 @@ func (p *replaying) replayRange(ctx context.Context, whole journal.Range) error 
 			next = at.Seq + 1
 		}
 		next = upto + 1
+	}
+	return nil
+}
+
+// replayJoins leaves in a range the runs of a merged join that fail again or are not reached.
+func (p *replaying) replayJoins(ctx context.Context, whole journal.Range) error {
+	rest := whole
+	defer func() {
+		if p.ranges = p.ranges.Without(whole); rest.OfJoins() {
+			p.ranges = p.ranges.With(rest)
+		}
+	}()
+	for left := room.MergedUsers - 1; left >= 0; left-- {
+		if !whole.Joins.Has(left) {
+			continue
+		}
+		if p.stepEnds() {
+			return nil
+		}
+		switch again, err := p.attempt(ctx, journal.Cursor{Seq: whole.First, TS: whole.Since, Left: left}); {
+		case err != nil:
+			return err
+		case again != nil:
+			rest = p.failedRange(p.function, again, rest)
+		default:
+			rest.Joins.Remove(left)
+		}
 	}
 	return nil
 }

@@ -26,7 +26,28 @@ func (l *lane) continuesSeries() bool {
 	return isCurrent && slices.ContainsFunc(l.ranges, func(r journal.Range) bool { return r.Last == l.series.last })
 }
 
-// setEventAside records a failed event. At the limit it returns an error, so that the room's events wait.
+// setTriggerAside records a failed run. At the limit it returns an error, so that the room's events wait.
+// The failed runs of a merged join share a range, so that a replay does not repeat the others.
+func (l *lane) setTriggerAside(f *deploy.Function, t trigger, failure *guestError) error {
+	at := t.at
+	if !t.merged {
+		return l.setEventAside(f, at, failure)
+	}
+	old := journal.Range{First: at.Seq, Last: at.Seq, Since: at.TS, Until: at.TS}
+	i := slices.IndexFunc(l.ranges, func(r journal.Range) bool { return r.First == at.Seq && r.Since == at.TS })
+	if i >= 0 {
+		old = l.ranges[i]
+	} else if len(l.ranges) >= journal.MaxRanges {
+		return errTooManyRanges(f)
+	}
+	r := l.failedRange(f, failure, old)
+	r.Joins.Add(at.Left)
+	l.ranges, l.series = l.ranges.Without(old).With(r), series{}
+	l.noteSetAside(f, at, failure)
+	return nil
+}
+
+// setEventAside is setTriggerAside for an event with one run.
 func (l *lane) setEventAside(f *deploy.Function, at journal.Cursor, failure *guestError) error {
 	r := l.failedRange(f, failure, journal.Range{First: at.Seq, Last: at.Seq, Since: at.TS, Until: at.TS})
 	switch {
@@ -43,11 +64,15 @@ func (l *lane) setEventAside(f *deploy.Function, at journal.Cursor, failure *gue
 	default:
 		l.ranges, l.series = l.ranges.With(r), series{at.Seq, l.room.lease}
 	}
+	l.noteSetAside(f, at, failure)
+	return nil
+}
+
+func (l *lane) noteSetAside(f *deploy.Function, at journal.Cursor, failure *guestError) {
 	l.setAside = true
 	l.s.stats.setAside.Add(1)
 	l.s.logs.Add(l.room.id.App, logEntry(l.s, f.Name, f.Version, failure.export, l.room.id.Room, "error",
 		fmt.Sprintf("event %d is set aside after %d failed runs", at.Seq, l.attempts)))
-	return nil
 }
 
 func errTooManyRanges(f *deploy.Function) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
@@ -120,13 +121,14 @@ type trigger struct {
 	reader        string // see run.reader
 	hops          int
 	ttl           uint64
+	merged        bool // it is one user's part of a merged join
 	// event and message are the inputs of onEvent and onMessage, if they run.
 	event, message *message
 }
 
 // triggerOf returns what an event means to a function, or false if it does not concern it.
 func (v view) triggerOf(f *deploy.Function, e room.Event) (trigger, bool) {
-	if v.state.Encrypted {
+	if v.state.Encrypted || e.IsErasedJoin() {
 		return trigger{}, false
 	}
 	d, epoch := detailOf(&e), room.Epoch(v.store, v.id)
@@ -156,6 +158,7 @@ func (v view) triggerOf(f *deploy.Function, e room.Event) (trigger, bool) {
 	}
 	if f.Has(admin.ExportOnEvent) {
 		t.event = new(messageOf(v.id, epoch, e))
+		t.event.TS = e.PositionTS()
 	}
 	if f.Has(admin.ExportOnMessage) && isMessage(e.Kind, e.Detail) && e.Removed == "" {
 		messages := []room.Event{e}
@@ -169,12 +172,20 @@ func (v view) triggerOf(f *deploy.Function, e room.Event) (trigger, bool) {
 	return t, t.hops < maxHops && (t.event != nil || t.message != nil)
 }
 
+// sequenced returns the events that functions get for a stored one.
+func (v view) sequenced(e room.Event) []room.Event {
+	return room.Sequenced(v.store, replica.DecodeEvent, v.id, []room.Event{e}, 1)
+}
+
 // triggerAt reads an event again. due is false if it no longer concerns the function.
 func (l *lane) triggerAt(f *deploy.Function, at journal.Cursor) (t trigger, due bool, err error) {
 	var found bool
 	err = l.s.read(l.room, func(v view) {
 		found = v.state.Head > 0
-		t, due = v.triggerOf(f, v.stored(at.Seq))
+		if runs := v.sequenced(v.stored(at.Seq)); at.Left < len(runs) {
+			t, due = v.triggerOf(f, runs[len(runs)-1-at.Left])
+			t.at.Left, t.merged = at.Left, len(runs) > 1
+		}
 	})
 	if err == nil && !found {
 		err = errElsewhere(l.room)

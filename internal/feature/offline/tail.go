@@ -137,7 +137,9 @@ func (t *tail) withdraw(e room.Event) bool {
 	case room.Leave, room.Kick, room.Ban:
 		t.dropMetadata(cmp.Or(d.Subject, e.User))
 		t.doubt(cmp.Or(d.Subject, e.User))
-	case room.Join, room.Invite, room.Mute, room.Appoint:
+	case room.Join:
+		t.doubt(e.Joiners()...)
+	case room.Invite, room.Mute, room.Appoint:
 		t.doubt(cmp.Or(d.Subject, e.User))
 	case room.Describe:
 		t.dropMetadata(cmp.Or(d.Subject, e.User))

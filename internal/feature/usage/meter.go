@@ -130,6 +130,9 @@ func (m *Meter) CountFanOut(id room.ID, event []byte, clients int) {
 	if m.quota(id.App).Egress == 0 {
 		return
 	}
+	if wire.EventMerged(event) { // a backend has caused it, not its first user
+		return
+	}
 	if e, err := wire.DecodeEvent(event); err == nil && id.Room != room.InboxID(e.User) { // others cause an inbox's events
 		m.account(id.App).shares.add(e.User, userUse{authored: clients * (len(event) + framingBytes)})
 	}

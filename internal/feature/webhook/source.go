@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -53,10 +54,11 @@ func (s source) Events(group uint32, id room.ID, after uint64, limit, maxBytes i
 		for _, b := range room.Read(r, id, after, limit, maxBytes) {
 			e, err := dec.Decode(b)
 			if decodeErr = cmp.Or(err, dec.Err()); decodeErr != nil {
-				return
+				break
 			}
 			events = append(events, e)
 		}
+		events = room.Sequenced(r, replica.DecodeEvent, id, events, limit)
 	})
 	if len(events) > 0 { // the events before an unreadable one can be delivered
 		return events, epoch, nil

@@ -3063,7 +3063,10 @@ type Message struct {
 	// The message is in a thread whose root is hidden from the reader.
 	RootUnavailable bool `protobuf:"varint,50,opt,name=root_unavailable,json=rootUnavailable,proto3" json:"root_unavailable,omitempty"`
 	// With thread: the reply is also a message of the room's timeline.
-	AlsoInRoom    bool `protobuf:"varint,40,opt,name=also_in_room,json=alsoInRoom,proto3" json:"also_in_room,omitempty"`
+	AlsoInRoom bool `protobuf:"varint,40,opt,name=also_in_room,json=alsoInRoom,proto3" json:"also_in_room,omitempty"`
+	// In a join: all users whom one call has added, if the room has stored them
+	// as one event. The first is user. Erased users are left out.
+	Users         []string `protobuf:"bytes,41,rep,name=users,proto3" json:"users,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3327,6 +3330,13 @@ func (x *Message) GetAlsoInRoom() bool {
 		return x.AlsoInRoom
 	}
 	return false
+}
+
+func (x *Message) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
 }
 
 // StreamInfo is the stored state of a streamed message.
@@ -13707,7 +13717,7 @@ const file_api_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\v2\x18.starling.api.v1.MessageR\bmessages\x12(\n" +
 	"\x10older_page_token\x18\x02 \x01(\tR\x0eolderPageToken\x12(\n" +
 	"\x10newer_page_token\x18\x03 \x01(\tR\x0enewerPageToken\x12\x14\n" +
-	"\x05stale\x18< \x01(\bR\x05stale\"\xfe\b\n" +
+	"\x05stale\x18< \x01(\bR\x05stale\"\x94\t\n" +
 	"\aMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1d\n" +
@@ -13745,7 +13755,8 @@ const file_api_proto_rawDesc = "" +
 	"\aforward\x18\x1f \x01(\v2\x18.starling.api.v1.ForwardR\aforward\x12)\n" +
 	"\x10root_unavailable\x182 \x01(\bR\x0frootUnavailable\x12 \n" +
 	"\falso_in_room\x18( \x01(\bR\n" +
-	"alsoInRoom\"\xd4\x01\n" +
+	"alsoInRoom\x12\x14\n" +
+	"\x05users\x18) \x03(\tR\x05users\"\xd4\x01\n" +
 	"\n" +
 	"StreamInfo\x122\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\x12\x18\n" +

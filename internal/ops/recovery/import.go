@@ -107,6 +107,8 @@ func (s *Service) requireRecentLevels(events []room.Event) error {
 	switch {
 	case slices.ContainsFunc(events, func(e room.Event) bool { return e.Unsent() }):
 		return s.cfg.Cluster.Require(directory.LevelRelease08, "restoring refused scheduled messages")
+	case slices.ContainsFunc(events, func(e room.Event) bool { return e.Detail.Merged() }):
+		return s.cfg.Cluster.Require(directory.LevelRelease08, "restoring joins of several users")
 	case slices.ContainsFunc(events, needsLevel7):
 		return s.cfg.Cluster.Require(directory.LevelRelease07, "restoring rooms of that level")
 	}

@@ -49,6 +49,8 @@ export interface Detail {
   threadState?: Pick<Thread, 'room' | 'thread' | 'read'>
   /** In a join that a server token sends with `actAs`: overrides the group's setting `history_visibility`. */
   historyVisibility?: 'all' | 'joined'
+  /** In a join: all users whom a backend has added together. The first is `user`. It is ignored in a send. */
+  users?: readonly string[]
 }
 
 /** A JSON object of at most 4 KiB. Other users write it, so check its values before you use them. */
@@ -257,7 +259,7 @@ function detailOf(d: WireDetail): Omit<Detail, 'threadState'> {
     mentions: set(d.mentions?.users, !!d.mentions?.users.length), everyone: roles.of(d.mentions?.everyone ?? 0), here: d.mentions?.here,
     silent: d.silent, ttl: d.ttlS, subject: d.subject, role: roles.of(d.role), until: set(new Date(Number(d.untilMs)), d.untilMs !== 0n),
     key: d.key, undo: d.undo, stream: d.stream && streamOf(d.stream), metadata: parse(d.metadata), attachments: parse(d.attachments),
-    historyVisibility: historyVisibilities[d.visibility],
+    historyVisibility: historyVisibilities[d.visibility], users: set(d.users, !!d.users.length),
     forward: d.forward && { room: d.forward.room, seq: Number(d.forward.seq), ...(d.forward.user && { user: d.forward.user, time: new Date(Number(d.forward.tsMs)) }) },
   }
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value))

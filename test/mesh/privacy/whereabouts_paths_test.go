@@ -31,7 +31,7 @@ var fieldsWithoutContent = strings.Fields(strings.Join([]string{
 	`Message.setting Message.reaction Message.reactions Message.stream`,
 	// Nodes set these, or they select what to read.
 	`Conversation.title Conversation.picture Glimpse.text Glimpse.preview Glimpse.origin
-	Detail.file_tags History.records`,
+	Detail.file_tags Detail.erased History.records`,
 	// Only a backend sets it, which EndStream does through this field.
 	`StreamInfo.data`,
 	// Ciphertext, credentials and padding. A Query's operations are checked one by one.

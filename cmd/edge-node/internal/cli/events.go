@@ -59,6 +59,7 @@ type exportedDetail struct {
 	AlsoInRoom  bool            `json:"also_in_room,omitempty"`
 	ThreadState *ExportedThread `json:"thread_state,omitempty"`
 	Visibility  string          `json:"visibility,omitempty"`
+	Users       []string        `json:"users,omitempty"`
 }
 
 // exportedForward is the JSON form of a forwarded message's source.
@@ -86,6 +87,7 @@ func exportDetail(d *client.Detail) *exportedDetail {
 		Mentions: d.Mentions, Here: d.Here, Silent: d.Silent, TTL: int64(d.TTL / time.Second),
 		Conversation: ExportConversation(d.Conversation), Stream: exportStream(d.Stream),
 		Metadata: d.Metadata, Attachments: d.Attachments, AlsoInRoom: d.AlsoInRoom, ThreadState: ExportThread(d.ThreadState),
+		Users: d.Users,
 	}
 	if f := d.Forward; f != nil {
 		is.Forward = &exportedForward{Room: f.Room, Seq: f.Seq, User: f.User}
@@ -202,6 +204,9 @@ func DescribeEvent(e client.Event, text string) string {
 	case client.KindAction:
 		return "* " + who + " " + text
 	case client.KindJoin:
+		if d := e.Detail; d != nil && len(d.Users) > 1 {
+			who += fmt.Sprintf(" and %d more", len(d.Users)-1)
+		}
 		return "* " + who + " joined" + inBrackets(text)
 	case client.KindLeave:
 		return "* " + who + " left" + inBrackets(text)

@@ -30,7 +30,7 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 				return after, wire.Errorf(wire.CodeInternal, "the history of room %q has a gap: received seq %d directly after seq %d", room, e.Seq, after)
 			}
 			after = e.Seq
-			if err := write(e); err != nil {
+			if err := writeSplit(e, write); err != nil {
 				return after, err
 			}
 		}
@@ -51,6 +51,23 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 			return after, wire.Errorf(wire.CodeInternal, "the history of room %q ends at seq %d, but its last seq is %d", room, after, head)
 		}
 	}
+}
+
+// writeSplit writes an event. A join of several users becomes one for each, all with the same seq.
+func writeSplit(e client.Event, write func(client.Event) error) error {
+	if e.Detail == nil || len(e.Detail.Users) == 0 {
+		return write(e)
+	}
+	all := e.Detail
+	if e.Detail = nil; all.Visibility != 0 {
+		e.Detail = &client.Detail{Visibility: all.Visibility}
+	}
+	for _, e.User = range all.Users {
+		if err := write(e); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func readPage(ctx context.Context, c *client.Client, room string, after uint64, options ...client.HistoryOption) (client.Page, error) {

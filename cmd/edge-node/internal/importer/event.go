@@ -30,6 +30,7 @@ type event struct {
 	idPrefix    string   // from which the planner derives ID, if the line has no client_msg_id
 	skip        string   // why the event cannot be imported; empty if it can
 	unknownKeys []string // with a prefix if nested
+	ofCluster   bool     // "edge-node export" has written the line
 	stream      string   // the state of a streamed message, or of one of its edits
 
 	number    uint64 // in the model of its room; 0 if the event does not change the model
@@ -50,8 +51,9 @@ func parseEvent(object jsonl.Object, opts Options) (*event, error) {
 	e.Kind = cmp.Or(parseName(f, "kind", kindName, client.ParseKind, kindNames), client.KindMessage)
 	e.Access = parseName(f, "access", f.Text("access"), client.ParseAccess, "open, members, group, channel or live")
 	gone := f.Bool("gone")
-	exported := f.Text("msg_id") != "" && detail.Has("sent_ms") // by "edge-node export", so the unit is known
-	f.Take("fold")                                              // the result of later events
+	e.ofCluster = f.Text("msg_id") != ""
+	exported := e.ofCluster && detail.Has("sent_ms") // by "edge-node export", so the unit is known
+	f.Take("fold")                                   // the result of later events
 	format := jsonl.TimeFormat{Zone: opts.Zone, Millis: exported}
 	millis := cmp.Or(detail.Time("sent_ms", format), f.Time("ts", format), f.Time("t", format))
 	e.parseDetail(detail, opts.Zone)
@@ -130,6 +132,8 @@ func (e *event) skipReason(gone bool) string {
 		return "skipped: the recall erases reactions or settings, which the export no longer contains"
 	case e.Kind == client.KindSet && e.Detail.Key == room.SettingHistory && e.Content != "" && e.Detail.Visibility == 0:
 		return "skipped: without detail.visibility, the setting history_visibility had no effect"
+	case e.Kind == client.KindJoin && e.ofCluster && e.ActAs == "":
+		return "skipped: all users of the join are erased"
 	case e.Kind == client.KindEdit && e.stream == client.StreamOpen.String():
 		return "skipped: the edit only restarts a streamed message or updates its status"
 	case gone && e.Kind > client.KindCreate && e.Kind != client.KindSet:

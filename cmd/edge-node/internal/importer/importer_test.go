@@ -283,3 +283,19 @@ func TestForeignExportsAreRecognized(t *testing.T) {
 		}
 	}
 }
+
+// Users who were added together share a seq, and an erased one has no join.
+func TestExportOfMergedJoin(t *testing.T) {
+	var f fakeCluster
+	f.importText(t, file(
+		`"kind":"create","access":"group","seq":1,"msg_id":"a"`,
+		`"kind":"join","user":"bob","seq":2,"msg_id":"b"`,
+		`"kind":"join","user":"cid","seq":2,"msg_id":"b"`,
+		`"kind":"join","user":"","seq":3,"msg_id":"c"`,
+		`"kind":"appoint","seq":4,"msg_id":"d","detail":{"subject":"erased","role":"admin"}`,
+		`"kind":"leave","user":"erased","seq":5,"msg_id":"e"`,
+	))
+	if f.stored[1].ActAs != "bob" || f.stored[2].ActAs != "cid" {
+		t.Errorf("got %+v", f.stored)
+	}
+}

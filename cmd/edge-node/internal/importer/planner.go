@@ -159,7 +159,8 @@ func (p *planner) plan(r *plannedRoom, e *event) (events []*event, err error) {
 	if duplicate {
 		return []*event{e}, nil // the room reports it as present
 	}
-	if first, taken := p.sources[digestOf(e.Room, e.sourceID)]; taken && e.sourceID != "0" {
+	mayRepeat := e.sourceID == "0" || e.ofCluster && e.Kind == client.KindJoin // of users who were added together
+	if first, taken := p.sources[digestOf(e.Room, e.sourceID)]; taken && !mayRepeat {
 		return nil, fmt.Errorf("seq %.60s of room %q is also on line %d: each seq must be unique in its room", e.sourceID, e.Room, first.line)
 	}
 	if r.latest.Sub(e.Detail.Sent) > maxDisorder {
@@ -259,6 +260,11 @@ func (p *planner) apply(r *plannedRoom, e *event) error {
 
 // changesNothing reports whether a rejection means that the room is already as the event describes.
 func (e *event) changesNothing(code string) bool {
+	needsMember := e.Kind == client.KindLeave || e.Kind == client.KindKick || e.Kind == client.KindAppoint
+	lacksMember := code == wire.CodeNotMember || code == wire.CodeConflict
+	if e.ofCluster && needsMember && lacksMember { // an export omits erased users from joins of several users
+		return true
+	}
 	switch code {
 	case wire.CodeTooOld: // a room does not remember a redundant event, so a repeated import sends it too late
 		return e.redundant

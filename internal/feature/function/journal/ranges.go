@@ -3,6 +3,8 @@ package journal
 import (
 	"cmp"
 	"slices"
+
+	"github.com/starling-im/starling/room"
 )
 
 // MaxRanges limits the ranges of failed events of one function in one room.
@@ -20,7 +22,24 @@ type Range struct {
 	Version uint32 `json:"version"`
 	Export  string `json:"export"`
 	TS      int64  `json:"ts"`
+	// Joins, if not empty, limits the range to these runs of one merged join.
+	Joins Joins `json:"joins,omitzero"`
 }
+
+// Joins is a bit set of Cursor.Left.
+type Joins [(room.MergedUsers + 31) / 32]uint32
+
+// Has reports whether the set has a run.
+func (j *Joins) Has(left int) bool { return j[left/32]&(1<<(left%32)) != 0 }
+
+// Add adds a run.
+func (j *Joins) Add(left int) { j[left/32] |= 1 << (left % 32) }
+
+// Remove removes a run.
+func (j *Joins) Remove(left int) { j[left/32] &^= 1 << (left % 32) }
+
+// OfJoins reports whether r refers to runs of a merged join.
+func (r Range) OfJoins() bool { return r.Joins != Joins{} }
 
 // Part returns r with other bounds.
 func (r Range) Part(first, last uint64) Range {
@@ -49,7 +68,7 @@ func (rs Ranges) Without(others ...Range) Ranges {
 
 // Joined adds a range, and makes it one with a range that ends just before it.
 func (rs Ranges) Joined(r Range) Ranges {
-	i := slices.IndexFunc(rs, func(before Range) bool { return before.Last+1 == r.First })
+	i := slices.IndexFunc(rs, func(before Range) bool { return before.Last+1 == r.First && !before.OfJoins() })
 	if i < 0 {
 		return rs.With(r)
 	}

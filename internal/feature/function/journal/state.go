@@ -43,11 +43,21 @@ type State struct {
 type Cursor struct {
 	Seq uint64 `json:"seq"`
 	TS  int64  `json:"ts"`
+	// Left counts the users who follow in a merged join, each of whom has a run.
+	Left int `json:"left,omitzero"`
+}
+
+// Done returns the last seq that has no run left.
+func (c Cursor) Done() uint64 { return c.Seq - uint64(min(c.Left, 1)) }
+
+// After reports whether c is further in the room than other, whatever their times.
+func (c Cursor) After(other Cursor) bool {
+	return c.Seq > other.Seq || c.Seq == other.Seq && c.Left < other.Left
 }
 
 // Covers reports whether an event is at or before the cursor. A room that was restored, or recovered
 // with loss, uses seqs again; those events are later than the cursor, so it does not cover them.
-func (c Cursor) Covers(event Cursor) bool { return event.Seq <= c.Seq && event.TS <= c.TS }
+func (c Cursor) Covers(event Cursor) bool { return !event.After(c) && event.TS <= c.TS }
 
 // Message is a message that a function sends. ID is its client_msg_id.
 type Message struct {

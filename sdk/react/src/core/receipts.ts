@@ -54,7 +54,7 @@ export class Receipts extends Store<typeof noReceipts> {
       this.#room.on('read', ({ user, seq }) => this.#onRead(user, seq)),
       this.#room.on('event', (event) => {
         if (event.kind === 'join' || event.kind === 'set') this.#refused = false
-        if (event.kind === 'join') this.#onJoin(event)
+        if (event.kind === 'join') for (const user of event.users ?? [event.user]) this.#onJoin(user, event)
       }),
       onEncryptionChange(this.#client, this.#room.name, this.#publishReceipts),
       this.#room.on('end', ({ code }) => {
@@ -104,7 +104,7 @@ export class Receipts extends Store<typeof noReceipts> {
     else this.#note([{ user, read_seq }])
   }
 
-  #onJoin({ user, seq, historyVisibility }: RoomEvent): void {
+  #onJoin(user: string, { seq, historyVisibility }: RoomEvent): void {
     const receipt = { user, read_seq: 0, joined: seq }
     this.#lastJoin = seq
     if (historyVisibility === 'joined' || this.#hidesHistory()) this.#guess({ ...receipt, floor_seq: seq })

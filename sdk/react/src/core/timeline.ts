@@ -291,7 +291,8 @@ export class Timeline extends Store<TimelineState> {
     this.#apply(event)
     this.#publish()
     // The history that is hidden from a new member has arrived without content, and would look deleted.
-    if (event.kind === 'join' && event.user === this.#client.user && this.#recent.some(({ removed }) => removed)) this.#load()
+    const joins = event.kind === 'join' && (event.users ?? [event.user]).includes(this.#client.user)
+    if (joins && this.#recent.some(({ removed }) => removed)) this.#load()
   }
 
   /** Appends an event if the window ends right before it, and notes which messages it changes. Repeating it does no harm. */

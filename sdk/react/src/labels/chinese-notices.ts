@@ -54,9 +54,10 @@ function describeSetting(key: string, value: string): string {
   return (Object.hasOwn(described, key) && described[key]) || '更改了一项设置'
 }
 
-/** Describes a ban, a mute, a change of role or a setting in Simplified Chinese. */
+/** Describes a ban, a mute, a change of role, a setting or a join of several users in Simplified Chinese. */
 export function describeChangeInChinese(event: RoomEvent, user: string, subject: string): string | undefined {
-  const { kind, undo, role = '', key = '', content, until, time } = event
+  const { kind, undo, role = '', key = '', content, until, time, users } = event
+  if (users) return `${user} 等 ${users.length} 人加入了`
   if (kind === 'ban') return `${user} ${undo ? '解封了' : '封禁了'} ${subject}`
   if (kind === 'appoint') return `${user} 将 ${subject} 设为${roles[role] ?? roles.member}`
   if (kind === 'set') return `${user} ${describeSetting(key, content)}`

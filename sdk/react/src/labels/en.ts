@@ -178,7 +178,7 @@ const baseLabels = {
   emojiSymbols: 'Symbols',
   emojiFlags: 'Flags',
   /**
-   * Like `notice`, for bans, mutes, roles and settings.
+   * Like `notice`, for bans, mutes, roles, settings and joins of several users.
    * @example { kind: 'ban' }, 'Alice', 'Bob'
    */
   change(event: RoomEvent, user: string, subject: string): string | undefined {

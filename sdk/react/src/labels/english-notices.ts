@@ -9,9 +9,10 @@ function describeSetting(key: string, value: string): string {
   return rareWords.state.describeRule?.(key, value) ?? 'changed a setting'
 }
 
-/** Describes a ban, a mute, a change of role or a setting in English. */
+/** Describes a ban, a mute, a change of role, a setting or a join of several users in English. */
 export function describeChange(event: RoomEvent, user: string, subject: string): string | undefined {
-  const { kind, undo, role = 'member', key = '', content, until, time } = event
+  const { kind, undo, role = 'member', key = '', content, until, time, users } = event
+  if (users) return `${user} and ${users.length - 1} more joined`
   if (kind === 'ban') return `${user} ${undo ? 'unbanned' : 'banned'} ${subject}`
   if (kind === 'appoint') return `${user} made ${subject} ${/^[ao]/.test(role) ? 'an' : 'a'} ${role}`
   if (kind === 'set') return `${user} ${describeSetting(key, content)}`

@@ -30,7 +30,8 @@ export function describe(labels: AllLabels, event: RoomEvent, user = '', subject
   if (event.kind === 'ban' && event.room.startsWith('dm/')) return undefined
   if (event.kind === 'set' && event.key === 'default_notify' && event.user === systemUser) return undefined // it keeps a growing room's level
   if (event.kind === 'set' && isChannelSetup(event)) return undefined
-  return labels.notice(event.kind, user, subject) ?? labels.change(event, user, subject)
+  const change = () => labels.change(event, user, subject)
+  return (event.users && change()) ?? labels.notice(event.kind, user, subject) ?? change()
 }
 
 interface RowsProps {

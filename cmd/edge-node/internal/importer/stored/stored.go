@@ -90,6 +90,9 @@ func (r *Room) Add(e client.Event) {
 		r.Settings[e.Detail.Key] = Setting{e.Content, local || e.Removed}
 	default:
 		r.addMembership(&e, local)
+		for _, e.User = range e.Detail.Users {
+			r.addMembership(&e, local)
+		}
 	}
 }
 

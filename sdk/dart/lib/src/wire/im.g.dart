@@ -261,7 +261,7 @@ final class Error extends WireMessage {
 }
 
 final class Detail extends WireMessage {
-  Detail({this.targetSeq = 0, this.uptoSeq = 0, this.replyTo = 0, this.thread = 0, this.subject = '', this.role = 0, this.untilMs = 0, this.key = '', this.undo = false, this.mentions, this.silent = false, this.ttlS = 0, this.conversation, this.sentMs = 0, this.stream, this.metadata = '', this.attachments = '', this.forward, this.visibility = 0, this.alsoInRoom = false, this.threadState, this.importedMs = 0, this.fileTags = const [], this.mls, this.encrypted = false});
+  Detail({this.targetSeq = 0, this.uptoSeq = 0, this.replyTo = 0, this.thread = 0, this.subject = '', this.role = 0, this.untilMs = 0, this.key = '', this.undo = false, this.mentions, this.silent = false, this.ttlS = 0, this.conversation, this.sentMs = 0, this.stream, this.metadata = '', this.attachments = '', this.forward, this.visibility = 0, this.alsoInRoom = false, this.threadState, this.importedMs = 0, this.fileTags = const [], this.mls, this.encrypted = false, this.users = const [], this.erased = const []});
 
   int targetSeq;
   int uptoSeq;
@@ -288,6 +288,8 @@ final class Detail extends WireMessage {
   List<int> fileTags;
   Mls? mls;
   bool encrypted;
+  List<String> users;
+  List<int> erased;
 
   @override
   void readField(Reader r, int number) {
@@ -317,6 +319,8 @@ final class Detail extends WireMessage {
       case 43: fileTags = r.bytes();
       case 44: mls = r.message(mls ?? Mls());
       case 45: encrypted = r.boolean();
+      case 46: users = append(users, r.string());
+      case 47: erased = r.bytes();
       default: r.skip();
     }
   }
@@ -348,6 +352,8 @@ final class Detail extends WireMessage {
     if (fileTags.isNotEmpty) w.bytes(43, fileTags);
     if (mls case final v?) w.message(44, v);
     if (encrypted) w.boolean(45, encrypted);
+    for (final v in users) { w.string(46, v); }
+    if (erased.isNotEmpty) w.bytes(47, erased);
   }
 }
 
@@ -745,7 +751,7 @@ final class Create extends WireMessage {
 }
 
 final class Ack extends WireMessage {
-  Ack({this.clientMsgId = '', this.msgId = '', this.seq = 0, this.epoch = 0, this.tsMs = 0, this.duplicate = false, this.level = 0});
+  Ack({this.clientMsgId = '', this.msgId = '', this.seq = 0, this.epoch = 0, this.tsMs = 0, this.duplicate = false, this.level = 0, this.skipped = const []});
 
   String clientMsgId;
   String msgId;
@@ -754,6 +760,7 @@ final class Ack extends WireMessage {
   int tsMs;
   bool duplicate;
   int level;
+  List<int> skipped;
 
   @override
   void readField(Reader r, int number) {
@@ -765,6 +772,7 @@ final class Ack extends WireMessage {
       case 5: tsMs = r.int64();
       case 6: duplicate = r.boolean();
       case 7: level = r.int64();
+      case 8: skipped = r.bytes();
       default: r.skip();
     }
   }
@@ -778,6 +786,7 @@ final class Ack extends WireMessage {
     if (tsMs != 0) w.int64(5, tsMs);
     if (duplicate) w.boolean(6, duplicate);
     if (level != 0) w.int64(7, level);
+    if (skipped.isNotEmpty) w.bytes(8, skipped);
   }
 }
 

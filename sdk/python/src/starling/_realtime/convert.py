@@ -176,6 +176,7 @@ def message_of(room: str, event: wire.Event) -> models.Message:
         also_in_room=detail.also_in_room,
         thread_state=None if detail.thread_state is None else thread_of(detail.thread_state),
         root_unavailable=fold.root_unavailable,
+        users=tuple(detail.users),
     )
 
 

@@ -163,6 +163,8 @@ class Message:
     """In an inbox: the new state of a thread."""
     root_unavailable: bool = False
     """The message is in a thread whose root is hidden from the user."""
+    users: tuple[str, ...] = ()
+    """In a join: all users whom a backend has added together. The first is `user`."""
 
     @property
     def streaming(self) -> bool:

@@ -311,6 +311,8 @@ extension Wire {
         var fileTags: [UInt8] = []
         @Indirect var mls: Wire.Mls? = nil
         var encrypted: Bool = false
+        var users: [String] = []
+        var erased: [UInt8] = []
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.int64(&targetSeq)
@@ -338,6 +340,8 @@ extension Wire {
             case 43: try r.bytes(&fileTags)
             case 44: try r.message(&mls)
             case 45: try r.bool(&encrypted)
+            case 46: try r.stringList(&users)
+            case 47: try r.bytes(&erased)
             default: try r.skip()
             }
         }
@@ -367,6 +371,8 @@ extension Wire {
             w.bytes(43, fileTags)
             w.message(44, mls)
             w.bool(45, encrypted)
+            w.stringList(46, users)
+            w.bytes(47, erased)
         }
     }
 
@@ -720,6 +726,7 @@ extension Wire {
         var tsMs: Int = 0
         var duplicate: Bool = false
         var level: AckLevel = .unknown
+        var skipped: [UInt8] = []
         mutating func read(_ field: Int, _ r: inout WireReader) throws {
             switch field {
             case 1: try r.string(&clientMsgId)
@@ -729,6 +736,7 @@ extension Wire {
             case 5: try r.int64(&tsMs)
             case 6: try r.bool(&duplicate)
             case 7: try r.enumeration(&level)
+            case 8: try r.bytes(&skipped)
             default: try r.skip()
             }
         }
@@ -740,6 +748,7 @@ extension Wire {
             w.int64(5, tsMs)
             w.bool(6, duplicate)
             w.enumeration(7, level)
+            w.bytes(8, skipped)
         }
     }
 

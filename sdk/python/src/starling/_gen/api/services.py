@@ -163,7 +163,8 @@ class RoomService:
         client_msg_id: str = "",
         history_visibility: str = "",
     ) -> pb.AddMembersResponse:
-        """Adds several users to a room. Each user has a separate result.
+        """Adds several users to a room. Each user has a separate result. More than 10 users share one event, and
+        so one seq.
 
         Args:
             users: Up to 200.
@@ -3403,7 +3404,8 @@ class AsyncRoomService:
         client_msg_id: str = "",
         history_visibility: str = "",
     ) -> pb.AddMembersResponse:
-        """Adds several users to a room. Each user has a separate result.
+        """Adds several users to a room. Each user has a separate result. More than 10 users share one event, and
+        so one seq.
 
         Args:
             users: Up to 200.
