@@ -26,6 +26,35 @@ func createGroups(t *testing.T, server *client.Client, n int, sent time.Time) {
 	}
 }
 
+// A pageCheck expects that at most changed entries are derived besides a page's own, and returns the list.
+type pageCheck func(when string, changed, entries, badge int) []client.Conversation
+
+// pageChecker compares odo's short pages with one page, for which all entries are derived.
+func pageChecker(t *testing.T, w *simcluster.World, odo *client.Client, limit int) pageCheck {
+	derived := func() int {
+		return int(simcluster.Value(t, simcluster.Scrape(w.First()), "starling_conversations_derived_total"))
+	}
+	return func(when string, changed, entries, badge int) []client.Conversation {
+		t.Helper()
+		time.Sleep(listsSettle)
+		before, first := derived(), client.Range{Newest: true, Limit: limit}
+		_, err := odo.Messages(t.Context(), client.InboxRoom("odo"), first, client.Derived())
+		ok(t, err)
+		if n := derived() - before; n <= limit || n > limit+1+changed {
+			t.Errorf("%s: the first page has derived %d entries", when, n)
+		}
+		paged, pagedBadge := pagedList(t, odo, "odo", limit, client.Derived())
+		whole, wholeBadge := pagedList(t, odo, "odo", 0, client.Derived())
+		if !reflect.DeepEqual(paged, whole) || len(whole) != entries {
+			t.Fatalf("%s: %d entries in pages, %d at once, want %d equal", when, len(paged), len(whole), entries)
+		}
+		if pagedBadge != badge || wholeBadge != badge {
+			t.Errorf("%s: the badges are %d and %d, want %d", when, pagedBadge, wholeBadge, badge)
+		}
+		return whole
+	}
+}
+
 func TestPageOfALongListDerivesOnlyItselfAndTheChanges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -34,29 +63,7 @@ func TestPageOfALongListDerivesOnlyItselfAndTheChanges(t *testing.T) {
 		createGroups(t, server, rooms, time.Time{})
 		odo, inbox := connect(w, "odo", 0), client.InboxRoom("odo")
 		mark := func(key string, c client.Conversation) { simcluster.Say(t, odo, client.Marking("odo", key, c)) }
-		derived := func() int {
-			return int(simcluster.Value(t, simcluster.Scrape(w.First()), "starling_conversations_derived_total"))
-		}
-		// expect compares short pages with one page for which all entries are derived.
-		expect := func(when string, changed, entries, badge int) []client.Conversation {
-			t.Helper()
-			time.Sleep(listsSettle)
-			before := derived()
-			_, err := odo.Messages(t.Context(), inbox, client.Range{Newest: true, Limit: limit}, client.Derived())
-			ok(t, err)
-			if n := derived() - before; n <= limit || n > limit+1+changed {
-				t.Errorf("%s: the first page has derived %d entries", when, n)
-			}
-			paged, pagedBadge := pagedList(t, odo, "odo", limit, client.Derived())
-			whole, wholeBadge := pagedList(t, odo, "odo", 0, client.Derived())
-			if !reflect.DeepEqual(paged, whole) || len(whole) != entries {
-				t.Fatalf("%s: %d entries in pages, %d at once, want %d equal", when, len(paged), len(whole), entries)
-			}
-			if pagedBadge != badge || wholeBadge != badge {
-				t.Errorf("%s: the badges are %d and %d, want %d", when, pagedBadge, wholeBadge, badge)
-			}
-			return whole
-		}
+		expect := pageChecker(t, w, odo, limit)
 		all := expect("at first", rooms, rooms, rooms)
 		expect("unchanged", 0, rooms, rooms)
 		old := func(i int) string { return all[len(all)-1-i].Room }
