@@ -243,7 +243,8 @@ var importers = map[string][]string{
 	// thumbnails; avatars, also in the SDK
 	"golang.org/x/image": {"files", "internal/picture"},
 	// concurrency helpers
-	"golang.org/x/sync": {"files", "blob", "internal/core/router", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/e2eebackup", "internal/feature/incoming", "internal/feature/missed", "internal/feature/offline", "internal/feature/profile", "internal/feature/push"},
+	"golang.org/x/sync": {"files", "blob", "internal/core/router", "internal/feature/attachment", "internal/feature/conversations", "internal/feature/e2ee", "internal/feature/e2eebackup", "internal/feature/incoming", "internal/feature/missed", "internal/feature/offline", "internal/feature/profile", "internal/feature/push",
+		"internal/feature/retention"},
 	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
 	"golang.org/x/net": {"mesh", "internal/feature/email", "internal/feature/filter/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext", "internal/feature/linkpreview", "internal/ops/webcert"},
 	// each has its own rate limits

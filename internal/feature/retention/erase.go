@@ -43,12 +43,10 @@ func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUser
 	if err := s.cfg.Replicas.Read(a.Group, func(r consensus.Reader) { newRoomEpoch = room.Epoch(r, room.ID{}) }); err != nil {
 		return admin.ErasedInfo{}, err
 	}
-	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error {
-		if a.OnlyRestored && !mayBeRestored(info.State, newRoomEpoch-1) { // its old timestamps may come from an import below feature level 5
-			return nil
-		}
-		return e.eraseAndReport(ctx, info)
-	}, index.User(a.User), copiesTag)
+	next, err := e.eraseRooms(ctx, a.App, a.After, func(info room.Info) bool {
+		// The old timestamps of another room may come from an import below feature level 5.
+		return !a.OnlyRestored || mayBeRestored(info.State, newRoomEpoch-1)
+	})
 	if err == nil && next == "" {
 		err = cmp.Or(e.findMoving(a.App), s.ScheduleScrub(a.Group))
 	}
