@@ -199,13 +199,7 @@ func (s State) applyEvent(c *Command, now int64, f Facts) (State, Outcome) {
 	payload := c.saltedPayload()
 	s.Digest = s.chain(c, payload)
 
-	receipt := Receipt{Seq: s.Head, MsgID: newMsgID(s.TS, s.Digest), Payload: payload}
-	if c.Options&Rewritten != 0 {
-		receipt.Payload = anyPayload
-	} else if c.Detail.Merged() { // each user's retry is a separate join
-		own := c.JoinOf(c.User)
-		receipt.Payload = own.payload()
-	}
+	receipt := Receipt{Seq: s.Head, MsgID: newMsgID(s.TS, s.Digest), Payload: c.retryPayload(payload)}
 	ack := receipt.ack(s.Epoch, false)
 	return s, Outcome{
 		Ack: ack,
@@ -218,6 +212,18 @@ func (s State) applyEvent(c *Command, now int64, f Facts) (State, Outcome) {
 		Person:  person,
 		Others:  others,
 	}
+}
+
+// retryPayload returns the hash by which the receipt of c, whose salted payload is given, knows a retry.
+func (c *Command) retryPayload(salted [16]byte) [16]byte {
+	switch {
+	case c.Options&Rewritten != 0:
+		return anyPayload
+	case c.Detail.Merged(): // each user's retry is a separate join
+		own := c.JoinOf(c.User)
+		return own.payload()
+	}
+	return salted
 }
 
 // counts reports whether c can count as unread. Replies are counted in their threads instead,

@@ -33,6 +33,10 @@ type fanoutRound struct {
 	prompt  bool // ordinary messages cause no updates
 }
 
+// isFull reports whether a round has at least a page of updates and leaves events for the next, as
+// after the addition of many members.
+func (r *fanoutRound) isFull() bool { return r.seq < r.head && len(r.updates) >= audiencePage }
+
 // skipTo starts at seq if the stored record is ahead of the progress in memory.
 func (p *fanoutProgress) skipTo(seq uint64) {
 	if seq > p.seq {
@@ -115,7 +119,7 @@ func (p *fanoutProgress) result(round fanoutRound) consumer.Result {
 	switch {
 	case result.More && len(round.updates)+len(round.retries) == 0:
 		result.Pause = 0 // these events concerned nobody
-	case round.derived && p.page != "":
+	case round.derived && (p.page != "" || round.isFull()):
 		result.Pause = pagePause
 	case round.prompt:
 		share := time.Duration(len(round.updates)) * time.Second / inboxesPerSecond

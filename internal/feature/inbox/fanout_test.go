@@ -45,3 +45,12 @@ func TestLargeRoomIsPagedAndPaced(t *testing.T) {
 		t.Errorf("after events that concern nobody: %+v", got)
 	}
 }
+
+func TestBacklogOfNewMembersIsNotPaused(t *testing.T) {
+	for head, want := range map[uint64]time.Duration{5: maxDerivedPause, 500: pagePause} {
+		round := fanoutRound{updates: make([]room.Command, 1000), seq: 5, head: head, derived: true, prompt: true}
+		if got := new(fanoutProgress).finishRound(round, nil).Pause; got != want {
+			t.Errorf("with the head %d, the pause is %v, want %v", head, got, want)
+		}
+	}
+}

@@ -165,7 +165,11 @@ func (s *Service) lostRoomEvents(ctx context.Context, info room.Info, lost conse
 		return msgID == "" || msgID != lostEvent(uint64(i+1)).MsgID
 	})
 	for seq := uint64(shared) + 1; seq <= info.State.Head && err == nil; seq++ {
-		events = append(events, newRecovered(id, lostEvent(seq)))
+		for _, e := range room.Sequenced(lost, replica.DecodeEvent, id, []room.Event{lostEvent(seq)}, 1) {
+			if !e.IsErasedJoin() {
+				events = append(events, newRecovered(id, e))
+			}
+		}
 	}
 	return events, err
 }
