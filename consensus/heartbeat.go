@@ -73,6 +73,32 @@ func (g *group) heartbeatDelay(node string, term uint64) time.Duration {
 	return time.Until(g.trans.progress.get(node, term).lastContact.Add(g.longestPause() + heartbeatJitter))
 }
 
+// awaitSilence holds back a heartbeat while node keeps accepting the group's other requests, which serve as
+// heartbeats at both ends. It reports false if this node has stopped replicating to node meanwhile.
+func (g *group) awaitSilence(node string, term uint64) bool {
+	waited := false
+	for g != nil && g.timing.upgraded.Load() {
+		n := g.trans.progress.get(node, term)
+		shortestLeft := time.Until(n.lastContact.Add(g.longestPause() / 2))
+		if n.since.IsZero() || shortestLeft <= 0 { // the last answer may have been to a heartbeat
+			break
+		}
+		select {
+		case <-time.After(max(shortestLeft, g.heartbeatDelay(node, term)-heartbeatBatchDelay)):
+			waited = true
+		case <-g.instance().stopped:
+			return false
+		}
+	}
+	return !waited || g.replicatesTo(node, term)
+}
+
+func (g *group) replicatesTo(node string, term uint64) bool {
+	r := g.instance()
+	_, isMember := find(g.replicas(r), node)
+	return isMember && r.CurrentTerm() == term && r.State() == raft.Leader
+}
+
 func newHeartbeatBatcher(p *peer) *heartbeatBatcher {
 	return &heartbeatBatcher{p: p, next: rand.Uint64(), waiting: map[uint64]pendingBeat{}}
 }

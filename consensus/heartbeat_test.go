@@ -66,28 +66,18 @@ func TestHeartbeatsAreBatched(t *testing.T) {
 		c, writes := countedCluster(t, groups, &upgraded)
 		defer c.stopAll()
 		terms := c.terms(groups)
-		hasContact := func() bool {
-			for _, name := range c.names {
-				for _, g := range c.host(name).all() {
-					if g.sinceLeaderContact() > g.longestPause()+replyBatchDelay+heartbeatBatchDelay {
-						return false
-					}
-				}
-			}
-			return true
-		}
 		// Six directions, each with one batch of heartbeats and one of replies per 20 ms. After the upgrade,
 		// they have one per 200 ms, and some for commit indexes that cannot wait.
 		for _, perDirection := range []struct{ least, most int64 }{{35, 2 * 50}, {2 * 4, 25}} {
 			writes.Store(0)
-			holdsFor(t, "all followers hear from their leaders", seconds*time.Second, hasContact)
+			holdsFor(t, "all followers hear from their leaders", seconds*time.Second, c.hasRecentContact)
 			n := writes.Load() / seconds / 6
 			t.Logf("upgraded: %t, %d writes a second and direction", upgraded.Load(), n)
 			if n < perDirection.least || n > perDirection.most {
 				t.Errorf("want %v writes", perDirection)
 			}
 			upgraded.Store(true)
-			holdsFor(t, "they do during the upgrade", 2*time.Second, hasContact)
+			holdsFor(t, "they do during the upgrade", 2*time.Second, c.hasRecentContact)
 		}
 		if !slices.Equal(terms, c.terms(groups)) {
 			t.Error("there were elections")
@@ -115,6 +105,52 @@ func TestWaitingHeartbeatsDelayNoCommand(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A group with steady commands sends no heartbeats, and resumes them in time.
+func TestCommandsReplaceHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var upgraded atomic.Bool
+		upgraded.Store(true)
+		c, _ := countedCluster(t, 1, &upgraded)
+		defer c.stopAll()
+		leader, terms := c.leader(0), c.terms(1)
+		heartbeats := func() (n uint64) {
+			for _, p := range c.host(leader).allPeers() {
+				p.beats.mu.Lock()
+				n += p.beats.next
+				p.beats.mu.Unlock()
+			}
+			return n
+		}
+		var before uint64
+		for i := range 100 {
+			if i == 10 {
+				before = heartbeats()
+			}
+			c.mustPropose(leader, 0, 1, itoa(i)+"/")
+			time.Sleep(50 * time.Millisecond)
+		}
+		if n := heartbeats() - before; n > 0 {
+			t.Errorf("%d heartbeats beside the commands", n)
+		}
+		holdsFor(t, "the followers hear from their leader", 3*time.Second, c.hasRecentContact)
+		if !slices.Equal(terms, c.terms(1)) {
+			t.Error("there were elections")
+		}
+	})
+}
+
+// hasRecentContact reports whether no follower has waited longer than Raft and the batching may pause.
+func (c *cluster) hasRecentContact() bool {
+	for _, name := range c.names {
+		for _, g := range c.host(name).all() {
+			if g.sinceLeaderContact() > g.longestPause()+replyBatchDelay+heartbeatBatchDelay {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // terms returns the term of each group at each node.

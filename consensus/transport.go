@@ -65,9 +65,12 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raf
 	var delay time.Duration
 	if r.PrevLogEntry == 0 && len(r.Entries) == 0 {
 		g := t.h.group(t.group)
+		*to = raft.AppendEntriesResponse{} // only VerifyLeader reads it, and must not succeed without an answer
 		if g.extendsLease(string(id)) {
-			*to = raft.AppendEntriesResponse{} // only VerifyLeader reads it, and must not succeed
 			return g.sendHeartbeat(string(id), r.Term)
+		}
+		if !g.awaitSilence(string(id), r.Term) {
+			return nil // Raft no longer counts that node's contact
 		}
 		defer t.paceHeartbeat(string(id), time.Now())
 		delay = g.heartbeatDelay(string(id), r.Term)
