@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"net"
 	"os"
-	"runtime"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/time/rate"
 
+	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/internal/sendq"
 	"github.com/starling-im/starling/wire"
 )
@@ -67,7 +67,7 @@ var errBufferFull = wire.Errorf(wire.CodeSlowReader, "the peer is reading too sl
 // Handshake enforces.
 func EagerListener(l net.Listener) net.Listener {
 	return bufferedListener{l, &handshakeLimiter{
-		slots:      make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		slots:      make(chan struct{}, max(1, procs.Count()/2)),
 		normalRate: rate.NewLimiter(normalHandshakeRate, normalHandshakeRate),
 	}}
 }

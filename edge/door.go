@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -106,7 +106,7 @@ func New(cfg Config) *Door {
 	return &Door{
 		cfg: cfg, stats: newStats(), audits: rate.Sometimes{First: 20, Interval: time.Second},
 		limited:  rate.Sometimes{Interval: 10 * time.Second},
-		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
+		decoding: make(chan struct{}, procs.Count()),
 		conns: connTable{
 			unauthenticated: make(map[netip.Prefix]int), sessions: make(map[session]*connSlot),
 			guests: make(map[netip.Prefix]int), callers: make(map[netip.Prefix]int), appGuests: make(map[appAddress]int),

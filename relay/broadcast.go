@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -76,7 +77,7 @@ type broadcastPool struct {
 }
 
 func newBroadcastPool() broadcastPool {
-	return broadcastPool{maxWorkers: max(1, runtime.GOMAXPROCS(0)/2)}
+	return broadcastPool{maxWorkers: max(1, procs.Count()/2)}
 }
 
 // startBroadcast queues n for delivery. x.mu must be held.

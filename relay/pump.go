@@ -1,12 +1,12 @@
 package relay
 
 import (
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -97,7 +97,7 @@ const (
 )
 
 func newPump(s *stats) *pump {
-	p := &pump{workers: runtime.GOMAXPROCS(0), stats: s, apps: map[string]*queue[*turn]{}}
+	p := &pump{workers: procs.Count(), stats: s, apps: map[string]*queue[*turn]{}}
 	p.batchDelay.Store(int64(minBatchDelay))
 	return p
 }

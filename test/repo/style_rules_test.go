@@ -28,6 +28,7 @@ func TestTidyRulesBite(t *testing.T) {
 		{"go in layer 0", "geo/a.go", head + "func f() { go f() }\n", "geo/a.go:f: go statement in layer 0"},
 		{"go in layer 1", "wire/a.go", head + "func f() { go f() }\n", "wire/a.go:f: go statement in layer 1"},
 		{"print", "edge/a.go", head + "import \"fmt\"\nfunc f() { fmt.Println() }\n", "edge/a.go:f: fmt.Println in a library"},
+		{"processors", "edge/a.go", head + "import \"runtime\"\nvar n = runtime.GOMAXPROCS(0)\n", "edge/a.go: runtime.GOMAXPROCS"},
 		{"exit", "edge/a.go", head + "import \"os\"\nfunc f() { os.Exit(1) }\n", "edge/a.go:f: os.Exit in a library"},
 		{"skip", "edge/a_test.go", "package p\nimport \"testing\"\nfunc TestA(t *testing.T) { t.Skip() }\n", "edge/a_test.go:TestA: Skip without a reason in skips"},
 		{"skipf", "edge/a_test.go", "package p\nimport \"testing\"\nfunc TestA(t *testing.T) { t.Run(\"\", func(t *testing.T) { t.Skipf(\"\") }) }\n", "edge/a_test.go:TestA: Skipf"},

@@ -291,6 +291,11 @@ func (u *uses) node(where string, n ast.Node) {
 	}
 }
 
+// setsProcessors reports whether code may use GOMAXPROCS. The sandbox has a process of its own.
+func setsProcessors(where string) bool {
+	return strings.HasPrefix(where, "internal/procs/") || strings.HasPrefix(where, "internal/feature/function/sandbox/")
+}
+
 func (u *uses) selector(where, pkg, name string) {
 	switch {
 	case pkg == "time" && name == "Sleep":
@@ -298,6 +303,8 @@ func (u *uses) selector(where, pkg, name string) {
 	case pkg == "time" && slices.Contains(clock, name) && u.timeless:
 		u.add(where, "time.%s in layer %d", name, u.layer)
 	case !u.library:
+	case pkg == "runtime" && name == "GOMAXPROCS" && !setsProcessors(where):
+		u.add(where, "runtime.GOMAXPROCS is 1 in a quiet node: use procs.Count")
 	case pkg == "fmt" && strings.HasPrefix(name, "Print"), pkg == "os" && name == "Exit", pkg == "log" && (strings.HasPrefix(name, "Print") || strings.HasPrefix(name, "Fatal")):
 		u.add(where, "%s.%s in a library", path.Base(pkg), name)
 	}
