@@ -14,9 +14,9 @@ const (
 	// leaderCheckInterval separates the checks while no timeout is about to end. It is half the shortest
 	// timeout of a node's groups, and the interval of watchDisk, so that one wake-up serves both.
 	leaderCheckInterval = diskCheckInterval
-	// maxCampaignAttempts bounds the pre-vote rounds after one leader timeout. Then Raft's own
-	// timer takes over.
-	maxCampaignAttempts = 12
+	// maxCampaignAttempts bounds the pre-vote rounds after one leader timeout. They last another timeout,
+	// because the other follower may have heard the leader that much later. Then Raft's own timer takes over.
+	maxCampaignAttempts = 20
 	// raftTimeoutFactor is Raft's own timeout as a multiple of Config.Heartbeat. That timeout is a
 	// fallback, and must not compete with the followers that campaign in turn. The factor also
 	// scales Raft's heartbeat interval, which is a tenth to a fifth of its timeout.
