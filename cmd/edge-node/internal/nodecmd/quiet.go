@@ -21,6 +21,8 @@ const (
 	// maxQuietScanBytes bounds the memory that a quiet node's garbage collection scans. The runtime adds no
 	// processor during a collection, so it must be short.
 	maxQuietScanBytes = 64 << 20
+	// slackRetryDelay separates the attempts to end the timer slack.
+	slackRetryDelay = 10 * time.Millisecond
 )
 
 // ownsProcess is set by OwnProcess.
@@ -36,32 +38,49 @@ type governor struct {
 	cpuTime         func() time.Duration
 	scanBytes       func() uint64
 	reduce, restore func()
+	// relaxTimers begins or ends the timer slack, which costs a busy node throughput. It reports false
+	// if that must be tried again later.
+	relaxTimers func(relax bool) bool
 }
 
-// governProcessors runs a governor until ctx ends, unless the operator has set GOMAXPROCS.
-func governProcessors(ctx context.Context, ready func() bool) {
-	if _, known := cli.ProcessorTime(); !known || os.Getenv("GOMAXPROCS") != "" {
+// governRuntime runs a governor until ctx ends. It leaves the processors alone if GOMAXPROCS is set.
+func governRuntime(ctx context.Context, ready func() bool) {
+	if _, known := cli.ProcessorTime(); !known {
 		return
 	}
-	cpuTime := func() time.Duration {
-		used, _ := cli.ProcessorTime()
-		return used
+	g := governor{
+		ready: ready, scanBytes: scanBytes, reduce: procs.Reduce, restore: procs.Restore, relaxTimers: timerRelaxer(),
+		cpuTime: func() time.Duration {
+			used, _ := cli.ProcessorTime()
+			return used
+		},
 	}
-	governor{ready: ready, cpuTime: cpuTime, scanBytes: scanBytes, reduce: procs.Reduce, restore: procs.Restore}.run(ctx)
+	if os.Getenv("GOMAXPROCS") != "" {
+		g.reduce, g.restore = func() {}, func() {}
+	}
+	g.run(ctx)
 }
 
 func (g governor) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		if g.excess(ctx, quietInterval, quietPercent) < 0 && g.mayReduce() {
-			g.reduce()
-			g.awaitLoad(ctx)
-			g.restore()
+		if !g.awaitQuiet(ctx) || !g.relaxTimers(true) {
+			continue
+		}
+		g.reduce()
+		g.awaitLoad(ctx)
+		g.restore()
+		for !g.relaxTimers(false) && ctx.Err() == nil {
+			backoff.Sleep(ctx, slackRetryDelay)
 		}
 	}
 }
 
-func (g governor) mayReduce() bool {
-	return procs.Count() > 1 && g.scanBytes() <= maxQuietScanBytes && g.ready()
+// awaitQuiet waits for one interval, and reports whether the node was quiet.
+func (g governor) awaitQuiet(ctx context.Context) bool {
+	if g.excess(ctx, quietInterval, quietPercent) >= 0 || ctx.Err() != nil {
+		return false
+	}
+	return g.scanBytes() <= maxQuietScanBytes && g.ready()
 }
 
 // awaitLoad returns when the node needs its processors, or ctx has ended.

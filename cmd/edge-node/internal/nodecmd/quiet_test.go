@@ -20,6 +20,18 @@ type governedNode struct {
 	scanned uint64
 	ready   bool
 	reduced bool
+	relaxed bool
+	onDisk  bool // the next call of relaxTimers fails
+}
+
+func (n *governedNode) relaxTimers(relax bool) (done bool) {
+	n.change(func() {
+		done, n.onDisk = !n.onDisk, false
+		if done {
+			n.relaxed = relax
+		}
+	})
+	return done
 }
 
 func locked[T any](n *governedNode, read func() T) func() T {
@@ -40,14 +52,14 @@ func (n *governedNode) change(fn func()) {
 }
 
 func TestGovernor(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	synctest.Test(t, func(t *testing.T) {
 		n := &governedNode{since: time.Now()}
 		go governor{
 			ready: locked(n, func() bool { return n.ready }), cpuTime: locked(n, n.cpuTime),
-			scanBytes: locked(n, func() uint64 { return n.scanned }),
-			reduce:    func() { n.change(func() { n.reduced = true }) },
-			restore:   func() { n.change(func() { n.reduced = false }) },
+			scanBytes:   locked(n, func() uint64 { return n.scanned }),
+			reduce:      func() { n.change(func() { n.reduced = true }) },
+			restore:     func() { n.change(func() { n.reduced = false }) },
+			relaxTimers: n.relaxTimers,
 		}.run(t.Context())
 		for _, step := range []struct {
 			name    string
@@ -62,7 +74,7 @@ func TestGovernor(t *testing.T) {
 			{"full load", func() { n.percent = 100 }, 150 * time.Millisecond, false},
 			{"between the thresholds again", func() { n.percent = 14 }, time.Minute, false},
 			{"quiet again", func() { n.percent = 5 }, 5 * time.Second, true},
-			{"light load", func() { n.percent = 20 }, time.Second, false},
+			{"light load while the disk is busy", func() { n.percent, n.onDisk = 20, true }, time.Second, false},
 			{"idle", func() { n.percent = 0 }, 5 * time.Second, true},
 			{"a large heap", func() { n.scanned = 1 << 30 }, 3 * time.Second, false},
 			{"a large heap for long", func() {}, time.Minute + time.Second, false},
@@ -70,9 +82,11 @@ func TestGovernor(t *testing.T) {
 			n.change(step.change)
 			time.Sleep(step.lasts)
 			synctest.Wait()
-			if got := locked(n, func() bool { return n.reduced })(); got != step.reduced {
-				t.Errorf("%s: reduced is %t", step.name, got)
-			}
+			n.change(func() {
+				if n.reduced != step.reduced || n.relaxed != step.reduced {
+					t.Errorf("%s: reduced is %t, and relaxed %t", step.name, n.reduced, n.relaxed)
+				}
+			})
 		}
 	})
 }
@@ -83,7 +97,7 @@ func TestOperatorsProcessorsWin(t *testing.T) {
 		t.Setenv("GOMAXPROCS", setting)
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
-			go governProcessors(ctx, func() bool { return true })
+			go governRuntime(ctx, func() bool { return true })
 			time.Sleep(time.Minute)
 			if procs.Reduced() != want {
 				t.Errorf("GOMAXPROCS=%q: reduced is %t", setting, !want)

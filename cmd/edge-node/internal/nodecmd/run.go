@@ -303,8 +303,7 @@ func runNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	go pacer.run(ctx, n.Stats)
 	go releaseIdleMemory(ctx, pacer.busy.Load)
 	if o.alone {
-		relaxTimers()
-		go governProcessors(ctx, func() bool { return n.Stats().Ready })
+		go governRuntime(ctx, func() bool { return n.Stats().Ready })
 	}
 	go reloadOn(ctx, o.hangups, n, log)
 	go notify(ctx, n, log)

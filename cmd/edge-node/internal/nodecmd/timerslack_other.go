@@ -2,5 +2,5 @@
 
 package nodecmd
 
-// relaxTimers does nothing, because only Linux has a timer slack.
-func relaxTimers() {}
+// timerRelaxer returns a governor's relaxTimers, which does nothing: only Linux has a timer slack.
+func timerRelaxer() func(relax bool) bool { return func(bool) bool { return true } }
