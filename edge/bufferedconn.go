@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/starling-im/starling/internal/procs"
 	"github.com/starling-im/starling/internal/sendq"
+	"github.com/starling-im/starling/internal/tasks/procs"
 	"github.com/starling-im/starling/wire"
 )
 

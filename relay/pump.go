@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/starling-im/starling/internal/procs"
+	"github.com/starling-im/starling/internal/tasks/procs"
 	"github.com/starling-im/starling/wire"
 )
 

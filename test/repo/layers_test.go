@@ -54,7 +54,7 @@ var layers = map[int][]string{
 	layerFormat: {
 		"blob", "identity", "wire",
 		"internal/core/access/accessend", "internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/connlimit/realip",
-		"internal/procs", "internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
+		"internal/sendq", "internal/tasks/procs", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/profile/mention", "internal/feature/usage/guestid", "internal/feature/filter/wordfilter",
 		"internal/feature/call/voicelink", "internal/feature/webhook/slacktext",
 		"internal/core/residency",

@@ -293,7 +293,7 @@ func (u *uses) node(where string, n ast.Node) {
 
 // setsProcessors reports whether code may use GOMAXPROCS. The sandbox has a process of its own.
 func setsProcessors(where string) bool {
-	return strings.HasPrefix(where, "internal/procs/") || strings.HasPrefix(where, "internal/feature/function/sandbox/")
+	return strings.HasPrefix(where, "internal/tasks/procs/") || strings.HasPrefix(where, "internal/feature/function/sandbox/")
 }
 
 func (u *uses) selector(where, pkg, name string) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/starling-im/starling/internal/procs"
+	"github.com/starling-im/starling/internal/tasks/procs"
 )
 
 const (

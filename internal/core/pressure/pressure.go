@@ -21,7 +21,7 @@ import (
 
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/metric"
-	"github.com/starling-im/starling/internal/procs"
+	"github.com/starling-im/starling/internal/tasks/procs"
 )
 
 const (

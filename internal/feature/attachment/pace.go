@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/procs"
+	"github.com/starling-im/starling/internal/tasks/procs"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/procs"
+	"github.com/starling-im/starling/internal/tasks/procs"
 )
 
 // Most of a quiet node's CPU time goes into waking threads that find nothing to do. So it runs on one

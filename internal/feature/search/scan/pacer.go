@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/procs"
+	"github.com/starling-im/starling/internal/tasks/procs"
 	"github.com/starling-im/starling/wire"
 )
 
