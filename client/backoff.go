@@ -9,7 +9,7 @@ import (
 // A refusal takes a round trip or two, unless the node, the network or the client's own machine is
 // overloaded. The next attempt therefore comes at a random time within spreadFactor times as long, up
 // to maxSpread. The larger a reconnect storm is, the further its clients spread out.
-const spreadFactor, maxSpread = 8, 5 * time.Second
+const spreadFactor, maxSpread = 8, 4 * time.Second
 
 // A backoff computes the delays between rounds of connection attempts. Its zero value is ready.
 type backoff struct {

@@ -29,7 +29,7 @@ func TestSlowRefusalsSpreadAttempts(t *testing.T) {
 		"dead node":            {syscall.ECONNREFUSED, time.Millisecond, reconnectMax * 3 / 4},
 		"busy node":            {refused, time.Millisecond, busyMax / 2},
 		"busy node, over TCP":  {errHandshakeClosed, time.Millisecond, busyMax / 2},
-		"overloaded machine":   {syscall.ECONNREFUSED, 2 * time.Second, 2750 * time.Millisecond},
+		"overloaded machine":   {syscall.ECONNREFUSED, 2 * time.Second, 2300 * time.Millisecond},
 		"network without path": {context.DeadlineExceeded, 2 * time.Second, reconnectMax * 3 / 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -109,6 +109,7 @@ func Handshake(c net.Conn) (storm bool, err error) {
 	select {
 	case e.handshakes.slots <- struct{}{}:
 	case <-late.C:
+		_ = e.Close() // clients take that for overload, unlike the alert that TLS would send
 		return storm, wire.Errorf(wire.CodeOverloaded, "the node is busy: the handshake did not start within %v", handshakeWait)
 	}
 	if storm && e.abandoned() {

@@ -104,6 +104,15 @@ func TestHandshakeLimit(t *testing.T) {
 		if n, m := begun.Load(), late.Load(); n != limit+1 || m != callers-limit-1 {
 			t.Errorf("%d of %d handshakes have begun, and %d were late", n, callers, m)
 		}
+		closed := int64(0)
+		for _, c := range all {
+			if c.SetDeadline(time.Time{}) != nil {
+				closed++
+			}
+		}
+		if closed != late.Load() {
+			t.Errorf("%d connections were closed, and %d were late", closed, late.Load())
+		}
 		for _, c := range all {
 			_ = c.Close()
 		}
