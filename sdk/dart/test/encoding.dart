@@ -26,6 +26,11 @@ Object? _field(Object? value, String step) {
 }
 
 void encodingTests() {
+  test('a join names all its users', () async {
+    final event = pb.Event(detail: pb.Detail(users: ['ann', 'ben']));
+    expect(Message.fromWire('r', event).users, ['ann', 'ben']);
+  });
+
   for (final vector in objectsOf(jsonDecode(File('../conformance/vectors/frames.json').readAsStringSync()), (j) => j)) {
     test("Go's vector: ${vector.text('name')}", () async {
       pb.Frame read() => decode(pb.Frame(), _bytes(vector.text('hex')));

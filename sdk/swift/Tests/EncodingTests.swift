@@ -42,6 +42,11 @@ final class EncodingTests: XCTestCase {
         return try JSONDecoder().decode([Vector].self, from: Data(contentsOf: URL(fileURLWithPath: file)))
     }
 
+    func testJoinNamesAllItsUsers() {
+        let message = Message(Wire.Event(detail: Wire.Detail(users: ["ann", "ben"])), room: "")
+        XCTAssertEqual(message.users, ["ann", "ben"])
+    }
+
     func testFramesThatGoEncoded() throws {
         var types = Set<String>()
         for vector in try vectors() {

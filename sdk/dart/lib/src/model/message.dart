@@ -56,6 +56,9 @@ final class Message {
   String get subject => _detail.subject;
   Role? get role => roleOf(_detail.role);
 
+  /// In a join: all users whom a backend has added together. The first is [user].
+  List<String> get users => List.unmodifiable(_detail.users);
+
   /// When a mute ends, or when a scheduled message is sent.
   int get untilMs => _detail.untilMs;
 

@@ -33,6 +33,8 @@ public struct Message: Equatable, Sendable {
     public var ttlSeconds = 0
     /// The user that the event is about, such as the invited or banned user.
     public var subject = ""
+    /// In a join: all users whom a backend has added together. The first is ``user``.
+    public var users: [String] = []
     /// The role that ``subject`` gets.
     public var role: Role?
     /// When a mute ends, or when a scheduled message is sent.
@@ -85,6 +87,7 @@ public struct Message: Equatable, Sendable {
         silent = detail.silent
         ttlSeconds = detail.ttlS
         subject = detail.subject
+        users = detail.users
         role = detail.role.nilIfUnset
         untilMs = detail.untilMs
         key = detail.key

@@ -59,6 +59,8 @@ public data class Message(
     val alsoInRoom: Boolean = false,
     /** For inbox events: the current state of the thread. */
     val threadState: ThreadState? = null,
+    /** In a join: all users whom a backend has added together. The first is [user]. */
+    val users: List<String> = emptyList(),
 ) {
     @Deprecated("For programs that were compiled against 0.2.0.", level = DeprecationLevel.HIDDEN)
     public constructor(

@@ -41,6 +41,12 @@ class EncodingTest {
     }
 
     @Test
+    fun `a join names all its users`() {
+        val users = listOf("ann", "ben")
+        assertEquals(users, Event(detail = Detail(users = users)).toMessage("r").users)
+    }
+
+    @Test
     fun `a message can hold several frames`() {
         val frame = Frame(id = 1, ping = Ping())
         assertEquals("0100000000050801aa0100", encodeFrame(frame).hex())

@@ -84,6 +84,7 @@ internal fun Event.toMessage(room: String): Message {
         conversation = d.conversation?.toConversation(),
         alsoInRoom = d.also_in_room,
         threadState = d.thread_state?.toThreadState(),
+        users = d.users,
     )
 }
 
