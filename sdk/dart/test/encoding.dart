@@ -3,6 +3,7 @@ import 'dart:io';
 import 'dart:mirrors';
 import 'dart:typed_data';
 
+import 'package:starling/src/cache/folding.dart';
 import 'package:starling/src/core/text_buffer.dart';
 import 'package:starling/src/json.dart';
 import 'package:starling/src/sha256.dart';
@@ -27,7 +28,8 @@ Object? _field(Object? value, String step) {
 
 void encodingTests() {
   test('a join names all its users', () async {
-    final event = pb.Event(detail: pb.Detail(users: ['ann', 'ben']));
+    final event = pb.Event(kind: Kind.join.index, user: 'ann')..detail = pb.Detail(users: ['ann', 'ben']);
+    expect((event.changesAccess('ben'), event.changesAccess('cid')), (true, false));
     expect(Message.fromWire('r', event).users, ['ann', 'ben']);
   });
 

@@ -43,8 +43,11 @@ final class EncodingTests: XCTestCase {
     }
 
     func testJoinNamesAllItsUsers() {
-        let message = Message(Wire.Event(detail: Wire.Detail(users: ["ann", "ben"])), room: "")
-        XCTAssertEqual(message.users, ["ann", "ben"])
+        var join = Wire.Event(detail: Wire.Detail(users: ["ann", "ben"]))
+        (join.kind, join.user) = (.join, "ann")
+        XCTAssertEqual(Message(join, room: "").users, ["ann", "ben"])
+        XCTAssertTrue(join.changesAccess(of: "ben"))
+        XCTAssertFalse(join.changesAccess(of: "cid"))
     }
 
     func testFramesThatGoEncoded() throws {

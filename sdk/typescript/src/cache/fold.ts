@@ -11,8 +11,8 @@ const withFold = (message: RoomEvent, change: Partial<Fold>): RoomEvent => ({ ..
 const lastTarget = (event: RoomEvent) => Math.max(event.target ?? 0, event.upto ?? 0)
 
 /** @internal Whether an event can change which messages the user may read. */
-export function changesAccess({ kind, user, subject }: RoomEvent, me: string): boolean {
-  return kind === 'delete' || ((kind === 'join' || kind === 'leave') && user === me) || ((kind === 'kick' || kind === 'ban') && subject === me)
+export function changesAccess({ kind, user, users = [user], subject }: RoomEvent, me: string): boolean {
+  return kind === 'delete' || ((kind === 'join' || kind === 'leave') && users.includes(me)) || ((kind === 'kick' || kind === 'ban') && subject === me)
 }
 
 /** @internal Returns the record after its next event. */

@@ -18,7 +18,7 @@ final class Activity {
   final List<String> typing;
   final int moreTyping;
 
-  /// The room's subscriptions in the whole cluster, and their users. A user on two nodes counts twice.
+  /// The room's subscriptions in the whole cluster, and their users. Above 256 users on a node, those are estimated.
   final int sessions, users;
 }
 

@@ -24,7 +24,7 @@ extension EventFolding on Event {
 
   /// Whether the event can change which messages the user may read.
   bool changesAccess(String me) => switch (_kind) {
-    Kind.join || Kind.leave => user == me,
+    Kind.join || Kind.leave => user == me || _detail.users.contains(me),
     Kind.kick || Kind.ban => _detail.subject == me,
     _ => _kind == Kind.delete,
   };

@@ -59,7 +59,7 @@ extension Wire.Event {
     /// Whether the event can change which messages a user may read.
     func changesAccess(of reader: String) -> Bool {
         switch kind {
-        case .join, .leave: user == reader
+        case .join, .leave: user == reader || detail?.users.contains(reader) == true
         case .kick, .ban: detail?.subject == reader
         default: kind == .delete
         }

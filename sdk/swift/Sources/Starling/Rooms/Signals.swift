@@ -10,7 +10,7 @@ public struct Activity: Equatable, Sendable {
     public var moreTyping = 0
     /// The number of subscriptions to the room in the whole cluster.
     public var sessions = 0
-    /// The number of users with a subscription. A user on two nodes counts twice.
+    /// The number of users with a subscription. It is an estimate once a node has more than 256 of them.
     public var users = 0
 }
 

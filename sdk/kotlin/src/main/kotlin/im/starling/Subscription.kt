@@ -23,7 +23,7 @@ public data class Activity(
     val moreTyping: Int = 0,
     /** The number of subscriptions to the room in the whole cluster. */
     val sessions: Int = 0,
-    /** The number of users with a subscription. A user on two nodes counts twice. */
+    /** The number of users with a subscription. It is an estimate once a node has more than 256 of them. */
     val users: Int = 0,
 )
 

@@ -2,6 +2,7 @@ package im.starling
 
 import com.squareup.wire.WireEnum
 import im.starling.internal.Utf8Buffer
+import im.starling.internal.cache.changesAccess
 import im.starling.internal.checkUserId
 import im.starling.internal.closeError
 import im.starling.internal.decodeFrames
@@ -43,7 +44,10 @@ class EncodingTest {
     @Test
     fun `a join names all its users`() {
         val users = listOf("ann", "ben")
-        assertEquals(users, Event(detail = Detail(users = users)).toMessage("r").users)
+        val join = Event(kind = starling.v1.Kind.KIND_JOIN, user = "ann", detail = Detail(users = users))
+        assertEquals(users, join.toMessage("r").users)
+        assertTrue(join.changesAccess("ben"))
+        assertFalse(join.changesAccess("cid"))
     }
 
     @Test

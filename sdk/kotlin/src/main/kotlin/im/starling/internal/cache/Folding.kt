@@ -22,7 +22,7 @@ internal val Event.expiryMs get() = if (fields.ttl_s > 0 && !folded.gone) ts_ms 
 
 /** Whether the event can change which messages the user may read. */
 internal fun Event.changesAccess(me: String) = when (kind) {
-    Kind.KIND_JOIN, Kind.KIND_LEAVE -> user == me
+    Kind.KIND_JOIN, Kind.KIND_LEAVE -> user == me || me in fields.users
     Kind.KIND_KICK, Kind.KIND_BAN -> fields.subject == me
     else -> kind == Kind.KIND_DELETE
 }
