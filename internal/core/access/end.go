@@ -89,7 +89,9 @@ func (s *Service) disconnect(ctx context.Context, e *Ending) error {
 	if err := cmp.Or(s.pending.checkSpace(), s.undated.checkSpace()); err != nil {
 		return err
 	}
-	dated := !s.clockWasReset() // otherwise tokens from after the guessed time stay valid
+	// Tokens from after a guessed time stay valid on other nodes, and on this one too if its clock was reset.
+	_, _, certain := s.possibleDates(e.App)
+	dated := certain || !s.clockWasReset() && len(s.cfg.Cluster.NodeNames()) == 1
 	r, closed := s.revoke(ctx, e.App, e.User, e.By, false)
 	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
 	defer cancel()

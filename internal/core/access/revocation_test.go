@@ -3,6 +3,7 @@ package access
 import (
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/peerop"
@@ -41,5 +42,25 @@ func TestPendingRevocationsRefuseAtTheLimit(t *testing.T) {
 	}
 	if list := p.snapshot(); list[0].ID != "0" || wire.Code(p.checkSpace()) != wire.CodePendingFull {
 		t.Errorf("%d are pending, starting with %q; a further one gets %v", len(list), list[0].ID, p.checkSpace())
+	}
+}
+
+func TestRepetitionOfAnErasure(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		latest, made int64
+		restarted    bool
+		want         directory.Expelled
+	}{
+		{"without a restart", 9000, 9500, false, directory.Expelled{Before: 9500, Erasure: true}},
+		{"the jump was right", 9000, 9500, true, directory.Expelled{Before: 9000, Erasure: true}},
+		{"the jump was wrong", 9000, 5000, true, directory.Expelled{Before: 5000}},
+		{"the clock was reset", 1000, 5000, true, directory.Expelled{Before: 5000}},
+	} {
+		r := undatedRevocation{Key: undatedKey{Erasure: true}, Guessed: 1000, Latest: c.latest, restarted: c.restarted}
+		got := r.repetition(time.UnixMilli(c.made))
+		if got.Before != c.want.Before || got.Erasure != c.want.Erasure {
+			t.Errorf("%s: got %+v, want %+v", c.name, got.Expelled, c.want)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/clock"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -50,7 +51,20 @@ type undatedRevocation struct {
 	Latest  int64         `json:"latest_ms"`
 	Life    time.Duration `json:"life_ns"`
 
-	made time.Time // on the monotonic clock; after a restart, the time of that restart
+	made      time.Time // on the monotonic clock; after a restart, the time of that restart
+	restarted bool
+}
+
+// repetition returns the revocation with the true time, given that of r.made.
+func (r undatedRevocation) repetition(made time.Time) peerop.SessionRevocation {
+	key := r.Key
+	switch jumpWasRight := r.Latest > r.Guessed && made.UnixMilli() >= r.Latest; {
+	case r.restarted && jumpWasRight:
+		made = time.UnixMilli(r.Latest)
+	case r.restarted: // the time is only a bound, by which a new user may have had the erased user's ID
+		key.Erasure = false
+	}
+	return newRevocation(key, r.By, made, r.Life)
 }
 
 // noteStore is the part of replica.Host that keeps node-local records.
@@ -73,7 +87,7 @@ func (u *undatedRevocations) open(store noteStore) error {
 	defer u.mu.Unlock()
 	u.store, u.byUser = store, map[undatedKey]undatedRevocation{}
 	return store.Notes([]byte{undatedNotePrefix}, func(n consensus.Note) error {
-		r := undatedRevocation{made: time.Now()}
+		r := undatedRevocation{made: time.Now(), restarted: true}
 		if err := json.Unmarshal(n.Value, &r); err != nil {
 			return fmt.Errorf("reading a revocation from the data folder: %w", err)
 		}
@@ -166,11 +180,11 @@ func (s *Service) redate(ctx context.Context) {
 		return
 	}
 	read := time.Now()
-	for key, r := range all {
+	for _, r := range all {
 		// Tokens count whole seconds, and a repetition signs the user out once more.
 		if at := now.Add(r.made.Sub(read)); at.Sub(time.UnixMilli(r.Guessed)) >= time.Second {
 			ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
-			s.enforce(ctx, newRevocation(key, r.By, at, r.Life))
+			s.enforce(ctx, r.repetition(at))
 			cancel()
 		}
 	}
