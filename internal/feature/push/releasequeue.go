@@ -126,16 +126,27 @@ func retryQueues(
 // off is not asked and is no failure, so that the next pass notices its return.
 func (s *Service) retryReleases(ctx context.Context, k localstore.Key) (failed bool) {
 	queued, _ := decodeReleases(s.cfg.Local.Get(k)) // a newer format stays for its release
+	due := map[string][]queuedRelease{}             // by address, of which the queue has one registration
 	for _, q := range queued {
-		if s.cfg.Router.NeededGroupCutOff(q.Group) {
+		if !s.cfg.Router.NeededGroupCutOff(q.Group) {
+			due[q.Address] = append(due[q.Address], q)
+		}
+	}
+	for _, releases := range due {
+		unreached := s.retryRelease(ctx, k, releases)
+		finished := slices.DeleteFunc(slices.Clone(releases), func(q queuedRelease) bool {
+			return slices.Contains(unreached, q.Group)
+		})
+		failed = failed || len(finished) < len(releases)
+		if len(finished) == 0 {
 			continue
 		}
-		unreached := s.retryRelease(ctx, k, q)
-		if slices.Contains(unreached, q.Group) {
-			failed = true
-			continue
-		}
-		err := s.updateReleases(k, func(all []queuedRelease) []queuedRelease { return passOn(all, q, unreached) })
+		err := s.updateReleases(k, func(all []queuedRelease) []queuedRelease {
+			for _, q := range finished {
+				all = passOn(all, q, unreached)
+			}
+			return all
+		})
 		failed = failed || err != nil // a repetition does no harm
 	}
 	return failed
@@ -159,25 +170,33 @@ func passOn(all []queuedRelease, finished queuedRelease, groups []uint32) []queu
 
 // retryRelease returns the groups that still have to be asked. A release is due even if its user has signed
 // out since, because the former user has not got the device back by that.
-func (s *Service) retryRelease(ctx context.Context, k localstore.Key, q queuedRelease) (unreached []uint32) {
+func (s *Service) retryRelease(ctx context.Context, k localstore.Key, releases []queuedRelease) (unreached []uint32) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	own := []uint32{q.Group}
+	var own []uint32
+	for _, q := range releases {
+		own = append(own, q.Group)
+	}
 	switch _, enabled, err := s.settings(ctx, k.App); {
 	case err != nil:
 		return own
 	case !enabled:
 		return nil
 	}
-	args := peerop.ReleaseDeviceArgs{App: k.App, Address: q.Address, Keep: k.User, BeforeMs: q.BeforeMs}
-	groups := s.releaseGroups(k.App)
-	if i := slices.Index(groups, q.Group); i >= 0 {
-		if failed, _ := s.release(ctx, own, args); len(failed) > 0 {
-			return own
+	args := peerop.ReleaseDeviceArgs{App: k.App, Address: releases[0].Address, Keep: k.User, BeforeMs: releases[0].BeforeMs}
+	var queued, others []uint32
+	for _, group := range s.releaseGroups(k.App) {
+		if slices.Contains(own, group) {
+			queued = append(queued, group)
+		} else {
+			others = append(others, group)
 		}
-		groups = slices.Delete(groups, i, i+1)
 	}
-	// The former user's inbox may have left the group meanwhile, for one that had already answered.
-	unreached, _ = s.release(ctx, groups, args)
-	return unreached
+	unreached, _ = s.release(ctx, queued, args)
+	if len(unreached) == len(own) {
+		return unreached
+	}
+	// The former user's inbox may have left its group meanwhile, for one that had already answered.
+	missed, _ := s.release(ctx, others, args)
+	return append(unreached, missed...)
 }
