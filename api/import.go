@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -17,7 +18,13 @@ func (service) ImportMessages(ctx context.Context, r *apiv1.ImportMessagesReques
 	}
 	var requests []*wire.Frame
 	var messageAt []int // by request
+	answer := &apiv1.ImportMessagesResponse{Results: make([]*apiv1.ImportResult, len(r.Messages))}
 	for i, m := range r.Messages {
+		if m.Kind == apiv1.Kind_KIND_JOIN && m.User == "" { // as the history has it
+			erased := wire.Errorf(wire.CodeBadRequest, "the join has no user: all its users may have been erased")
+			answer.Results[i] = &apiv1.ImportResult{Error: errorOf(erased)}
+			continue
+		}
 		if m.User == "" || millis(m.Time) <= 0 || m.ClientMsgId == "" {
 			return nil, wire.Errorf(wire.CodeBadRequest, "invalid message %d: user, client_msg_id and a time after 1970 are required", i+1)
 		}
@@ -28,7 +35,7 @@ func (service) ImportMessages(ctx context.Context, r *apiv1.ImportMessagesReques
 		if m.Kind == apiv1.Kind_KIND_JOIN && len(m.Users) > 0 {
 			users = m.Users
 		}
-		if err := atMost(ImportedMessages, len(requests)+len(users), "messages and joining users"); err != nil {
+		if err := atMost(AddedMembers, len(users), "users in one join"); err != nil {
 			return nil, err
 		}
 		for _, user := range users {
@@ -38,8 +45,11 @@ func (service) ImportMessages(ctx context.Context, r *apiv1.ImportMessagesReques
 			messageAt = append(messageAt, i)
 		}
 	}
-	answer := &apiv1.ImportMessagesResponse{Results: make([]*apiv1.ImportResult, len(r.Messages))}
-	for i, is := range askAll(ctx, requests) {
+	var answers []answered
+	for some := range slices.Chunk(requests, ImportedMessages) {
+		answers = append(answers, askAll(ctx, some)...)
+	}
+	for i, is := range answers {
 		switch result := &answer.Results[messageAt[i]]; {
 		case (*result).GetError() != nil: // of an earlier user of the same join
 		case is.err != nil:

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/backup"
@@ -184,5 +186,30 @@ func TestJoinsAreSeparateBelowLevel8(t *testing.T) {
 		simcluster.CreateGroup(t, nil, w.User("alice", 0), "team")
 		want := strings.Fields("2 3 4 5 6 7 8 9 10 11 12 13")
 		expectEqual(t, "the seqs", addStaff(w.World, "all", staff(0, 12)), want)
+	})
+}
+
+func TestHistoryWithMergedJoinsCanBeImported(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := simcluster.PrepareFunctionWorld(t, "fra")
+		w.StartAll()
+		defer w.Close()
+		b := w.Backend(w.Key, edge.Claims{User: "server", ActAs: "*"}, 0)
+		at := timestamppb.New(time.Now().Add(-time.Hour))
+		_, err := b.CreateRoom(t.Context(), &apiv1.CreateRoomRequest{Room: "team", Access: apiv1.Access_ACCESS_GROUP, Time: at})
+		ok(t, err)
+		users := staff(0, 200)
+		imported, err := b.ImportMessages(t.Context(), &apiv1.ImportMessagesRequest{Room: "team", Messages: []*apiv1.Message{
+			{Kind: apiv1.Kind_KIND_JOIN, User: users[0], Users: users, ClientMsgId: "all", Time: at},
+			{Kind: apiv1.Kind_KIND_JOIN, ClientMsgId: "erased", Time: at},
+			{User: users[199], Content: "hello", ClientMsgId: "hello", Time: at},
+		}})
+		ok(t, err)
+		var results []string
+		for _, r := range imported.Results {
+			results = append(results, fmt.Sprint(r.Ack.GetSeq(), r.Error.GetCode()))
+		}
+		expectEqual(t, "the results", results, []string{"201", "0bad_request", "202"})
 	})
 }

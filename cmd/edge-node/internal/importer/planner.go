@@ -237,7 +237,7 @@ func (p *planner) apply(r *plannedRoom, e *event) error {
 		return nil
 	case refusal.Code == wire.CodeExists && e.createsGroup() && !r.isGroup:
 		return fmt.Errorf("room %q cannot become a private group after its first line: move this line before the others", e.Room)
-	case e.changesNothing(refusal.Code):
+	case e.changesNothing(refusal.Code), e.concernsErasedMember(refusal.Code):
 		e.redundant = true
 		return nil
 	case e.target != "" || e.thread != "" || e.replyTo != "":
@@ -258,11 +258,17 @@ func (p *planner) apply(r *plannedRoom, e *event) error {
 	return fmt.Errorf("the %v event cannot be applied: %s", e.Kind, refusal.Message)
 }
 
-// changesNothing reports whether a rejection means that the room is already as the event describes.
-func (e *event) changesNothing(code string) bool {
+// concernsErasedMember reports whether the model's refusal can mean that the event's user was erased. An export
+// omits such users from joins of several users.
+func (e *event) concernsErasedMember(code string) bool {
 	needsMember := e.Kind == client.KindLeave || e.Kind == client.KindKick || e.Kind == client.KindAppoint
 	lacksMember := code == wire.CodeNotMember || code == wire.CodeConflict
-	if e.ofCluster && needsMember && lacksMember { // an export omits erased users from joins of several users
+	return e.ofCluster && needsMember && lacksMember
+}
+
+// changesNothing reports whether a rejection means that the room is already as the event describes.
+func (e *event) changesNothing(code string) bool {
+	if e.redundant && e.concernsErasedMember(code) {
 		return true
 	}
 	switch code {
