@@ -85,6 +85,9 @@ func (r *reader) Read(p []byte) (int, error) {
 // fill appends the input that is available to buf. It waits only for the first character.
 func (r *reader) fill() error {
 	for len(r.buf) == 0 || len(r.buf) < bufferBytes && r.in.Buffered() > 0 {
+		if r.copyASCII() {
+			continue
+		}
 		c, size, err := r.in.ReadRune()
 		afterCR := r.afterCR
 		r.afterCR = c == '\r'
@@ -113,6 +116,22 @@ func (r *reader) fill() error {
 		}
 	}
 	return nil
+}
+
+// copyASCII appends the buffered input up to the first byte that fill must look at, and reports whether there
+// was any. Reading rune by rune would take a tenth of an import's CPU time.
+func (r *reader) copyASCII() bool {
+	text, _ := r.in.Peek(r.in.Buffered())
+	n := 0
+	for n < len(text) && text[n] >= ' ' && text[n] < utf8.RuneSelf {
+		n++
+	}
+	if n == 0 {
+		return false
+	}
+	r.buf, r.midLine, r.afterCR = append(r.buf, text[:n]...), true, false
+	_, _ = r.in.Discard(n) // they are buffered
+	return true
 }
 
 func (r *reader) reject(found string) error {

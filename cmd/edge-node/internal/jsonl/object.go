@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math/big"
 	"regexp"
 	"slices"
@@ -114,15 +113,19 @@ func (f Fields) Has(key string) bool { return f.object[key] != nil && string(f.o
 
 // Unused returns the keys that were not consumed, sorted.
 func (f Fields) Unused() (keys []string) {
-	for _, key := range slices.Sorted(maps.Keys(f.object)) {
+	for key := range f.object {
 		keys = append(keys, f.prefix+key)
 	}
+	slices.Sort(keys)
 	return keys
 }
 
 // Take consumes a key and returns its JSON value, or nil.
 func (f Fields) Take(key string) []byte {
-	value := f.object[key]
+	value, found := f.object[key]
+	if !found { // most keys are absent, and a deletion would search again
+		return nil
+	}
 	delete(f.object, key)
 	if string(value) == "null" {
 		return nil

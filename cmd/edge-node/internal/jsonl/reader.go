@@ -146,6 +146,9 @@ func (r *Reader) scanObject() error {
 	depth, last := 1, byte('{') // last is the latest byte outside strings that is not white space
 	inString, escaped := false, false
 	for depth > 0 {
+		if inString && !escaped {
+			r.copyText()
+		}
 		if len(r.buf) >= MaxObjectBytes {
 			return r.skipLine(fmt.Errorf("the line is longer than %d KiB", MaxObjectBytes>>10))
 		}
@@ -181,6 +184,19 @@ func (r *Reader) scanObject() error {
 	}
 	return nil
 }
+
+// copyText copies the buffered text of a string up to the first byte that scanObject must look at.
+func (r *Reader) copyText() {
+	text, _ := r.in.Peek(min(r.in.Buffered(), MaxObjectBytes-len(r.buf)))
+	n := 0
+	for n < len(text) && !endsText(text[n]) {
+		n++
+	}
+	r.buf = append(r.buf, text[:n]...)
+	_, _ = r.in.Discard(n) // they are buffered
+}
+
+func endsText(c byte) bool { return c == '"' || c == '\\' || c == '\n' }
 
 // syntaxError explains why buf is not valid JSON.
 func (r *Reader) syntaxError() error {
