@@ -3,7 +3,8 @@
 // An inbox stores what belongs to its user: memberships, read positions, settings and mentions. A
 // replica of the room adds the rest with room.Summary. [Service.Page] and [Service.Badge] ask for all
 // of a user's rooms, in one batch per group. For a page, an inbox in another region arrives with the
-// entries of the rooms near it. Further pages of a long list skip the unchanged local rooms (ranking.go).
+// entries of the rooms near it. A page of a long list skips the local rooms that are read (estimate.go)
+// or unchanged since the last page (ranking.go).
 //
 // A live list ([Service.Watch]) is soft state on the user's node. The node watches each room once for
 // all its users: in a local replica through its commits, and otherwise through a watch that the read

@@ -42,11 +42,8 @@ type listing struct {
 
 // Page returns a page of a user's conversations, the latest change last.
 func (s *Service) Page(ctx context.Context, inbox room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
-	if l, ok := s.listRanked(ctx, inbox, h); ok {
-		// A row that has sunk meanwhile, or a tie, can leave a gap before the cursor.
-		if page := s.pageOf(l, h, maxBytes); page.FirstSeq > l.floor {
-			return page, nil
-		}
+	if page := s.rankedPage(ctx, inbox, h, maxBytes); page != nil {
+		return page, nil
 	}
 	l, err := s.list(ctx, inbox, h.Linearizable)
 	if err != nil {
@@ -121,16 +118,13 @@ func (s *Service) Refresh(ctx context.Context, inbox room.ID, page *wire.Page, s
 	}
 }
 
-// list derives all of a user's conversations, and ranks them if they are many.
+// list derives all of a user's conversations.
 func (s *Service) list(ctx context.Context, inbox room.ID, linearizable bool) (listing, error) {
-	keys := s.cfg.Keys.Ring()
 	items, page, err := s.readDerived(ctx, inbox, linearizable)
 	if err != nil {
 		return listing{}, err
 	}
-	l := listing{rows: s.rowsOf(ctx, items, page.Events), stored: page}
-	s.startRanking(inbox, keys, l)
-	return l, nil
+	return listing{rows: s.rowsOf(ctx, items, page.Events), stored: page}, nil
 }
 
 // rowsOf returns a row for each derived item and scheduled message, also if the user has left the room.

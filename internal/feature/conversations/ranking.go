@@ -3,7 +3,9 @@ package conversations
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/maphash"
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -19,6 +21,9 @@ const (
 	// maxRankingBytes limits all rankings. They are kept for badgeLifetime.
 	maxRankingBytes, rankBytes = 32 << 20, 56
 )
+
+// errOutdated reports that a ranking does not match its inbox.
+var errOutdated = errors.New("the ranking is outdated")
 
 // A ranking has the order and the unread counts of a long list whose inbox is in a local replica. With
 // it, a page derives only its own entries and those that may have changed. It is immutable, and has no texts.
@@ -41,6 +46,7 @@ type rank struct {
 	changes    *atomic.Uint32 // nil if the entry must always be derived
 	seen       uint32         // as in roomTally
 	pinned     bool
+	estimated  bool // the entry was not derived, and its position can be lower
 }
 
 func (s *Service) rankOf(r row) rank {
@@ -66,26 +72,47 @@ func (k *rank) isCurrent(resets uint32) bool {
 	return k.changes != nil && k.changes.Load()+resets == k.seen
 }
 
+// mayCross reports whether an entry that is ranked on an earlier page may belong after the cursor.
+func (k *rank) mayCross(h *wire.History) bool {
+	return k.estimated && !selects(h, k.position, k.pinned) && selects(h, 0, k.pinned)
+}
+
 // mayRank is false for an external user, who can lose a room without an event.
 func (s *Service) mayRank(inbox room.ID) bool {
 	return s.cfg.Replicas.Has(s.cfg.Router.LikelyGroup(inbox)) && !s.cfg.IsExternal(inbox.App, ownerOf(inbox))
 }
 
-// startRanking replaces the ranking of an inbox from which all rows were derived.
-func (s *Service) startRanking(inbox room.ID, keys *seal.Ring, l listing) {
-	s.rankings.delete(inbox)
-	if len(l.rows) < minRankedEntries || !s.mayRank(inbox) {
-		return
+// rankedPage returns a page for which few entries are derived. It returns nil if the inbox has no usable
+// ranking, and after an error, which list then handles.
+func (s *Service) rankedPage(ctx context.Context, inbox room.ID, h *wire.History, maxBytes int) *wire.Page {
+	// Rows that sink when they are derived, or a tie, leave a gap before the cursor. Spare rows fill it.
+	for _, spare := range [...]int{1, 50, 400, math.MaxInt32 - wire.PageEvents} {
+		g, ok := s.rankingOf(inbox)
+		if !ok {
+			return nil
+		}
+		switch l, err := s.listRanked(ctx, inbox, g, h, pageLimit(h)+spare); {
+		case errors.Is(err, errOutdated):
+			s.rankings.delete(inbox)
+		case err != nil:
+			return nil
+		default:
+			if page := s.pageOf(l, h, maxBytes); page.FirstSeq > l.floor {
+				return page
+			}
+		}
 	}
-	g := ranking{keys: keys, head: l.stored.HeadSeq, epoch: l.stored.Epoch}
-	if it := l.rows[0].item; it != nil {
-		g.blocksVersion = it.inbox.blocks.version
+	return nil
+}
+
+func (s *Service) rankingOf(inbox room.ID) (ranking, bool) {
+	if !s.mayRank(inbox) {
+		return ranking{}, false
 	}
-	// Without a replica, or in one that lags, the ranking gets no ID and is never used.
-	_ = s.readReplica(s.cfg.Router.LikelyGroup(inbox), func(r consensus.Reader) {
-		room.Visit(r, inbox, g.head-1, 1, func(e []byte) { g.msgID = string(wire.EventMsgID(e)) })
-	})
-	s.saveRanking(inbox, g, l.rows)
+	if g, ok := s.rankings.get(inbox); ok && g.keys == s.cfg.Keys.Ring() {
+		return g, true
+	}
+	return s.estimateRanking(inbox)
 }
 
 // saveRanking stores a ranking with the ranks of some more rows.
@@ -98,19 +125,19 @@ func (s *Service) saveRanking(inbox room.ID, next ranking, rows []row) {
 	s.rankings.put(inbox, next, cap(next.ranks)*rankBytes)
 }
 
-// listRanked is list for the rows that a page may need. It returns false if the inbox has no usable ranking,
-// and after an error, which list then handles.
-func (s *Service) listRanked(ctx context.Context, inbox room.ID, h *wire.History) (l listing, ok bool) {
-	last, ok := s.rankings.get(inbox)
-	if !ok || last.keys != s.cfg.Keys.Ring() || !s.mayRank(inbox) {
-		return l, false
-	}
+// listRanked is list for a number of rows from the start of a page, and those that may have changed.
+func (s *Service) listRanked(
+	ctx context.Context, inbox room.ID, last ranking, h *wire.History, wanted int,
+) (l listing, _ error) {
 	view := &inboxView{id: inbox, head: last.head, epoch: last.epoch}
 	header, restarted, err := s.readInbox(ctx, view, h.Linearizable)
-	if err != nil || restarted || view.blocks.version != last.blocksVersion {
-		return l, false
+	if err != nil {
+		return l, err
 	}
-	next := last
+	if restarted || view.blocks.version != last.blocksVersion {
+		return l, errOutdated
+	}
+	next, ok := last, false
 	l.stored = header
 	var needed []int // indexes in next.ranks
 	var encoded [][]byte
@@ -119,16 +146,16 @@ func (s *Service) listRanked(ctx context.Context, inbox room.ID, h *wire.History
 		if ok = state.Head == header.HeadSeq && next.advance(r, inbox, state.Head); !ok {
 			return
 		}
-		needed = s.selectRanks(next.ranks, h, &l)
+		needed = s.selectRanks(next.ranks, h, wanted, &l)
 		for _, i := range needed {
-			encoded = append(encoded, room.Read(r, inbox, next.ranks[i].seq-1, 1, 0)...)
+			room.Visit(r, inbox, next.ranks[i].seq-1, 1, func(e []byte) { encoded = append(encoded, slices.Clone(e)) })
 		}
 	})
 	if err != nil || !ok {
-		return l, false
+		return l, cmp.Or(err, errOutdated)
 	}
 	if header.Events, ok = s.decodeEntries(inbox, encoded); !ok {
-		return l, false
+		return l, errOutdated
 	}
 	items := takeItems(view, header)
 	s.derive(ctx, items)
@@ -137,7 +164,7 @@ func (s *Service) listRanked(ctx context.Context, inbox room.ID, h *wire.History
 		next.ranks = without(next.ranks, needed)
 		s.saveRanking(inbox, next, l.rows)
 	}
-	return l, true
+	return l, nil
 }
 
 // advance applies the inbox's events up to a seq. It returns false if the inbox has another history, or if
@@ -184,14 +211,14 @@ func (g *ranking) advance(r room.Reader, inbox room.ID, head uint64) bool {
 
 func roomHash(name string) uint64 { return maphash.String(badgeSeed, name) }
 
-// selectRanks returns the indexes of the ranks that may have changed, and of the first others on a page, with
-// one to spare. It accounts for the rest in l.
-func (s *Service) selectRanks(ranks []rank, h *wire.History, l *listing) (needed []int) {
-	now, resets, wanted := s.cfg.Cluster.Now().UnixMilli(), s.badges.resets.Load(), pageLimit(h)+1
+// selectRanks returns the indexes of the ranks that may have changed, and of the first others on a page. It
+// accounts for the rest in l.
+func (s *Service) selectRanks(ranks []rank, h *wire.History, wanted int, l *listing) (needed []int) {
+	now, resets := s.cfg.Cluster.Now().UnixMilli(), s.badges.resets.Load()
 	for i := range ranks {
 		k := &ranks[i]
 		switch {
-		case !k.isCurrent(resets):
+		case !k.isCurrent(resets), k.mayCross(h):
 			needed = append(needed, i)
 			continue
 		case !selects(h, k.position, k.pinned):
