@@ -60,12 +60,13 @@ type homeCache struct {
 }
 
 // A homeKey is a hash of a room's ID, too long to collide. The ID itself would keep its strings in memory.
-type homeKey [2]uint64
+type homeKey [3]uint32
 
 var homeSeeds = [...]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
 func homeKeyOf(id room.ID) homeKey {
-	return homeKey{maphash.Comparable(homeSeeds[0], id), maphash.Comparable(homeSeeds[1], id)}
+	a, b := maphash.Comparable(homeSeeds[0], id), maphash.Comparable(homeSeeds[1], id)
+	return homeKey{uint32(a), uint32(a >> 32), uint32(b)}
 }
 
 func (c *homeCache) get(state *directory.State, id room.ID) (group uint32, ok bool) {

@@ -169,17 +169,17 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 // reviewer returns a function that reports whether a way is still the best source of a room.
 func (u *Upstream) reviewer(ctx context.Context, id room.ID, c *choice, group uint32, way geo.Way) func() bool {
 	cl := u.cfg.Cluster
-	refreshed := time.Now()
+	refreshed, to, asks := time.Now(), way.To, way.Asks() // so that the closure does not retain way
 	return func() bool {
 		if cl.CheckTransit(id, group) != nil {
 			return false
 		}
-		if way.To.Region != cl.Region && time.Since(refreshed) > carriersInterval {
+		if to.Region != cl.Region && time.Since(refreshed) > carriersInterval {
 			u.refreshCarriers(ctx, c, id, group)
 			refreshed = time.Now()
 		}
 		best, err := u.choose(c, id, group)
-		return err != nil || best.To == way.To && best.Asks() == way.Asks()
+		return err != nil || best.To == to && best.Asks() == asks
 	}
 }
 
