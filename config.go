@@ -44,8 +44,6 @@ type Config struct {
 	ConnectRatePerAddress int      `koanf:"connect_rate_per_address" help:"maximum new sessions per second from one client address; 0 = 1000"`
 	Data                  string   `koanf:"data" help:"data folder of this node"`
 	DiskReservePercent    int      `koanf:"disk_reserve_percent,omitempty" help:"share of the data folder's disk that the node leaves free, from 0 to 50; set it to the threshold at which Kubernetes evicts pods from that disk"`
-	// MaxSessions is written only if set, because older releases refuse the key.
-	MaxSessions int `koanf:"max_sessions,omitempty" help:"maximum client connections of this node, of which one app may use 15/16; 0 = as many as fit into its memory"`
 	// Peers are the nodes of a new mesh, this one included. They decide where
 	// groups live at first; afterwards the directory says who there is, and gossip where.
 	Peers []Peer `koanf:"peers" help:"initial nodes of a new cluster, including this one: id, region, addr"`
@@ -70,10 +68,10 @@ type Config struct {
 	ScalingSessionsPerNode int    `koanf:"scaling_sessions_per_node" help:"sessions that one node should carry, for the gauge of wanted nodes; 0 = 5000"`
 	ScalingMinNodes        int    `koanf:"scaling_min_nodes" help:"fewest nodes that the region wants; 0 = 1"`
 	ScalingLead            string `koanf:"scaling_lead" help:"how long before the forecast load a node is wanted, from 5m to 6h in steps of 5m; default: 30m"`
-	// ShiftLeaders is written only if set, because older releases refuse the key.
-	ShiftLeaders bool `koanf:"shift_leaders" help:"move leadership off a node whose disk or links degrade, one node at a time; must be set on all nodes"`
-	// SearchCacheMB is written only if set, because older releases refuse the key.
-	SearchCacheMB int `koanf:"search_cache_mb" help:"has no effect: search uses a stored index"`
+	// The next three are written only if set, because older releases refuse the keys.
+	MaxSessions   int  `koanf:"max_sessions,omitempty" help:"maximum client connections of this node, of which one app may use 15/16; 0 = as many as fit into its memory"`
+	ShiftLeaders  bool `koanf:"shift_leaders" help:"move leadership off a node whose disk or links degrade, one node at a time; must be set on all nodes"`
+	SearchCacheMB int  `koanf:"search_cache_mb" help:"has no effect: search uses a stored index"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/internal/feature/bot/document"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/testkit/testhook"
@@ -79,3 +80,13 @@ func ServeFunctions(in io.Reader, out io.Writer) error {
 	}
 	return sandbox.ServeWorker(in, out)
 }
+
+// maxStoreFiles limits the files that the store keeps open.
+const maxStoreFiles = 1000
+
+// storeFiles, httpFiles and sessionFiles divide Env.Files. Each is 0 if there is no limit.
+func (e Env) storeFiles() int { return min(e.Files/8, maxStoreFiles) }
+func (e Env) httpFiles() int  { return min(e.Files/4, connlimit.MaxConnections) }
+
+// sessionFiles leaves an eighth for attachments and for requests to other servers.
+func (e Env) sessionFiles() int { return e.Files - e.storeFiles() - e.httpFiles() - e.Files/8 }

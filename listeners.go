@@ -174,7 +174,7 @@ func (a *assembly) serveClient(ctx context.Context, c edge.Client, ended func(er
 	session := a.nearest.NewSession(c, func(s *nearest.Session) nearest.Transport {
 		return a.sessionWith(clientBackend{a.sessionConfig().Backend, s}, c, limits)
 	})
-	ctx, releaseDevice := a.inbox.LimitDevices(ctx, c, session.Pin)
+	deviceCtx, releaseDevice := a.inbox.LimitDevices(ctx, c, session.Pin)
 	stops := []func(){releaseDevice}
 	if !c.ActAs && !c.Operator {
 		stops = append(stops, a.online.Connected(c.App, c.User))
@@ -187,7 +187,7 @@ func (a *assembly) serveClient(ctx context.Context, c edge.Client, ended func(er
 		stops = append(stops, a.drain.FailBack(session, c.Failover))
 	}
 	stops = append(stops, a.drain.Track(session, !c.Operator))
-	session.Start(ctx, func(err error) {
+	session.Start(deviceCtx, func(err error) {
 		for _, stop := range slices.Backward(stops) {
 			stop()
 		}
