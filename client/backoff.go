@@ -11,6 +11,10 @@ import (
 // to maxSpread. The larger a reconnect storm is, the further its clients spread out.
 const spreadFactor, maxSpread = 8, 4 * time.Second
 
+// proxyTries is how many rounds follow each other quickly although the node seems busy. A proxy whose
+// node has died looks the same, and may pass the next attempt to another node.
+const proxyTries = 3
+
 // A backoff computes the delays between rounds of connection attempts. Its zero value is ready.
 type backoff struct {
 	tries     int           // consecutive failures
@@ -35,7 +39,7 @@ func (b *backoff) next(err error) (wait time.Duration) {
 	case errors.As(err, &full):
 		wait, after.fullTries = halfJitter(b.fullTries, fullMin, fullMax), b.fullTries+1
 	case b.atOnce:
-	case busy(err):
+	case handshakeRefused(err), busy(err) && b.tries >= proxyTries:
 		wait, after.busyTries = fullJitter(b.busyTries, busyMin, busyMax), b.busyTries+1
 	default:
 		wait = halfJitter(b.tries, reconnectMin, reconnectMax)

@@ -60,6 +60,19 @@ func TestBusyBackoffStartsAnew(t *testing.T) {
 	}
 }
 
+func TestFirstAttemptsThroughAProxyAreQuick(t *testing.T) {
+	for range 20 {
+		var b backoff
+		var total time.Duration
+		for range proxyTries {
+			total += b.next(errHandshakeClosed)
+		}
+		if total > 7*reconnectMin {
+			t.Fatalf("the first waits take %v", total)
+		}
+	}
+}
+
 // QUIC clients that fell silent together ping at different times, and then no more often than others.
 func TestIdlePingsOverQUICAreSpreadOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
