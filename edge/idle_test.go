@@ -2,9 +2,7 @@ package edge
 
 import (
 	"context"
-	"crypto/tls"
 	"runtime"
-	"strings"
 	"testing"
 
 	"github.com/gobwas/ws"
@@ -42,38 +40,6 @@ func TestIdleWebSocketsAreSmall(t *testing.T) {
 	t.Logf("a quiet client has %d bytes of stack and, with its own end, %d of heap", stack, heap)
 	if stack > stackMost || heap > heapMost {
 		t.Errorf("at most %d and %d are expected", stackMost, heapMost)
-	}
-}
-
-// The buffers of TLS shrink again after the handshake, and after a large message.
-func TestIdleTLSBuffersAreFreed(t *testing.T) {
-	held := make(chan int, 1)
-	h := openTCP(t, func(_ context.Context, c Client) error {
-		for {
-			arrived, err := c.Frames.Poll()
-			if err != nil {
-				return err
-			}
-			if !arrived {
-				total := 0
-				for _, field := range tlsBufferFields {
-					total += tlsBuffer(c.Commands.(*webSocket).conn.(*tls.Conn), field).Cap()
-				}
-				held <- total
-			}
-			if _, err := c.Frames.Frame(); err != nil {
-				return err
-			}
-		}
-	})
-	if len(tlsBufferFields) != 2 {
-		t.Fatalf("only the fields %v of tls.Conn were found", tlsBufferFields)
-	}
-	g := h.connect()
-	afterHandshake := <-held
-	g.write(binary(publishFrame(2, strings.Repeat("x", 20_000))))
-	if afterMessage := <-held; max(afterHandshake, afterMessage) > maxIdleTLSBuffer {
-		t.Errorf("TLS holds %d bytes after the handshake, and %d after a message", afterHandshake, afterMessage)
 	}
 }
 

@@ -255,9 +255,6 @@ func (s *webSocket) arrived() (bool, error) {
 		s.early = s.first[:n]
 		return true, nil
 	case err == errWouldBlock:
-		if c, ok := s.conn.(*tls.Conn); ok {
-			freeTLSBuffers(c)
-		}
 		return false, nil
 	}
 	return true, err
