@@ -559,8 +559,8 @@ var unchanged = { versions: 0, edited: void 0, recalledBy: 0, pinnedBy: 0, gone:
 var isMessage = (event) => event.kind === "message" || event.kind === "action";
 var withFold = (message, change) => ({ ...message, fold: { ...unchanged, ...message.fold, ...change } });
 var lastTarget = (event) => Math.max(event.target ?? 0, event.upto ?? 0);
-function changesAccess({ kind, user, subject }, me) {
-  return kind === "delete" || (kind === "join" || kind === "leave") && user === me || (kind === "kick" || kind === "ban") && subject === me;
+function changesAccess({ kind, user, users = [user], subject }, me) {
+  return kind === "delete" || (kind === "join" || kind === "leave") && users.includes(me) || (kind === "kick" || kind === "ban") && subject === me;
 }
 function applyEvent(record, event, me) {
   const messages = record.messages.map((message) => applyTo(message, event, me));

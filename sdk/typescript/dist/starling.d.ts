@@ -665,6 +665,8 @@ export interface Detail {
 	threadState?: Pick<Thread, "room" | "thread" | "read">;
 	/** In a join that a server token sends with `actAs`: overrides the group's setting `history_visibility`. */
 	historyVisibility?: "all" | "joined";
+	/** In a join: all users whom a backend has added together. The first is `user`. It is ignored in a send. */
+	users?: readonly string[];
 }
 /** A JSON object of at most 4 KiB. Other users write it, so check its values before you use them. */
 export type Metadata = Record<string, unknown>;

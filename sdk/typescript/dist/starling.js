@@ -3377,7 +3377,7 @@ var file_im = /* @__PURE__ */ fileDesc(/* @__PURE__ */ btoa(`
  (	\r
 quota\v (	
 reason\f (	
-\foffline_site< (	"\xFD
+\foffline_site< (	"\x9C
 Detail
 
 target_seq (
@@ -3406,7 +3406,9 @@ visibility (2.starling.v1.Visibility
 \vimported_ms* (
 	file_tags+ (\f
 mls, (\v2.starling.v1.Mls
-	encrypted- (\b"\xBF
+	encrypted- (\b\r
+users. (	
+erased/ (\f"\xBF
 Mls
 
 generation (\r
@@ -3499,7 +3501,7 @@ group_call. ("p
 act_as (	
 \x07attempt (\r
 \x07sent_ms (
-	encrypted\x07 (\b"\x90
+	encrypted\x07 (\b"\xA1
 Ack
 \rclient_msg_id (	
 msg_id (	\v
@@ -3507,7 +3509,8 @@ group_call. ("p
 epoch (\r
 ts_ms (
 	duplicate (\b$
-level\x07 (2.starling.v1.AckLevel"\x9F
+level\x07 (2.starling.v1.AckLevel
+\x07skipped\b (\f"\x9F
 Event\v
 seq (\f
 user (	
@@ -4534,6 +4537,7 @@ function detailOf(d) {
     metadata: parse(d.metadata),
     attachments: parse(d.attachments),
     historyVisibility: historyVisibilities[d.visibility],
+    users: set(d.users, !!d.users.length),
     forward: d.forward && { room: d.forward.room, seq: Number(d.forward.seq), ...d.forward.user && { user: d.forward.user, time: new Date(Number(d.forward.tsMs)) } }
   };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
@@ -5108,6 +5112,7 @@ var Keeper = class extends Emitter {
   #moving;
   /** The origin of the last link, if its connection was lost. */
   #failed;
+  #nextBeat;
   /** Runs until there is no hope, or it is closed. `known`: the configuration is known to work. */
   async run(known = false) {
     const { nearest } = this.entrance;
@@ -5202,9 +5207,9 @@ var Keeper = class extends Emitter {
     this.#failed = void 0;
     void this.entrance.nearest?.run(link, (origin) => this.#handOver(link.session, [origin]));
     this.emit("up", link);
-    const beats = setInterval(() => this.#beat(link.session), this.heartbeat);
+    this.#beat(link.session);
     const why = await link.session.ended;
-    clearInterval(beats);
+    clearTimeout(this.#nextBeat);
     this.link = void 0;
     if (why.code === "conflict" || why.code === "token_expired") this.entrance.forget();
     this.emit("down", { briefly: this.#next !== void 0 || this.#closing.signal.aborted });
@@ -5237,8 +5242,11 @@ var Keeper = class extends Emitter {
   }
   /** Says something if one of the two was silent for a while: nodes give up who says nothing, however much they hear. */
   #beat(session) {
-    if (Date.now() - Math.min(session.heard, session.spoke) >= this.heartbeat) this.ping().catch(() => {
+    const idle = Math.max(0, Date.now() - Math.min(session.heard, session.spoke));
+    const due = idle >= this.heartbeat;
+    if (due) this.ping().catch(() => {
     });
+    this.#nextBeat = setTimeout(() => this.#beat(session), this.heartbeat - (due ? 0 : idle));
   }
   /** Returns how many milliseconds the node takes to answer. If it is silent, its session ends, and the next one begins. */
   async ping() {

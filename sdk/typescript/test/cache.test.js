@@ -7,6 +7,7 @@ import { IDBFactory } from 'fake-indexeddb'
 import { clearCache, openCache } from '../dist/cache.js'
 import { profilesOf } from '../dist/profiles.js'
 import { connect, fetchToken, open } from '../dist/starling.js'
+import { changesAccess } from '../src/cache/fold.ts'
 import { app, fresh, join, servers, tokenOf } from './mesh.js'
 import { SlowStorage } from './storage.js'
 
@@ -139,6 +140,11 @@ test('names and failed messages survive a restart', { timeout }, async (t) => {
   room.join()
   await commit(cache.retry(event))
   assert.deepEqual([view.state.messages.at(-1).id, cache.failed.state], [id, []])
+})
+
+test('a join of many users changes the access of each', () => {
+  const join = { kind: 'join', user: 'ann', users: ['ann', 'ben'] }
+  assert.deepEqual(['ann', 'ben', 'cid'].map((user) => changesAccess(join, user)), [true, true, false])
 })
 
 test('the block list loads before the messages, and does not replace a newer one', { timeout }, async (t) => {

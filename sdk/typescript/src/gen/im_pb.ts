@@ -2616,7 +2616,7 @@ export type Signals = Message<"starling.v1.Signals"> & {
 
   /**
    * The cluster-wide number of subscriptions with signals, and of their users.
-   * A user on two nodes counts twice.
+   * users is an estimate once a node has more than 256 of them.
    *
    * @generated from field: uint32 sessions = 4;
    */

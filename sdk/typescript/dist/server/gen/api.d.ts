@@ -477,6 +477,8 @@ export interface Message {
     rootUnavailable: boolean;
     /** With thread: the reply is also a message of the room's timeline. */
     alsoInRoom: boolean;
+    /** In a join: all users whom one call has added, if the room has stored them as one event. The first is user. Erased users are left out. */
+    users: string[];
 }
 /** StreamInfo is the stored state of a streamed message. */
 export interface StreamInfo {
@@ -4222,7 +4224,7 @@ export interface RoomService {
     iterMembers(request?: Input<ListMembersRequest>, options?: CallOptions): AsyncGenerator<Member>;
     /** Adds a user to a room. No invitation is needed. */
     addMember(request?: Input<AddMemberRequest>, options?: CallOptions): Promise<Ack>;
-    /** Adds several users to a room. Each user has a separate result. */
+    /** Adds several users to a room. Each user has a separate result. More than 10 users share one event, and so one seq. */
     addMembers(request?: Input<AddMembersRequest>, options?: CallOptions): Promise<AddMembersResponse>;
     /** Invites a user to join a room. */
     inviteMember(request?: Input<InviteMemberRequest>, options?: CallOptions): Promise<Ack>;
