@@ -39,7 +39,7 @@ type Config struct {
 	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
 	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are trusted, such as 10.0.0.0/24"`
 	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
-	ConnectionsPerAddress int      `koanf:"connections_per_address" help:"maximum unauthenticated connections from one client address; 0 = 256, or fewer if the open-file limit is below 4096"`
+	ConnectionsPerAddress int      `koanf:"connections_per_address" help:"maximum unauthenticated connections from one client address; 0 = 256, or fewer on a node with low limits of sessions or open files"`
 	GuestsPerAddress      int      `koanf:"guests_per_address" help:"maximum guest sessions from one client address; 0 = 256"`
 	ConnectRatePerAddress int      `koanf:"connect_rate_per_address" help:"maximum new sessions per second from one client address; 0 = 1000"`
 	Data                  string   `koanf:"data" help:"data folder of this node"`

@@ -42,6 +42,9 @@ type Env struct {
 	Memory uint64
 	// Short, if set, reports whether memory is low. New clients are then sent to other nodes.
 	Short func() bool
+	// NearlyShort, if set, reports whether memory is almost low. That sends away only the new
+	// clients of an app that holds most of the sessions. It must not block.
+	NearlyShort func() bool
 	// Usage, if set, returns the CPU time that the process has used and the bytes of
 	// memory that it holds, or 0 if unknown. Without it, the load history lacks both,
 	// and a busy group collects commands for 25 ms even if there is CPU to spare.

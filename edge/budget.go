@@ -19,7 +19,8 @@ var sessionKiB = [transports]int{overQUIC: 128, overWebSocket: 40, overWebTransp
 
 // A budget is a resource that connections use and apps share. connTable.mu guards it.
 type budget struct {
-	name   string // in Stats.Limited
+	name, shareName string // of its limit and of an app's share, in Stats.Limited
+
 	source string // what sets the limit, for errors
 	limit  int
 	cost   [transports]int // of one connection; 0 if it needs none
@@ -38,6 +39,7 @@ func newBudgets(cfg Config) (all, files budget) {
 	}
 	files = budget{name: "open_files", source: "open file limit", limit: cmp.Or(cfg.Sockets, math.MaxInt32)}
 	files.cost = [transports]int{overWebSocket: 1, overSSE: 1}
+	all.shareName, files.shareName = "app_share", files.name
 	all.apps, files.apps = map[string]int{}, map[string]int{}
 	return all, files
 }
@@ -70,9 +72,10 @@ func (b *budget) left(app string, via transport) int {
 	return b.fit(b.share(app, via)-b.apps[app], via)
 }
 
-// checkShare returns an error unless an app may open one more session.
-func (b *budget) checkShare(app string, via transport) error {
-	if b.left(app, via) > 0 {
+// checkShare returns an error unless an app may open one more session, for which it gives up the
+// amount freed. One that needs no more than that is allowed even if the app's share has shrunk.
+func (b *budget) checkShare(app string, via transport, freed int) error {
+	if more := b.cost[via] - freed; more <= 0 || b.apps[app]+more <= b.share(app, via) {
 		return nil
 	}
 	limit := b.fit(b.share(app, via), via)

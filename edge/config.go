@@ -72,11 +72,14 @@ type Config struct {
 	Connections, PerUser int
 	// Memory is the bytes of memory that the node may use, or 0 if that is unknown.
 	Memory uint64
+	// NearlyShort reports whether memory is almost so low that Closed refuses all apps. An app that
+	// holds most of the sessions then gets no more. It must not block, and may be nil.
+	NearlyShort func() bool
 	// Sockets, if not 0, limits the TCP connections, each of which uses a file descriptor.
 	Sockets int
 	// PerAddress limits the unauthenticated connections of one IPv4 address or IPv6 /64 (default
-	// 256). Authenticated connections count per user instead, because many users may share an
-	// address.
+	// a 32nd of the node's limit, from 8 to 256). Authenticated connections count per user instead,
+	// because many users may share an address.
 	PerAddress int
 	// GuestsPerAddress limits the guest sessions of one address (default 256).
 	GuestsPerAddress int

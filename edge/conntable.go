@@ -1,11 +1,13 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/wire"
 )
@@ -67,15 +69,45 @@ func (p *connTable) addConnections(via transport, n int) {
 	}
 }
 
-// checkShares returns an error unless an app may open one more session. p.mu must be held.
-func (p *connTable) checkShares(app string, via transport) error {
-	if err := p.all.checkShare(app, via); err != nil {
-		return p.refused.count("app_share", err)
-	}
-	if err := p.files.checkShare(app, via); err != nil {
-		return p.refused.count(p.files.name, err)
+// checkShares returns an error unless an app may open one more session, in place of the one on the
+// connection replaced if that is not nil. p.mu must be held.
+func (p *connTable) checkShares(app string, via transport, replaced *connSlot) error {
+	for _, b := range p.budgets() {
+		freed := 0
+		if replaced != nil {
+			freed = b.cost[replaced.transport]
+		}
+		if err := b.checkShare(app, via, freed); err != nil {
+			return p.refused.count(b.shareName, err)
+		}
 	}
 	return nil
+}
+
+// capacity returns how many sessions an app can have in all, for Config.GuestQuota. p.mu must be held.
+func (p *connTable) capacity(app string, via transport) int {
+	open := p.apps[app]
+	capacity := open + p.all.left(app, via)
+	if p.files.cost[via] == 0 {
+		return capacity
+	}
+	// Not all sessions need a file. Scaled, the app has used as much of its capacity as of its files.
+	byFiles := int64(p.files.share(app, via)) * int64(max(open, 1)) / int64(max(p.files.apps[app], 1))
+	return int(min(int64(capacity), byFiles))
+}
+
+// heapRetryDelay is how long a client that checkHeap refuses should wait.
+const heapRetryDelay = 5 * time.Second
+
+// checkHeap keeps the last of the heap for the smaller apps, because sessions can hold much more
+// than sessionKiB. connTable.mu must be held.
+func (d *Door) checkHeap(id Identity) error {
+	p := &d.conns
+	if id.Operator || p.all.apps[id.App] <= p.all.sessions/2 || d.cfg.NearlyShort == nil || !d.cfg.NearlyShort() {
+		return nil
+	}
+	err := wire.Errorf(wire.CodeOverloaded, "the node is short of memory for app %q; try another node", id.App)
+	return p.refused.count(p.all.shareName, err.After(heapRetryDelay))
 }
 
 // limit returns how many connections the node allows if all use one transport. It needs no lock.
@@ -101,8 +133,9 @@ func (d *Door) acquireSlot(remote net.Addr, via transport, end context.CancelCau
 			return nil, p.refused.count(b.name, err)
 		}
 	}
-	if p.unauthenticated[from] >= d.cfg.PerAddress {
-		return nil, p.refused.count("connections_per_address", tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.unauthenticated[from]))
+	if n, limit := p.unauthenticated[from], cmp.Or(d.cfg.PerAddress, p.perAddress(via)); n >= limit {
+		err := tooMany(limit, "too many unauthenticated connections from your address: %d", n)
+		return nil, p.refused.count("connections_per_address", err)
 	}
 	p.addConnections(via, 1)
 	d.stats.open[via].Add(1)
@@ -121,8 +154,21 @@ func (pl *connSlot) countIn(counts map[netip.Prefix]int) {
 	}
 }
 
-// callerShare divides the node's limit to give the limit of one address's callers.
-const callerShare = 8
+const (
+	// These divide the node's limit to give those of one address's unauthenticated connections and
+	// callers. Together they get three quarters of what an app leaves, so others can still connect.
+	unauthenticatedShare = 2 * appReserve
+	callerShare          = 4 * appReserve
+	// The default of Config.PerAddress stays in this range.
+	minPerAddress, maxPerAddress = 8, 256
+)
+
+// perAddress returns the default of Config.PerAddress. The address's other connections may use any
+// transport, so it assumes the one that needs the most memory.
+func (p *connTable) perAddress(via transport) int {
+	limit := min(p.limit(overWebTransport), p.limit(via))
+	return min(max(limit/unauthenticatedShare, minPerAddress), maxPerAddress)
+}
 
 // authenticate stops counting an HTTP/3 connection against Config.PerAddress.
 func (pl *connSlot) authenticate() {
@@ -150,10 +196,8 @@ func (pl *connSlot) bindSession(s session) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if before := p.sessions[s]; before != nil {
-		if before.transport != pl.transport { // it may need more than the session has had
-			if err := p.checkShares(s.App, pl.transport); err != nil {
-				return err
-			}
+		if err := p.checkShares(s.App, pl.transport, before); err != nil {
+			return err
 		}
 		before.uncountSession()
 		before.session = session{}
@@ -193,11 +237,14 @@ func (pl *connSlot) uncountSession() {
 // held.
 func (d *Door) countSession(id Identity, from netip.Prefix, via transport) error {
 	p, u := &d.conns, user{id.App, id.User}
-	if err := p.checkShares(id.App, via); err != nil {
+	if err := p.checkShares(id.App, via, nil); err != nil {
+		return err
+	}
+	if err := d.checkHeap(id); err != nil {
 		return err
 	}
 	if d.cfg.GuestQuota != nil && id.Guest {
-		capacity := p.apps[id.App] + p.all.left(id.App, via)
+		capacity := p.capacity(id.App, via)
 		if err := d.cfg.GuestQuota(id.App, p.apps[id.App], p.appGuests[appAddress{id.App, from}], capacity); err != nil {
 			return p.refused.count("connection_quota", err)
 		}

@@ -89,7 +89,6 @@ func New(cfg Config) *Door {
 	all, files := newBudgets(cfg)
 	cfg.PerUser = cmp.Or(cfg.PerUser, 16)
 	cfg.InFlight = cmp.Or(cfg.InFlight, wire.InFlight)
-	cfg.PerAddress = cmp.Or(cfg.PerAddress, 256)
 	cfg.GuestsPerAddress = cmp.Or(cfg.GuestsPerAddress, 256)
 	cfg.PerSecond = cmp.Or(cfg.PerSecond, 2000)
 	cfg.PerSecondFrom = cmp.Or(cfg.PerSecondFrom, 1000)

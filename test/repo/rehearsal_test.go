@@ -34,7 +34,7 @@ var duringRehearsal = map[string]string{
 	"Env.HTTP":   inbound, "Env.PlainHTTP": inbound, "Env.Admin": inbound,
 	"Env.Files": local, "Env.Short": local, "Env.Usage": local, "Env.Broken": local, "Env.FunctionWorker": local,
 	"Env.FS": local, "Env.Now": local, "Env.Log": local, "Env.Version": local, "Env.Hooks": local,
-	"Env.PrintMail": local, "Env.Memory": local,
+	"Env.PrintMail": local, "Env.Memory": local, "Env.NearlyShort": local,
 }
 
 const (

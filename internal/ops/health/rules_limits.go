@@ -28,7 +28,7 @@ var limits = []struct {
 	{"app_share", "one app's share of a node's connections", true, "The remaining connections are reserved for other apps. " + raiseSessions},
 	{"subscribed_rooms", "rooms with subscribers", true, "The node, or one app's share of it, is full. Add a node."},
 	{"api_callers", "concurrent API callers", true, "Too many users of one app have calls in progress. Spread the calls over more nodes."},
-	{"connections_per_address", "unauthenticated connections per address", true, sharedAddress + "connections_per_address. A low open file limit lowers its default, so check that first."},
+	{"connections_per_address", "unauthenticated connections per address", true, sharedAddress + "connections_per_address. Low limits of sessions or open files lower its default, so check those first."},
 	{"guests_per_address", "guests per address", true, sharedAddress + "guests_per_address."},
 	{"pending_sends", "pending sends", true, "Rooms are unreachable, and the queue for them is full. Restore their quorum or the uplink."},
 	{"connection_quota", "an app's connections", true, raiseQuota},

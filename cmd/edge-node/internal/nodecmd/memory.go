@@ -51,33 +51,44 @@ func setGCPercent() {
 	}
 }
 
-// lowMemoryPercent is the share of the memory limit above which a node refuses new clients. The
-// live heap may grow by half before the next collection.
-const lowMemoryPercent = 60
+const (
+	// lowMemoryPercent is the share of the memory limit above which a node refuses new clients. The
+	// live heap may grow by half before the next collection.
+	lowMemoryPercent = 60
+	// Above nearlyLowMemoryPercent, it refuses those of an app that holds most of the sessions.
+	nearlyLowMemoryPercent = 55
+)
 
-// limitMemory passes a cgroup's limit on to the runtime, unless GOMEMLIMIT is set. It returns the
-// bytes that the node may use: the runtime's limit, at most the machine's memory, or 0 if both are unknown.
-func limitMemory(log *slog.Logger) uint64 {
+// limitMemory passes the cgroup's limit or the machine's memory on to the runtime, unless GOMEMLIMIT
+// is set. It returns the bytes that the node may use, or 0 if that is unknown.
+func limitMemory(log *slog.Logger, cgroup, machine memlimit.Provider) uint64 {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		if most, err := memlimit.FromCgroup(); err == nil && most < math.MaxInt64 {
-			debug.SetMemoryLimit(int64(most / 10 * 9)) // leave the rest for the kernel's socket buffers
-		}
+		debug.SetMemoryLimit(min(usable(cgroup), usable(machine)))
 	}
-	machine, _ := memlimit.FromSystem() // 0 if it is unknown
-	most := uint64(debug.SetMemoryLimit(-1))
-	if most > 1<<50 || machine > 0 && machine < most {
-		most = machine
+	most := uint64(min(debug.SetMemoryLimit(-1), usable(machine)))
+	if most > 1<<50 {
+		most = 0
 	}
 	log.Debug("memory limit", "bytes", most)
 	return most
 }
 
-// shortOfMemory returns a function that reports low memory, or nil if the available bytes are unknown.
-func shortOfMemory(available uint64) func() bool {
+// usable returns the part of some memory that the runtime may use, or math.MaxInt64 if it is unknown.
+func usable(memory memlimit.Provider) int64 {
+	bytes, err := memory()
+	if err != nil || bytes == 0 || bytes >= math.MaxInt64 {
+		return math.MaxInt64
+	}
+	return int64(bytes / 10 * 9) // leave the rest for the kernel's socket buffers
+}
+
+// heapAbove returns a function that reports whether the live heap exceeds a percentage of the
+// available bytes, or nil if those are unknown.
+func heapAbove(available, percent uint64) func() bool {
 	if available == 0 {
 		return nil
 	}
-	return func() bool { return liveBytes() > available/100*lowMemoryPercent }
+	return func() bool { return liveBytes() > available/100*percent }
 }
 
 // liveBytes returns the live heap as of the last collection.

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
@@ -272,14 +273,16 @@ func runNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 		log.Warn(warning)
 	}
 	setGCPercent()
-	available := limitMemory(log)
+	available := limitMemory(log, memlimit.FromCgroup, memlimit.FromSystem)
 	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
-		Files: openFileLimit(), Short: shortOfMemory(available), Usage: processUsage, PrintMail: o.mails,
+		Files: openFileLimit(), Usage: processUsage, PrintMail: o.mails,
 		Broken:         exit.diskFailed,
 		FunctionWorker: functionWorker,
 		Memory:         available,
+		Short:          heapAbove(available, lowMemoryPercent),
+		NearlyShort:    heapAbove(available, nearlyLowMemoryPercent),
 	}
 	if collector != nil {
 		env.Traces = collector.Take
