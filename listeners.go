@@ -46,8 +46,9 @@ func (a *assembly) buildListeners() error {
 	a.door = edge.New(edge.Config{
 		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, AppSecrets: a.keyring.App, GuestSecret: a.keyring.Guests, Now: a.cluster.Clock.Latest, Log: a.log,
 		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(),
-		Connections: cfg.MaxSessions, Memory: a.env.Memory, NearlyShort: a.env.NearlyShort, Sockets: a.env.sessionFiles(),
-		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
+		Connections: cfg.MaxSessions, Memory: a.env.Memory, Sockets: a.env.sessionFiles(),
+		NearlyShort: a.env.NearlyShort,
+		PerAddress:  cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, CheckKeyUser: a.limited.CheckKeyUser, IssuerByClaims: a.tenants.IssuerByClaims, CheckUser: a.access.CheckUser,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.access.RevokedAt, App: a.tenants.App, Fingerprint: directory.Fingerprint,
 		LongIssuerTokens: a.access.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed,

@@ -29,7 +29,7 @@ func TestLimitMemory(t *testing.T) {
 		debug.SetMemoryLimit(c.before)
 		got := limitMemory(slog.New(slog.DiscardHandler), memlimit.Limit(c.cgroup), memlimit.Limit(c.machine))
 		if limit := debug.SetMemoryLimit(-1); got != c.want || limit != c.after {
-			t.Errorf("%s: the node may use %d bytes and the runtime %d, want %d and %d", name, got, limit, c.want, c.after)
+			t.Errorf("%s: the node gets %d and the runtime %d, want %d and %d", name, got, limit, c.want, c.after)
 		}
 	}
 }
