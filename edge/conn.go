@@ -73,6 +73,26 @@ func newQUICConn(conn *quic.Conn) clientConn {
 	}
 }
 
+// discardInterval is how long a client's datagrams, which are only keep-alives, stay in memory.
+const discardInterval = 2 * time.Minute
+
+// discardDatagrams empties the connection's queue of datagrams at each interval, until it ends. quic-go
+// would keep 128 of them, and a goroutine that waits for each would cost a stack and a wake-up.
+func discardDatagrams(conn *quic.Conn, interval time.Duration) {
+	var timer atomic.Pointer[time.Timer]
+	timer.Store(time.AfterFunc(interval, func() {
+		ctx, cancel := context.WithTimeout(conn.Context(), time.Millisecond) // there is no read that does not wait
+		defer cancel()
+		for err := error(nil); err == nil; {
+			_, err = conn.ReceiveDatagram(ctx)
+		}
+		if t := timer.Load(); t != nil && conn.Context().Err() == nil {
+			t.Reset(interval)
+		}
+	}))
+	context.AfterFunc(conn.Context(), func() { timer.Load().Stop() })
+}
+
 // refuse sends err to the client, best effort. It then waits briefly, because an immediate close
 // could overtake the error.
 func (d *Door) refuse(l clientConn, commands Commands, id uint64, err error) {

@@ -36,8 +36,9 @@ const (
 	// maxConcurrentJoins stays below a node's limit of handshakes per address.
 	maxConcurrentJoins = 24
 	tokenLife          = 12 * time.Hour
-	// sharedGCPercent lets 100,000 clients fit into memory beside their node.
-	sharedGCPercent = 25
+	// sharedGCPercent lets 60,000 clients and their node fit into 12 GiB. Each collection delays all
+	// clients, so it should not be lower.
+	sharedGCPercent = 70
 )
 
 func main() {
