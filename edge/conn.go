@@ -63,7 +63,7 @@ func newQUICConn(conn *quic.Conn) clientConn {
 		remote: conn.RemoteAddr(), migrated: conn.RemoteAddr,
 		commands: func(ctx context.Context) (Commands, error) {
 			s, err := conn.AcceptStream(ctx)
-			return &sendq.StallDuplex{Duplex: s}, err
+			return &sendq.StallDuplex{Duplex: &quicCommands{s, conn, time.Now()}}, err
 		},
 		events: func(ctx context.Context) (Stream, error) {
 			s, err := conn.OpenUniStreamSync(ctx)
@@ -73,24 +73,34 @@ func newQUICConn(conn *quic.Conn) clientConn {
 	}
 }
 
-// discardInterval is how long a client's datagrams, which are only keep-alives, stay in memory.
-const discardInterval = 2 * time.Minute
+// discardInterval is the least time between two calls of discardDatagrams for one connection.
+const discardInterval = time.Minute
 
-// discardDatagrams empties the connection's queue of datagrams at each interval, until it ends. quic-go
-// would keep 128 of them, and a goroutine that waits for each would cost a stack and a wake-up.
-func discardDatagrams(conn *quic.Conn, interval time.Duration) {
-	var timer atomic.Pointer[time.Timer]
-	timer.Store(time.AfterFunc(interval, func() {
-		ctx, cancel := context.WithTimeout(conn.Context(), time.Millisecond) // there is no read that does not wait
-		defer cancel()
-		for err := error(nil); err == nil; {
-			_, err = conn.ReceiveDatagram(ctx)
-		}
-		if t := timer.Load(); t != nil && conn.Context().Err() == nil {
-			t.Reset(interval)
-		}
-	}))
-	context.AfterFunc(conn.Context(), func() { timer.Load().Stop() })
+// quicCommands is a QUIC command stream whose reads also discard the client's datagrams, which are only
+// keep-alives. quic-go would keep 128 of them. A goroutine that waits for them would cost a stack and
+// wake-ups, and a timer per connection lengthens the runtime's scan of all timers at each delayed ACK.
+type quicCommands struct {
+	*quic.Stream
+	conn      *quic.Conn
+	discarded time.Time
+}
+
+// Read implements io.Reader.
+func (s *quicCommands) Read(p []byte) (int, error) {
+	n, err := s.Stream.Read(p)
+	if n > 0 && time.Since(s.discarded) >= discardInterval {
+		s.discarded = time.Now()
+		go discardDatagrams(s.conn)
+	}
+	return n, err
+}
+
+func discardDatagrams(conn *quic.Conn) {
+	ctx, cancel := context.WithTimeout(conn.Context(), 10*time.Millisecond) // there is no read that does not wait
+	defer cancel()
+	for err := error(nil); err == nil; {
+		_, err = conn.ReceiveDatagram(ctx)
+	}
 }
 
 // refuse sends err to the client, best effort. It then waits briefly, because an immediate close

@@ -168,15 +168,27 @@ func TestPooledCopiesWasteLessThanHalf(t *testing.T) {
 
 func TestDatagramsOfAClientAreDiscarded(t *testing.T) {
 	_, conn, peer, _ := eventsToPeer(t)
-	discardDatagrams(conn, 5*time.Millisecond)
-	for range 2 { // the timer repeats
-		for range 10 {
-			if err := peer.SendDatagram(make([]byte, 24)); err != nil {
-				t.Fatal(err)
-			}
+	for range 10 {
+		if err := peer.SendDatagram(make([]byte, 24)); err != nil {
+			t.Fatal(err)
 		}
-		time.Sleep(300 * time.Millisecond)
 	}
+	requests, err := peer.OpenStream()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := requests.Write([]byte{0}); err != nil {
+		t.Fatal(err)
+	}
+	stream, err := conn.AcceptStream(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := &quicCommands{stream, conn, time.Now().Add(-discardInterval)}
+	if _, err := commands.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(300 * time.Millisecond)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if _, err := conn.ReceiveDatagram(ctx); err == nil {

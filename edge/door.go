@@ -131,7 +131,6 @@ func (d *Door) ServeQUIC(ctx context.Context, conn *quic.Conn, running *sync.Wai
 		d.serveH3(ctx, conn)
 		return
 	}
-	discardDatagrams(conn, discardInterval)
 	d.serve(ctx, newQUICConn(conn), running, func(err error) { d.closeQUIC(ctx, conn, err) })
 }
 
