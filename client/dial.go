@@ -31,8 +31,6 @@ type conn struct {
 	close     func()           // closes the connection and waits for its goroutines
 	path      func() pathStats // nil unless the transport is QUIC
 	tcp       *tcpConn         // nil unless the transport is WebSocket
-	// sendDatagram is nil unless the transport is QUIC. It fails if the node accepts no datagrams.
-	sendDatagram func([]byte) error
 }
 
 // tls returns the TLS configuration for a connection to addr.
@@ -113,10 +111,7 @@ func (c Config) connectQUIC(ctx context.Context, addr, resolved string) (*conn, 
 		s := q.ConnectionStats()
 		return pathStats{s.PacketsReceived, s.SmoothedRTT + 4*s.MeanDeviation + maxAckDelay, s.BytesSent + s.BytesReceived}
 	}
-	return &conn{
-		commands: &sendq.StallDuplex{Duplex: commands}, events: events, close: closeAll, path: path,
-		datagrams: q.ReceiveDatagram, sendDatagram: q.SendDatagram,
-	}, nil
+	return &conn{commands: &sendq.StallDuplex{Duplex: commands}, events: events, datagrams: q.ReceiveDatagram, close: closeAll, path: path}, nil
 }
 
 // closedWith returns the code with which the peer closed the connection.

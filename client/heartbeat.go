@@ -15,11 +15,6 @@ const (
 	// Every link is pinged after keepAlive without data from its node, and ends after idleTimeout.
 	// These Pings replace the transports' own keep-alives, and hold NAT bindings open.
 	keepAlive, idleTimeout = 10 * time.Second, 15 * time.Second
-	// An idle QUIC link sends a datagram instead of a Ping, and a Ping only if no packet comes within
-	// ackTimeout. Each pingEvery-th time it does send a Ping, because a session that hangs still has ACKs.
-	ackTimeout, pingEvery = time.Second, 12
-	// A timer that is later than maxTimerDelay shows that this process was stalled.
-	maxTimerDelay = 100 * time.Millisecond
 	// maxSendPause is the heartbeat_ms of Welcome. A node closes a WebSocket that only receives.
 	maxSendPause = wire.IdleTimeout / 3
 	// heartbeat is the interval at which a busy link is watched.
@@ -57,10 +52,10 @@ func (s *Session) awaiting() bool {
 	return len(s.open) > 0
 }
 
-// keepAliveLoop checks the node when the link has been silent. Its timer is the only one of an idle link.
+// keepAliveLoop pings the node when the link has been silent. Its timer is the only one of an idle link.
 func (l *link) keepAliveLoop() {
 	var pinged time.Time // spaces out Pings that fail at once, as with a full send buffer
-	silence, rounds := keepAlive, 0
+	silence := keepAlive
 	if l.path != nil {
 		// Over QUIC, only a Ping shows that the node was killed. Clients that have received the same
 		// message would otherwise all learn it late, and reconnect in the same instant.
@@ -79,28 +74,10 @@ func (l *link) keepAliveLoop() {
 			l.session.Call(pingFrame(), nil)
 		default:
 			pinged = time.Now()
-			rounds++
-			l.checkIdle(rounds%pingEvery == 0)
+			l.heartbeat(idleTimeout - keepAlive)
 		}
 	}
 }
-
-// checkIdle ends a silent link unless its node responds. QUIC's ACK of a datagram costs two packets
-// instead of three, and wakes no goroutine of the session on either side.
-func (l *link) checkIdle(needsPong bool) {
-	before := l.currentPath().packets
-	if needsPong || l.sendDatagram == nil || l.sendDatagram(keepAliveDatagram[:]) != nil {
-		l.heartbeat(idleTimeout - keepAlive)
-		return
-	}
-	pause(l.ctx, ackTimeout)
-	if l.path().packets == before {
-		l.heartbeat(idleTimeout - keepAlive - ackTimeout)
-	}
-}
-
-// keepAliveDatagram is long enough for a stateless reset, like pingFrame. Nodes discard it.
-var keepAliveDatagram [24]byte
 
 // heartbeatLoop watches the link from each request or event until it is idle again.
 func (l *link) heartbeatLoop() {
@@ -180,8 +157,7 @@ func (l *link) follows() bool {
 
 // heartbeat is probe for a link without overdue sends. Nearly all links are such, and their handshakes
 // would turn a node's short stall into a long overload. So it dials no other node early, and gives one
-// that still acknowledges packets more time. So does a client that was stalled itself: the response may
-// be waiting in its socket.
+// that still acknowledges packets more time.
 func (l *link) heartbeat(timeout time.Duration) {
 	for range heartbeatPings {
 		before, progressed := l.currentPath(), l.watchProgress()
@@ -191,15 +167,9 @@ func (l *link) heartbeat(timeout time.Duration) {
 		if !errors.Is(err, context.DeadlineExceeded) || progressed() {
 			return
 		}
-		if l.currentPath().packets == before.packets && !overslept(ctx) {
+		if l.currentPath().packets == before.packets {
 			break
 		}
 	}
 	l.end(errSilent)
-}
-
-// overslept reports whether the deadline of ctx was noticed late.
-func overslept(ctx context.Context) bool {
-	deadline, _ := ctx.Deadline()
-	return time.Since(deadline) > maxTimerDelay
 }

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -114,62 +113,9 @@ func TestTimeToLeaveSilentNode(t *testing.T) {
 	}
 }
 
-// The node's QUIC acknowledges each datagram, until the node dies or its session hangs.
-func TestIdleQUICLinkSendsDatagrams(t *testing.T) {
-	for name, dies := range map[string]bool{"node dies": true, "session hangs": false} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newFakeCluster(t)
-				var acks atomic.Uint64
-				var dead atomic.Bool
-				connect := func(ctx context.Context, addr string) (*conn, error) {
-					c, err := w.connect(ctx, addr)
-					if err == nil {
-						c.path = func() pathStats { return pathStats{packets: acks.Load()} }
-						c.sendDatagram = func([]byte) error {
-							if !dead.Load() {
-								acks.Add(1)
-							}
-							return nil
-						}
-					}
-					return c, err
-				}
-				c, err := dial(t.Context(), Config{Addrs: []string{"a:1"}, Token: token}, connect)
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer c.Close()
-				first := c.current()
-				for acks.Load() < pingEvery { // the worst moment is just after an ACK
-					time.Sleep(time.Millisecond)
-				}
-				if pings := receivedFrames(w, (*wire.Frame).GetPing); len(pings) != 1 || first.ctx.Err() != nil {
-					t.Fatalf("%d Pings, want 1; the link ended with %v", len(pings), first.ctx.Err())
-				}
-				w.mu.Lock()
-				w.ignorePings = true
-				w.mu.Unlock()
-				dead.Store(dies)
-				within := idleTimeout
-				if !dies {
-					within += pingEvery * keepAlive
-				}
-				time.Sleep(within + time.Millisecond)
-				if first.ctx.Err() == nil {
-					t.Errorf("the client is still on its node after %v", within)
-				}
-			})
-		})
-	}
-}
-
 // quic-go sends a stateless reset only for more than 42 bytes, of which 26 are overhead.
 func TestPingIsLongEnoughForAReset(t *testing.T) {
 	if size := len(wire.AppendMessage(nil, pingFrame())); size <= 42-26 {
 		t.Errorf("a Ping has %d bytes", size)
-	}
-	if size := len(keepAliveDatagram); size <= 42-26 {
-		t.Errorf("a keep-alive datagram has %d bytes", size)
 	}
 }

@@ -23,11 +23,10 @@ type link struct {
 	end     context.CancelCauseFunc
 	ended   chan error // receives the reason once the link has shut down
 
-	path         func() pathStats   // see conn.path
-	tcp          *tcpConn           // see conn.tcp
-	sendDatagram func([]byte) error // see conn.sendDatagram
-	failingOver  atomic.Bool
-	searchAgain  chan time.Duration // receives the delay of a search that the node asks for
+	path        func() pathStats // see conn.path
+	tcp         *tcpConn         // see conn.tcp
+	failingOver atomic.Bool
+	searchAgain chan time.Duration // receives the delay of a search that the node asks for
 
 	mu         sync.Mutex
 	subs       map[uint64]*subscription // by the id of their Follow
@@ -64,7 +63,7 @@ func (c *Client) open(addr string, timeout time.Duration, hello *wire.Hello) (*l
 		}
 	}
 	l := &link{c: c, addr: addr, path: conn.path, tcp: conn.tcp, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
-	l.sendDatagram, l.searchAgain = conn.sendDatagram, make(chan time.Duration, 1)
+	l.searchAgain = make(chan time.Duration, 1)
 	l.ctx, l.end = context.WithCancelCause(c.active)
 	l.session = NewSession(SessionConfig{
 		Commands: conn.commands, Events: conn.events, MaxFrame: l.c.cfg.MaxFrame, MaxUnsent: max(maxUnsent, 16*l.c.cfg.MaxFrame),

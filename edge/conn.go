@@ -63,43 +63,13 @@ func newQUICConn(conn *quic.Conn) clientConn {
 		remote: conn.RemoteAddr(), migrated: conn.RemoteAddr,
 		commands: func(ctx context.Context) (Commands, error) {
 			s, err := conn.AcceptStream(ctx)
-			return &sendq.StallDuplex{Duplex: &quicCommands{s, conn, time.Now()}}, err
+			return &sendq.StallDuplex{Duplex: s}, err
 		},
 		events: func(ctx context.Context) (Stream, error) {
 			s, err := conn.OpenUniStreamSync(ctx)
 			return &quicEvents{SendStream: s}, err
 		},
 		gone: conn.Context().Done(),
-	}
-}
-
-// discardInterval is the least time between two calls of discardDatagrams for one connection.
-const discardInterval = time.Minute
-
-// quicCommands is a QUIC command stream whose reads also discard the client's datagrams, which are only
-// keep-alives. quic-go would keep 128 of them. A goroutine that waits for them would cost a stack and
-// wake-ups, and a timer per connection lengthens the runtime's scan of all timers at each delayed ACK.
-type quicCommands struct {
-	*quic.Stream
-	conn      *quic.Conn
-	discarded time.Time
-}
-
-// Read implements io.Reader.
-func (s *quicCommands) Read(p []byte) (int, error) {
-	n, err := s.Stream.Read(p)
-	if n > 0 && time.Since(s.discarded) >= discardInterval {
-		s.discarded = time.Now()
-		go discardDatagrams(s.conn)
-	}
-	return n, err
-}
-
-func discardDatagrams(conn *quic.Conn) {
-	ctx, cancel := context.WithTimeout(conn.Context(), 10*time.Millisecond) // there is no read that does not wait
-	defer cancel()
-	for err := error(nil); err == nil; {
-		_, err = conn.ReceiveDatagram(ctx)
 	}
 }
 

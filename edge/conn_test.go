@@ -60,8 +60,7 @@ func eventsToPeer(t *testing.T) (events *quicEvents, conn, peerConn *quic.Conn, 
 	}
 	node := &quic.Transport{Conn: udp(t)}
 	t.Cleanup(func() { _ = node.Close(); _ = node.Conn.Close() })
-	l, err := node.Listen(&tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: secret}}, NextProtos: []string{"im/1"}},
-		&quic.Config{EnableDatagrams: true})
+	l, err := node.Listen(&tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: secret}}, NextProtos: []string{"im/1"}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,35 +162,5 @@ func TestPooledCopiesWasteLessThanHalf(t *testing.T) {
 			t.Errorf("%d bytes: length %d, capacity %d", size, len(*b), cap(*b))
 		}
 		releasePooled(b)
-	}
-}
-
-func TestDatagramsOfAClientAreDiscarded(t *testing.T) {
-	_, conn, peer, _ := eventsToPeer(t)
-	for range 10 {
-		if err := peer.SendDatagram(make([]byte, 24)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	requests, err := peer.OpenStream()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := requests.Write([]byte{0}); err != nil {
-		t.Fatal(err)
-	}
-	stream, err := conn.AcceptStream(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	commands := &quicCommands{stream, conn, time.Now().Add(-discardInterval)}
-	if _, err := commands.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(300 * time.Millisecond)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	if _, err := conn.ReceiveDatagram(ctx); err == nil {
-		t.Error("a datagram is still queued")
 	}
 }

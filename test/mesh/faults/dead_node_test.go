@@ -50,7 +50,7 @@ func TestSilentNodeIsLeftQuickly(t *testing.T) {
 	})
 }
 
-// An idle subscriber exchanges one keep-alive per 10 s with its node, and nothing else. When the node loses
+// An idle subscriber exchanges one Ping per 10 s with its node, and nothing else. When the node loses
 // power, the client is on the next one within 15 s.
 func TestIdleClientIsQuietAndLeavesDeadNode(t *testing.T) {
 	t.Parallel()
@@ -78,7 +78,7 @@ func TestIdleClientIsQuietAndLeavesDeadNode(t *testing.T) {
 				if n := packets.Load(); n != 6 || alice.Ends() != (client.Ends{}) {
 					t.Errorf("the node sent %d packets in a minute, want 6; sessions ended as %+v", n, alice.Ends())
 				}
-				for packets.Load() == 6 { // the worst moment is just after a response
+				for packets.Load() == 6 { // the worst moment is just after a Pong
 					time.Sleep(10 * time.Millisecond)
 				}
 				time.Sleep(100 * time.Millisecond)
