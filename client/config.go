@@ -46,7 +46,8 @@ type Config struct {
 	// Heartbeat is how long a client with subscriptions or unanswered requests may receive nothing
 	// before it pings its node. By default that is 2 s, and applies only while a response is awaited
 	// or after steady events. A negative value disables these pings. In any case, a client pings
-	// after at most 10 s of silence, and so notices a dead node within 15 s.
+	// after 10 s of silence, and so notices a dead node within 15 s. A longer Heartbeat replaces those
+	// 10 s, up to 45 s.
 	Heartbeat time.Duration
 	// Transport is QUIC (the default) or WebSocket.
 	Transport string

@@ -87,7 +87,7 @@ func (c Config) connectQUIC(ctx context.Context, addr, resolved string) (*conn, 
 		}
 	}
 	q, err := dial(ctx, addr, c.tls(addr, protocol), &quic.Config{
-		HandshakeIdleTimeout: maxDialTimeout, MaxIdleTimeout: idleTimeout,
+		HandshakeIdleTimeout: maxDialTimeout, MaxIdleTimeout: idleTimeout(c.Heartbeat),
 		MaxIncomingStreams: -1, MaxIncomingUniStreams: 4, TokenStore: c.addressTokens,
 		EnableDatagrams:         true, // for typing indicators and other signals
 		InitialPacketSize:       packetBytes,

@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	// Every link is pinged after keepAlive without data from its node, and ends after idleTimeout.
+	// Every link is pinged after keepAlive without data from its node, and ends pongTimeout later.
 	// These Pings replace the transports' own keep-alives, and hold NAT bindings open.
-	keepAlive, idleTimeout = 10 * time.Second, 15 * time.Second
+	keepAlive, pongTimeout = 10 * time.Second, 5 * time.Second
+	// Config.Heartbeat can lengthen keepAlive to maxKeepAlive, which is within a node's idle timeout.
+	maxKeepAlive = wire.IdleTimeout * 3 / 4
 	// maxSendPause is the heartbeat_ms of Welcome. A node closes a WebSocket that only receives.
 	maxSendPause = wire.IdleTimeout / 3
 	// heartbeat is the interval at which a busy link is watched.
@@ -27,6 +29,12 @@ const (
 	// busyPause without a frame.
 	busyFrames, busyPause = 16, 150 * time.Millisecond
 )
+
+// keepAliveInterval and idleTimeout return the times that follow from Config.Heartbeat.
+func keepAliveInterval(set time.Duration) time.Duration {
+	return min(max(set, keepAlive), maxKeepAlive)
+}
+func idleTimeout(set time.Duration) time.Duration { return keepAliveInterval(set) + pongTimeout }
 
 // An instant is a reading of the monotonic clock that is safe for concurrent use.
 type instant struct {
@@ -55,11 +63,12 @@ func (s *Session) awaiting() bool {
 // keepAliveLoop pings the node when the link has been silent. Its timer is the only one of an idle link.
 func (l *link) keepAliveLoop() {
 	var pinged time.Time // spaces out Pings that fail at once, as with a full send buffer
-	silence := keepAlive
+	interval := keepAliveInterval(l.c.cfg.Heartbeat)
+	silence := interval
 	if l.path != nil {
 		// Over QUIC, only a Ping shows that the node was killed. Clients that have received the same
 		// message would otherwise all learn it late, and reconnect in the same instant.
-		silence -= rand.N(keepAlive - heartbeat)
+		silence -= rand.N(interval - heartbeat)
 	}
 	for l.ctx.Err() == nil {
 		untilSilent := silence - l.session.lastRead.age()
@@ -67,14 +76,14 @@ func (l *link) keepAliveLoop() {
 		if l.path == nil { // over QUIC, the node receives the ACKs of what it sends
 			due = min(due, maxSendPause-l.session.lastCall.age())
 		}
-		switch wait := max(due, time.Until(pinged.Add(keepAlive))); {
+		switch wait := max(due, time.Until(pinged.Add(interval))); {
 		case wait > 0:
 			pause(l.ctx, wait)
 		case untilSilent > 0:
 			l.session.Call(pingFrame(), nil)
 		default:
 			pinged = time.Now()
-			l.heartbeat(idleTimeout - keepAlive)
+			l.heartbeat(pongTimeout)
 		}
 	}
 }
@@ -142,7 +151,7 @@ func (l *link) pingIfExpecting(steady bool) bool {
 	case follows && (awaiting || steady || l.c.cfg.Heartbeat > 0):
 		l.heartbeat(probeTimeout)
 	case awaiting: // it misses no events meanwhile, and a reconnect would repeat its requests
-		l.heartbeat(idleTimeout - keepAlive)
+		l.heartbeat(pongTimeout)
 	default:
 		return false
 	}

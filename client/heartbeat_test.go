@@ -64,6 +64,7 @@ func TestPingsPerMinute(t *testing.T) {
 		{"steady events", 0, func(h heartbeatTest) { h.subscribe(); h.receive(60, time.Second) }, 3},
 		{"awaiting", 0, func(h heartbeatTest) { h.ask(); time.Sleep(time.Minute) }, 30},
 		{"Heartbeat", 3 * time.Second, idle, 19}, // the first interval has the response to Follow
+		{"long Heartbeat", 25 * time.Second, idle, 2},
 		{"negative Heartbeat", -1, func(h heartbeatTest) { h.ask(); idle(h) }, 6},
 	} {
 		runHeartbeatTest(t, test.name, test.heartbeat, func(h heartbeatTest) {
@@ -89,7 +90,7 @@ func TestTimeToLeaveSilentNode(t *testing.T) {
 		{"idle", 0, heartbeatTest.subscribe, 15 * time.Second},
 		{"no subscription", 0, func(heartbeatTest) {}, 15 * time.Second},
 		{"negative Heartbeat", -1, heartbeatTest.subscribe, 15 * time.Second},
-		{"long Heartbeat", time.Hour, heartbeatTest.subscribe, 15 * time.Second},
+		{"long Heartbeat", time.Hour, heartbeatTest.subscribe, 50 * time.Second},
 		{"Heartbeat", heartbeat, func(h heartbeatTest) { h.subscribe(); time.Sleep(time.Minute) }, busy},
 		{"steady events", 0, func(h heartbeatTest) { h.subscribe(); h.receive(9, 700*time.Millisecond) }, busy},
 		{"burst", 0, func(h heartbeatTest) { h.subscribe(); h.receive(busyFrames, time.Millisecond) }, busy},

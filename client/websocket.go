@@ -48,7 +48,7 @@ func (c Config) connectWebSocket(ctx context.Context, addr, resolved string) (*c
 		_ = raw.Close()
 		return nil, fmt.Errorf("client: %s does not support the subprotocol %s", addr, wire.WebSocketProtocol)
 	}
-	s := &webSocket{Conn: raw, in: raw}
+	s := &webSocket{Conn: raw, in: raw, idleTimeout: idleTimeout(c.Heartbeat)}
 	if early != nil {
 		b, _ := early.Peek(early.Buffered())
 		s.in = io.MultiReader(bytes.NewReader(bytes.Clone(b)), raw)
@@ -78,7 +78,8 @@ func (c *tcpConn) SetWriteDeadline(t time.Time) error { return c.stall.SetDeadli
 // its binary messages.
 type webSocket struct {
 	net.Conn
-	in io.Reader
+	in          io.Reader
+	idleTimeout time.Duration
 
 	left int64 // unread bytes of the current payload
 
@@ -148,7 +149,7 @@ func (s *webSocket) next() error {
 func (s *webSocket) extendReadDeadline() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	until := time.Now().Add(idleTimeout)
+	until := time.Now().Add(s.idleTimeout)
 	if !s.readDeadline.IsZero() && s.readDeadline.Before(until) {
 		until = s.readDeadline
 	}
@@ -160,7 +161,7 @@ func (s *webSocket) SetReadDeadline(t time.Time) error {
 	defer s.mu.Unlock()
 	s.readDeadline = t
 	if t.IsZero() {
-		t = time.Now().Add(idleTimeout)
+		t = time.Now().Add(s.idleTimeout)
 	}
 	return s.Conn.SetReadDeadline(t)
 }

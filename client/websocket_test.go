@@ -31,7 +31,7 @@ func (b *deadlineConn) Write(p []byte) (int, error) {
 // connection is unusable after a write has timed out.
 func TestPongSetsItsOwnDeadline(t *testing.T) {
 	conn := &deadlineConn{}
-	s := &webSocket{Conn: conn}
+	s := &webSocket{Conn: conn, idleTimeout: idleTimeout(0)}
 	_ = s.SetWriteDeadline(time.Now().Add(-time.Second))
 	if _, err := s.Write([]byte("late")); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a session's own write after its deadline: %v", err)
