@@ -69,8 +69,8 @@ func (g governor) run(ctx context.Context) {
 		g.reduce()
 		g.awaitLoad(ctx)
 		g.restore()
-		for !g.relaxTimers(false) && ctx.Err() == nil {
-			backoff.Sleep(ctx, slackRetryDelay)
+		for failures := 0; !g.relaxTimers(false) && ctx.Err() == nil; failures++ {
+			backoff.Sleep(ctx, backoff.Exponential(slackRetryDelay, time.Second, failures))
 		}
 	}
 }
