@@ -56,7 +56,7 @@ var boards = []board{
 		{"Resources", []panel{
 			{"CPU cores", "none", []query{
 				{"used", `rate(process_cpu_seconds_total{job="$job", instance="$instance"}[$__rate_interval])`},
-				{"available", `go_sched_gomaxprocs_threads{job="$job", instance="$instance"}`},
+				{"GOMAXPROCS (1 while quiet)", `go_sched_gomaxprocs_threads{job="$job", instance="$instance"}`},
 			}},
 			{"Memory", "bytes", []query{
 				{"used", `process_resident_memory_bytes{job="$job", instance="$instance"}`},

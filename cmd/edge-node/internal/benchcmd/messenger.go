@@ -121,7 +121,7 @@ func (a *app) messengerCommand() *cobra.Command {
 	f.DurationVar(&o.Hold, "duration", time.Minute, "time for which the rate must hold")
 	f.DurationVar(&o.Probe, "probe", 5*time.Second, "duration of each probe of the search")
 	f.DurationVar(&o.WarmUp, "warm-up", 2*time.Second, "time to send before the measurement starts")
-	f.DurationVar(&o.heartbeat, "heartbeat", 0, "interval of idle users' pings (0 leaves only the transport's keep-alives)")
+	f.DurationVar(&o.heartbeat, "heartbeat", 0, "interval of idle users' pings (0 leaves only the SDK's ping every 10 s)")
 	f.StringVar(&o.Check, "check", messenger.CheckAll, "users whose unread counts are checked: all, connected or none")
 	f.BoolVar(&o.Reconnect, "reconnect", false, "also time a simultaneous reconnect of all connected users")
 	f.BoolVar(&o.PopulateOnly, "populate-only", false, "create the users and rooms, and stop")
