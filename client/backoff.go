@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"time"
@@ -22,13 +23,29 @@ type backoff struct {
 	busyTries int           // how many of the latest found a node busy
 	atOnce    bool          // a lasting session has just ended
 	refusal   time.Duration // how long the slowest refusal of this round took
+	stalled   bool          // an attempt of this round has overrun its timeout
 }
 
+// maxTimerDelay is how late a timeout can be noticed on a machine that has CPU to spare.
+const maxTimerDelay = 50 * time.Millisecond
+
 // note records the failure of one attempt.
-func (b *backoff) note(err error, took time.Duration) {
+func (b *backoff) note(err error, took, timeout time.Duration) {
 	if turnedAway(err) {
 		b.refusal = max(b.refusal, took)
 	}
+	if errors.Is(err, context.DeadlineExceeded) && took > timeout+maxTimerDelay {
+		b.stalled = true
+	}
+}
+
+// overloaded reports whether a round has failed because the node or this machine has too much to do.
+func (b *backoff) overloaded(err error) bool {
+	if busy(err) {
+		return handshakeRefused(err) || b.tries >= proxyTries
+	}
+	// A node that was busy a moment ago is more likely to be slow than gone.
+	return b.stalled || b.busyTries > 0 && errors.Is(err, context.DeadlineExceeded)
 }
 
 // next returns the delay after a round that ended with err.
@@ -39,7 +56,7 @@ func (b *backoff) next(err error) (wait time.Duration) {
 	case errors.As(err, &full):
 		wait, after.fullTries = halfJitter(b.fullTries, fullMin, fullMax), b.fullTries+1
 	case b.atOnce:
-	case handshakeRefused(err), busy(err) && b.tries >= proxyTries:
+	case b.overloaded(err):
 		wait, after.busyTries = fullJitter(b.busyTries, busyMin, busyMax), b.busyTries+1
 	default:
 		wait = halfJitter(b.tries, reconnectMin, reconnectMax)

@@ -30,6 +30,7 @@ func TestSlowRefusalsSpreadAttempts(t *testing.T) {
 		"busy node":            {refused, time.Millisecond, busyMax / 2},
 		"busy node, over TCP":  {errHandshakeClosed, time.Millisecond, busyMax / 2},
 		"overloaded machine":   {syscall.ECONNREFUSED, 2 * time.Second, 2300 * time.Millisecond},
+		"overrun timeout":      {context.DeadlineExceeded, maxDialTimeout + time.Second, busyMax / 2},
 		"network without path": {context.DeadlineExceeded, 2 * time.Second, reconnectMax * 3 / 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -57,6 +58,17 @@ func TestBusyBackoffStartsAnew(t *testing.T) {
 		if wait := b.next(errHandshakeClosed); wait > busyMin {
 			t.Fatalf("the first wait is %v", wait)
 		}
+	}
+}
+
+func TestTimeoutsAfterARefusalKeepTheBusyBackoff(t *testing.T) {
+	var b backoff
+	b.next(&quic.TransportError{Remote: true, ErrorCode: quic.ConnectionRefused})
+	if b.next(context.DeadlineExceeded); b.busyTries != 2 {
+		t.Errorf("a refusal and a timeout count as %d busy rounds", b.busyTries)
+	}
+	if wait := b.next(syscall.ECONNREFUSED); wait > reconnectMax {
+		t.Errorf("the wait for a node that is down is %v", wait)
 	}
 }
 

@@ -186,8 +186,8 @@ func (c *Client) openAny(retry *backoff) (*link, error) {
 		if addr == unresponsive && (answered || retry.tries == 0 && len(addrs) > 1) {
 			continue
 		}
-		began := time.Now()
-		l, err := c.authenticate(addr, doubled(retry.tries, dialTimeout, maxDialTimeout))
+		began, timeout := time.Now(), doubled(retry.tries, dialTimeout, maxDialTimeout)
+		l, err := c.authenticate(addr, timeout)
 		var none *tokenError
 		switch {
 		case err == nil:
@@ -196,7 +196,7 @@ func (c *Client) openAny(retry *backoff) (*link, error) {
 			return nil, &permanentError{err}
 		}
 		tried++
-		retry.note(err, time.Since(began))
+		retry.note(err, time.Since(began), timeout)
 		if final(err) && c.cfg.Nearest && !c.known.isGiven(addr) { // the address may now belong to another cluster
 			err = errors.New(err.Error())
 		}

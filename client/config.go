@@ -135,7 +135,7 @@ const (
 
 	reconnectMin, reconnectMax = 50 * time.Millisecond, 2 * time.Second
 	// A node that refuses the handshake is in a reconnect storm, which each attempt makes worse.
-	busyMin, busyMax = 2 * time.Second, 4 * time.Second
+	busyMin, busyMax = 4 * time.Second, 16 * time.Second
 	// At a connection limit, the client must wait until another session of the user or node ends.
 	fullMin, fullMax   = time.Second, 16 * time.Second
 	retryMin, retryMax = 20 * time.Millisecond, time.Second
