@@ -92,7 +92,7 @@ func (s *starlingMemory) collect(ctx context.Context) error {
 			times++
 		}
 		if times == 2 {
-			return nil
+			return pause(ctx, time.Second) // the metric includes garbage until that is swept
 		}
 		if err := pause(ctx, askEvery); err != nil {
 			return fmt.Errorf("the node does not collect its garbage: %w", err)
