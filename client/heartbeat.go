@@ -140,15 +140,16 @@ func (l *link) watchWhileBusy() {
 }
 
 // pingIfExpecting checks a node that owes a response, or whose steady events have stopped. It
-// reports whether it did. With Config.Heartbeat, a subscriber always expects events.
+// reports whether it did. With a Config.Heartbeat below keepAlive, a subscriber always expects events.
 func (l *link) pingIfExpecting(steady bool) bool {
 	select {
 	case <-l.session.busy: // from before this silent interval
 	default:
 	}
 	follows, awaiting := l.follows(), l.session.awaiting()
+	eager := l.c.cfg.Heartbeat > 0 && l.c.cfg.Heartbeat < keepAlive
 	switch {
-	case follows && (awaiting || steady || l.c.cfg.Heartbeat > 0):
+	case follows && (awaiting || steady || eager):
 		l.heartbeat(probeTimeout)
 	case awaiting: // it misses no events meanwhile, and a reconnect would repeat its requests
 		l.heartbeat(pongTimeout)
@@ -166,17 +167,19 @@ func (l *link) follows() bool {
 
 // heartbeat is probe for a link without overdue sends. Nearly all links are such, and their handshakes
 // would turn a node's short stall into a long overload. So it dials no other node early, and gives one
-// that still acknowledges packets more time.
+// that still acknowledges packets more time. So does a client that was stalled itself, because the
+// response may be waiting in its socket.
 func (l *link) heartbeat(timeout time.Duration) {
 	for range heartbeatPings {
 		before, progressed := l.currentPath(), l.watchProgress()
-		ctx, cancel := context.WithTimeout(l.ctx, max(timeout, pingTimeout(before)))
+		deadline := time.Now().Add(max(timeout, pingTimeout(before)))
+		ctx, cancel := context.WithDeadline(l.ctx, deadline)
 		_, err := l.session.Ask(ctx, pingFrame())
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) || progressed() {
 			return
 		}
-		if l.currentPath().packets == before.packets {
+		if l.currentPath().packets == before.packets && time.Since(deadline) <= maxTimerDelay {
 			break
 		}
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,4 +120,36 @@ func TestPingIsLongEnoughForAReset(t *testing.T) {
 	if size := len(wire.AppendMessage(nil, pingFrame())); size <= 42-26 {
 		t.Errorf("a Ping has %d bytes", size)
 	}
+}
+
+// A process that was paused finds its timeout expired before it has read the response.
+func TestStalledClientPingsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeCluster(t)
+		var stall atomic.Bool
+		connect := func(ctx context.Context, addr string) (*conn, error) {
+			c, err := w.connect(ctx, addr)
+			c.path = func() pathStats {
+				if stall.Load() {
+					time.Sleep(time.Second)
+				}
+				return pathStats{}
+			}
+			return c, err
+		}
+		c, err := dial(t.Context(), Config{Addrs: []string{"a:1"}, Token: token}, connect)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		w.mu.Lock()
+		w.ignorePings = true
+		w.mu.Unlock()
+		l := c.current()
+		stall.Store(true)
+		l.heartbeat(pongTimeout)
+		if pings := receivedFrames(w, (*wire.Frame).GetPing); len(pings) < heartbeatPings {
+			t.Errorf("the client gave up after %d pings", len(pings))
+		}
+	})
 }
